@@ -241,7 +241,14 @@ struct core
         uint64_t returned_seq; /* acks of heartbeats up to it count nothing ... */
         uint64_t answered; /* ... and these voters have answered later ones */
         time_ns foreign; /* N6: no gate before a majority acked a heartbeat sent after this; 0 = none */
+        bool is_claimed_by_member; /* One of the claims behind `foreign` may have come from a member. */
     } lease;
+
+    struct /* pair_lease.c */
+    {
+        uint64_t number;    /* the pair's terms under which this run has had a lease from both nodes, or 0 */
+        time_ns resumes_at; /* After a long pause, the node's own ack is not enough before this time. */
+    } pair_lease;
 
     struct /* voter.c */
     {
@@ -430,6 +437,9 @@ struct core
 
         /* A round of solicitations is identified by the time at which it was sent. */
         time_ns solicited_at; /* the last round, or 0 while the other node acks heartbeats */
+        time_ns solicit_at;   /* the earliest time for the next round */
+        time_ns credited_at;  /* the round from which the gateway's next reply extends the lease */
+        time_ns gateway_lease_from, gateway_lease_length;
         time_ns gateway_replied_to;
         time_ns peer_replied_to;
         time_ns absent_since; /* the first of the consecutive rounds to which only the gateway replied, or 0 */

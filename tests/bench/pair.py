@@ -13,6 +13,7 @@ from programs import clusters
 from pairs import ARBITERS, Pair  # isort: skip  # `programs` has put tests/e2e on the path.
 
 TARGET_MS = 500  # plus the arbiter's own time
+GATEWAY_PROMISE_MS = 1000
 PARTITION_S = 5  # keepalived takes over after 3.6 s.
 HEARTBEAT_MAX_S = 1  # keepalived's interval, which is a multiple of vipd's
 
@@ -66,7 +67,7 @@ class VipdPair:
     def get_arbiter_ms(self):
         """Returns the arbiter's own time in the last takeover: a program's run time, or one promise for the gateway."""
         if self.cluster.arbiter == "gateway":
-            return self.survivor.vipctl("settings")["timing"]["promise_ms"]
+            return GATEWAY_PROMISE_MS
         return int(re.findall(r"answer=yes took_ms=(\d+)", self.survivor.log_text())[-1])
 
     def close(self):

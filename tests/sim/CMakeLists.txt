@@ -73,6 +73,8 @@ set_tests_properties(sim_long_leases PROPERTIES COST 40)
 # Hosts are switched off, an administrator takes over, and they return.
 add_test(NAME sim_takeovers COMMAND sim --takeovers --long-leases --faults 60 --seeds 1..6)
 add_test(NAME sim_takeovers_pair COMMAND sim --takeovers --pair --faults 60 --seeds 1..6)
+# The lease of this seed is shorter than two heartbeat intervals.
+add_test(NAME sim_pair_short_lease COMMAND sim --takeovers --pair --faults 60 --seeds 100)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)

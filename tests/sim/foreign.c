@@ -185,6 +185,8 @@ void foreign_check_gate(struct sim_node *node, uint64_t end)
     }
     int self = members_slot(node->table, node->slot);
     bool alone = self >= 0 && node->table->voters == 1ull << self; /* it sends to nobody, and asks itself */
+    const struct pair_terms *terms = &node->table->pair;
+    alone |= terms->number != 0 && pair_get_arbiter_kind(terms) != ARBITER_PROGRAM; /* P1 */
     if (!alone && __builtin_popcountll(node->shut_acked & node->table->voters) < majority_of(node->table->voters)) {
         world_violated(VIOLATION_FOREIGN, "%c opens its gate again before a majority has acked what it sent since the claim",
                        'a' + node->slot);
@@ -208,6 +210,15 @@ static uint64_t last_move(const struct table *table)
     return last;
 }
 
+void foreign_forge_claims(const struct table *table)
+{
+    for (int vip = 0; vip < table->vips_end; vip++) {
+        if (table->vips[vip].used && !table->vips[vip].settings.yield) {
+            net_announce(STRANGER, address_index(&table->vips[vip].address.addr));
+        }
+    }
+}
+
 /* When all is well, one forged packet for each VIP: nobody may be out for longer than a round trip. A node that stays away in part
  * may be fenced or let in at any time: then once more. */
 bool foreign_judged(bool held, const char *why)
@@ -221,11 +232,7 @@ bool foreign_judged(bool held, const char *why)
     if (world.forged_at == 0) {
         world.forged_at = world.now;
         world.forged_after = last_move(node->table);
-        for (int vip = 0; vip < node->table->vips_end; vip++) {
-            if (node->table->vips[vip].used && !node->table->vips[vip].settings.yield) {
-                net_announce(STRANGER, address_index(&node->table->vips[vip].address.addr));
-            }
-        }
+        foreign_forge_claims(node->table);
     }
     if (world.now <= world.forged_at + LATE * MS) {
         return false;

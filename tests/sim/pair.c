@@ -11,12 +11,16 @@
 #include <string.h>
 
 #include "sim.h"
+#include "table/timing.h"
 
 #define POLL_NS (2 * MS)
 #define TERMS_WAIT_MAX_NS (20000 * MS)
 #define PROGRAMS_N 2
 #define PROGRAM_FAILURES_PERMILLE 150
 #define PROGRAM_OUTAGE_NS (3000 * MS)
+#define PAUSE_MAX_NS (2000 * MS) /* beyond the end of the survivor's lease */
+#define RESUME_MAX_NS (3000 * MS)
+#define PROBE_ROUND_MIN_NS (150 * MS) /* This allows for a fast clock. */
 
 enum pair_timer
 {
@@ -42,6 +46,15 @@ enum pair_input
     PAIR_INPUT_PERSON,
 };
 
+/* A change that precedes the final test, and must leave the pair able to take over. */
+enum last_change
+{
+    LAST_CHANGE_NONE,
+    LAST_CHANGE_DRAIN,
+    LAST_CHANGE_MEMBER,
+    LAST_CHANGE_TIMING,
+};
+
 static const char *const ARBITERS[] = {"", "program-0", PAIR_GATEWAY_ARBITER, "program-1"};
 
 static struct
@@ -54,6 +67,13 @@ static struct
     uint64_t taken_number[SIM_NODES];
     bool has_no_uplink[SIM_NODES];
     bool is_cut_off[SIM_NODES];
+    uint64_t solicited_at[SIM_NODES]; /* when the host last probed the gateway in the final test */
+
+    enum last_change last_change;
+    int chosen;             /* the host that the final test will stop */
+    uint64_t number_before; /* the takeover terms before the last change, or 0 */
+    uint64_t stop_at;       /* when the last change has had all its effects, or 0 until it is applied */
+    uint64_t excused_until; /* when the survivor must have recovered from its disturbance, or 0 */
 
     uint64_t final_since; /* when the final test began, or when it stopped a node */
     uint64_t kept_since;  /* since when has_cluster_survived_stop() has been true, or 0 */
@@ -192,6 +212,12 @@ void pair_solicit(struct sim_node *node, uint64_t peer_id)
 {
     int peer = members_host(peer_id);
 
+    if (state.victim >= 0) {
+        if (world.now < state.solicited_at[node->slot] + PROBE_ROUND_MIN_NS && RULE(P2_TIMING)) {
+            world_violated(VIOLATION_LIVENESS, "%c floods the link with ARP", 'a' + node->slot);
+        }
+        state.solicited_at[node->slot] = world.now;
+    }
     if (state.has_no_uplink[node->slot]) {
         return;
     }
@@ -200,6 +226,7 @@ void pair_solicit(struct sim_node *node, uint64_t peer_id)
     if (peer >= 0 && !world.nodes[peer].is_off && !state.has_no_uplink[peer]) {
         schedule_pair_timer(PAIR_TIMER_PEER_REPLIES, node->slot, chance_span(&state.chance, 20 * US, 50 * US),
                             0);
+        schedule_pair_timer(PAIR_TIMER_PEER_REPLIES, peer, 20 * US, 0); /* The request is a broadcast. */
     }
 }
 
@@ -325,6 +352,8 @@ bool pair_begin_final_test(void)
         return false;
     }
     memset(state.has_no_uplink, 0, sizeof state.has_no_uplink);
+    state.chosen = (int)chance_below(&state.chance, 2);
+    state.last_change = (enum last_change)chance_below(&state.chance, LAST_CHANGE_TIMING + 1);
     state.final_since = world.now;
     schedule_pair_timer(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
     return true;
@@ -344,9 +373,83 @@ static bool nodes_agree_on_takeover_terms(void)
     return number != 0 && world.nodes[1].table->pair.number == number;
 }
 
+/* Requests the last change, unless the leader has applied it. Returns whether it has. */
+static bool request_last_change(const struct sim_node *leader)
+{
+    const struct table *table = leader->table;
+    int slot = members_slot(table, state.chosen);
+    struct command command = {.format = FORMAT_LAST, .who = "sim"};
+    bool is_applied = true;
+
+    switch (state.last_change) {
+    case LAST_CHANGE_NONE:
+        break;
+    case LAST_CHANGE_DRAIN:
+        command.type = COMMAND_DRAIN;
+        command.drain.node = (int8_t)slot;
+        command.drain.id = table->nodes[slot].id;
+        command.drain.on = true;
+        is_applied = table->nodes[slot].draining;
+        break;
+    case LAST_CHANGE_MEMBER:
+        command.type = COMMAND_NODE_ADD;
+        TEXT_COPY(command.node_add.name, "unstarted");
+        command.node_add.at = fsm_endpoint(world.n);
+        is_applied = table_node_by_name(table, command.node_add.name) != SLOT_NONE;
+        break;
+    case LAST_CHANGE_TIMING:
+        command.type = COMMAND_SETTINGS;
+        command.settings = table->settings;
+        command.settings.timing = *timing_find_profile("default");
+        command.settings.range = (struct timing_range){0};
+        is_applied = table->timing.promise_ms == command.settings.timing.promise_ms;
+        break;
+    }
+    if (!is_applied) {
+        script_send_command(leader, &command, &state.chance);
+    }
+    return is_applied;
+}
+
+/* Makes the last change. Returns whether a node can be stopped. */
+static bool prepare_stop(void)
+{
+    const struct sim_node *leader = oracle_leader();
+
+    if (leader == NULL || !nodes_agree_on_takeover_terms()) {
+        return false;
+    }
+    const struct pair_terms *terms = &leader->table->pair;
+    if (state.number_before == 0) {
+        state.number_before = terms->number;
+    }
+    /* A program's number may be renewed at any time. */
+    if (terms->number != state.number_before && pair_get_arbiter_kind(terms) != ARBITER_PROGRAM) {
+        world_violated(VIOLATION_LIVENESS, "the terms were withdrawn without need");
+    }
+    if (state.stop_at == 0 && request_last_change(leader)) {
+        state.stop_at = world.now + 3ull * leader->table->timing.promise_ms * MS;
+    }
+    return state.stop_at != 0 && world.now >= state.stop_at;
+}
+
+/* Pauses the surviving daemon for longer than its lease, or lets a stranger claim its VIPs once. */
+static void disturb_survivor(struct sim_node *survivor)
+{
+    uint64_t promise = survivor->table->timing.promise_ms * MS;
+
+    state.excused_until = world.now + promise;
+    if (chance_permille(&state.chance, 500)) {
+        survivor->stalled_until = world.now + promise + chance_below(&state.chance, PAUSE_MAX_NS);
+        state.excused_until = survivor->stalled_until + promise + RESUME_MAX_NS;
+        return;
+    }
+    foreign_forge_claims(survivor->table);
+}
+
 static void stop_one_node(void)
 {
-    state.victim = (int)chance_below(&state.chance, 2);
+    state.victim = state.chosen;
     state.is_planned_stop = chance_permille(&state.chance, 300);
     state.final_since = world.now;
 
@@ -382,14 +485,17 @@ static void poll_node_loss_test(void)
 
     schedule_pair_timer(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
     if (state.victim < 0) {
-        if (nodes_agree_on_takeover_terms()) {
+        if (prepare_stop()) {
             stop_one_node();
         } else if (world.now - state.final_since > TERMS_WAIT_MAX_NS) {
             world_violated(VIOLATION_LIVENESS, "the pair has no terms");
         }
         return;
     }
-    const struct sim_node *survivor = &world.nodes[1 - state.victim];
+    if (world.now < state.excused_until) {
+        return;
+    }
+    struct sim_node *survivor = &world.nodes[1 - state.victim];
     uint64_t promise = survivor->table->timing.promise_ms * MS;
     /* The survivor must hold its VIPs without a gap only after a power loss in a pair without an arbiter. An
      * arbiter program may reply after a short lease has ended, and a planned stop may move VIPs. */
@@ -405,7 +511,11 @@ static void poll_node_loss_test(void)
     } else if (state.kept_since == 0) {
         state.kept_since = world.now;
     } else if (world.now - state.kept_since > 6 * promise) {
-        world.script_done = true;
+        if (must_keep_vips && state.excused_until == 0) {
+            disturb_survivor(survivor);
+        } else {
+            world.script_done = true;
+        }
     }
 }
 

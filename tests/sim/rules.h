@@ -73,16 +73,23 @@
     X(L8_APPLIED, "a long promise ends before its owner has applied the withdrawal")                                   \
     X(N8, "a node that starts as the only voter takes its VIPs without waiting for the other members")                 \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
+    X(P1_RESUME, "a node of a pair that has paused needs the other one's ack")                                         \
+    X(P1_ASK, "after a long pause, a node of a pair goes on without waiting for news of a takeover")                   \
+    X(P1_CLAIM, "after a stranger's claim, a node of a pair needs the other one's ack")                                \
     X(P1_PROGRAM, "a node keeps its lease alone though a program may let the other one take over")                     \
     X(P2_WITHDRAW, "the voters of a pair are changed while its terms are in force")                                    \
     X(P2_RENEW, "terms stay in force though a node may have claimed their number")                                     \
     X(P2_ACKED, "a failed query of the arbiter withdraws the terms though the other node may be dead")                 \
+    X(P2_DRAIN, "a drain takes the vote from a node of a pair")                                                        \
+    X(P2_MEMBER, "a third member ends the terms before it votes")                                                      \
+    X(P2_TIMING, "a change of the timing withdraws the terms")                                                         \
     X(P3, "a node takes over under terms that its log has withdrawn")                                                  \
     X(P3_ARBITER, "an arbiter program grants a number to both nodes")                                                  \
     X(P4, "a node that has taken over acks the other one before that has applied the takeover")                        \
     X(P5_GATEWAY, "a node takes over though the gateway does not reply")                                               \
     X(P5_PEER, "a node takes over though the other one replies to ARP")                                                \
     X(P5_WAIT, "a node takes over before the other one's lease from the gateway has ended")                            \
+    X(P5_TIMING, "a node waits only for the promise of the terms, though the timing has a longer one")                 \
     X(P5_LEASE, "a node whose lease has ended takes over by the gateway")                                              \
     X(PLANNED_STOP, "the voters stay as they are when one of them is stopped in order")                                \
     X(T1, "a new epoch has leases before all running members have entered it")                                         \

@@ -307,6 +307,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
     world.pair = options->pair || is_any_rule_broken(SIM_RULE_P1_CONTINUE, SIM_RULE_PLANNED_STOP);
+    world.pair |= is_any_rule_broken(SIM_RULE_T2_LEASE, SIM_RULE_T3_ELECTION); /* They matter when a former only voter returns. */
     world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
     world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION);
     world.all_live = options->loss != 0;

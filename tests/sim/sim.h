@@ -702,6 +702,7 @@ void foreign_check_add(const struct sim_node *node, int vip);
 void foreign_step(struct sim_node *node, const struct event *event); /* before the core is stepped */
 void foreign_sent(struct sim_node *node, uint64_t seq);
 void foreign_acked(struct sim_node *node, const struct answer *answer);
+void foreign_forge_claims(const struct table *table); /* A stranger claims each VIP that does not yield. */
 void foreign_check_gate(struct sim_node *node, uint64_t end);
 bool foreign_judged(bool held, const char *why); /* calm: whether this has been looked at */
 

@@ -108,6 +108,21 @@ const char *api_format_takeover_command(const struct api_call *call, uint64_t of
     return command;
 }
 
+/* Returns the command that takes over from the other voter. It must also name any further member that is off.
+ */
+static const char *format_takeover_from_peer(const struct api_call *call)
+{
+    const struct api_pair *pair = &call->daemon->pair;
+    const char *command = api_format(call, "vipctl takeover %s", pair->peer);
+
+    FOR_BITS(slot, call->daemon->unconnected) {
+        if (call->table->nodes[slot].id != pair->peer_id) {
+            command = api_format(call, "%s %s", command, call->table->nodes[slot].name);
+        }
+    }
+    return command;
+}
+
 static const char *format_advice_for_silent_peer(const struct api_call *call)
 {
     const struct api_pair *pair = &call->daemon->pair;
@@ -116,11 +131,11 @@ static const char *format_advice_for_silent_peer(const struct api_call *call)
     if (pair->state == API_ARBITER_REFUSED) {
         return api_format(call,
                           "Start vipd on %s, or repair the network between the nodes. If %s is off, or its "
-                          "vipd is stopped and stays so, run vipctl takeover %s --force here.",
-                          pair->peer, pair->peer, pair->peer);
+                          "vipd is stopped and stays so, run %s --force here.",
+                          pair->peer, pair->peer, format_takeover_from_peer(call));
     }
-    return api_format(call, "Start %s, or repair the network. If %s is off, run vipctl takeover %s here.",
-                      pair->peer, pair->peer, pair->peer);
+    return api_format(call, "Start %s, or repair the network. If %s is off, run %s here.", pair->peer,
+                      pair->peer, format_takeover_from_peer(call));
 }
 
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
@@ -143,7 +158,7 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
                                  describe_effect_of_silent_peer(call, is_leased),
                                  describe_why_no_takeover(&call->daemon->pair, is_leased, reason)),
             .advice = format_advice_for_silent_peer(call),
-            .command = api_format(call, "vipctl takeover %s%s  # only if %s is off", pair->peer,
+            .command = api_format(call, "%s%s  # only if %s is off", format_takeover_from_peer(call),
                                   pair->state == API_ARBITER_REFUSED ? " --force" : "", pair->peer),
         });
 }
@@ -311,7 +326,8 @@ static void add_no_arbiter_note(const struct api_call *call)
 
 void api_add_two_voters_finding(const struct api_call *call)
 {
-    if (call->table->format < PAIR_FORMAT || count_members(call->table) != 2) {
+    if (call->table->pair.number == 0 &&
+        (call->table->format < PAIR_FORMAT || count_members(call->table) != 2)) {
         api_add_finding(call, "the cluster has only two voters: losing either takes all VIPs down",
                         &(struct finding){
                             .check = "redundancy",

@@ -183,4 +183,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (!core->agent.running && majority_of(core->table->voters) == 1) {
         actions->more = true; /* its own ack is all that it waits for */
     }
+    if (pair_may_continue_alone(core, now) && core->agent.gate < now + 2 * core_interval(core)) {
+        actions->more = true; /* No ack may come, and the kernel's lease would not last until the next step. */
+    }
 }

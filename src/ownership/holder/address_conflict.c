@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "table/vmac.h"
 
 #define PROBE_REPEAT_NS (5000 * MS)
 #define PROBE_RETRY_NS (200 * MS) /* after a probe that could not be sent */
@@ -196,6 +197,10 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
     }
     bit_put(core->agent.claimed, vip, true);
     core->agent.defend_at = 0;
+    if (is_mac_of_member(core, event->foreign.mac) ||
+        vmac_belongs_to_vip(&core->table->vips[vip], event->foreign.mac)) {
+        lease_record_claim_by_member(core);
+    }
     if (core->lease.foreign != 0) {
         return;
     }

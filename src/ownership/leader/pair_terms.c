@@ -8,6 +8,9 @@
 #include "ownership/standing/departure.h"
 #include "table/arbiter.h"
 
+/* This promise does not depend on the timing, so that a change of the timing needs no new terms. */
+#define GATEWAY_PROMISE_MS 1000
+
 void core_set_approved_gateway(struct core *core, struct addr gateway)
 {
     core->lead.approved_gateway = gateway;
@@ -36,7 +39,8 @@ static struct pair_terms make_takeover_terms(const struct core *core)
     TEXT_COPY(terms.arbiter, resolve_arbiter(core));
     if (streq(terms.arbiter, PAIR_GATEWAY_ARBITER)) {
         terms.gateway = arbiter_choose_gateway(table);
-        terms.promise_ms = table->timing.promise_ms;
+        bool is_fixed = table->format >= EPOCH_FORMAT && RULE(P2_TIMING);
+        terms.promise_ms = is_fixed ? GATEWAY_PROMISE_MS : table->timing.promise_ms;
     }
     return terms;
 }
@@ -90,7 +94,7 @@ bool pair_propose_withdrawal(struct core *core, struct actions *actions)
 bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct actions *actions)
 {
     const struct table *table = core->table;
-    bool is_pair = table->voters == pair_find_two_members(core);
+    bool is_pair = pair_needs_terms(core);
 
     if (core->pair.split_brain_number != 0 && core->pair.split_brain_number == table->takeover.number &&
         !table->takeover.had_split_brain) {

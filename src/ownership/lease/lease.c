@@ -106,12 +106,26 @@ time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NOD
     return need > 0 && n >= need ? times[need - 1] : 0;
 }
 
+/* N6: returns whether the lease has been confirmed since another host claimed a VIP. A node of a pair that has no majority confirms
+ * it alone, unless the claim may mean that the other node has taken over. */
+static bool is_confirmed_since_claim(const struct core *core)
+{
+    if (core->lease.supported > core->lease.foreign || !RULE(N6_LATER)) {
+        return true;
+    }
+    if (core->table->format < EPOCH_FORMAT || core->lease.is_claimed_by_member || core->last_now < core->lease.supported_until) {
+        return false;
+    }
+    return pair_may_continue_alone(core, core->last_now) && core->lease.acked[core->slot] > core->lease.foreign && RULE(P1_CLAIM);
+}
+
 void lease_update(struct core *core)
 {
     if (epoch_suspends_leases(core)) {
         memset(core->lease.acked, 0, sizeof core->lease.acked);
         core->lease.end = MIN(core->lease.end, core->last_now);
         core->lease.supported_until = 0;
+        core->pair_lease.number = 0;
         return;
     }
     time_ns ends[NODES_MAX], full[NODES_MAX], acked = lease_get_time_of_majority(core, core->lease.acked);
@@ -128,14 +142,19 @@ void lease_update(struct core *core)
             ends[v] = MAX(ends[v], long_end);
         }
     }
-    core->lease.end = MAX(lease_get_time_of_majority(core, ends), pair_get_continued_lease_end(core, before));
+    time_ns majority_end = lease_get_time_of_majority(core, ends);
+    if (core->last_now < majority_end) {
+        pair_record_majority_lease(core);
+    }
+    core->lease.end = MAX(majority_end, pair_get_continued_lease_end(core));
     if (!RULE(N1_NOW) && before > core->lease.end) {
         core->lease.end = before;
     }
     delay_record_majority_ack(core, core->lease.supported, acked);
     core->lease.supported = acked;
     core->lease.supported_until = lease_get_time_of_majority(core, full);
-    if (core->lease.foreign && (acked > core->lease.foreign || !RULE(N6_LATER))) {
+    if (core->lease.foreign && is_confirmed_since_claim(core)) {
+        core->lease.is_claimed_by_member = false;
         core->lease.foreign = 0;
         core->due.vips = core->due.defence = true;
     }
@@ -150,7 +169,7 @@ void lease_return_promises(struct core *core, time_ns now)
     if (core->slot == SLOT_NONE) {
         return;
     }
-    if (!core->lease.returned && ended && core->agent.n_present == 0) {
+    if (!core->lease.returned && ended && core->agent.n_present == 0 && !pair_may_continue_alone(core, now)) {
         core->lease.leased = false;
         core->lease.returned = core->due.heartbeat = true;
         core->lease.returned_seq = core->beat.seq;
@@ -188,6 +207,7 @@ void lease_record_sent_heartbeat(struct core *core, time_ns now)
     }
     time_ns lease = voter_ack(core, core->slot, core->table->nodes[core->slot].gen, now);
     if (lease > 0) {
+        pair_record_own_ack(core, now);
         core->lease.acked[core->slot] = now;
         core->lease.granted[core->slot] = lease;
     }
@@ -196,4 +216,9 @@ void lease_record_sent_heartbeat(struct core *core, time_ns now)
 void lease_require_ack_after(struct core *core, time_ns at)
 {
     core->lease.foreign = at;
+}
+
+void lease_record_claim_by_member(struct core *core)
+{
+    core->lease.is_claimed_by_member = true;
 }

@@ -49,6 +49,8 @@ void lease_return_promises(struct core *core, time_ns now);
 void lease_record_sent_heartbeat(struct core *core, time_ns now);
 /* Keeps the packet fence closed until a majority has acked a heartbeat that was sent after `at` (N6). */
 void lease_require_ack_after(struct core *core, time_ns at);
+/* Records a claim that may come from a member. Even in a pair, only a majority can then reopen the fence. */
+void lease_record_claim_by_member(struct core *core);
 
 /* ---------------------------------------------------------------- pace.c */
 
@@ -70,9 +72,15 @@ void pace_table_changed(struct core *core, time_ns now);
 /* Returns the slot of the pair's other voter. Returns SLOT_NONE if no takeover terms are set, or if this node
  * does not vote. */
 int pair_get_peer(const struct core *core);
-/* Returns the time until which a node of a pair may extend its lease without the other node's acks, or 0 if
- * it may not (rule P1). `lease_end` is the current end of the lease. */
-time_ns pair_get_continued_lease_end(const struct core *core, time_ns lease_end);
+/* Returns the length of the lease that a reply of the gateway supports now. */
+time_ns pair_get_gateway_lease_length(const struct core *core);
+/* Returns whether this node's own ack is enough for a lease, now or after the wait that follows a pause. */
+bool pair_may_continue_alone(const struct core *core, time_ns now);
+/* Returns the time until which a node of a pair has a lease without the other node's acks, or 0 (rule P1). */
+time_ns pair_get_continued_lease_end(const struct core *core);
+/* These functions record that both voters support this node's lease, and that it is about to ack itself. */
+void pair_record_majority_lease(struct core *core);
+void pair_record_own_ack(struct core *core, time_ns now);
 /* Returns whether this node may ack the heartbeat. A node of a pair that has taken over sends no acks until
  * the other node has applied the takeover (rule P4). */
 bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat);

@@ -57,9 +57,15 @@ time_ns slew_lease(const struct core *core)
     return slew_shorten(core, core_lease(core));
 }
 
+/* Returns the longest time that this node measures for a promise, including that of a pair's terms. */
+static time_ns get_longest_wait(const struct core *core)
+{
+    return MAX(pace_get_longest_promise(core), core->table->pair.promise_ms * MS);
+}
+
 time_ns slew_wait(const struct core *core)
 {
-    return RULE(V1_SLEW) ? (pace_get_longest_promise(core) * worse(core->slew.fast_ppm) + PPM - 1) / PPM : 0;
+    return RULE(V1_SLEW) ? (get_longest_wait(core) * worse(core->slew.fast_ppm) + PPM - 1) / PPM : 0;
 }
 
 time_ns slew_true(const struct core *core, time_ns own)
@@ -72,7 +78,7 @@ void slew_note(struct core *core, const struct slew *seen, time_ns now, struct a
 {
     bool turn = now >= core->slew.turn_at;
     if (turn) {
-        core->slew.turn_at = now + 2 * pace_get_longest_promise(core);
+        core->slew.turn_at = now + 2 * get_longest_wait(core);
     }
     take(core->slew.slow_ppm, seen->slow_ppm, turn);
     take(core->slew.fast_ppm, seen->fast_ppm, turn);

@@ -19,6 +19,9 @@ uint64_t pair_find_two_members(const struct core *core);
  * vote. */
 bool pair_needs_two_voters(const struct core *core);
 
+/* Returns whether the cluster has two voters that have takeover terms, or should get them. */
+bool pair_needs_terms(const struct core *core);
+
 /* Handles a heartbeat which shows that its sender and this node have both taken over. Returns whether the
  * heartbeat is of that kind; nothing else in it may be used then, because it refers to another log. */
 bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbeat, time_ns now,

@@ -2,6 +2,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/pair/pair.h"
+#include "table/arbiter.h"
 
 uint64_t pair_find_two_members(const struct core *core)
 {
@@ -29,4 +30,23 @@ bool pair_needs_two_voters(const struct core *core)
         }
     }
     return members != 0;
+}
+
+bool pair_needs_terms(const struct core *core)
+{
+    const struct table *table = core->table;
+
+    if (__builtin_popcountll(table->voters) != 2) {
+        return false;
+    }
+    if (table->voters == pair_find_two_members(core)) {
+        return true;
+    }
+    if (table->format < EPOCH_FORMAT || !RULE(P2_MEMBER)) {
+        return false;
+    }
+    /* A further member does not end a pair before it votes. Its lease needs the acks of both voters, so the
+     * promises of the node that takes over cover it. A long lease would outlast the wait of P5. */
+    bool has_arbiter = arbiter_is_named(&table->settings);
+    return table->pair.number != 0 || (has_arbiter && table->long_lease.phase == LONG_LEASE_NONE);
 }

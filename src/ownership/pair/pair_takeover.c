@@ -9,6 +9,9 @@
 #define START_GRACE_NS (2000 * MS)
 /* A node that could hold no VIP gives the other one this long to win at the arbiter. */
 #define UNABLE_DELAY_NS (2000 * MS)
+/* Switches that inspect ARP allow 15 frames a second by default, and a round of probes has two. */
+#define PROBE_ROUND_MAX_NS (200 * MS)
+#define PROBE_ROUNDS_PER_PROMISE 5
 #define ARBITER_RETRY_NS (1000 * MS)
 #define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)
 
@@ -180,10 +183,15 @@ void pair_handle_presence_event(struct core *core, const struct event *event)
     if (core->pair.solicited_at == 0) {
         return;
     }
-    if (event->presence.is_gateway) {
-        core->pair.gateway_replied_to = core->pair.solicited_at;
-    } else {
+    if (!event->presence.is_gateway) {
         core->pair.peer_replied_to = core->pair.solicited_at;
+        return;
+    }
+    core->pair.gateway_replied_to = core->pair.solicited_at;
+    /* If the lease has ended since the round, the other node may have taken over before the request left. */
+    if (core_is_leased(core, event->now) || pair_may_continue_alone(core, event->now)) {
+        core->pair.gateway_lease_from = core->pair.credited_at;
+        core->pair.gateway_lease_length = pair_get_gateway_lease_length(core);
     }
 }
 
@@ -203,34 +211,47 @@ static bool evaluate_probe_round(struct core *core, int peer)
     if (core->pair.absent_since == 0) {
         core->pair.absent_since = round;
     }
-    time_ns wait = RULE(P5_WAIT) ? core->table->pair.promise_ms * MS + slew_wait(core) : 0;
+    time_ns promise = core->table->pair.promise_ms * MS;
+    if (RULE(P5_TIMING)) {
+        promise = MAX(promise, pace_get_longest_promise(core));
+    }
+    time_ns wait = RULE(P5_WAIT) ? promise + slew_wait(core) : 0;
     return round - core->pair.absent_since >= wait;
+}
+
+static void begin_probe_round(struct core *core, int peer, time_ns now, struct actions *actions)
+{
+    time_ns previous = core->pair.solicited_at;
+    time_ns pause = core->table->pair.promise_ms * MS / PROBE_ROUNDS_PER_PROMISE;
+
+    /* A reply does not name its request, so it may be a late one to the previous round. */
+    bool is_reply_pending = previous != 0 && core->pair.gateway_replied_to != previous;
+    core->pair.credited_at = is_reply_pending ? previous : now;
+    core->pair.solicited_at = now;
+    core->pair.solicit_at = now + MIN(pause, PROBE_ROUND_MAX_NS);
+    core_act(actions, ACT_SOLICIT, core->table->nodes[peer].id);
+    core_deadline(actions, core->pair.solicit_at);
 }
 
 static void probe_gateway_and_take_over_if_due(struct core *core, int peer, time_ns now,
                                                struct actions *actions)
 {
     time_ns interval = core_interval(core);
-    bool is_leased = core_is_leased(core, now) || !RULE(P5_LEASE);
+    bool is_leased = core_is_leased(core, now) || pair_may_continue_alone(core, now) || !RULE(P5_LEASE);
 
     if (!is_leased || !is_due_or_set_timer(core->lease.supported + 3 * interval / 2, now, actions)) {
         core->pair.solicited_at = 0;
         core->pair.absent_since = 0;
         return;
     }
-    /* While the other node replies, the probes serve only to extend this node's lease, and can be less
-     * frequent. */
-    time_ns pause = core->pair.peer_replied_to == core->pair.solicited_at ? interval : interval / 2;
-    if (core->pair.solicited_at != 0 && !is_due_or_set_timer(core->pair.solicited_at + pause, now, actions)) {
+    if (!is_due_or_set_timer(core->pair.solicit_at, now, actions)) {
         return;
     }
     if (evaluate_probe_round(core, peer) && is_fit_to_take_over(core, now) &&
         core->pair.taken_number != core->table->pair.number) {
         core_act(actions, ACT_TAKE_OVER, 0)->number = core->table->pair.number;
     }
-    core->pair.solicited_at = now;
-    core_act(actions, ACT_SOLICIT, core->table->nodes[peer].id);
-    core_deadline(actions, now + interval / 2);
+    begin_probe_round(core, peer, now, actions);
 }
 
 /* -------------------------------------------------- Choosing what to do in each step of the state machine */
@@ -252,6 +273,7 @@ static void reset_state_for_new_takeover_terms(struct core *core)
         core->pair.ask_at = 0;
         core->pair.solicited_at = 0;
         core->pair.gateway_replied_to = 0;
+        core->pair.gateway_lease_from = 0;
         core->pair.absent_since = 0;
     }
 }

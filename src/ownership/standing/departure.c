@@ -28,6 +28,16 @@ static bool is_node_shutting_down(const struct core *core, int node)
     return member->leaving && member->leaving_run == core->hearing[node].last.run;
 }
 
+/* A drained node of a pair keeps its vote, so that it can take over. The other node does not depend on it,
+ * unlike the nodes of a cluster that has one or two voters and no takeover terms. */
+static bool does_drain_move_vote(const struct core *core)
+{
+    if (core->table->format >= EPOCH_FORMAT && pair_needs_terms(core) && RULE(P2_DRAIN)) {
+        return false;
+    }
+    return count_voters(core) <= DRAIN_VOTERS_MAX;
+}
+
 static bool is_node_stopping_or_drained(const struct core *core, int node, time_ns now)
 {
     if (!core_hears_node(core, node, now)) {
@@ -36,7 +46,7 @@ static bool is_node_stopping_or_drained(const struct core *core, int node, time_
     if (is_node_shutting_down(core, node)) {
         return true;
     }
-    return core->table->nodes[node].draining && count_voters(core) <= DRAIN_VOTERS_MAX;
+    return core->table->nodes[node].draining && does_drain_move_vote(core);
 }
 
 /* Returns the nodes other than `departing` that are healthy and are not about to stop. */

@@ -30,8 +30,8 @@ struct departure_step departure_get_next_step(const struct core *core, time_ns n
  * cluster keeps its majority without that node. */
 bool departure_is_pending(const struct core *core, int node, time_ns now);
 
-/* Returns whether draining `node` would hand its vote to another node, so that the majority survives its
- * stop. */
+/* Returns whether draining and stopping `node` would hand its vote to another node, so that the majority
+ * survives. */
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now);
 
 /* Returns whether promoting the standby `node` now would end a lease, because `node` does not ack this node's

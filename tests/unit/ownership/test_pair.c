@@ -19,7 +19,7 @@ static int set_up_pair_with_gateway(void **state)
         .format = FORMAT_LAST,
         .pair.terms = {.arbiter = PAIR_GATEWAY_ARBITER,
                        .gateway = {.family = 4, .bytes = {10, 0, 0, 254}},
-                       .promise_ms = 515},
+                       .promise_ms = 1000},
     };
 
     bed->table->format = FORMAT_LAST;
@@ -88,7 +88,7 @@ static void get_lease_from_other_node(struct bed *bed)
 static void test_node_takes_over_one_promise_time_after_first_gateway_probe(void **state)
 {
     get_lease_from_other_node(*state);
-    assert_in_range(run_until_takeover(*state, 110, 2000, true), 250 + 515, 250 + 515 + 100);
+    assert_in_range(run_until_takeover(*state, 110, 2000, true), 250 + 1000, 250 + 1000 + 200);
 }
 
 static void test_unanswered_gateway_probe_restarts_the_wait_for_takeover(void **state)
@@ -98,7 +98,7 @@ static void test_unanswered_gateway_probe_restarts_the_wait_for_takeover(void **
     get_lease_from_other_node(bed);
     assert_int_equal(run_until_takeover(bed, 110, 600, true), 0);
     assert_int_equal(run_until_takeover(bed, 600, 700, false), 0);
-    assert_in_range(run_until_takeover(bed, 700, 2000, true), 700 + 515, 700 + 515 + 100);
+    assert_in_range(run_until_takeover(bed, 700, 3000, true), 850 + 1000, 850 + 1000 + 200);
 }
 
 static void test_node_whose_lease_has_ended_does_not_take_over(void **state)
@@ -106,8 +106,20 @@ static void test_node_whose_lease_has_ended_does_not_take_over(void **state)
     struct bed *bed = *state;
 
     get_lease_from_other_node(bed);
-    assert_int_equal(run_until_takeover(bed, 110, 700, false), 0);
-    assert_int_equal(run_until_takeover(bed, 700, 3000, true), 0);
+    assert_int_equal(run_until_takeover(bed, 110, 1100, false), 0);
+    assert_int_equal(run_until_takeover(bed, 1100, 4000, true), 0);
+    assert_false(core_is_leased(bed->core, bed->now));
+}
+
+static void test_reply_after_the_end_of_the_lease_does_not_revive_it(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    assert_int_equal(run_until_takeover(bed, 110, 1060, false), 0);
+    bed->now += 100 * MS;
+    bed_step(bed, (struct event){.type = EV_PRESENCE, .presence.is_gateway = true});
+    assert_int_equal(run_until_takeover(bed, 1200, 4000, true), 0);
     assert_false(core_is_leased(bed->core, bed->now));
 }
 
@@ -159,6 +171,8 @@ static void test_nobody_has_a_lease_while_a_member_is_awaited(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_reply_after_the_end_of_the_lease_does_not_revive_it,
+                                        set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_nobody_has_a_lease_while_a_member_is_awaited,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_heartbeat_of_higher_epoch_ends_the_lease,
