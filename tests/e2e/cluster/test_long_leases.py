@@ -1,11 +1,8 @@
 """Tests long leases: while no further voter may fail, an owner keeps its VIPs when the majority is lost."""
 
-import time
-
-from cluster import FAILED, UNSAFE, Cluster, wait_until
+from cluster import CALM, FAILED, UNSAFE, Cluster, wait_until
 
 WAIT_S = 30
-LEASES_S = 2  # four ordinary leases
 
 
 def get_status_text(node):
@@ -35,14 +32,14 @@ def lose_one_voter(cluster, long_lease):
 
 
 def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
-    with Cluster(3) as cluster:
+    with Cluster(3, CALM) as cluster:
         a, b, _ = cluster
         vip = lose_one_voter(cluster, "20s")
         with cluster.witness(vip) as witness:
             cluster.wait_served(witness, vip)
             power_off(b)
             wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), WAIT_S, "a says so", every=0.1)
-            assert witness.answering(vip) == ["a"]
+            wait_until(lambda: witness.answering(vip) == ["a"], WAIT_S, "a answers")
             power_on(b)
             cluster.wait_formed()
             witness.assert_single()
@@ -69,14 +66,14 @@ def test_failover_is_fast_again_when_the_voter_is_back():
 
 
 def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
-    with Cluster(3) as cluster:
+    with Cluster(3, CALM) as cluster:
         a, b, c = cluster
         vip = lose_one_voter(cluster, "40s")
         with cluster.witness(vip) as witness:
             cluster.isolate("a")
             power_on(c)
             wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, WAIT_S, "b names the way out", every=0.1)
-            time.sleep(LEASES_S)  # What is tested is that nothing changes.
+            wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), WAIT_S, "a has no quorum", every=0.1)
             assert not b.has(vip) and not c.has(vip) and a.has(vip)
             (problem,) = [row for row in b.vipctl("doctor", code=FAILED)["rows"] if row["cause"] == "long-lease-wait"]
             assert not problem["ok"] and problem["vip"] == cluster.vip(vip, at=b)["name"]

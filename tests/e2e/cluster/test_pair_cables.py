@@ -63,3 +63,16 @@ def test_the_gateways_own_requests_extend_no_lease(gateway):
         filter_frames(pair.bridge, "p-a", "drop")
         wait_until(ask_until_b_holds, WAIT_S, "b takes over")
         assert not a.has(vip)
+
+
+def test_failover_behind_a_switch_that_limits_arp():
+    with serve_vip_on_a(GATEWAY) as (pair, vip):
+        a, b = pair
+        # Without a bound on the probes, their number would grow with the VIPs.
+        for number in range(1, 4):
+            pair.add_vip(pair.vip4(number))
+            pair.move(pair.vip4(number), a)
+        pair.move(vip, a)
+        filter_frames(pair.bridge, "p-b", "ether type arp limit rate over 15/second burst 15 packets drop")
+        pair.power_off(a)
+        wait_until(lambda: b.has(vip), WAIT_S, "b takes over")
