@@ -123,8 +123,11 @@ class Site:
     def _is_ready(self):
         if not all(client.is_served for client in self.clients.values()):
             return False
-        if any(self.find_holder(vip) != vip.home for vip in self.plan.vips):
-            self.console.try_vipctl("rebalance")  # Another node has passed the check first.
+        strays = [vip for vip in self.plan.vips if self.find_holder(vip) != vip.home]
+        for vip in strays:  # Another node has passed the check first, or the home has stalled.
+            self.console.try_vipctl("vip", "move", vip, "--to", vip.home, "--wait")
+            self.console.vipctl("vip", "set", vip, "--unpin")
+        if strays:
             return False
         status = self.console.read_status()
         is_complete = "pair" in status if self.plan.arbiter == "none" else status.get("survives")
