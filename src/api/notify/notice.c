@@ -257,6 +257,27 @@ static uint32_t count_moved_vips(const struct notice *notice)
     return n_moved;
 }
 
+/* Appends the most severe item to `title`, and counts the others. The ends of problems are left out. */
+static void write_worst_item(const struct notice *notice, struct buffer *title)
+{
+    const struct notice_item *worst = notice->items;
+    unsigned n_items = 0;
+
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->over && item->severity >= SEVERITY_WARNING) {
+            continue;
+        }
+        if (n_items == 0 || item->severity > worst->severity) {
+            worst = item;
+        }
+        n_items++;
+    }
+    buffer_print(title, "%.150s", worst->text);
+    if (n_items > 1) {
+        buffer_print(title, ", and %u more", n_items - 1);
+    }
+}
+
 static void write_notice_title(struct notice *notice)
 {
     const struct notice_item *outage = find_outage_item(notice);
@@ -266,7 +287,10 @@ static void write_notice_title(struct notice *notice)
     buffer_print(&title, "[%s] ", notice->view->table->cluster);
     if (notice->test) {
         buffer_print(&title, "test of notification %s", notice->receiver->name);
-        return;
+        if (notice->unheld == 0) {
+            return;
+        }
+        buffer_append(&title, "; "); /* No other message reports these VIPs before their recovery. */
     }
     if (notice->unheld > 0) {
         buffer_print(&title, "DOWN: %u VIP%s not held by any node", notice->unheld,
@@ -284,16 +308,7 @@ static void write_notice_title(struct notice *notice)
                          notice->moving == 0 ? "all are held" : "not all are held yet");
         }
     } else if (notice->n_items > 0) {
-        const struct notice_item *worst = notice->items;
-        for (unsigned i = 1; i < notice->n_items; i++) {
-            if (notice->items[i].severity > worst->severity) {
-                worst = &notice->items[i];
-            }
-        }
-        buffer_print(&title, "%.150s", worst->text);
-        if (notice->n_items > 1) {
-            buffer_print(&title, ", and %u more", notice->n_items - 1);
-        }
+        write_worst_item(notice, &title);
     }
 }
 

@@ -30,6 +30,16 @@ static void line_of(FILE *to, const struct command *command)
     text_wrap(to, command->summary, WIDTH, SUMMARY_AT);
 }
 
+static const char *get_option_help(const struct option_spec *option, const struct command *command)
+{
+    bool follows_maintenance = command != NULL && (command->run == run_maintenance_run || command->run == run_maintenance_resume);
+
+    if (follows_maintenance && streq(option->name, "timeout")) {
+        return "stop waiting after this time, while the maintenance continues (default: no limit)";
+    }
+    return option->help;
+}
+
 static void options_of(FILE *to, const struct option_spec *options, const struct command *command)
 {
     for (; options != NULL && options->name != NULL; options++) {
@@ -45,7 +55,7 @@ static void options_of(FILE *to, const struct option_spec *options, const struct
         } else {
             fprintf(to, "  %-*s ", OPTION_AT - 3, left);
         }
-        text_wrap(to, CLEAN(options->help), WIDTH, OPTION_AT);
+        text_wrap(to, CLEAN(get_option_help(options, command)), WIDTH, OPTION_AT);
     }
 }
 

@@ -15,11 +15,13 @@
 #include <cmocka.h>
 
 #include "api/notify/notices.h"
+#include "api_cluster.h"
 #include "base/secret.h"
 #include "base/utf8.h"
 #include "io/process/child.h"
 #include "notify/delivery_request.h"
 #include "ownership/core_state.h"
+#include "table/apply/apply.h"
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
 #include "table/command.h"
@@ -390,6 +392,38 @@ static void test_line_breaks_in_names_are_removed_from_notifications(void **stat
     assert_null(strpbrk(notice->items[0].text, "\r\n"));
     free(notice);
     free(table);
+}
+
+static void test_title_of_a_problem_leaves_out_recoveries(void **state)
+{
+    struct table *table = make_two_node_table();
+    struct receiver receiver = {.name = "ops", .severity = SEVERITY_CRITICAL};
+    const struct apply apply = {.table = table, .command = &(struct command){0}, .index = table->applied};
+
+    apply_add_simple_history_event(&apply, HISTORY_NOT_SERVING_END, "shop");
+    apply_add_simple_history_event(&apply, HISTORY_NOT_SERVING, "web");
+    struct notice *notice = compose_test_notification(table, &receiver);
+    assert_int_equal(notice->n_items, 2);
+    assert_string_equal(strstr(notice->title, "] ") + 2, notice->items[1].text);
+    free(notice);
+    free(table);
+}
+
+static void test_title_of_a_test_message_names_unheld_vips(void **state)
+{
+    struct cluster *cluster = cluster_open();
+    struct receiver receiver = {.name = "ops", .severity = SEVERITY_CRITICAL};
+
+    cluster_add_vip(cluster, "web", "192.0.2.1/24", 1); /* No node is in this subnet. */
+    cluster_pass(cluster, 1000);
+    append_history_entry(cluster->table, HISTORY_NOTIFY_TEST, SLOT_NONE, "ops");
+    receiver.end = cluster->table->n_history;
+    const struct api_view view = cluster_view(cluster);
+    struct notice *notice = notice_compose_message(&view, &receiver);
+    assert_true(notice->test && notice->unheld == 1);
+    assert_non_null(strstr(notice->title, "DOWN"));
+    free(notice);
+    cluster_close(cluster);
 }
 
 /* RFC 5322, section 2.1.1, recommends lines of at most 78 characters. Servers reject more than 998 bytes. */
@@ -773,6 +807,8 @@ int main(void)
         cmocka_unit_test(test_incomplete_delivery_request_is_rejected),
         cmocka_unit_test(test_only_loopback_hosts_count_as_local),
         cmocka_unit_test(test_line_breaks_in_names_are_removed_from_notifications),
+        cmocka_unit_test(test_title_of_a_problem_leaves_out_recoveries),
+        cmocka_unit_test(test_title_of_a_test_message_names_unheld_vips),
         cmocka_unit_test(test_mail_body_is_wrapped_at_78_columns),
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
         cmocka_unit_test(test_resolved_alert_is_dated_before_its_event),
