@@ -1,6 +1,7 @@
 /* The moves that lead to the wanted placement, and the reason of each. */
 
 #include "placement/plan_private.h"
+#include "table/refusal.h"
 #include "table/role.h"
 
 static enum reason reason_of(const struct plan *plan, int slot)
@@ -40,7 +41,7 @@ static enum reason reason_of(const struct plan *plan, int slot)
         (flags & PLAN_CROWDED) != 0 || (plan_size(plan, unit) > 1 && (flags & PLAN_EVENED) == 0)) {
         return REASON_PREFER;
     }
-    return REASON_REBALANCE;
+    return vip->obstacles.refusal.kind == REFUSAL_UNIT ? REASON_HEALTH : REASON_REBALANCE;
 }
 
 /* The move that the VIP needs, if any. */
@@ -131,6 +132,14 @@ static bool services_would_be_lost(const struct plan_input *input, const struct 
     return owner == SLOT_NONE || plan_in(input->excluded, owner) || can_forward_services(table, owner);
 }
 
+/* A node on which the VIP's units have failed does not replace a failed owner, even if they fail on that owner too. */
+static bool units_would_be_lost(const struct plan_input *input, const struct move *move)
+{
+    const struct vip *vip = &input->table->vips[move->vip];
+
+    return plan_in(input->excluded, vip->owner) && plan_in(vip_get_refusing_nodes(vip, REFUSAL_UNIT), move->to);
+}
+
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64])
 {
     uint64_t gone = input->excluded | input->drained;
@@ -151,7 +160,7 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
     }
     FOR_FIRST(move, moves, n) {
         bool has_place = move->to != SLOT_NONE && !would_be_lost(input->table, &input->table->vips[move->vip], move->to) &&
-                         !services_would_be_lost(input, move);
+                         !services_would_be_lost(input, move) && !units_would_be_lost(input, move);
 
         ret[move->vip / 64] &= ~((uint64_t)has_place << move->vip % 64);
     }

@@ -60,6 +60,23 @@ static int choose_fallback_node(const struct plan *plan, int unit, const struct 
     return node;
 }
 
+/* Returns whether a VIP whose units have failed stays, because no other node is left to be tried. */
+static bool stays_for_retry(const struct plan *plan, int unit, const struct vip *vip)
+{
+    if (!fallback_should_retry_on_owner(plan->table, vip) || may_try_another_node(plan, unit, vip) ||
+        plan_in(plan->input->excluded | plan->input->drained | plan->barred, vip->owner)) {
+        return false;
+    }
+    FOR_UNIT(slot, plan, unit) {
+        const struct vip *member = &plan->table->vips[slot];
+
+        if (member->owner != vip->owner || !provider_can_retry_on(plan->table, vip->owner, member)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 int plan_find_fallback_node(const struct plan *plan, int unit)
 {
     FOR_UNIT(slot, plan, unit) {
@@ -68,6 +85,9 @@ int plan_find_fallback_node(const struct plan *plan, int unit)
 
         if (can_vips_fall_back_to_node(plan, unit, node)) {
             return node;
+        }
+        if (stays_for_retry(plan, unit, vip)) {
+            return vip->owner;
         }
     }
     return SLOT_NONE;

@@ -8,6 +8,8 @@
 #include "table/serving.h"
 #include "table/units.h"
 
+#define PROVEN_AFTER_MS 30000 /* Units that fail this long after a move have probably worked on the node. */
+
 int fallback_get_trial_origin(const struct vip *vip)
 {
     return vip->fallback_node - 1;
@@ -37,6 +39,22 @@ static uint64_t get_unit_failures_unless_owner_fails(const struct vip *vip)
 bool fallback_has_failed_elsewhere(const struct vip *vip)
 {
     return provider_has_move_failed(vip) || get_unit_failures_unless_owner_fails(vip) != 0;
+}
+
+bool fallback_should_retry_on_owner(const struct table *table, const struct vip *vip)
+{
+    if (vip->owner == SLOT_NONE || vip->obstacles.refusal.kind != REFUSAL_UNIT) {
+        return false;
+    }
+    const struct node *owner = &table->nodes[vip->owner];
+
+    /* A drain leaves a VIP behind only if it works there. One that was failing already has nothing to lose.
+     */
+    if (owner->draining) {
+        return !owner->removing && vip->refusal_ms > owner->drained_ms;
+    }
+    return vip->refusal_ms > vip->moved_ms &&
+           (uint64_t)vip->refusal_ms - (uint64_t)vip->moved_ms > PROVEN_AFTER_MS;
 }
 
 uint64_t fallback_get_unit_failures(const struct vip *vip)

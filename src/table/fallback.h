@@ -16,6 +16,10 @@ int fallback_find_node_to_return_to(const struct vip *vip);
 /* Returns whether the VIP works on its owner, while its units or its attach program have failed elsewhere. */
 bool fallback_has_failed_elsewhere(const struct vip *vip);
 
+/* Returns whether the VIP's units fail on its owner, which is still more promising than the nodes on which
+ * they failed earlier. */
+bool fallback_should_retry_on_owner(const struct table *table, const struct vip *vip);
+
 /* Returns the other nodes that cannot run the VIP's units, provided that these run on the owner and no move
  * is on trial. Otherwise returns 0. */
 uint64_t fallback_get_unit_failures(const struct vip *vip);

@@ -20,6 +20,11 @@ int provider_get_node(const struct vip *vip)
 
 bool provider_can_fall_back_to(const struct table *table, int node, const struct vip *vip)
 {
+    return provider_can_retry_on(table, node, vip) && !has_bit(vip->refused, node);
+}
+
+bool provider_can_retry_on(const struct table *table, int node, const struct vip *vip)
+{
     if (node == SLOT_NONE) {
         return false;
     }
@@ -30,7 +35,7 @@ bool provider_can_fall_back_to(const struct table *table, int node, const struct
     if (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, node)) {
         return false;
     }
-    if (has_bit(vip_fails_at(vip), node)) {
+    if (has_bit(vip->unreached, node)) {
         return false;
     }
     const struct link *link = table_link_for(table, node, vip);

@@ -26,6 +26,9 @@ int provider_get_node(const struct vip *vip);
  * return to a drained node, but not to one that is shutting down. */
 bool provider_can_fall_back_to(const struct table *table, int node, const struct vip *vip);
 
+/* Works like provider_can_fall_back_to(), but accepts a node that has refused the VIP. */
+bool provider_can_retry_on(const struct table *table, int node, const struct vip *vip);
+
 /* Returns the nodes to which an attached VIP could not be moved. */
 uint64_t provider_get_failed_nodes(const struct vip *vip);
 

@@ -135,7 +135,11 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
     const char *owner = call->table->nodes[vip->owner].name;
     uint64_t failed_elsewhere = vip_get_refusing_nodes(vip, REFUSAL_UNIT) & ~(UINT64_C(1) << vip->owner) &
                                 ~blocked_find_nodes(call->table, slot);
+    const char *command = NULL;
 
+    if (failed_elsewhere != 0) {
+        command = api_format(call, "vipctl vip set %s --unit %s", vip->name, quote_unit_name(call, list));
+    }
     if (core_units_fail(call->core, slot)) {
         const char *fault = table_get_owner_checks(call->table, vip) != 0 ? "fails" : "is not running";
         api_add_finding(
@@ -146,25 +150,22 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
                               .vip = vip->name,
                               .since_ms = vip->refusal_ms,
                               .effect = "the VIP's service is down",
+                              .command = command,
                               .advice = api_format(call,
                                                    "journalctl -u vipd on %s names the unit and "
-                                                   "the reason; vipd retries automatically",
+                                                   "the reason; vipd retries on that node",
                                                    owner)});
     } else if (failed_elsewhere != 0) {
         const char *nodes = api_join_node_names(call, failed_elsewhere, NODES_MAX);
-        const char *command =
-            api_format(call, "vipctl vip set %s --unit %s", vip->name, quote_unit_name(call, list));
         api_add_finding(
             call, api_format(call, "a unit of VIP %s has failed on %s", vip->name, nodes),
-            &(struct finding){
-                .check = CATEGORY,
-                .cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
-                .vip = vip->name,
-                .effect = "the VIP moves there only if no other node can hold it",
-                .advice = api_format(
-                    call, "journalctl -u vipd on that node shows the reason; after the repair, run %s",
-                    command),
-                .command = command});
+            &(struct finding){.check = CATEGORY,
+                              .cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
+                              .vip = vip->name,
+                              .effect = "the VIP moves there only if no other node can hold it",
+                              .advice =
+                                  "repair the unit first; journalctl -u vipd on that node shows the reason",
+                              .command = command});
     }
 }
 

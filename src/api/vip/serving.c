@@ -17,11 +17,18 @@ struct diagnosis
     const char *command; /* shows the details */
 };
 
+/* An outage lasts while the units start on the next node, although the table has no fault of that node. */
+static bool is_starting_during_outage(const struct api_call *call, int slot)
+{
+    return call->table->vips[slot].unserved_since_ms != 0 && core_units_are_starting(call->core, slot);
+}
+
 static struct diagnosis diagnose_held_vip(const struct api_call *call, int slot)
 {
-    struct condition condition;
+    struct condition condition = {
+        .kind = CONDITION_UNITS_STARTING, .node = call->table->vips[slot].owner, .vip = slot};
 
-    if (!serving_find_condition(call->table, slot, &condition)) {
+    if (!serving_find_condition(call->table, slot, &condition) && !is_starting_during_outage(call, slot)) {
         return (struct diagnosis){.why = NULL};
     }
     return (struct diagnosis){.why = api_describe_condition(call, &condition, VIEW_SERVING),
@@ -81,7 +88,9 @@ void api_add_serving_finding(const struct api_call *call)
 
     serving_find_faulty_vips(call->table, faulty);
     FOR_VIPS(slot, vip, call->table) {
-        if (!bitset_test(faulty, slot) || !is_held_and_selected(call, slot)) {
+        bool is_down = bitset_test(faulty, slot) || is_starting_during_outage(call, slot);
+
+        if (!is_down || !is_held_and_selected(call, slot)) {
             continue;
         }
         if (n_vips == 0) {

@@ -4,7 +4,12 @@
 
 #include <assert.h>
 
+#include "base/backoff.h"
 #include "base/base.h"
+
+/* Units that have not passed in time keep running this much longer. Only a restart reads a repaired
+ * configuration, and the time grows so that a slow application can finish its start. */
+static const struct backoff RESTART = {.first_ms = 30000, .max_delay_ms = 3600000};
 
 static void record_run_during_start(struct unit_health *health, int check, const struct check_spec *spec,
                                     bool has_succeeded, uint64_t now_ms)
@@ -12,9 +17,14 @@ static void record_run_during_start(struct unit_health *health, int check, const
     uint64_t bit = UINT64_C(1) << check;
 
     if (!has_succeeded) {
+        uint64_t due_ms = health->since_ms + MAX(UNIT_HEALTH_START_MS, spec->fall * spec->every_ms);
+
         health->streaks[check] = 0;
-        if (now_ms - health->since_ms >= MAX(UNIT_HEALTH_START_MS, spec->fall * spec->every_ms)) {
+        if (now_ms >= due_ms) {
             health->failed |= bit;
+        }
+        if (now_ms >= due_ms + backoff_delay_ms(RESTART, health->n_failed_starts + 1)) {
+            health->is_overdue = true;
         }
         return;
     }
@@ -46,7 +56,7 @@ bool unit_health_record_run(struct unit_health *health, int check, const struct 
 
 enum unit_verdict unit_health_get_verdict(const struct unit_health *health)
 {
-    if ((health->failed & health->passed) != 0) {
+    if ((health->failed & health->passed) != 0 || health->is_overdue) {
         return UNIT_VERDICT_BROKEN;
     }
     if (health->failed != 0) {

@@ -14,16 +14,18 @@ enum unit_verdict
     UNIT_VERDICT_STARTING,     /* A check has not passed yet. */
     UNIT_VERDICT_HEALTHY,      /* All checks pass, or there are none. */
     UNIT_VERDICT_NEVER_PASSED, /* A check has not passed in time. It may still do so. */
-    UNIT_VERDICT_BROKEN,       /* A check has passed, and then failed. This verdict is final. */
+    UNIT_VERDICT_BROKEN,       /* A check has failed after passing, or is overdue. This verdict is final. */
 };
 
-/* To begin, the caller sets the first three members, and zeroes the others. Sets have a bit for each slot. */
+/* To begin, the caller sets the first four members, and zeroes the others. Sets have a bit for each slot. */
 struct unit_health
 {
     uint64_t checks;
     uint64_t changed; /* the log index of the newest definition among these checks */
     uint64_t since_ms;
-    uint64_t passed; /* the checks that have had `rise` successful runs in a row */
+    uint32_t n_failed_starts; /* the number of starts in a row after which a check was overdue */
+    bool is_overdue;          /* A check has not passed for so long that the units need a restart. */
+    uint64_t passed;          /* the checks that have had `rise` successful runs in a row */
     uint64_t failed;
     uint8_t streaks[CHECKS_MAX]; /* consecutive successes until the check has passed, and then failures */
 };

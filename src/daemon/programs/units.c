@@ -43,6 +43,7 @@ struct unit_list
     bool has_failed;
     bool is_recovering; /* The units are stopped after a failure. */
     uint16_t n_failures;
+    uint32_t n_failed_starts; /* see struct unit_health */
     uint64_t failed_ms;
     uint64_t active_since_ms;
     uint64_t stopping_since_ms;
@@ -175,6 +176,7 @@ static void add_units_of_vip(struct units *units, int slot, const struct vip *vi
         list.moved = vip->moved;
         list.transition_since_ms = 0;
         list.has_failed = false;
+        list.n_failed_starts = 0;
         list.is_recovering = false;
         list.is_reported = false;
     }
@@ -453,6 +455,9 @@ static void detect_unit_failure(struct units *units, struct unit_list *list)
     } else if (unit_health_get_verdict(&list->health) != UNIT_VERDICT_BROKEN) {
         return;
     }
+    if (list->health.is_overdue) {
+        list->n_failed_starts++;
+    }
     list->n_failures = backoff_count_failure(RETRY, list->n_failures, now_ms - list->failed_ms);
     list->failed_ms = now_ms;
     list->is_recovering = true;
@@ -522,8 +527,10 @@ static enum unit_verdict update_health(const struct units *units, struct unit_li
         changed = MAX(changed, units->context->table->checks[check].changed);
     }
     if (list->health.checks != checks || list->health.changed != changed) {
-        list->health =
-            (struct unit_health){.checks = checks, .changed = changed, .since_ms = daemon_now_ms()};
+        list->health = (struct unit_health){.checks = checks,
+                                            .changed = changed,
+                                            .since_ms = daemon_now_ms(),
+                                            .n_failed_starts = list->n_failed_starts};
     }
     return unit_health_get_verdict(&list->health);
 }
@@ -539,13 +546,14 @@ static void update_units_that_should_run(struct units *units, struct unit_list *
     }
     enum unit_verdict verdict = update_health(units, list);
     if (verdict == UNIT_VERDICT_NEVER_PASSED) {
-        /* The units keep running. A restart would help neither a slow application nor a wrong check. */
+        /* The units keep running for a while, because the application may only be slow. */
         list->has_failed = true;
     }
     if (verdict != UNIT_VERDICT_HEALTHY) {
         list->active_since_ms = 0;
         return;
     }
+    list->n_failed_starts = 0;
     if (list->active_since_ms == 0) {
         list->active_since_ms = daemon_now_ms();
     }

@@ -99,8 +99,9 @@ void homes_moves(struct core *core, uint32_t n)
     for (uint32_t i = 0; i < n; i++) {
         const struct move *move = &core->lead.moves[i];
         int8_t *home = &core->lead.homes[move->vip];
+        bool must_not_return = move->reason == REASON_REBALANCE || core_units_fail(core, move->vip);
 
-        if (move->reason == REASON_REBALANCE && core->table->vips[move->vip].owner == *home) {
+        if (must_not_return && core->table->vips[move->vip].owner == *home) {
             *home = SLOT_NONE;
         }
     }

@@ -17,6 +17,7 @@
 #include "table/provider.h"
 #include "table/resting.h"
 #include "table/role.h"
+#include "table/units.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
 #define PLANNED_AT_ONCE 32768 /* VIPs times nodes: the planner takes a few hundred nanoseconds for each, and leases wait */
@@ -504,6 +505,17 @@ static bool is_any_move_on_trial(const struct table *table)
     return false;
 }
 
+/* Returns whether a VIP with units has not begun its return yet. A slow disk on its node, for example, delays that. */
+static bool is_any_return_pending(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip->home != 0 && units_follow_vip(table, vip) && table_may_own(table, vip->home - 1, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns whether a VIP's units fail on a node whose turn is over. The same command would break the next node too. */
 static bool has_command_broken_units(const struct table *table, char ret_why[192])
 {
@@ -531,13 +543,36 @@ static bool stop_before_step(struct core *core, int at, const char *why, struct 
     return true;
 }
 
+/* Ends or stops a maintenance whose turns are over, once the VIPs that return to the last node have shown whether their units run. */
+static bool propose_verdict(struct core *core, time_ns now, struct actions *actions)
+{
+    char why[192] = "";
+
+    if (!has_command_broken_units(core->table, why) && is_any_move_on_trial(core->table)) {
+        if (now < core->lead.maintenance.since + core->table->maintenance.return_ms * MS) {
+            return false;
+        }
+        TEXT_COPY(why, "the units of a VIP have not started in time after the last node's turn");
+    }
+    struct maintenance_command *verdict = command(core, MAINTENANCE_STOP);
+    TEXT_COPY(verdict->why, why);
+    leader_propose(core, actions);
+    return true;
+}
+
 static bool begin_next(struct core *core, time_ns now, struct actions *actions)
 {
     const struct maintenance *m = &core->table->maintenance;
     int at = next_step(core);
     char why[192];
 
-    if (m->state != MAINTENANCE_RUNNING || at == SLOT_NONE) {
+    if (is_any_return_pending(core->table) && now < core->lead.maintenance.since + PATIENCE) {
+        return false;
+    }
+    if (at == SLOT_NONE) {
+        return propose_verdict(core, now, actions);
+    }
+    if (m->state != MAINTENANCE_RUNNING) {
         return false;
     }
     /* Only the VIPs that return to the previous node show whether their units still run there. */

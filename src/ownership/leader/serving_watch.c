@@ -5,10 +5,13 @@
 #include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/serving.h"
+#include "table/units.h"
 
 #define FAULT_GRACE_NS (SERVING_GRACE_MS * MS)
 /* While a role moves, no server passes its check for a few intervals. */
 #define ROLE_GRACE_NS (10000 * MS)
+/* After a failure, units need time to start on the next node, and to pass their checks. */
+#define START_GRACE_NS (5000 * MS)
 /* systemd calls a simple service active before it has read its configuration, so it must stay up this long.
  */
 #define TRIAL_NS (2000 * MS)
@@ -19,7 +22,25 @@ static bool is_started(const struct core *core, int slot, time_ns now)
     return state_held(core, slot, now) && !core_units_are_starting(core, slot);
 }
 
-/* Notes since when each VIP has had a fault. That time outlasts moves to nodes on which the VIP fails too. */
+/* Returns whether the VIP has units, and this node has not seen them run since the VIP's last move. */
+static bool awaits_first_start(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    return units_follow_vip(core->table, vip) && core->serving.trials[slot].moved != vip->moved;
+}
+
+/* A VIP usually leaves a node whose units fail before the next scan, which therefore finds no fault. */
+static bool is_starting_after_failure(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    return vip->prev != SLOT_NONE && has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), vip->prev) &&
+           awaits_first_start(core, slot);
+}
+
+/* Notes since when each VIP has had a fault, or has been waiting for a start that may yet fail. That time
+ * outlasts moves to nodes on which the VIP fails too. */
 static void update_fault_times(struct core *core, time_ns now)
 {
     bool is_new_term = core->serving.term != core->lead.term;
@@ -32,7 +53,7 @@ static void update_fault_times(struct core *core, time_ns now)
         bool is_faulty = bitset_test(core->serving.faulty, slot);
 
         if (*since == 0) {
-            if (is_faulty && state_held(core, slot, now)) {
+            if ((is_faulty || awaits_first_start(core, slot)) && state_held(core, slot, now)) {
                 *since = now;
             }
         } else if (is_new_term || vip->owner == SLOT_NONE || (!is_faulty && is_started(core, slot, now))) {
@@ -48,8 +69,11 @@ static bool has_outage_begun(const struct core *core, int slot, time_ns now)
     if (since == 0 || now < since + FAULT_GRACE_NS || core->table->vips[slot].unserved_since_ms != 0) {
         return false;
     }
-    if (!bitset_test(core->serving.faulty, slot) || !state_held(core, slot, now)) {
+    if (!state_held(core, slot, now)) {
         return false;
+    }
+    if (!bitset_test(core->serving.faulty, slot)) {
+        return now >= since + START_GRACE_NS && is_starting_after_failure(core, slot);
     }
     return now >= since + ROLE_GRACE_NS || !serving_lacks_role(core->table, slot);
 }
@@ -94,13 +118,13 @@ static bool is_on_trial(const struct vip *vip)
            has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), vip->owner);
 }
 
-/* Notes since when the units of each VIP on trial have been running. */
+/* Notes since when the units of each VIP have been running. */
 static void update_trials(struct core *core, time_ns now)
 {
     FOR_VIPS(slot, vip, core->table) {
         struct trial *trial = &core->serving.trials[slot];
 
-        if (!is_on_trial(vip)) {
+        if (!is_on_trial(vip) && !units_follow_vip(core->table, vip)) {
             continue;
         }
         if (!is_started(core, slot, now) || core_units_fail(core, slot)) {
@@ -164,8 +188,8 @@ bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *act
     if (core->table->format < SERVING_FORMAT) {
         return false;
     }
-    update_fault_times(core, now);
     update_trials(core, now);
+    update_fault_times(core, now);
     for (int change = 0; change < SERVING_CHANGES_N; change++) {
         if (propose_change(core, (enum serving_change)change, now, actions)) {
             return true;

@@ -10,6 +10,8 @@
 #include "table/detail.h"
 #include "table/refusal.h"
 #include "table/resting.h"
+#include "table/serving.h"
+#include "table/units.h"
 
 #define BIT(state) (1u << (state))
 #define SSH_CONNECTION_LOST_STATUS 255
@@ -134,17 +136,36 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
     set_draining(apply, node, true);
 }
 
+static bool are_all_turns_over(const struct maintenance *m)
+{
+    FOR_FIRST(step, m->steps, m->n_steps) {
+        if (step->state == STEP_WAITING) {
+            return false;
+        }
+    }
+    return m->at == SLOT_NONE;
+}
+
+/* Returns whether a VIP with units is to return to the node. The leader then ends the maintenance after that move's trial. */
+static bool awaits_trial_on(const struct table *table, int node)
+{
+    if (table->format < SERVING_FORMAT || table->maintenance.force) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->home == node + 1 && units_follow_vip(table, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void end_if_last(const struct apply *apply)
 {
     struct maintenance *m = of(apply);
 
-    if (m->at != SLOT_NONE) {
-        return; /* who was removed was to come later */
-    }
-    FOR_FIRST(step, m->steps, m->n_steps) {
-        if (step->state == STEP_WAITING) {
-            return;
-        }
+    if (!are_all_turns_over(m)) {
+        return;
     }
     m->state = MAINTENANCE_DONE;
     m->ended_ms = apply->command->at_ms;
@@ -215,7 +236,7 @@ static void enter(const struct apply *apply, int at, enum step_state to)
         m->at = SLOT_NONE;
     }
     changed(apply);
-    if (to == STEP_DONE) {
+    if (to == STEP_DONE && !awaits_trial_on(apply->table, step->node)) {
         end_if_last(apply);
     }
 }
@@ -323,8 +344,14 @@ static void stop(const struct apply *apply, const struct maintenance_command *c)
 {
     struct maintenance *m = of(apply);
 
-    if (m->state != MAINTENANCE_RUNNING || m->at != SLOT_NONE) {
+    /* After the last turn, this entry is the leader's verdict: without a reason to stop, the maintenance is done. */
+    bool is_verdict = are_all_turns_over(m) && m->state != MAINTENANCE_STOPPED;
+    if (!is_verdict && (m->state != MAINTENANCE_RUNNING || m->at != SLOT_NONE)) {
         return stale(apply);
+    }
+    if (is_verdict && c->why[0] == '\0') {
+        changed(apply);
+        return end_if_last(apply);
     }
     m->state = MAINTENANCE_STOPPED;
     memcpy(m->why, c->why, sizeof m->why);

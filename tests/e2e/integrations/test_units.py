@@ -349,6 +349,16 @@ def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene
     assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
 
 
+@pytest.mark.release
+def test_an_application_that_never_passes_its_check_is_restarted(scene):
+    scene.a.write("/root/checked.hangs", "")
+    scene.c.vipctl("check", "add", "starts", "--file", "/run/checked/ok", "--scope", "owner")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "checked", "--require", "starts")
+    scene.wait_doctor_says("checked.service fails there")
+    scene.a.path("/root/checked.hangs").unlink()
+    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], 30 + PATIENCE_S, "the VIP is serving", every=1)
+
+
 def test_a_check_of_the_vips_own_unit_does_not_prevent_a_failover(scene):
     scene.c.vipctl("check", "add", "active", "--unit", "app")
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", "app", "--require", "active", "--wait")
@@ -387,14 +397,16 @@ def test_a_planned_move_whose_unit_fails_is_undone(scene):
         scene.c.vipctl("undrain", "a", "--wait")
 
 
-def test_a_maintenance_stops_after_the_node_whose_unit_it_broke(scene):
+@pytest.mark.parametrize(("nodes", "states"), [("a,b,c", ["done", "waiting", "waiting"]), ("a", ["done"])], ids=["first", "last"])
+def test_a_maintenance_stops_after_the_node_whose_unit_it_broke(scene, nodes, states):
     scene.add_vip_on_a()
     scene.c.vipctl("leader", "transfer", "c", "--wait")
-    done = scene.a.run("vipctl", "maintenance", "run", "--yes", "--settle", "0s", "--", "touch", "/root/app.broken", check=False)
+    options = ("--yes", "--nodes", nodes, "--settle", "0s")
+    done = scene.a.run("vipctl", "maintenance", "run", *options, "--", "touch", "/root/app.broken", check=False)
     status = json.loads(scene.c.run("vipctl", "maintenance", "status", "-o", "json", check=False).stdout)
     scene.c.run("vipctl", "maintenance", "abort", check=False)
     assert done.returncode != 0
-    assert [row["state"] for row in status["nodes"]] == ["done", "waiting", "waiting"]
+    assert [row["state"] for row in status["nodes"]] == states
     assert scene.find_hosts_running() == ["b"]
 
 

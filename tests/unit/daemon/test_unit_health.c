@@ -50,12 +50,25 @@ static void test_long_interval_extends_the_start_and_a_failure_is_reported_once(
     assert_false(unit_health_record_run(&health, 0, &spec, false, 60001));
 }
 
+static void test_application_that_never_passes_is_restarted(void **state)
+{
+    struct unit_health health = {.checks = 1};
+
+    assert_int_equal(record_runs(&health, 0, "-", 39999), UNIT_VERDICT_NEVER_PASSED);
+    assert_int_equal(record_runs(&health, 0, "-", 40000), UNIT_VERDICT_BROKEN);
+
+    health = (struct unit_health){.checks = 1, .n_failed_starts = 2};
+    assert_int_equal(record_runs(&health, 0, "-", 129999), UNIT_VERDICT_NEVER_PASSED);
+    assert_int_equal(record_runs(&health, 0, "-", 130000), UNIT_VERDICT_BROKEN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_consecutive_runs_count_and_all_checks_must_pass),
         cmocka_unit_test(test_slow_application_fails_and_recovers),
         cmocka_unit_test(test_long_interval_extends_the_start_and_a_failure_is_reported_once),
+        cmocka_unit_test(test_application_that_never_passes_is_restarted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,246 @@
+/* Tests what the leader does and reports when the systemd units of a VIP fail on one node after another. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "api/request/call.h"
+#include "api/vip/serving.h"
+#include "api_cluster.h"
+#include "ownership/view/lost_vips.h"
+#include "table/serving.h"
+#include "table/vip_texts.h"
+#include "wire/value.h"
+
+enum
+{
+    NODE_B = 1,
+    NODE_C = 2,
+};
+
+static struct cluster *cluster;
+static struct vip *web;
+
+/* The VIP runs on b, and may move to c. */
+static int setup(void **state)
+{
+    cluster = cluster_open();
+    cluster->table->format = SERVING_FORMAT;
+    cluster_add_vip(cluster, "web", "10.0.0.50/24", NODE_B);
+    assert_true(
+        table_set_vip_strings(cluster->table, 0, &(struct vip_texts){.unit = "app.service"}, VIP_SET_UNIT));
+    cluster_pass(cluster, 1000);
+    web = &cluster->table->vips[0];
+    web->settings.nodes |= 1u << NODE_C;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    cluster_close(cluster);
+    return 0;
+}
+
+static void commit(struct command command)
+{
+    command.at_ms = cluster_view(cluster).wall_ms;
+    cluster_entry(cluster, &command);
+    cluster_pass(cluster, 500);
+}
+
+static void fail_units_on(int8_t node)
+{
+    struct conflict_item item = {.moved = web->moved, .obstacles.refusal.kind = REFUSAL_UNIT};
+
+    assert_int_equal(web->owner, node);
+    commit((struct command){
+        .type = COMMAND_CONFLICT,
+        .conflict = {.node = node, .id = cluster->table->nodes[node].id, .n_items = 1, .items = &item}});
+}
+
+static void drain(int8_t node)
+{
+    commit((struct command){.type = COMMAND_DRAIN,
+                            .drain = {.node = node, .id = cluster->table->nodes[node].id, .on = true}});
+}
+
+static bool is_shown_as_serving(void)
+{
+    struct value_arena arena;
+    const struct api_view view = cluster_view(cluster);
+    const struct api_call call = API_INTERNAL_CALL(&view, &arena);
+
+    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
+    struct value *row = value_row(&arena, "name %s", web->name);
+    api_put_serving(&call, row, 0, true);
+    bool is_serving = value_get_bool(row, "serving", false);
+    value_arena_close(&arena);
+    return is_serving;
+}
+
+static uint32_t sum_outages_ms(void)
+{
+    uint32_t sum_ms = 0;
+
+    FOR_FIRST(entry, cluster->table->history, cluster->table->n_history) {
+        if (entry->kind == HISTORY_OUTAGE) {
+            sum_ms += entry->took_ms;
+        }
+    }
+    return sum_ms;
+}
+
+static void test_crash_after_an_undone_drain_is_retried_in_place(void **state)
+{
+    drain(NODE_B);
+    fail_units_on(NODE_C);
+    cluster_pass(cluster, 3000);
+    fail_units_on(NODE_B);
+    assert_int_equal(web->owner, NODE_B);
+}
+
+static void test_crash_on_the_only_working_node_is_no_occasion_to_rebalance(void **state)
+{
+    cluster_add_vip(cluster, "mail", "10.0.0.51/24", NODE_C);
+    fail_units_on(NODE_B);
+    cluster_pass(cluster, 60000);
+    fail_units_on(NODE_C);
+    cluster_pass(cluster, 3000);
+    assert_int_equal(web->owner, NODE_C);
+}
+
+static void test_drain_moves_a_vip_that_already_fails_everywhere(void **state)
+{
+    fail_units_on(NODE_B);
+    fail_units_on(NODE_C);
+    drain(NODE_C);
+    assert_int_equal(web->owner, NODE_B);
+}
+
+static void test_units_that_fail_everywhere_are_not_redundant(void **state)
+{
+    static struct plan_scratch scratch;
+    uint64_t lost[VIPS_MAX / 64];
+
+    fail_units_on(NODE_B);
+    fail_units_on(NODE_C);
+    assert_int_equal(
+        lost_vips_find(cluster->core, NODE_C, cluster->now, &scratch, cluster->scratch->moves, lost), 1);
+}
+
+static void test_move_from_the_last_node_names_the_failure(void **state)
+{
+    cluster_add_vip(cluster, "mail", "10.0.0.51/24", NODE_C);
+    fail_units_on(NODE_B);
+    fail_units_on(NODE_C);
+    cluster_pass(cluster, 3000);
+    assert_int_equal(web->owner, NODE_B);
+    assert_int_equal(web->reason, REASON_HEALTH);
+    assert_int_equal(web->cause.kind, CONDITION_UNIT_FAILED);
+}
+
+static void test_outage_spans_the_attempts(void **state)
+{
+    cluster->starts_units[NODE_C] = true;
+    drain(NODE_B);
+    cluster_pass(cluster, 10000);
+    assert_int_equal(web->unserved_since_ms, 0); /* A slow start is no failure. */
+
+    cluster->starts_units[NODE_B] = true;
+    fail_units_on(NODE_C);
+    cluster_pass(cluster, 1000);
+    assert_int_not_equal(web->unserved_since_ms, 0);
+    assert_false(is_shown_as_serving());
+
+    cluster->starts_units[NODE_B] = false;
+    cluster_pass(cluster, 1000);
+    assert_true(is_shown_as_serving());
+    assert_in_range(sum_outages_ms(), 11000, 13000);
+}
+
+static void test_quick_failover_and_later_starts_are_no_outage(void **state)
+{
+    cluster->starts_units[NODE_C] = true;
+    fail_units_on(NODE_B);
+    cluster_pass(cluster, 3000);
+    cluster->starts_units[NODE_C] = false;
+    cluster_pass(cluster, 1000);
+    cluster->starts_units[NODE_C] = true;
+    cluster_pass(cluster, 10000);
+    assert_true(is_shown_as_serving());
+    assert_int_equal(sum_outages_ms(), 0);
+}
+
+static void commit_maintenance_of_b(enum maintenance_op op)
+{
+    commit((struct command){.type = COMMAND_MAINTENANCE,
+                            .maintenance = {.op = op,
+                                            .run = cluster->table->maintenance.run,
+                                            .runner = 1,
+                                            .drain_ms = 10000,
+                                            .return_ms = 10000,
+                                            .words = "true",
+                                            .words_size = sizeof "true",
+                                            .n_nodes = 1,
+                                            .nodes = {NODE_B},
+                                            .ids = {cluster->table->nodes[NODE_B].id}}});
+}
+
+static void maintain_b_until_the_vip_returns(void)
+{
+    commit_maintenance_of_b(MAINTENANCE_BEGIN);
+    cluster_pass(cluster, 4000);
+    commit_maintenance_of_b(MAINTENANCE_CLAIM);
+    commit_maintenance_of_b(MAINTENANCE_END);
+    assert_int_equal(web->owner, NODE_B);
+    assert_int_equal(cluster->table->maintenance.state, MAINTENANCE_RUNNING);
+}
+
+static void test_maintenance_stops_if_the_last_return_fails(void **state)
+{
+    maintain_b_until_the_vip_returns();
+    fail_units_on(NODE_B);
+    cluster_pass(cluster, 4000);
+    assert_int_equal(cluster->table->maintenance.state, MAINTENANCE_STOPPED);
+    commit_maintenance_of_b(MAINTENANCE_RESUME);
+    assert_int_equal(cluster->table->maintenance.state, MAINTENANCE_DONE);
+}
+
+static void test_maintenance_stops_if_the_last_return_hangs(void **state)
+{
+    cluster->starts_units[NODE_B] = true;
+    maintain_b_until_the_vip_returns();
+    cluster_pass(cluster, 11000);
+    assert_int_equal(cluster->table->maintenance.state, MAINTENANCE_STOPPED);
+}
+
+static void test_paused_maintenance_ends_after_the_last_return(void **state)
+{
+    maintain_b_until_the_vip_returns();
+    commit_maintenance_of_b(MAINTENANCE_PAUSE);
+    cluster_pass(cluster, 4000);
+    assert_int_equal(cluster->table->maintenance.state, MAINTENANCE_DONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_crash_after_an_undone_drain_is_retried_in_place, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_crash_on_the_only_working_node_is_no_occasion_to_rebalance,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drain_moves_a_vip_that_already_fails_everywhere, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_units_that_fail_everywhere_are_not_redundant, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_move_from_the_last_node_names_the_failure, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_outage_spans_the_attempts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_quick_failover_and_later_starts_are_no_outage, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_fails, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_hangs, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_paused_maintenance_ends_after_the_last_return, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
