@@ -117,6 +117,30 @@ static void add_unfinished_takeover_problem(const struct api_call *call, struct 
         finding);
 }
 
+/* Returns whether the running nodes elect no leader, although this node's table makes them a majority. The
+ * voters may have changed while this node was away. */
+static bool is_election_stuck(const struct api_call *call, uint64_t others)
+{
+    const struct api_daemon *daemon = call->daemon;
+    uint64_t absent = daemon->unconnected | (others & ~daemon->heard & ~daemon->connected);
+
+    return daemon->is_election_overdue && daemon->unconnected != 0 &&
+           __builtin_popcountll(call->table->voters & ~absent) >= majority_of(call->table->voters);
+}
+
+static void add_stuck_election_problem(const struct api_call *call, struct finding *finding)
+{
+    const char *names = api_join_node_names(call, call->daemon->unconnected, LISTED_SILENT_NODES_MAX);
+
+    finding->effect = "All VIPs may be down. This node's list of voters may be outdated.";
+    finding->advice = "Start the nodes that are down, or repair the network.";
+    advise_takeover(call, call->daemon->unconnected, finding);
+    api_add_finding(call,
+                    api_format(call, "%s has no quorum%s: it finds no leader, and does not reach %s",
+                               call->daemon->node, api_format_since_time(call, finding->since_ms), names),
+                    finding);
+}
+
 /* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
  * and the way out. `others` are the slots of all other nodes. If this node listens at the wrong address, or
  * only UDP is blocked, another problem already gives the remedy. */
@@ -137,6 +161,10 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     }
     if ((call->table->epoch.awaited & daemon->unconnected) != 0) {
         add_unfinished_takeover_problem(call, &finding);
+        return;
+    }
+    if (!has_wrong_address && is_election_stuck(call, others)) {
+        add_stuck_election_problem(call, &finding);
         return;
     }
     if (n_reached >= n_needed) {
@@ -162,7 +190,7 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
         finding.advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
                          "and UDP to vipd's port (7400 by default). If the voters are lost for good, create "
                          "a cluster of one node with vipd --recover (see docs/repair/recovery.md).";
-        advise_takeover(call, silent | daemon->unconnected, &finding);
+        advise_takeover(call, (silent & ~daemon->connected) | daemon->unconnected, &finding);
     }
     api_add_finding(call,
                     api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
@@ -208,7 +236,8 @@ static void diagnose_lost_quorum(const struct api_call *call)
             others |= 1ull << slot;
         }
     }
-    if (!has_wrong_address) {
+    /* A node that has had no leader since its start sends no heartbeats, whatever the firewalls allow. */
+    if (!has_wrong_address && !is_election_stuck(call, others)) {
         FOR_BITS(slot, others & daemon->connected) {
             api_add_problem(call, "node", PROBLEM_UDP_BLOCKED,
                             "allow UDP to vipd's port (7400 by default); check this node's firewall first",

@@ -510,6 +510,9 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
     const struct table *table = notifications->context->table;
     int slot = table_receiver_by_name(table, value_get_string(request->args, "name", ""));
 
+    if (quorum_alert_receive_report(notifications->quorum_alert, request->args)) {
+        return;
+    }
     if (slot == SLOT_NONE) {
         return;
     }

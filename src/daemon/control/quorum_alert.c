@@ -5,10 +5,14 @@
 #include <string.h>
 
 #include "base/backoff.h"
+#include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
 
 #define POLL_INTERVAL_MS 250u
 #define ALERT_DELAY_MS 10000u /* An election or an arbiter's takeover is over by then. */
+#define TURN_MS 4000u         /* how long a node waits for the report of another sender */
+#define REPORT_INTERVAL_MS 1000u
+#define REPORT_ARENA_BYTES 8192
 #define RETRY_FIRST_MS 5000u
 #define RETRY_MAX_MS 600000u
 
@@ -21,6 +25,14 @@ struct alert_delivery
     struct child *child;
     uint32_t n_failures;
     uint64_t next_attempt_ms;
+    uint64_t next_report_ms;
+};
+
+/* The last report that another node has alerted a receiver. */
+struct alert_report
+{
+    uint64_t created_index;
+    uint64_t expires_ms;
 };
 
 struct quorum_alert
@@ -33,6 +45,7 @@ struct quorum_alert
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
     struct alert_delivery deliveries[RECEIVERS_MAX];
+    struct alert_report reports[RECEIVERS_MAX];
 };
 
 struct quorum_alert *quorum_alert_new(const struct context *context, const struct members *members,
@@ -92,7 +105,7 @@ static void send_message(struct quorum_alert *alert, int slot)
 
     view_use_stored_state(alert->view, &view);
     if (view.table->receivers[slot].created != delivery->created_index) {
-        return; /* Enough voters are connected, so the node is about to apply its log. */
+        return; /* The view does not show the stored state. */
     }
     AUTO_FREE struct notice *notice = notice_compose_quorum_message(&view, &view.table->receivers[slot],
                                                                     alert->lost_wall_ms, delivery->is_firing);
@@ -107,17 +120,64 @@ static void send_message(struct quorum_alert *alert, int slot)
     }
 }
 
-/* Of the nodes that are connected with each other, only the one with the lowest id sends the message. */
-static bool is_sender(const struct quorum_alert *alert, const struct table *table)
+static bool is_possible_sender(const struct quorum_alert *alert, uint64_t id)
 {
     const struct peers *peers = members_peers(alert->members);
 
+    return id != alert->context->self && peers_is_connected(peers, id) &&
+           peers_protocol(peers, id) >= EPOCH_FORMAT;
+}
+
+/* Connected nodes take turns in the order of their ids, until one reports that it has alerted the receiver.
+ * The first one may have an outdated log without that receiver, or may not reach it. */
+static bool is_sender(const struct quorum_alert *alert, const struct table *table, int receiver)
+{
+    const struct alert_report *report = &alert->reports[receiver];
+    uint64_t due_ms = alert->lost_ms + ALERT_DELAY_MS;
+
+    if (report->created_index == table->receivers[receiver].created) {
+        due_ms = MAX(due_ms, report->expires_ms);
+    }
     FOR_EACH_NODE(slot, node, table) {
-        if (node->id < alert->context->self && peers_is_connected(peers, node->id) &&
-            peers_protocol(peers, node->id) >= EPOCH_FORMAT) {
-            return false;
+        if (node->id < alert->context->self && is_possible_sender(alert, node->id)) {
+            due_ms += TURN_MS;
         }
     }
+    return daemon_now_ms() >= due_ms;
+}
+
+static void report_delivery(struct quorum_alert *alert, const struct table *table, int receiver)
+{
+    struct alert_delivery *delivery = &alert->deliveries[receiver];
+    bool is_first_attempt = delivery->child != NULL && delivery->n_failures == 0;
+
+    if ((!delivery->is_firing && !is_first_attempt) || daemon_now_ms() < delivery->next_report_ms) {
+        return;
+    }
+    delivery->next_report_ms = daemon_now_ms() + REPORT_INTERVAL_MS;
+
+    AUTO_ARENA(arena, REPORT_ARENA_BYTES);
+    const struct value *args =
+        value_row(&arena, "alerted_slot %ju, alerted_index %ju", (uint64_t)receiver, delivery->created_index);
+    FOR_EACH_NODE(slot, node, table) {
+        if (is_possible_sender(alert, node->id)) {
+            /* A lost report is repeated. */
+            (void)forward_notify_node(alert->members, node->id, "notify.report", args, &arena);
+        }
+    }
+}
+
+bool quorum_alert_receive_report(struct quorum_alert *alert, const struct value *args)
+{
+    uint64_t receiver = value_get_uint(args, "alerted_slot", RECEIVERS_MAX);
+
+    if (receiver >= RECEIVERS_MAX) {
+        return false;
+    }
+    alert->reports[receiver] = (struct alert_report){
+        .created_index = value_get_uint(args, "alerted_index", 0),
+        .expires_ms = daemon_now_ms() + TURN_MS,
+    };
     return true;
 }
 
@@ -146,7 +206,7 @@ static void send_next_due_message(struct quorum_alert *alert, const struct table
         if (delivery->is_firing == is_lost || daemon_now_ms() < delivery->next_attempt_ms) {
             continue;
         }
-        if (!is_lost || (is_sender(alert, table) && selects_any_vip(table, receiver))) {
+        if (!is_lost || (is_sender(alert, table, slot) && selects_any_vip(table, receiver))) {
             send_message(alert, slot);
             return;
         }
@@ -163,6 +223,7 @@ void quorum_alert_poll(struct quorum_alert *alert)
         return;
     }
     alert->next_poll_ms = now_ms + POLL_INTERVAL_MS;
+    view_poll_leader(alert->view);
     if (core_has_quorum(context->core, daemon_now())) {
         alert->lost_ms = 0;
         send_next_due_message(alert, context->table, false);
@@ -172,6 +233,10 @@ void quorum_alert_poll(struct quorum_alert *alert)
         alert->lost_ms = now_ms;
         alert->lost_wall_ms = daemon_wall_ms();
     } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
-        send_next_due_message(alert, view_get_stored_table(alert->view), true);
+        const struct table *table = view_get_stored_table(alert->view);
+        send_next_due_message(alert, table, true);
+        for (int receiver = 0; receiver < RECEIVERS_MAX; receiver++) {
+            report_delivery(alert, table, receiver);
+        }
     }
 }

@@ -19,4 +19,8 @@ void quorum_alert_close(struct quorum_alert *alert);
 /* Sends at most one message that is due. It may be called in every iteration of the event loop. */
 void quorum_alert_poll(struct quorum_alert *alert);
 
+/* Records a "notify.report" in which another node says that it has alerted a receiver. Returns false if the
+ * report is about something else. */
+bool quorum_alert_receive_report(struct quorum_alert *alert, const struct value *args);
+
 #endif

@@ -16,6 +16,7 @@
 #define INTRUDER_MS 3600000 /* for which people are told */
 #define AGAIN_MS 30000u                  /* from report to report while nothing changes: one may have been lost with a connection */
 #define REPORT_BYTES ((size_t)256 << 10) /* of the values of one */
+#define ELECTION_OVERDUE_MS 5000u
 #define SENT_BYTES ((size_t)32 << 10)
 
 struct view_source
@@ -27,6 +28,7 @@ struct view_source
     struct api_survey survey;
     struct api_daemon daemon;
     struct core *stored_core; /* a core that is never run, for views of the stored table, or NULL */
+    uint64_t leaderless_since_ms; /* 0 while this node has a leader */
     struct api_counter counters[32];
     char waits[VOTERS_MAX * NAME_SIZE + 512];
     const char *refusals[NODES_MAX];
@@ -150,6 +152,20 @@ const struct table *view_get_stored_table(struct view_source *r)
     return fsm_get_stored_table(r->deps.fsm);
 }
 
+void view_poll_leader(struct view_source *r)
+{
+    if (core_leader(r->context->core) != 0) {
+        r->leaderless_since_ms = 0;
+    } else if (r->leaderless_since_ms == 0) {
+        r->leaderless_since_ms = daemon_now_ms();
+    }
+}
+
+static bool is_election_overdue(const struct view_source *r)
+{
+    return r->leaderless_since_ms != 0 && core_leader(r->context->core) == 0 && daemon_now_ms() >= r->leaderless_since_ms + ELECTION_OVERDUE_MS;
+}
+
 void view_use_stored_state(struct view_source *r, struct api_view *view)
 {
     if (r->context->caught_up || core_leader(r->context->core) != 0) {
@@ -157,7 +173,8 @@ void view_use_stored_state(struct view_source *r, struct api_view *view)
     }
     const struct table *table = fsm_get_stored_table(r->deps.fsm);
     uint64_t unconnected = find_unconnected_members(r, table);
-    if (table_node_by_id(table, r->context->self) == SLOT_NONE || __builtin_popcountll(table->voters & ~unconnected) >= majority_of(table->voters)) {
+    bool expects_leader = __builtin_popcountll(table->voters & ~unconnected) >= majority_of(table->voters) && !is_election_overdue(r);
+    if (table_node_by_id(table, r->context->self) == SLOT_NONE || expects_leader) {
         return;
     }
     AUTO_FREE struct actions *ignored = HEAP_NEW(struct actions, 1);
@@ -198,6 +215,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .waits = describe_wait(r, &pair),
         .pair = pair,
         .unconnected = find_unconnected_members(r, r->context->table),
+        .is_election_overdue = is_election_overdue(r),
         .id = r->context->self,
         .started_ms = r->context->started_ms,
         .fence = packet_fence_get_kind(r->deps.fence),

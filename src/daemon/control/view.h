@@ -88,8 +88,11 @@ void view_store_report(struct view_source *source, uint64_t from, const void *by
  * tried the gateway with success. */
 bool view_has_gateway_passed_trials(struct view_source *source);
 
+/* Records since when this node has had no leader. Call it regularly. */
+void view_poll_leader(struct view_source *r);
+
 /* Makes a view show the state in this node's log, if the node has not applied it since its start because it
- * reaches too few voters. */
+ * reaches too few voters, or because they elect no leader. */
 void view_use_stored_state(struct view_source *r, struct api_view *view);
 
 /* Returns the result of fsm_get_stored_table(). */

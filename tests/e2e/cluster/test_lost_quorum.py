@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from cluster import CALM, HARNESS, NOT_FOUND, TOP, UNSAFE, Cluster, ip_batch, wait_until
 from pairs import WAIT_S, Pair
 from witness import compiled
@@ -29,6 +31,23 @@ def wait_for_advice(node, command):
 
 def get_addresses(node):
     return {row["address"] for row in node.rows("vip", "list")}
+
+
+def add_receiver(cluster, node, name):
+    """Returns a function that lists the receiver's messages about a lost quorum."""
+
+    def read_messages():
+        messages = [json.loads(line) for line in inbox.read_text().split("\n")[:-1]]
+        return [message for message in messages if any(alert["labels"]["alertname"] == "VipdNoQuorum" for alert in message["alerts"])]
+
+    inbox = cluster.folder / f"{name}.inbox"
+    inbox.touch()
+    for member in cluster:
+        program = member.extra["hooks-dir"] / name
+        program.write_text(f"#!/bin/sh\ncat >>{inbox}\n")
+        program.chmod(0o755)
+    node.vipctl("notify", "add", name, "--exec", name, "--severity", "critical")
+    return read_messages
 
 
 def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
@@ -113,16 +132,9 @@ def test_a_takeover_by_hand_wins_against_an_arbiters():
 
 
 def test_a_node_that_boots_without_a_quorum_sends_a_critical_notification():
-    def read_messages():
-        messages = [json.loads(line) for line in inbox.read_text().split("\n")[:-1]]
-        return [message for message in messages if any(alert["labels"]["alertname"] == "VipdNoQuorum" for alert in message["alerts"])]
-
     with Pair(profile=CALM) as pair:
         a, b = pair.form()
-        inbox = pair.folder / "inbox"
-        inbox.touch()
-        pair.install_program("page", f"#!/bin/sh\ncat >>{inbox}\n")
-        a.vipctl("notify", "add", "pager", "--exec", "page", "--severity", "critical")
+        read_messages = add_receiver(pair, a, "pager")
         pair.add_vip(pair.vip4(0))
         pair.power_off(a)
         b.kill()
@@ -131,3 +143,36 @@ def test_a_node_that_boots_without_a_quorum_sends_a_critical_notification():
         assert (message["severity"], message["status"]) == ("critical", "firing") and "vipctl takeover a" in message["text"]
         b.vipctl("takeover", "a")
         wait_until(lambda: [each["status"] for each in read_messages()] == ["firing", "resolved"], WAIT_S, "b reports the end")
+
+
+@pytest.mark.parametrize("keeps_running", [False, pytest.param(True, marks=pytest.mark.release)])
+def test_a_node_that_missed_its_demotion_advises_a_takeover_and_notifies(keeps_running):
+    with Cluster(3, CALM) as cluster:
+        for node in cluster:
+            node.extra["hooks-dir"] = node.folder / "hooks.d"
+            node.extra["hooks-dir"].mkdir(mode=0o755)
+        a, b, c = cluster.start().wait_formed()
+        vip = cluster.vip4(0)
+        read_known = add_receiver(cluster, a, "known")
+        cluster.add_vip(vip, "--prefer", "a")
+        wait_until(lambda: a.has(vip), WAIT_S, "a has stored the VIP")
+        if keeps_running:
+            cluster.isolate("a")
+        else:
+            power_off(a, vip)
+        cluster.wait_held(vip, but=["a"], timeout=2 * WAIT_S)
+        read_unknown = add_receiver(cluster, b, "unknown")
+        assert c.terminate() == 0  # This makes b the only voter.
+        power_off(b, vip)
+        if keeps_running:
+            cluster.heal()
+        else:
+            Pair.power_on(a)
+        c.start()
+
+        wait_until(lambda: read_known() and read_unknown(), 2 * WAIT_S, "both receivers are alerted", every=0.2)
+        assert len(read_known()) == 1
+        wait_for_advice(a, "vipctl takeover b")
+        assert get_addresses(a) == {vip}
+        a.vipctl("takeover", "b", "--timeout", "30s")
+        cluster.wait_held(vip, but=["b"], timeout=WAIT_S)
