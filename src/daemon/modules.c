@@ -312,9 +312,17 @@ static void on_earlier_fence_incomplete(void *ud)
     kernel_abandon_earlier_fence(modules->kernel);
 }
 
+static struct table *build_stored_table(void *ud)
+{
+    struct modules *modules = ud;
+
+    return fsm_build_stored_table(modules->fsm);
+}
+
 static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
 static const struct bgp_ops BGP_OPS = {.sessions_changed = update_links};
-static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states};
+static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states,
+                                             .build_stored_table = build_stored_table};
 
 static const struct conflict_ops CONFLICT_OPS = {
     .vip_claimed = on_vip_claimed,

@@ -310,21 +310,30 @@ static void forget_stored_table(struct fsm *fsm)
     fsm->stored = NULL;
 }
 
-const struct table *fsm_get_stored_table(struct fsm *fsm)
+struct table *fsm_build_stored_table(struct fsm *fsm)
 {
     const struct consensus *consensus = raft_node_consensus(fsm->raft);
 
-    if (fsm->replica.caught_up || consensus == NULL) {
+    if (consensus == NULL) {
+        return NULL;
+    }
+    struct table *table = HEAP_NEW(struct table, 1);
+    if (table == NULL || replica_replay_log(consensus, fsm->table, fsm->scratch, table) != 0) {
+        free(table);
+        return NULL;
+    }
+    return table;
+}
+
+const struct table *fsm_get_stored_table(struct fsm *fsm)
+{
+    if (fsm->replica.caught_up || raft_node_consensus(fsm->raft) == NULL) {
         return fsm->table;
     }
     if (fsm->stored == NULL) {
-        fsm->stored = HEAP_NEW(struct table, 1);
-        if (fsm->stored == NULL || replica_replay_log(consensus, fsm->table, fsm->scratch, fsm->stored) != 0) {
-            forget_stored_table(fsm);
-            return fsm->table;
-        }
+        fsm->stored = fsm_build_stored_table(fsm);
     }
-    return fsm->stored;
+    return fsm->stored != NULL ? fsm->stored : fsm->table;
 }
 
 static void on_superseded(void *ud, uint32_t epoch, bool must_yield)

@@ -65,6 +65,9 @@ const struct replica *fsm_replica(const struct fsm *fsm);
  * valid until the log changes. */
 const struct table *fsm_get_stored_table(struct fsm *fsm);
 
+/* Returns a new table with all entries of the log, which the caller frees, or NULL after an error. */
+struct table *fsm_build_stored_table(struct fsm *fsm);
+
 /* Pre-faults the table's memory pages for `n_vips` VIPs, which speeds up the replay of a long log. */
 void fsm_reserve_vips(struct fsm *fsm, uint32_t n_vips);
 

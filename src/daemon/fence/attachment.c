@@ -19,7 +19,6 @@
 #include "io/net/interfaces.h"
 #include "io/process/manager.h"
 
-#define FORMAT_WITH_TCX_ALONE 7 /* Versions that read only older formats need tc filters to take over. */
 #define OVERTAKEN_MAX 3 /* then somebody does it each time, and the fence is in force for half of the time */
 #define CALM_ROUNDS 10 /* until it counts again */
 #define PROGRAMS_KEPT 8
@@ -78,6 +77,7 @@ struct attachment
     struct balance *balance;
     bool has_begun; /* Until then the fence of an earlier run stays in force, if there is one. */
     bool has_attached_fence; /* The first round has ended. */
+    bool is_round_outdated; /* The pending round was queued before the last attachment_begin(). */
     bool again, anew;
     unsigned n_kept; /* programs that the service manager has */
     bool serves; /* the last round had the programs of services */
@@ -328,6 +328,11 @@ static void on_round(void *ud)
     bool is_first = !attachment->has_attached_fence;
 
     attachment->again = false;
+    if (attachment->is_round_outdated) {
+        attachment->is_round_outdated = false;
+        attachment_start_round(attachment, false);
+        return;
+    }
     attachment->has_attached_fence = true;
     if (is_first) {
         attachment->listener->attached(attachment->listener->ud);
@@ -381,6 +386,11 @@ void attachment_set_fence(struct attachment *attachment, struct fence *fence, co
 void attachment_begin(struct attachment *attachment)
 {
     assert(attachment->round.fence != NULL);
+    if (attachment->has_begun) { /* The rounds so far had no programs of services. */
+        attachment->has_attached_fence = false;
+        attachment->anew = true;
+        attachment->is_round_outdated = job_is_pending(&attachment->round.job);
+    }
     attachment->has_begun = true;
     attachment_start_round(attachment, false);
 }

@@ -14,6 +14,8 @@
 #include "daemon/fence/backend.h"
 #include "io/balance/balance.h"
 
+#define FORMAT_WITH_TCX_ALONE 7 /* Versions that read only older formats need tc filters to take over. */
+
 struct attachment;
 
 /*

@@ -21,6 +21,7 @@ struct fence_map
     const struct own_report *own_report;
     const struct packet_fence *fence;
     struct vip_links *vip_links;
+    struct table *stored; /* stands in for the live table until that changes, or NULL */
     struct timer known_timer;
     uint32_t n_vips6;
     uint32_t n_kept;
@@ -38,6 +39,11 @@ struct fence_map
 };
 
 /* ---------------------------------------------------------------- the set of VIPs that it knows */
+
+static const struct table *get_table(const struct fence_map *map)
+{
+    return map->stored != NULL ? map->stored : map->context->table;
+}
 
 static void check(struct fence_map *map, int result)
 {
@@ -76,12 +82,12 @@ static uint32_t keep_strays(struct fence_map *map, uint32_t room)
 {
     uint32_t n = 0;
     FOR_FIRST(addr, map->kept, map->n_kept) {
-        if (n < room && table_vip_by_addr(map->context->table, addr) == SLOT_NONE && netlink_has(map->context->netlink, addr)) {
+        if (n < room && table_vip_by_addr(get_table(map), addr) == SLOT_NONE && netlink_has(map->context->netlink, addr)) {
             map->kept[n++] = *addr;
         }
     }
     FOR_FIRST(addr, map->fenced, map->fenced_end) {
-        if (n < room && addr->family && table_vip_by_addr(map->context->table, addr) == SLOT_NONE && netlink_has(map->context->netlink, addr)) {
+        if (n < room && addr->family && table_vip_by_addr(get_table(map), addr) == SLOT_NONE && netlink_has(map->context->netlink, addr)) {
             map->kept[n++] = *addr;
         }
     }
@@ -98,7 +104,7 @@ static void give_back_told(struct fence_map *map, size_t n)
  * whoever may have put their addresses there. Nor as those whose interface is down: Linux would answer for them by another one. */
 static enum fence_here may_speak(const struct fence_map *map, int self, int slot, bool any_down)
 {
-    const struct vip *vip = &map->context->table->vips[slot];
+    const struct vip *vip = &get_table(map)->vips[slot];
     const struct report *report = own_report_get(map->own_report);
     const struct link *link = any_down ? links_find(report->links, report->n_links, vip) : NULL;
     bool own = vip->used && self != SLOT_NONE && vip->owner == self;
@@ -118,7 +124,7 @@ static bool needs_vip_links(const struct fence_map *map)
 static void update_vip_links(struct fence_map *map)
 {
     if (needs_vip_links(map)) {
-        check(map, vip_links_update(map->vip_links, map->fenced, map->addresses_version));
+        check(map, vip_links_update(map->vip_links, get_table(map), map->fenced, map->addresses_version));
     }
 }
 
@@ -132,7 +138,7 @@ void fence_map_poll_interfaces(struct fence_map *map)
 
 void fence_map_update_senders(struct fence_map *map)
 {
-    int self = context_own_slot(map->context);
+    int self = map->stored != NULL ? SLOT_NONE : context_own_slot(map->context); /* An unapplied log gives this node no VIP. */
     const struct report *report = own_report_get(map->own_report);
     bool any_down = false;
 
@@ -141,7 +147,7 @@ void fence_map_update_senders(struct fence_map *map)
     }
     for (int here = FENCE_HERE_NOT; here <= FENCE_HERE_VMAC; here++) {
         size_t n = 0;
-        FOR_USED_VIPS(slot, vip, map->context->table) {
+        FOR_USED_VIPS(slot, vip, get_table(map)) {
             if (map->here[slot] != here && (int)may_speak(map, self, slot, any_down) == here) {
                 map->told[n++] = fence_address(map, slot);
                 map->here[slot] = (int8_t)here;
@@ -167,7 +173,7 @@ static void tell_kernel_has(struct fence_map *map, int slot, enum fence_kernel s
 {
     struct fence_backend *backend = packet_fence_get_backend(map->fence);
 
-    if (backend->ops->set_kernel_state && map->kernel_has[slot] != (int8_t)state && addr_equal(&map->fenced[slot], context_vip_addr(map->context, slot))) {
+    if (backend->ops->set_kernel_state && map->kernel_has[slot] != (int8_t)state && addr_equal(&map->fenced[slot], &get_table(map)->vips[slot].address.addr)) {
         map->kernel_has[slot] = (int8_t)state;
         const struct addr addr = fence_address(map, slot);
         check(map, backend->ops->set_kernel_state(backend, &addr, 1, state));
@@ -186,7 +192,7 @@ void fence_map_prepare_address(struct fence_map *map, int slot)
 
 void fence_map_address_changed(struct fence_map *map, const struct addr *addr)
 {
-    int slot = table_vip_by_addr(map->context->table, addr);
+    int slot = table_vip_by_addr(get_table(map), addr);
     if (slot != SLOT_NONE) {
         tell_kernel_has(map, slot, kernel_has(map, addr));
     }
@@ -202,7 +208,7 @@ static void look_at_kernel(struct fence_map *map)
     }
     for (int state = FENCE_KERNEL_HAS; state <= FENCE_KERNEL_EXPIRES; state++) {
         size_t n = 0;
-        FOR_USED_VIPS(slot, vip, map->context->table) {
+        FOR_USED_VIPS(slot, vip, get_table(map)) {
             if (map->kernel_has[slot] == -1 && (int)kernel_has(map, &map->fenced[slot]) == state) {
                 map->told[n++] = fence_address(map, slot);
                 map->kernel_has[slot] = (int8_t)state;
@@ -222,9 +228,9 @@ static void on_known_timer(void *ud)
 
 void fence_map_address_gone(struct fence_map *map, const struct addr *addr)
 {
-    int slot = table_vip_by_addr(map->context->table, addr);
+    int slot = table_vip_by_addr(get_table(map), addr);
 
-    if (slot != SLOT_NONE && map->here[slot] > 0 && !context_owns_vip(map->context, &map->context->table->vips[slot])) {
+    if (slot != SLOT_NONE && map->here[slot] > 0 && !context_owns_vip(map->context, &get_table(map)->vips[slot])) {
         map->here[slot] = 0;
         const struct addr in_fence = fence_address(map, slot);
         write_here(map, &in_fence, 1, FENCE_HERE_NOT);
@@ -236,12 +242,12 @@ static void write_set(struct fence_map *map)
     size_t n = 0;
     bool adds = map->n_kept == 0; /* what comes was not in the set: the fence has it as an address that is not here */
     for (int i = 0; i < map->fenced_end; i++) {
-        adds = adds && (!map->fenced[i].family || (map->context->table->vips[i].used && addr_equal(&map->fenced[i], context_vip_addr(map->context, i))));
+        adds = adds && (!map->fenced[i].family || (get_table(map)->vips[i].used && addr_equal(&map->fenced[i], &get_table(map)->vips[i].address.addr)));
     }
-    map->n_kept = keep_strays(map, (uint32_t)(VIPS_MAX - map->context->table->n_vips));
+    map->n_kept = keep_strays(map, (uint32_t)(VIPS_MAX - get_table(map)->n_vips));
     map->n_vips6 = 0;
-    for (int i = 0; i < map->context->table->vips_end || i < map->fenced_end; i++) { /* not all: what nobody touched takes no memory */
-        const struct vip *vip = &map->context->table->vips[i];
+    for (int i = 0; i < get_table(map)->vips_end || i < map->fenced_end; i++) { /* not all: what nobody touched takes no memory */
+        const struct vip *vip = &get_table(map)->vips[i];
         struct addr none = {0};
         const struct addr *now = vip->used ? &vip->address.addr : &none;
         if (!addr_equal(&map->fenced[i], now)) {
@@ -256,7 +262,7 @@ static void write_set(struct fence_map *map)
             map->told[n++] = fence_address(map, i);
         }
     }
-    map->fenced_end = map->context->table->vips_end;
+    map->fenced_end = get_table(map)->vips_end;
     FOR_FIRST(stray, map->kept, map->n_kept) {
         map->told[n++] = addr_with_zone(stray, fence_zone(ifindex_of_zone(map, stray)));
     }
@@ -315,12 +321,12 @@ void fence_map_follow_interfaces(struct fence_map *map)
     }
 }
 
-bool fence_map_table_changed(struct fence_map *map)
+static bool follow_table(struct fence_map *map)
 {
     bool gone = false;
     bool added = false;
-    for (int i = 0; i < map->context->table->vips_end || i < map->fenced_end; i++) {
-        const struct vip *vip = &map->context->table->vips[i];
+    for (int i = 0; i < get_table(map)->vips_end || i < map->fenced_end; i++) {
+        const struct vip *vip = &get_table(map)->vips[i];
         gone = gone || (!vip->used && map->fenced[i].family);
         added = added || (vip->used && !addr_equal(&map->fenced[i], &vip->address.addr));
     }
@@ -334,6 +340,29 @@ bool fence_map_table_changed(struct fence_map *map)
         timer_start(&map->known_timer, on_known_timer, KNOWN_MS);
     }
     return added;
+}
+
+static void set_stored_table(struct fence_map *map, struct table *stored)
+{
+    free(map->stored);
+    map->stored = stored;
+    map->addresses_version++; /* The two tables can differ although their revisions are equal. */
+}
+
+void fence_map_use_stored_table(struct fence_map *map, struct table *stored)
+{
+    set_stored_table(map, stored);
+    (void)follow_table(map);
+}
+
+bool fence_map_table_changed(struct fence_map *map)
+{
+    bool was_stored = map->stored != NULL;
+
+    if (was_stored) {
+        set_stored_table(map, NULL);
+    }
+    return follow_table(map) || was_stored; /* To the caller, the stored VIPs are new. */
 }
 
 /* ---------------------------------------------------------------- begin and end */
@@ -353,5 +382,6 @@ struct fence_map *fence_map_new(const struct context *context, const struct own_
 void fence_map_free(struct fence_map *map)
 {
     vip_links_free(map->vip_links);
+    free(map->stored);
     free(map);
 }

@@ -33,6 +33,9 @@ uint64_t fence_map_get_addresses_version(const struct fence_map *map);
 /* Returns the number of IPv6 VIPs in the map. */
 uint32_t fence_map_count_ipv6(const struct fence_map *map);
 
+/* Makes the map follow `stored` until the next fence_map_table_changed(). The map frees that table. */
+void fence_map_use_stored_table(struct fence_map *map, struct table *stored);
+
 /* Writes the table's VIPs into the map. Returns whether any of them is new. */
 bool fence_map_table_changed(struct fence_map *map);
 

@@ -212,7 +212,9 @@ static void attach_fence(struct fence_backend *backend)
 {
     struct nftables *nftables = (struct nftables *)backend;
 
-    replace_earlier_fence(nftables);
+    if (!nftables->has_begun) {
+        replace_earlier_fence(nftables);
+    }
     nftables->listener->attached(nftables->listener->ud);
 }
 

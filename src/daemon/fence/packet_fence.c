@@ -304,6 +304,9 @@ static void on_attached(void *ud)
 {
     struct packet_fence *fence = ud;
 
+    if (!fence->context->caught_up) {
+        return; /* packet_fence_attach() is called again when the log has been applied. */
+    }
     fence->is_attached = true;
     fence->listener.attached(fence->listener.ud);
 }

@@ -66,7 +66,8 @@ void packet_fence_remove_earlier(struct packet_fence *fence);
 void packet_fence_check_earlier(struct packet_fence *fence);
 
 /* Replaces the fence of an earlier process, and then calls listener->attached(), possibly before it returns.
- * The fence must already have the table's VIPs. */
+ * The fence must already have the table's VIPs. A call before the node has applied its log is not reported to
+ * the listener, and must be repeated afterwards. */
 void packet_fence_attach(struct packet_fence *fence);
 
 /* Returns whether listener->attached() has been called. */

@@ -152,16 +152,16 @@ int vip_links_poll_interfaces(struct vip_links *links)
 /* ------------------------------------------------------------------ The interfaces of each VIP */
 
 /* A daemon attaches its fence before it builds its first report. Until then, the table has the last one. */
-static void list_own_links(const struct vip_links *links, struct own_links *ret)
+static void list_own_links(const struct vip_links *links, const struct table *table, struct own_links *ret)
 {
     const struct report *report = own_report_get(links->own_report);
-    const struct node *self = context_find_node(links->context, links->context->self);
+    int self = table_node_by_id(table, links->context->self);
 
     ret->links = report->links;
     ret->n = report->n_links;
-    if (ret->n == 0 && self != NULL) {
-        ret->links = self->links;
-        ret->n = self->n_links;
+    if (ret->n == 0 && self != SLOT_NONE) {
+        ret->links = table->nodes[self].links;
+        ret->n = table->nodes[self].n_links;
     }
     assert(ret->n <= LINK_NAMES_MAX);
     for (int i = 0; i < ret->n; i++) {
@@ -242,9 +242,9 @@ static int flush_batch(struct vip_links *links)
     return backend->ops->set_vip_links(backend, links->batched_addrs, links->batched_links, n);
 }
 
-static int update_vip(struct vip_links *links, const struct own_links *own, int slot, bool has_host_changed)
+static int update_vip(struct vip_links *links, const struct own_links *own, const struct vip *vip, int slot,
+                      bool has_host_changed)
 {
-    const struct vip *vip = &links->context->table->vips[slot];
     struct written_vip *written = &links->vips[slot];
 
     uint64_t settings_hash = hash_vip_settings(vip);
@@ -285,12 +285,12 @@ static void list_used_interfaces(struct vip_links *links)
     }
 }
 
-int vip_links_update(struct vip_links *links, const struct addr *fenced, uint64_t addresses_version)
+int vip_links_update(struct vip_links *links, const struct table *table, const struct addr *fenced,
+                     uint64_t addresses_version)
 {
-    const struct table *table = links->context->table;
     struct own_links own;
 
-    list_own_links(links, &own);
+    list_own_links(links, table, &own);
     uint64_t host_hash = hash_host(&own, netlink_mirror(links->context->netlink));
     bool has_host_changed = host_hash != links->host_hash;
     if (!has_host_changed && table->revision == links->revision &&
@@ -308,7 +308,7 @@ int vip_links_update(struct vip_links *links, const struct addr *fenced, uint64_
             links->vips[slot] = (struct written_vip){0};
             continue;
         }
-        int err = update_vip(links, &own, slot, has_host_changed);
+        int err = update_vip(links, &own, vip, slot, has_host_changed);
         if (err < 0) {
             return err;
         }

@@ -37,6 +37,7 @@ struct kernel
     bool taken_away;  /* an address that this node may hold was removed */
     bool left_behind; /* the node ends and leaves addresses in the kernel: they could not be removed, or the next run takes them over */
     bool keeps_earlier_fence; /* The table has caught up, but the earlier run's fence stays until this run has a lease. */
+    bool may_fence_stored_vips; /* The node has started with a log, and fence_stored_vips() has not run. */
     uint64_t voters_index_at_catch_up;
     struct timer replace_timer;
     struct timer conversion_timer;
@@ -80,10 +81,39 @@ void kernel_fence_attached(struct kernel *kernel)
     }
 }
 
+/* A node that has a leader is about to apply its log, and attaches its fence then. */
+static bool should_fence_stored_vips(const struct kernel *kernel)
+{
+    const struct context *context = kernel->context;
+
+    return kernel->may_fence_stored_vips && !context->caught_up && context->phase == PHASE_RUNNING && core_leader(context->core) == 0 &&
+           adopt_count_earlier_addresses(kernel->deps.adopt) == 0;
+}
+
+/* Attaches the fence before the log is applied, because the host's NAT rules would serve the VIPs while the node waits for a leader. */
+static void fence_stored_vips(struct kernel *kernel)
+{
+    struct table *stored = kernel->ops->build_stored_table(kernel->ud);
+
+    kernel->may_fence_stored_vips = false;
+    /* In an older format, the fence must be attached in a way that allows a downgrade. Only the live table decides that. */
+    if (stored == NULL || stored->format < FORMAT_WITH_TCX_ALONE) {
+        free(stored);
+        return;
+    }
+    kernel->fenced_changed = UINT64_MAX;
+    fence_map_use_stored_table(kernel->deps.map, stored);
+    if (!context_is_stopping(kernel->context)) {
+        packet_fence_attach(kernel->deps.fence);
+    }
+}
+
 void kernel_abandon_earlier_fence(struct kernel *kernel)
 {
     if (kernel->context->caught_up) {
         kernel_replace_earlier_fence(kernel);
+    } else if (should_fence_stored_vips(kernel)) {
+        fence_stored_vips(kernel);
     } else {
         adopt_remove_earlier_addresses(kernel->deps.adopt); /* This process's fence does not know the VIPs yet. */
     }
@@ -279,6 +309,9 @@ static void on_check(void *ud)
     struct kernel *kernel = ud;
 
     check_earlier_fence_if_used(kernel);
+    if (should_fence_stored_vips(kernel)) {
+        packet_fence_check_earlier(kernel->deps.fence); /* An earlier fence knows the VIPs, and stays if it is complete. */
+    }
     fence_map_prune_strays(kernel->deps.map);
     fence_map_poll_interfaces(kernel->deps.map);
     attachment_start_round(kernel->deps.attachment, true);
@@ -486,6 +519,7 @@ int kernel_open(struct kernel *kernel, bool is_member)
         return err;
     }
     packet_fence_remove_earlier(kernel->deps.fence);
+    kernel->may_fence_stored_vips = is_member && !kernel->context->config->witness;
     limit_waits_for_kernel(kernel);
     if (packet_fence_is_unfenced_witness(kernel->deps.fence)) {
         return 0;

@@ -34,6 +34,8 @@ struct kernel_ops
 {
     /* The set of VIPs that this node may hold has changed, or is about to be emptied. */
     void (*holdings_changed)(void *ud);
+    /* Returns a new table with all entries of the stored log, or NULL. */
+    struct table *(*build_stored_table)(void *ud);
 };
 
 struct kernel_deps

@@ -28,6 +28,15 @@ from published_ports import (
 both_fences = pytest.mark.parametrize("fence", ["kernel", "nftables"])
 
 
+def wait_for_service(site):
+    def is_served():
+        with site.open_socket(site.client, VIP4, TCP) as sock:
+            sock.settimeout(1)
+            return sock.connect_ex((VIP4, SERVICE_PORT)) == 0
+
+    wait_until(is_served, WAIT_S, "the service works", every=0.1)
+
+
 @both_fences
 def test_a_running_node_translates_only_for_its_own_vips(fence):
     with Site(fence) as site:
@@ -71,6 +80,38 @@ def test_a_failed_owner_translates_nothing(fence, fault):
         repair()
         site.wait_formed()
         site.assert_translates_nothing(a, flows)
+
+
+@both_fences
+def test_a_node_that_boots_without_a_quorum_translates_nothing(fence):
+    with Site(fence) as site:
+        a, _, c = site
+        site.begin()
+        if fence == "kernel":
+            a.vipctl("service", "add", "shop", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{a.ip4}:{SERVER_PORT}")
+        site.move_vips(c)  # This proves that c has stored the VIPs.
+        site.move_vips(a)
+        assert c.terminate() == 0
+        site.isolate("c")
+        flows = site.establish_flows(c)  # A stopped daemon leaves no packet fence.
+        c.start()
+
+        def is_nothing_translated():
+            label = secrets.token_hex(4)
+            send_label(flows, label)
+            site.wait_for_earlier_packets(c)
+            return not site.list_delivered(flows, label, "c")
+
+        wait_until(is_nothing_translated, WAIT_S, "c has a packet fence", every=0.5)
+        site.assert_translates_nothing(c, flows)
+
+        site.heal()
+        site.wait_formed()
+        site.assert_translates_nothing(c, flows)
+        site.move_vips(c)
+        site.establish_flows(c)
+        if fence == "kernel":
+            wait_for_service(site)
 
 
 def assert_sends_nothing_as_vip(site, node):
@@ -117,13 +158,7 @@ def test_a_backend_gets_the_packets_of_its_service_and_translates_no_others():
         a, _, c = site
         site.begin()
         a.vipctl("service", "add", "shop", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{c.ip4}:{SERVER_PORT}")
-
-        def is_served():
-            with site.open_socket(site.client, VIP4, TCP) as sock:
-                sock.settimeout(1)
-                return sock.connect_ex((VIP4, SERVICE_PORT)) == 0
-
-        wait_until(is_served, WAIT_S, "the service works", every=0.1)
+        wait_for_service(site)
         site.wait_delivered(site.open_flows([VIP4], [SERVICE_PORT], [TCP]), "c")
         site.pin_client(c.mac())
         site.assert_translates_nothing(c)
