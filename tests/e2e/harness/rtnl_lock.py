@@ -13,7 +13,8 @@ HELD_S = 2.2  # The lock is held for one and a half lease durations.
 # while it copies out the address list (SIOCGIFCONF), and the program stalls that copy with a userfaultfd
 # page.
 HOLDER = """
-import ctypes, fcntl, mmap, os, platform, socket, struct, sys, threading, time
+import ctypes, fcntl, mmap, os, platform, signal, socket, struct, sys, threading, time
+signal.signal(signal.SIGINT, signal.SIG_DFL)  # Otherwise Python would wait forever for the thread that holds the lock.
 UFFDIO_API, UFFDIO_REGISTER, SIOCGIFCONF = 0xC018AA3F, 0xC020AA00, 0x8912
 faults = ctypes.CDLL(None).syscall(323 if platform.machine() == "x86_64" else 282, 0)
 if faults < 0:
