@@ -99,10 +99,9 @@ class Site:
             "check": ["--require", vip],
             "nodes": ["--nodes", ",".join(self.plan.holders)],
         }
-        if vip.features >= {"check", "unit"}:
-            host.vipctl("check", "add", vip, "--file", f"/etc/site/{vip}.conf")  # The manual forbids a check of the unit's own server.
-        elif "check" in vip.features:
-            host.vipctl("check", "add", vip, "--http", f"http://127.0.0.1:{vip.server_port}/")
+        if "check" in vip.features:
+            scope = ["--scope", "owner"] if "unit" in vip.features else []
+            host.vipctl("check", "add", vip, "--http", f"http://127.0.0.1:{vip.server_port}/", *scope)
         words = [word for feature in options if feature in vip.features for word in options[feature]]
         host.vipctl("vip", "add", f"{vip.address}/16", "--name", vip, "--prefer", f"{vip.home}=100", *words)
         if "service" in vip.features:
