@@ -77,7 +77,7 @@ def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
                 cluster.wait_formed()
                 (saved,) = node.data.glob("superseded-*.yaml")
                 assert lost in saved.read_text() and get_addresses(node) == {vip}
-                assert f"fsync by worker: {saved.resolve()}" in node.log_text()
+                wait_until(lambda: f"fsync by worker: {saved.resolve()}" in node.log_text(), WAIT_S, "a worker syncs the file")
             witness.assert_never_on_two()
 
 

@@ -82,6 +82,7 @@ def test_a_paused_node_learns_of_a_forced_takeover_before_it_serves():
         with pair.witness(vip) as witness:
             a.stop()
             wait_for_status(b, "has no quorum")
+            wait_until(lambda: not a.has(vip), WAIT_S, "the address expires")
             done = b.vipctl_raw("takeover", "a", "--force")
             assert done.returncode == DONE and done.stderr.startswith("warning:")
             wait_until(lambda: witness.answering(vip) == ["b"], WAIT_S, "b answers")

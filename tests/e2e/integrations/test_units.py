@@ -345,7 +345,7 @@ def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene
     assert not scene.c.vipctl("vip", "show", "web")["serving"]
     scene.b.run("touch", "/run/checked/ok")
     wait_results(a="fails", b="passes", c="unknown")
-    assert scene.c.vipctl("vip", "show", "web")["serving"]
+    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], PATIENCE_S, "the VIP is serving", every=0.3)
     assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
 
 
