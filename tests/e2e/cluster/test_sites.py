@@ -4,15 +4,17 @@ import contextlib
 import random
 import re
 import shutil
+import signal
 
 import pytest
 
 from cluster import PATIENCE_S, wait_until
 from seeds import RUN_SEED
 from sites import story
+from sites.excuses import find_causing_stall_ms
 from sites.plan import FEATURE_CHANCES, NODE_NAMES, SERVICE_FEATURE_CHANCES
 from sites.rules import Referee
-from sites.run import draw
+from sites.run import draw, play
 from sites.site import Site
 from sites.violations import RULES, Violation, read_known
 from nemesis_runs import TIMEOUT_S, nemesis, violation_first
@@ -99,6 +101,46 @@ def test_planted_faults_are_found():
         plant_second_holder(site, db)
         referee.run_step(steps[-1])
     assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES
+
+
+@needs_hosts
+@pytest.mark.release
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.parametrize("does_machine_stall", [False, True])
+def test_a_lost_lease_excuses_a_move_only_in_a_measured_stall(does_machine_stall, capsys):
+    class Pause(story.Restart):
+        """The holder's daemon stands still until it has lost a VIP, as if another VIP's fault had blocked it."""
+
+        is_fault_of_vip = True
+
+        def perform(self, site):
+            if does_machine_stall:
+                site.stall_meter.send_signal(signal.SIGSTOP)
+            site.hosts["a"].systemctl("kill", "--signal=STOP", "vipd")
+            wait_until(lambda: site.find_holder(web) == "b", PATIENCE_S, "the VIP fails over", every=0.3)
+            site.hosts["a"].systemctl("kill", "--signal=CONT", "vipd")
+            site.stall_meter.send_signal(signal.SIGCONT)
+
+    plan, _ = draw(PLANTED_SEED)
+    web, db = plan.vips
+    with contextlib.ExitStack() as stack:
+        site = Site(plan, stack)
+        site.start("wan")
+        pause = Pause(random.Random(0), site.state)
+        pause.vip = db
+        violations = play(site, [pause], {})
+    assert [violation.rule for violation in violations] == ([] if does_machine_stall else ["independence"])
+    assert ("inconclusive: independence" in capsys.readouterr().out) == does_machine_stall
+
+
+def test_a_stall_explains_only_a_fence_that_fits_its_time_and_length():
+    fence = {"kind": "fence", "cause": "heartbeat-timeout", "at_ms": 100_000, "silent_ms": 400}
+    stall = (99.5, 99.75)
+    assert find_causing_stall_ms(fence, [stall]) == 250
+    assert not find_causing_stall_ms(fence, [(97, 98), (99.9, 99.95), (100.1, 101)])
+    assert not find_causing_stall_ms({**fence, "cause": "shut-down"}, [stall])
+    assert not find_causing_stall_ms({**fence, "kind": "move"}, [stall])
 
 
 def test_seeds_draw_every_shape_feature_and_step():

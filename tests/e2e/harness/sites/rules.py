@@ -62,6 +62,8 @@ class Referee:
         self.down = hopeless | self._wait_served(set(self.vips) - hopeless, REPORT_S, step.effect_s)
         outages = {vip: site.clients[vip].measure_longest_outage(start) for vip in self.vips}
         print("  " + ", ".join(f"{vip} stays down" if vip in self.down else f"{vip} down {outages[vip]:.1f} s" for vip in self.vips))
+        if not site.console.read_status().get("node_quorum"):
+            print(f"  {site.console.name} has no quorum")
         for vip, holder in holders.items():
             if step.is_planned and outages[vip] > MOVE_S:
                 self._report("planned-work", vip, f"{vip} was served before, and then not for {outages[vip]:.0f} s")

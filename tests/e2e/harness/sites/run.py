@@ -5,14 +5,13 @@ import random
 import time
 import traceback
 
+from sites.excuses import excuse_long_stall, excuse_lost_lease
 from sites.plan import Plan
 from sites.rules import Referee
 from sites.site import Site
 from sites.story import draw_story
-from sites.violations import TIMED_RULES, read_known
-from witness import MS
+from sites.violations import read_known
 
-TOLERATED_STALL_HEARTBEATS = 3  # docs/reference/timing.md promises that such a stall costs no lease.
 TAIL_LINES = 40
 
 
@@ -27,17 +26,10 @@ def describe(seed):
     return f"site {seed}: {plan}\nstory:" + "".join(f"\n  {number}. {step}" for number, step in enumerate(story, 1))
 
 
-def measure_stall_ms(site, since_s):
-    """Returns the longest delay of the observer, which is a real-time process, and of the clock. Neither of them depends on vipd."""
-    site.observers[-1].flush()
-    unseen = [(end - start) / MS for observer in site.observers for start, end in observer.unseen if end / MS > since_s * 1000]
-    return max([0, *unseen, *(late_s * 1000 for at, late_s in site.clock.delays if at > since_s)])
-
-
 def play(site, story, known):
     """Stops at the first step with violations that are neither known nor explained by a stall, and returns them."""
     referee = Referee(site)
-    starts, intervals_ms = [time.monotonic()], []
+    starts = [time.monotonic()]
     for number, step in enumerate(story, 1):
         if not step.is_possible(site.state):
             print(f"step {number} has become impossible: {step}")
@@ -45,20 +37,18 @@ def play(site, story, known):
             continue
         print(f"step {number}, at {site.clock.now:.0f} s: {step}", flush=True)
         starts.append(time.monotonic())
-        status = site.console.read_status()
-        intervals_ms.append(status["timing"]["interval_ms"] if status.get("node_quorum") or not intervals_ms else intervals_ms[-1])
+        wall_start = time.time()
         referee.violations.clear()
         referee.run_step(step)
-        stall_ms = measure_stall_ms(site, starts[-2])  # A stall in the previous step may take effect only in this one.
-        has_stalled = stall_ms > TOLERATED_STALL_HEARTBEATS * min(intervals_ms[-2:])
-        if has_stalled:
-            print(f"  stall: the machine stood still for {stall_ms:.0f} ms")
+        excused = excuse_long_stall(site, starts[-2])  # A stall in the previous step may take effect only in this one.
+        if referee.violations and not excused:
+            excused = excuse_lost_lease(site, wall_start)
         new = []
         for violation in referee.violations:
             entry = violation.find_entry(known)
             if entry is not None:
                 print(f"  known as {entry}: {violation}")
-            elif has_stalled and violation.rule in TIMED_RULES:
+            elif violation.rule in excused:
                 print(f"  inconclusive: {violation}")
             else:
                 new.append(violation)
@@ -72,6 +62,11 @@ def print_evidence(site):
         print(f"--- log of {host.name}\n{host.read_daemon_log('--output=short-monotonic', f'--lines={TAIL_LINES}')}")
         if host.process is not None:
             print(f"--- status on {host.name}\n{host.run('vipctl', 'status', check=False).stdout}")
+    if site.console.process is not None:
+        print(f"--- history\n{site.console.run('vipctl', 'history', '--limit', TAIL_LINES, check=False).stdout}")
+    offset_s = time.time() - time.monotonic()
+    longest = sorted(site.read_stalls(), key=lambda stall: stall[0] - stall[1])[:TAIL_LINES]
+    print("--- longest stalls", *(f"[{end - offset_s:.3f}] {(end - start) * 1000:.0f} ms" for start, end in sorted(longest)), sep="\n")
     print("--- notifications", *(f"{row['severity']}: {row['title']}" for row in site.read_notifications()), sep="\n")
     print(*(observer.report() for observer in site.observers), sep="\n")
 

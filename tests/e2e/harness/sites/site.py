@@ -8,6 +8,7 @@ import inbox
 from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
 from pairs import ETCD_URL, GATEWAY, PROGRAMS, Pair
+from sites import stall_meter
 from sites.client import Client, Clock
 from sites.host import Host
 from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State
@@ -32,6 +33,8 @@ class Site:
         self.clock = Clock()
         stack.callback(self.clock.close)
         self.inbox = self.network.folder / "inbox"
+        self.stall_log = self.network.folder / "stalls"
+        self.stall_meter = self._start_program([sys.executable, "-I", stall_meter.__file__], self.stall_log)
         self.observers = self.network.witnesses  # Only the last one runs.
         self.clients = {}
 
@@ -60,11 +63,15 @@ class Site:
         first.vipctl("notify", "test", "pager")
         assert self.read_notifications(), "the test message has not arrived"
 
-    def _start_inbox(self):
-        with open(self.inbox, "wb") as file:
-            command = ["ip", "netns", "exec", self.network.client, sys.executable, inbox.__file__, GATEWAY, WEBHOOK_PORT, SMTP_PORT]
+    def _start_program(self, command, output):
+        with open(output, "ab") as file:
             process = self.stack.enter_context(spawn(command, stdout=file))
         self.stack.callback(process.kill)
+        return process
+
+    def _start_inbox(self):
+        command = ["ip", "netns", "exec", self.network.client, sys.executable, inbox.__file__, GATEWAY, WEBHOOK_PORT, SMTP_PORT]
+        self._start_program(command, self.inbox)
         wait_until(self.inbox.read_text, PATIENCE_S, "the inbox listens")
 
     def _install_arbiter(self):
@@ -179,6 +186,10 @@ class Site:
         """Returns the node that has last answered the observer for the address, or None."""
         seen = self.observers[-1].of(vip.address)
         return max(seen.nodes(), key=lambda name: seen.last_answer(name) or 0, default=None)
+
+    def read_stalls(self):
+        """Returns the start and the end of each stall of a processor, on the wall clock."""
+        return [tuple(map(float, line.split())) for line in self.stall_log.read_text().split("\n")[:-1]]
 
     def read_notifications(self):
         lines = self.inbox.read_text().split("\n")[1:-1]  # The first line is no message, and the last one may be incomplete.

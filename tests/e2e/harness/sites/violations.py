@@ -6,8 +6,10 @@ import tomllib
 from cluster import TOP
 
 KNOWN_FILE = TOP / "tests" / "known-violations.toml"
-# A stall of the machine costs leases, and so can explain a violation of these rules. Nothing excuses the other rules.
-TIMED_RULES = {"status", "notification", "redundancy", "advice", "planned-work", "independence", "recovery"}
+# These rules assume that no other node fails during the step, so a lease that is lost in a stall can explain a violation.
+FAILOVER_RULES = {"redundancy", "planned-work", "independence"}
+# A long stall can explain a violation of these rules. Nothing excuses the other rules.
+TIMED_RULES = FAILOVER_RULES | {"status", "notification", "advice", "recovery"}
 RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
 
 
