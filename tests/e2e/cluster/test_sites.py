@@ -9,6 +9,7 @@ import signal
 import pytest
 
 from cluster import PATIENCE_S, wait_until
+from pairs import ARBITERS
 from seeds import RUN_SEED
 from sites import story
 from sites.excuses import find_causing_stall_ms
@@ -146,6 +147,9 @@ def test_a_stall_explains_only_a_fence_that_fits_its_time_and_length():
 def test_seeds_draw_every_shape_feature_and_step():
     drawn = [draw(seed) for seed in range(200)]
     assert {plan.shape for plan, _ in drawn} == set(NODE_NAMES)
+    assert {plan.arbiter for plan, _ in drawn} == {None, "none", "auto", *ARBITERS}
+    assert {plan.fence for plan, _ in drawn} == {"kernel", "nftables"}
+    assert any(vip.features >= {"check", "unit"} for plan, _ in drawn for vip in plan.vips), "no check has the scope owner"
     assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == {*FEATURE_CHANCES, *SERVICE_FEATURE_CHANCES}
     assert {type(step) for _, steps in drawn for step in steps} == {*story.KINDS, story.Mend}
 

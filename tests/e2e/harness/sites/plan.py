@@ -57,6 +57,11 @@ class Vip:
         return bool(self.features & {"check", "unit"}) or self.client_ports == [SERVICE_PORT]
 
 
+def fork_rng(rng, purpose):
+    """Returns a new generator. It draws nothing from `rng`, so a seed keeps the rest of its site and its story."""
+    return random.Random(f"{purpose} {rng.getstate()}")
+
+
 class Plan:
     """A random site."""
 
@@ -65,6 +70,8 @@ class Plan:
         self.nodes = list(NODE_NAMES[self.shape])
         self.holders = [name for name in self.nodes if name != WITNESS]
         self.arbiter = rng.choice(["none", *ARBITERS]) if self.shape == "pair" else None
+        if self.arbiter == "gateway":
+            self.arbiter = fork_rng(rng, "arbiter").choice(["auto", "gateway"])
         self.fence = rng.choice(["kernel", "nftables"])
         self.has_cluster_network = rng.random() < 0.3
         self.vips = [self._draw_vip(rng, number) for number in range(rng.randint(2, len(VIP_NAMES)))]
@@ -75,7 +82,7 @@ class Plan:
         if self.fence == "nftables" or "unit" in features:
             features.discard("service")
         if "service" in features:
-            fork = random.Random(f"ports {rng.getstate()}")  # This draws nothing from `rng`, so a seed keeps its site and story.
+            fork = fork_rng(rng, "ports")
             features.update(feature for feature, chance in SERVICE_FEATURE_CHANCES.items() if fork.random() < chance)
         return Vip(number, rng.choice("aab"), frozenset(features))
 

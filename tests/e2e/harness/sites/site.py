@@ -46,13 +46,14 @@ class Site:
         first, *others = self.hosts.values()
         # Each join takes as long as a lease, so a slow profile is set afterwards.
         token = first.vipctl("init", "--address", first.node.endpoint, *(["--timing", "default"] if profile else []))["token"]
-        if self.plan.arbiter:
+        sets_arbiter = self.plan.arbiter not in (None, "auto")
+        if sets_arbiter:
             first.vipctl("settings", "set", "arbiter=none")  # The pair must not choose the gateway meanwhile.
         for host in others:
             self.join(host, token)
         if profile:
             first.vipctl("settings", "set", f"timing={profile}", "--wait")
-        if self.plan.arbiter:
+        if sets_arbiter:
             first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
         for vip in self.plan.vips:
             self._add_vip(first, vip)
