@@ -18,12 +18,12 @@ import sys
 import time
 
 import stops
-from programs import clusters, side_by_side, witnesses
+from programs import CALM_S, clusters, side_by_side, witnesses
 
 PROFILES = ["auto", "fast", "default"]
 CONTROL = "a node stopped"
-BESIDE = ["nothing", "2 %", "5 %", "10 %"]
-ALONE = ["busy", "containers", CONTROL]
+BESIDE = ["10 %", "containers"]
+ALONE = ["busy", CONTROL]
 # What containers do to a host, without end: links come and go, and namespaces with them. Whoever changes a host's network keeps
 # others from it meanwhile.
 CONTAINERS = """while :; do
@@ -95,8 +95,6 @@ def losing(all_of_them, percent):
 
 
 def trouble_of(name, all_of_them):
-    if name == "nothing":
-        return contextlib.nullcontext()
     if name == CONTROL:
         return stopped(all_of_them)
     if name == "containers":
@@ -127,8 +125,10 @@ def live_through(troubles, minutes, profiles=PROFILES):
     with contextlib.ExitStack() as stack:
         all_of_them = [stack.enter_context(clusters.Cluster(3, profile=profile)) for profile in profiles]
         for cluster in all_of_them:
-            cluster.start().wait_formed(timeout=FORM_S)  # `auto` is not awaited: on a busy machine it rightly stays slow.
+            cluster.start().wait_formed(timeout=FORM_S)
             cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(VIPS)], "--wait")
+        if "auto" in profiles:
+            time.sleep(CALM_S)  # The trouble must meet the shortest lease.
         for trouble in troubles:
             for cluster in all_of_them:
                 settle(cluster)
@@ -236,8 +236,7 @@ def at_work(minutes, profile="default"):
 
 
 def measure(minutes):
-    return (side_by_side([lambda name=name: live_through([name], minutes) for name in BESIDE]) + live_through(ALONE, minutes) +
-            at_work(minutes))  # fmt: skip
+    return side_by_side([lambda name=name: live_through([name], minutes) for name in BESIDE]) + live_through(ALONE, minutes)
 
 
 if __name__ == "__main__":

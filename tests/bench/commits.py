@@ -7,11 +7,12 @@ import os
 import pathlib
 import tempfile
 import time
-from statistics import median
+from statistics import median, median_low
 
 from programs import clusters, program
 
 CLIENTS = 16
+ROUND_S = 0.2  # for each figure
 ENTRY = b"x" * 256  # about what a change takes in the log
 MEMORY_KIB = 65536
 WRITES_MAX = 10000
@@ -70,6 +71,12 @@ def measure(where, seconds):
             "read_us": read_us, "read_s": read, "reads_s": reads,
             "vipctl_s": through_vipctl(leader, names[0], seconds),
         }  # fmt: skip
+
+
+def measure_rounds(where, rounds):
+    """Returns the median of each figure."""
+    found = [measure(where, ROUND_S) for _ in range(rounds)]
+    return {key: median_low(row[key] for row in found) for key in found[0]}
 
 
 def file_system(folder):

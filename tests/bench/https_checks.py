@@ -1,4 +1,4 @@
-"""Measures the processor time of one run of an HTTPS check, in the daemon and all its programs."""
+"""Measures the processor time of one run of an HTTPS check, in the daemon and all its programs, with the system's CA bundle."""
 
 import os
 import pathlib
@@ -10,7 +10,6 @@ from programs import clusters, start_in
 
 SYSTEM_BUNDLE = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
 N_CHECKS = 20
-CASES = {"The system's CA bundle and the server's CA": "bundle.pem", "The server's CA alone": "server.pem"}
 
 
 def read_cpu_ms(pid):
@@ -27,7 +26,7 @@ def count_runs(node):
     return sum(map(int, re.findall(r"^vipd_check_runs_total\S* (\d+)$", node.vipctl_raw("metrics").stdout, re.MULTILINE)))
 
 
-def measure_case(node, ca, seconds):
+def measure_checks(node, ca, seconds):
     for i in range(N_CHECKS):
         node.vipctl("check", "add", f"c{i}", "--http", "https://127.0.0.1:8443/", "--ca", ca, "--scope", "node", "--rise", "1",
                     "--time", "2s")  # fmt: skip
@@ -35,8 +34,6 @@ def measure_case(node, ca, seconds):
     runs, cpu_ms = count_runs(node), read_cpu_ms(node.pid)
     time.sleep(seconds)
     cpu_ms, runs = read_cpu_ms(node.pid) - cpu_ms, count_runs(node) - runs
-    for i in range(N_CHECKS):
-        node.vipctl("check", "del", f"c{i}")
     return {"runs": runs, "cpu_ms": round(cpu_ms / runs, 1)}
 
 
@@ -54,7 +51,7 @@ def measure(seconds):
         try:
             server.stdout.readline()
             cluster.start().wait_formed()
-            return [{"trusted": title, **measure_case(node, ca, seconds)} for title, ca in CASES.items()]
+            return measure_checks(node, "bundle.pem", seconds)
         finally:
             server.kill()
             server.wait()

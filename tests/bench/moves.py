@@ -3,9 +3,10 @@
 import time
 from statistics import median
 
-from programs import chosen, clusters
+from programs import clusters
 
 DEADLINE_S = 40
+MANY_VIPS = 1000
 PINGS = 20  # number of pings that the old owner must answer before a move, and the new owner after it
 
 
@@ -33,10 +34,26 @@ def measure_move(cluster, vips, *command):
     return found
 
 
+def measure_drains_of_many_vips(rounds):
+    """Drains a node that has MANY_VIPS. They move in batches, so the client pings the first, the middle and the last one."""
+    with clusters.Cluster(3) as cluster:
+        vipctl = cluster.start().wait_formed().any().vipctl
+        vips = [cluster.vip4(number) for number in range(MANY_VIPS)]
+        source, target = "a", "b"
+        vipctl("drain", target)
+        vipctl("vip", "add", *vips, "--nodes", "a,b", "--no-probe", "--wait")
+        found = []
+        for _ in range(rounds):
+            vipctl("undrain", target, "--wait")
+            found.append(measure_move(cluster, [vips[0], vips[MANY_VIPS // 2], vips[-1]], "drain", source))
+            source, target = target, source
+        return found
+
+
 def measure(rounds):
-    found = {way: [] for way in ("vip move", "drain", "failback", "rebalance")}
+    found = {way: [] for way in ("vip move", "vip move, IPv6", "drain", "failback", "rebalance")}
     with clusters.Cluster(3, profile="auto") as cluster:
-        vipctl = chosen(cluster.start().wait_formed()).any().vipctl
+        vipctl = cluster.start().wait_formed().any().vipctl
         one, other = vips = [cluster.vip4(number).split("/")[0] for number in range(2)]
         vipctl("vip", "add", *vips, "--wait")
         for number in range(rounds):
@@ -50,5 +67,9 @@ def measure(rounds):
             vipctl("vip", "move", other, "--to", home, "--wait")
             vipctl("vip", "set", other, "--unpin")
             found["rebalance"].append(measure_move(cluster, vips, "rebalance"))
+        six = cluster.vip6(0).split("/")[0]
+        vipctl("vip", "add", six, "--wait")
+        found["vip move, IPv6"] = [measure_move(cluster, [six], "vip", "move", six) for _ in range(rounds)]
+    found[f"drain of {MANY_VIPS:,} VIPs, for each VIP"] = measure_drains_of_many_vips(rounds)
     return [{"by": way, "rounds": rounds, "lost": median(lost), "lost_worst": max(lost), "twice_ms": max(twice)}
             for way, (lost, twice) in ((way, zip(*each)) for way, each in found.items())]  # fmt: skip

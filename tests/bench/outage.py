@@ -1,51 +1,98 @@
 """Outages as a client sees them, vipd beside keepalived, by the same witness in namespaces of the same kind.
 
-The client pings the VIP through its kernel's neighbour cache once a millisecond, whatever the answers; an outage is the longest
-time between two answers around the fault. A round ends one second after the failover, so it can show that there was a split
+The client pings the VIP through its kernel's neighbour cache once a millisecond, whatever the answers; an outage lasts from
+the old owner's last reply to the new owner's first. A round ends soon after the failover, so it can show that there was a split
 brain, but not how long it would last: split_brain.py measures that."""
 
+import collections
 import contextlib
+import random
 import time
 
 import rival
-from programs import chosen, clusters, has_fast_timing, side_by_side
+from programs import CALM_S, clusters, read_promises_ms, side_by_side, sleep_until
 from statistics import median
 
 NODES = 3
 PROBE_MS = 1
 QUIET_MS = 300  # one node alone has answered for so long before a fault
-AFTER_S = 1  # still watched once another one answers
-DEADLINE_S = 40
+AFTER_S = 0.3  # still watched once another one answers
+DEADLINE_S = 20
 FAILURES_MAX = 3  # rounds that do not come to their end
+REPLACEMENTS_MAX = 3  # of clusters that the machine has stalled
+FAST_PROMISE_MS = 125
+STALL_S = 0.7
+PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalived would take over at once.
+# The outage of a power loss varies by a heartbeat interval, which is a third of it. So those that have a target get more rounds.
+POWER_LOSSES = {"power": 3, "leader too": 3, "power, IPv6": 1, "after a stall": 2}
 
 
-class Vipd:
+class System:
+    """What one_round() measures. A subclass has `name`, `cluster`, `vip`, `interval_s`, ready(), strike(), heal() and close()."""
+
+    def is_slowed(self, _fault):
+        return False
+
+
+class Vipd(System):
     """The product, with one of its timings."""
 
-    FAULTS = ["power", "killed", "stopped", "partitioned", "deaf", "leader too", "drain", "SIGTERM"]
+    # A node remembers a stall, so that fault comes last.
+    FAULTS = ["power", "leader too", "power, IPv6", "drain", "SIGTERM", "killed", "partitioned", "deaf", "stopped", "after a stall"]
 
     def __init__(self, profile):
-        self.name, self.slow = f"vipd, {profile}", False
-        self.cluster = chosen(clusters.Cluster(NODES, profile=profile).start().wait_formed())
+        self.name = f"vipd, {profile}"
+        self.interval_s = 0.1 if profile == "default" else 0.02
+        self.cluster = clusters.Cluster(NODES, profile=profile).start().wait_formed()
+        self.started = time.monotonic()
         self.cluster.any().vipctl("settings", "set", "hold-down.first=0s", "hold-down.max=0s")  # so many faults are not flapping
-        self.vip = self.cluster.vip4(0)
-        self.cluster.add_vip(self.vip)
+        self.vip, self.vip6 = self.cluster.vip4(0), self.cluster.vip6(0)
+        self.cluster.any().vipctl("vip", "add", self.vip, self.vip6, "--group", "both", "--no-probe", "--wait")
+        self.victim = self.fault = None
 
-    def has_initial_timing(self):
-        """Repeated faults can make `auto` choose a slower timing, which would distort the later rounds."""
-        return self.cluster.profile != "auto" or has_fast_timing(self.cluster)
+    def wait_until_settled(self, fault):
+        """A voter that has just started delays a failover by the longest possible promise. With `auto`, its lease is longer, too."""
+        if self.cluster.profile != "auto":
+            sleep_until(self.started + 0.6)
+        else:
+            sleep_until(self.started + (CALM_S if fault in POWER_LOSSES else 3.5))
+
+    def choose_owner(self, fault):
+        """Returns the leader if the fault is about it, and otherwise the follower with the shortest lease."""
+        leader = self.cluster.leader()
+        if fault == "leader too":
+            return leader
+        return min((node for node in self.cluster if node is not leader), key=read_promises_ms(self.cluster).get)
+
+    def is_slowed(self, fault):
+        """Returns whether `auto` has learned a stall of the machine, so that a power loss would not show a calm host."""
+        if self.cluster.profile != "auto" or fault not in POWER_LOSSES:
+            return False
+        self.wait_until_settled(fault)
+        return read_promises_ms(self.cluster)[self.choose_owner(fault)] > FAST_PROMISE_MS
+
+    def stall_other_follower(self, owner):
+        other = self.cluster.any(but=[owner.name, self.cluster.leader().name])
+        other.stop()
+        time.sleep(STALL_S)
+        other.cont()
+        self.cluster.wait_formed()
+        time.sleep(STALL_S)  # The cluster gets this long to react to the stall.
 
     def ready(self, fault):
         """The owner, which is the leader only where that is the fault."""
-        leader, owner = self.cluster.leader(), self.cluster.wait_held(self.vip, timeout=DEADLINE_S)[0]
-        if (owner is leader) != (fault == "leader too"):
-            to = leader if fault == "leader too" else next(n for n in self.cluster if n is not leader)
-            self.cluster.any().vipctl("vip", "move", self.vip.split("/")[0], "--to", to.name, "--wait")
-            owner = to
+        self.wait_until_settled(fault)
+        owner = self.choose_owner(fault)
+        self.cluster.move(self.vip, owner)
+        if fault == "after a stall":
+            self.stall_other_follower(owner)
+        if self.cluster.profile == "auto" and fault in POWER_LOSSES:
+            print(f"  {self.name}: {fault}: the owner's promise is {read_promises_ms(self.cluster)[owner]} ms", flush=True)
         return owner
 
     def strike(self, fault, owner):
-        if fault in ("power", "leader too"):
+        self.victim, self.fault = owner, fault
+        if fault in POWER_LOSSES:
             owner.carry(False)
         elif fault == "killed":
             owner.kill()
@@ -62,45 +109,48 @@ class Vipd:
             owner.terminate()
 
     def heal(self):
+        if self.fault == "drain":
+            self.cluster.any().vipctl("undrain", self.victim.name)
+            return
+        if self.victim.running:
+            self.victim.kill()  # A daemon that continued would take the fault for a stall, and ask for a longer lease.
         self.cluster.heal()
-        for node in self.cluster:
-            node.carry(True)
-            if node.running and node.state() == "T":
-                node.kill()  # After a daemon has paused and continued, `auto` keeps a slow timing for days.
-        self.cluster.start().leader(timeout=DEADLINE_S)
-        for node in self.cluster:
-            self.cluster.any().vipctl("undrain", node.name)
-        self.cluster.wait_formed(timeout=DEADLINE_S).wait_held(self.vip, timeout=DEADLINE_S)
+        self.victim.carry(True)
+        self.cluster.start().wait_formed(timeout=DEADLINE_S).wait_held(self.vip, timeout=DEADLINE_S)
+        self.started = time.monotonic()
 
     def close(self):
         self.cluster.close()
 
 
-class Keepalived:
+class Keepalived(System):
     """The other one; the first node is preferred, and takes the address back when it can (its default)."""
 
-    FAULTS = ["power", "killed", "stopped", "partitioned", "SIGTERM"]  # a deaf one goes on: VRRP asks nothing of it
+    FAULTS = ["power", "power, IPv6", "killed", "stopped", "partitioned", "SIGTERM"]  # a deaf one goes on: VRRP asks nothing of it
 
     def __init__(self, advert_s, nodes=NODES):
         shown = "its defaults" if advert_s is None else f"advert_int {advert_s:g}"
-        self.name, self.slow = f"keepalived, {shown}", advert_s is None
+        self.name, self.interval_s = f"keepalived, {shown}", advert_s or rival.ADVERT_DEFAULT_S
         self.cluster = clusters.Cluster(nodes)
-        self.vip = self.cluster.vip4(0)
-        self.all = [rival.Keepalived(node, self.vip, 100 - i, advert_s) for i, node in enumerate(self.cluster)]
+        self.vip, self.vip6 = self.cluster.vip4(0), self.cluster.vip6(0)
+        self.all = [rival.Keepalived(node, self.vip, priority, advert_s, self.vip6) for node, priority in zip(self.cluster, PRIORITIES)]
         for one in self.all:
             one.start()
 
-    def has_initial_timing(self):
-        return True
-
     def ready(self, _fault):
         first = self.all[0].node
-        clusters.wait_until(lambda: first.has(self.vip), DEADLINE_S, "the first one has the address")
+
+        def has_both_alone():
+            return all(node.has(vip) == (node is first) for node in self.cluster for vip in (self.vip, self.vip6))
+
+        clusters.wait_until(has_both_alone, DEADLINE_S, "only the first one has the addresses", every=0.05)
+        # After a split brain, the client may still send to the other node.
+        clusters.ip("-n", self.cluster.client, "neigh", "flush", "dev", "eth0")
         return first
 
     def strike(self, fault, _owner):
         first = self.all[0]
-        if fault == "power":
+        if fault in POWER_LOSSES:
             first.node.carry(False)
         elif fault == "killed":
             first.kill()
@@ -138,19 +188,26 @@ def taken_over(witness, vip, owner, since):
     return any(node != owner.name for heard, _, node in reversed(witness.of(vip).pings) if heard > since)
 
 
+def measure_handover_ms(pings, owner, since):
+    """Returns the time from the owner's last reply to the first reply of another node."""
+    first = min(heard for heard, _, node in pings if heard > since and node != owner.name)
+    # The request's time is used, so that a client that reads its replies late cannot shorten the outage.
+    last = max(asked for heard, asked, node in pings if heard <= first and node == owner.name)
+    return (first - last) / 1e6
+
+
 def one_round(system, fault):
     """(outage, held twice) in milliseconds."""
-    owner, vip = system.ready(fault), system.vip
+    owner = system.ready(fault)
+    vip = system.vip6 if fault == "power, IPv6" else system.vip
     with system.cluster.witness(vip, ping_ms=PROBE_MS) as witness:
+        time.sleep(random.uniform(0, system.interval_s))  # The outage depends on the time since the last heartbeat.
         clusters.wait_until(lambda: alone(witness, vip, owner), DEADLINE_S, "the owner alone answers", every=0.05)
         since = time.monotonic_ns()
         system.strike(fault, owner)
         clusters.wait_until(lambda: taken_over(witness, vip, owner, since), DEADLINE_S, "another answers", every=0.05)
-        watched = time.monotonic() + AFTER_S
-        clusters.wait_until(lambda: time.monotonic() > watched, AFTER_S + 1, "a look at what follows", every=0.05)
-        seen = witness.of(vip)
-        seen.unseen = ()  # rather too long than too short
-        outage = seen.ping_outage_ms(since=since - 100 * 1000000)
+        time.sleep(AFTER_S)
+        outage = measure_handover_ms(witness.of(vip).pings, owner, since)
         twice = witness.double_ms()
     system.cluster.witnesses.remove(witness)
     system.heal()
@@ -159,60 +216,60 @@ def one_round(system, fault):
 
 def row_of(system, fault, outages, twice):
     return {"system": system, "fault": fault, "rounds": len(outages), "median_ms": median(outages),
-            "worst_ms": max(outages), "twice_ms": median(twice), "twice_worst_ms": max(twice)}  # fmt: skip
+            "worst_ms": max(outages), "twice_rounds": sum(ms > 0 for ms in twice), "twice_worst_ms": max(twice)}  # fmt: skip
 
 
-class Begun:
-    """A system that is made anew where a round of it did not come to its end."""
+class Pool:
+    """Equal systems that take turns, so that each recovers from its fault while the others are measured."""
 
-    def __init__(self, make):
-        self.make, self.system, self.failures = make, make(), 0
+    def __init__(self, make, size=1):
+        self.make, self.failures, self.replacements = make, 0, 0
+        self.systems = collections.deque(make() for _ in range(size))
+        self.name = self.systems[0].name
+
+    def replace_first(self, why):
+        print(f"  {self.name}: a cluster is replaced: {why}", flush=True)
+        self.systems[0].close()
+        self.systems[0] = self.make()
 
     def round(self, fault, measure_round=one_round):
-        """Returns the result of measure_round(), or None if the round did not finish."""
-        try:
-            if not self.system.has_initial_timing():
-                self.close()
-                self.system = self.make()
-            return measure_round(self.system, fault)
-        except AssertionError as late:  # a Timeout, or a command that was refused as the machine had stood still
-            self.failures += 1
-            print(f"  {self.system.name}: {fault}: {late}", flush=True)
-            self.close()
-            self.system = self.make()
-            return None
+        """Returns the result of measure_round(). A round that does not finish is reported and repeated."""
+        while True:
+            try:
+                if self.replacements == REPLACEMENTS_MAX or not self.systems[0].is_slowed(fault):
+                    return measure_round(self.systems[0], fault)
+                self.replacements += 1
+                self.replace_first("the machine has stalled it")
+            except AssertionError as late:  # a Timeout, or a command that was refused as the machine had stood still
+                self.failures += 1
+                if self.failures > FAILURES_MAX:
+                    raise
+                self.replace_first(f"{fault}: {late}")
+            finally:
+                self.systems.rotate(-1)
 
     def close(self):
-        self.system.close()
+        for system in self.systems:
+            system.close()
 
 
-def measure_one(make, rounds, slow_rounds, faults, seconds):
-    """Round after round of all faults in turn, so that each has as many when the time is over."""
-    end = time.monotonic() + seconds
-    with contextlib.closing(Begun(make)) as begun:
-        name, slow = begun.system.name, begun.system.slow
-        found = {fault: [] for fault in begun.system.FAULTS if faults is None or fault in faults}
-        for n in range(slow_rounds if slow else rounds):
-            for fault in found:
-                if begun.failures <= FAILURES_MAX and (n == 0 or time.monotonic() < end):
-                    found[fault].append(begun.round(fault))
-    found = {fault: [one for one in all_of_it if one] for fault, all_of_it in found.items()}
-    rows = [row_of(name, fault, *zip(*all_of_it)) for fault, all_of_it in found.items() if all_of_it]
-    for row in rows:
-        print(f"  {name}: {row['fault']}: {row['median_ms']:.0f} ms", flush=True)
-    return rows
-
-
-def measure(systems, rounds, slow_rounds, faults=None, seconds=float("inf")):
-    """`systems`: functions that make one; the rows of all faults. One after the other, in at most so many seconds or one round."""
+def measure_system(make, rounds_by_fault, pool_size=1):
+    """Returns a row for each fault. `make` is a function that creates the system."""
     rows = []
-    end = time.monotonic() + seconds
-    for n, make in enumerate(systems):
-        share = (end - time.monotonic()) / (len(systems) - n)
-        rows += measure_one(make, rounds, slow_rounds, faults, share)
+    with contextlib.closing(Pool(make, pool_size)) as pool:
+        for fault, rounds in rounds_by_fault.items():
+            outages, twice = zip(*[pool.round(fault) for _ in range(rounds)])
+            print(f"  {pool.name}: {fault}: {', '.join(f'{ms:.0f}' for ms in outages)} ms", flush=True)
+            rows.append(row_of(pool.name, fault, outages, twice))
     return rows
 
 
-def measure_in_lanes(lanes, rounds, slow_rounds, seconds):
-    """Lists of systems: what is in different lists is measured at the same time."""
-    return side_by_side([lambda lane=lane: measure(lane, rounds, slow_rounds, None, seconds) for lane in lanes])
+def measure(rounds):
+    def count_rounds(faults):
+        return {fault: rounds * POWER_LOSSES.get(fault, 1) for fault in faults}
+
+    return side_by_side([
+        lambda: measure_system(lambda: Vipd("auto"), count_rounds(Vipd.FAULTS), pool_size=5),
+        lambda: measure_system(lambda: Keepalived(None), dict.fromkeys(Keepalived.FAULTS, rounds), pool_size=2),
+        lambda: measure_system(lambda: Keepalived(0.02), count_rounds(Keepalived.FAULTS)),
+    ])  # fmt: skip

@@ -4,12 +4,19 @@ import multiprocessing
 import pathlib
 import signal
 import sys
+import time
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "tests" / "e2e" / "harness"))
 
 import cluster as clusters  # noqa: E402
 import witness as witnesses  # noqa: E402
+
+CALM_S = 11  # With `auto`, a node on a calm host has its shortest lease this long after its start.
+
+
+class Failed(SystemExit):
+    """A measurement in another process has failed, and has printed why."""
 
 
 def program(name):
@@ -25,15 +32,14 @@ def start_in(netns, *command, **kwargs):
     return witnesses.spawn(command, text=True, **kwargs)
 
 
-def has_fast_timing(cluster):
-    return cluster.any().vipctl("settings")["timing"]["interval_ms"] <= 20
+def sleep_until(moment):
+    time.sleep(max(0, moment - time.monotonic()))
 
 
-def chosen(cluster):
-    """A cluster that chooses its timing has the fast one some seconds later."""
-    if cluster.profile == "auto":
-        clusters.wait_until(lambda: has_fast_timing(cluster), 120, "the cluster has chosen its timing")
-    return cluster
+def read_promises_ms(cluster):
+    """Returns the length of the promise that each node gets. In release 0.6, all nodes get the same."""
+    status = cluster.any().vipctl("status")
+    return {cluster[row["name"]]: row.get("promise_ms") or status["timing"]["promise_ms"] for row in status["nodes"]}
 
 
 def side_by_side(functions):
@@ -42,7 +48,12 @@ def side_by_side(functions):
 
     def body(function, pipe):
         witnesses.die_with_parent(signal.SIGTERM)  # and clean up
-        pipe.send(function())
+        clusters.Cluster.live.clear()  # These belong to the parent.
+        try:
+            rows = function()
+        finally:
+            clusters.Cluster.close_all()  # A forked process does not run atexit.
+        pipe.send(rows)
 
     running = []
     try:
@@ -54,7 +65,7 @@ def side_by_side(functions):
             running.append((process, here))
         return [row for _, pipe in running for row in pipe.recv()]
     except EOFError:
-        raise SystemExit("a measurement failed: see above") from None
+        raise Failed("a measurement failed: see above") from None
     finally:
         for process, _ in running:
             process.terminate()

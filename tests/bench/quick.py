@@ -9,11 +9,10 @@ import planning
 import renewal
 import report
 import rest
-import rival
 import scale
 import services
 import tables
-from programs import clusters, side_by_side
+from programs import Failed, side_by_side
 
 SECONDS = 2
 QUIET_S = 6  # of waiting for a cluster at rest
@@ -25,11 +24,9 @@ AT_ONCE = {"no split brain"}  # what no neighbour excuses
 def check_outage():
     """Nobody's VIP is held twice; a planned move costs a client less than a crash, a crash less than VRRP's with its defaults."""
     rows = side_by_side([
-        lambda: outage.measure([lambda: outage.Vipd("default")], 1, 1, ["power", "killed", "deaf", "drain"]),
-        lambda: outage.measure([lambda: outage.Keepalived(None)], 1, 1, ["power"]),
+        lambda: outage.measure_system(lambda: outage.Vipd("default"), dict.fromkeys(["power", "killed", "deaf", "drain"], 1)),
+        lambda: outage.measure_system(lambda: outage.Keepalived(None), {"power": 1}),
     ])  # fmt: skip
-    if len(rows) < 5:
-        raise clusters.Timeout("a round that came to no end")
     ours = {row["fault"]: row for row in rows[:4]}
     return rows, {
         "no split brain": all(row["twice_worst_ms"] == 0 for row in ours.values()),
@@ -116,7 +113,7 @@ def attempt(part):
     start = time.monotonic()
     try:
         rows, checks = CHECKS[part]()
-    except AssertionError as late:  # a Timeout, or a command whose own time was over
+    except (AssertionError, Failed) as late:  # a Timeout, or a command whose own time was over
         print(f"  {part}: {late}\n", flush=True)
         return ["in time"]
     print(tables.as_text(*report.TABLES[part](rows)))
@@ -127,8 +124,6 @@ def attempt(part):
 
 def check(parts):
     """Exit status."""
-    if rival.PROGRAM is None:
-        raise SystemExit("keepalived is not there: tests/install installs it")
     failed = []
     for part in parts:
         for _ in range(ATTEMPTS):

@@ -4,6 +4,7 @@ import textwrap
 
 import plot
 import tables
+import targets
 from scale import AIM, LEASE_MS
 
 SERIES = [("add", "add_ms"), ("failover", "failover_ms"), ("drain", "drain_ms"),
@@ -11,6 +12,8 @@ SERIES = [("add", "add_ms"), ("failover", "failover_ms"), ("drain", "drain_ms"),
 FAULTS = {
     "power": "Power loss",
     "leader too": "Power loss of the leader",
+    "power, IPv6": "Power loss, IPv6",
+    "after a stall": "Power loss after a stall",
     "killed": "Daemon killed",
     "stopped": "Daemon hangs",
     "partitioned": "Network partition",
@@ -19,20 +22,17 @@ FAULTS = {
     "SIGTERM": "Daemon stopped",
 }
 SYSTEMS = {
-    "vipd, auto": "vipd, timing `auto`",
+    "vipd, auto": "vipd, default settings",
     "vipd, default": "vipd, timing `default`",
     "keepalived, its defaults": "keepalived, default settings",
     "keepalived, advert_int 0.02": "keepalived, `advert_int 0.02`",
     "keepalived and BIRD, advert_int 0.1": "keepalived with BIRD, `advert_int 0.1`",
-    "vipd, none": "vipd, no arbiter",
     "vipd, shared-folder": "vipd, arbiter `shared-folder`",
     "vipd, etcd": "vipd, arbiter `etcd`",
     "vipd, gateway": "vipd, arbiter `gateway`",
 }
 CONDITIONS = {
-    "nothing": "No load",
     "2 %": "2 % packet loss",
-    "5 %": "5 % packet loss",
     "10 %": "10 % packet loss",
     "busy": "CPUs saturated",
     "containers": "Interfaces created and deleted",
@@ -53,14 +53,18 @@ PLAN_CASES = {
     "every rule one gone": "With constraints: one node has failed",
 }
 METHODS = {
-    "dnat": "vipd, DNAT", "range": "vipd, DNAT, 10,000 ports",
-           "nat": "vipd, SNAT",
+    "dnat": "vipd, DNAT",
+    "range": "vipd, DNAT, 10,000 ports",
+    "nat": "vipd, SNAT",
+    "IPVS": "IPVS, DSR",
+    "IPVS, NAT": "IPVS, DNAT",
     "direct": "vipd, DSR",
     "nodes": "vipd, nodes as backends",
     "routed": "Router",
     "one way": "Router, one direction",
 }
-NOT_MEASURED = "not measured"
+NOT_MEASURED = "-"
+ROUNDS_MIN = 5  # of a published figure
 
 
 def duration(milliseconds):
@@ -83,7 +87,12 @@ def median_and_worst(median_ms, worst_ms):
 def describe_outage(row):
     if row["twice_worst_ms"] == float("inf"):
         return "split brain until repaired"
-    return median_and_worst(row["median_ms"], row["worst_ms"])
+    outage = median_and_worst(row["median_ms"], row["worst_ms"])
+    if not row.get("twice_rounds"):
+        return outage
+    if row["twice_rounds"] == row["rounds"]:
+        return f"{outage}, split brain"
+    return f"{outage}, split brain in {row['twice_rounds']} of {row['rounds']} rounds"
 
 
 def describe_split_brain(row):
@@ -129,7 +138,7 @@ def comparison_table(results):
         (f"Split brain while its daemon hangs for {fault_s} s", splits, "stopped"),
         (f"Split brain in the {fault_s} s after its daemon is killed", splits, "killed"),
     ]
-    columns = ["Measurement", *["vipd, default settings" if system == "vipd, auto" else SYSTEMS[system] for system in systems]]
+    columns = ["Measurement", *[SYSTEMS[system] for system in systems]]
     return columns, [[title, *[cells[fault, system] for system in systems]] for title, cells, fault in lines]
 
 
@@ -150,10 +159,7 @@ def troubles_table(rows):
 
 
 def pair_table(rows):
-    columns = ["System", "Rounds", "Outage", "Arbiter's time", "Target", "Nodes answering, firewall", "Nodes answering, isolated ports"]
-    body = [[SYSTEMS[r["system"]], r.get("rounds"), median_and_worst(r.get("median_ms"), r.get("worst_ms")), duration(r.get("arbiter_ms")),
-             duration(r.get("target_ms")), r["holders_filtered"], r["holders_isolated"]] for r in rows]  # fmt: skip
-    return columns, body
+    return ["System", "Rounds", "Outage"], [[SYSTEMS[r["system"]], r["rounds"], describe_outage(r)] for r in rows]
 
 
 def scale_table(rows):
@@ -168,14 +174,14 @@ def routes_table(rows):
 
 
 def rest_table(rows):
-    columns = ["Timing", "Nodes", "VIPs", "ARP requests/s", "CPU (% of a core)", "Wake-ups/s", "Memory (MB)", "Packets/s"]
-    keys = ["timing", "nodes", "vips", "requests_s", "cpu_median_percent", "wakeups_s", "memory_mb", "packets_s"]
+    columns = ["Timing", "Nodes", "VIPs", "CPU (% of a core)", "Wake-ups/s", "Memory (MB)", "Packets/s"]
+    keys = ["timing", "nodes", "vips", "cpu_median_percent", "wakeups_s", "memory_mb", "packets_s"]
     return columns, [[r.get(key, 0) for key in keys] for r in rows]
 
 
 def rest_summary_table(rows):
     keys = ["timing", "nodes", "vips", "cpu_median_percent", "memory_mb"]
-    body = [[r.get(key, 0) for key in keys] for r in rows if not r.get("requests_s")]
+    body = [[r.get(key, 0) for key in keys] for r in rows]
     return ["Timing", "Nodes", "VIPs", "CPU (% of a core)", "Memory (MB)"], body
 
 
@@ -210,8 +216,9 @@ def renewal_table(rows):
     return ["Kernel", "Renewal, median (µs)", "Renewal, mean (µs)", "CPU (% of a core)"], [[r[key] for key in keys] for r in rows]
 
 
-def https_table(rows):
-    return ["Trusted certificates", "Runs", "CPU for one run (ms)"], [[r["trusted"], r["runs"], r["cpu_ms"]] for r in rows]
+def release_table(rows):
+    body = [[r["what"], r["before"], r["now"], r["now"] / r["before"]] for r in rows]
+    return ["Measurement", "Last release", "This version", "Ratio"], body
 
 
 def services_table(rows):
@@ -226,15 +233,27 @@ TABLES = {"outage": outage_table, "split-brain": split_brain_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table,
-          "renewal": renewal_table, "routes": routes_table, "https": https_table}  # fmt: skip
+          "renewal": renewal_table, "routes": routes_table, "release": release_table}  # fmt: skip
+
+
+def list_tables(part, result):
+    """Returns the part's table, and that of its targets if it has any."""
+    ratios = targets.list_rows(part, result["rows"])
+    return [TABLES[part](result["rows"]), *([(targets.COLUMNS, ratios)] if ratios else [])]
 
 
 def as_text(part, result):
-    return tables.as_text(*TABLES[part](result["rows"]))
+    return "\n\n".join(tables.as_text(*table) for table in list_tables(part, result))
+
+
+def as_section(shown, result):
+    """Returns tables as Markdown. Each section names its own version, because parts can be measured separately."""
+    origin = f"Measured with {result['version']} on {result['machine']['date']}.\n"
+    return "\n\n".join([*(tables.as_markdown(*table) for table in shown), origin])
 
 
 def as_markdown(part, result):
-    return tables.as_markdown(*TABLES[part](result["rows"])) + "\n"
+    return as_section(list_tables(part, result), result)
 
 
 def as_plot(results):
@@ -244,67 +263,51 @@ def as_plot(results):
 
 
 def write_plots(page, results):
-    """Writes the plots for which there are results into the page's directory, and returns their paths as a string."""
+    """Writes the plots for which there are results into the page's directory."""
     plots = {}
-    if "outage" in results or "scale" in results:
+    if "outage" in results and "scale" in results:
         plots[page.with_suffix(".svg")] = as_plot(results)
     if "services" in results:
         plots[page.with_name("services.svg")] = plot.services(results["services"]["rows"], METHODS)
     for path, drawn in plots.items():
         path.write_text(drawn)
-    return ", ".join(str(path) for path in plots) or "no plot"
 
 
 def write(folder, results):
     """Writes performance.md and its plots into the folder."""
     parts = [f"### {part}\n\n{as_markdown(part, results[part])}" for part in TABLES if part in results]
     (folder / "performance.md").write_text("\n".join(parts))
-    print(f"{folder}/performance.md, results.json, {write_plots(folder / 'performance.md', results)}")
+    write_plots(folder / "performance.md", results)
 
 
-def describe_run(results):
-    """Returns the paragraph that names the command, the version and the machine."""
-    first = results["outage"]
-    machine = first["machine"]
-    minutes = sum(result["minutes"] for result in results.values())
-    text = (f"All tables on this page come from one run of `{first['command']}` on {machine['date']}, which took {minutes:.0f} minutes. "
-            f"It measured {first['version']} on a machine with {machine['cpus']} CPUs ({machine['cpu']}) and Linux {machine['kernel']}, "
-            f"where a system call takes {machine['syscall_us']} µs.")  # fmt: skip
+def describe_machine(machine):
+    text = (f"The tables come from `tests/bench/run` on a machine with {machine['cpus']} CPUs ({machine['cpu']}) and "
+            f"Linux {machine['kernel']}, where a system call takes {machine['syscall_us']} µs.")  # fmt: skip
     return textwrap.fill(text, 100, break_on_hyphens=False) + "\n"
 
 
-def replace_section(text, name, section):
+def replace_section(page, name, section):
     """Replaces the text between <!-- NAME --> and <!-- end -->."""
-    before, mark, rest = text.partition(f"<!-- {name} -->\n")
-    assert mark, f"the page has no <!-- {name} -->"
-    return before + mark + section + rest[rest.index("<!-- end -->"):]
+    before, mark, rest = page.read_text().partition(f"<!-- {name} -->\n")
+    assert mark, f"{page} has no <!-- {name} -->"
+    page.write_text(before + mark + section + rest[rest.index("<!-- end -->"):])
 
 
-def write_summary(page, results):
-    """Writes the three tables for users."""
-    summaries = {
-        "outage": fault_table(results["outage"]["rows"], describe_outage),
-        "split-brain": split_brain_table(results["split-brain"]["rows"]),
-        "rest": rest_summary_table(results["rest"]["rows"]),
-    }
-    text = replace_section(page.read_text(), "about", describe_run(results))
-    for name, table in summaries.items():
-        text = replace_section(text, name, tables.as_markdown(*table) + "\n")
-    page.write_text(text)
+SUMMARIES = {"outage": lambda rows: fault_table(rows, describe_outage), "split-brain": split_brain_table, "rest": rest_summary_table}
 
 
 def write_docs(top, results):
-    """Puts the results into the manual and the README. Only one complete run of one version is published."""
-    missing = [part for part in TABLES if part not in results]
-    if missing:
-        raise SystemExit(f"nothing was published, because these parts have no results: {', '.join(missing)}; --resume runs them")
-    if len({(result["run"], result.get("version")) for result in results.values()}) > 1:
-        raise SystemExit("nothing was published, because the results come from several runs or versions; run all parts again")
-    page, summary, readme = top / "docs/dev/benchmarks.md", top / "docs/reference/performance.md", top / "README.md"
-    text = replace_section(page.read_text(), "about", describe_run(results))
+    """Puts the results that have enough rounds into the manual and the README, and returns their parts. Other tables stay as they are."""
+    results = {part: result for part, result in results.items() if result["rounds"] >= ROUNDS_MIN}
+    details, summary = top / "docs/dev/benchmarks.md", top / "docs/reference/performance.md"
     for part, result in results.items():
-        text = replace_section(text, part, as_markdown(part, result))
-    page.write_text(text)
-    write_summary(summary, results)
-    readme.write_text(replace_section(readme.read_text(), "comparison", tables.as_markdown(*comparison_table(results)) + "\n"))
-    print(f"{page}, {summary}, {readme}, {write_plots(page, results)}")
+        replace_section(details, part, as_markdown(part, result))
+        if part in SUMMARIES:
+            replace_section(summary, part, as_section([SUMMARIES[part](result["rows"])], result))
+    if "outage" in results:
+        for page in (details, summary):
+            replace_section(page, "about", describe_machine(results["outage"]["machine"]))
+    if "outage" in results and "split-brain" in results:
+        replace_section(top / "README.md", "comparison", tables.as_markdown(*comparison_table(results)) + "\n")
+    write_plots(details, results)
+    return list(results)

@@ -11,18 +11,15 @@ import itertools
 import pathlib
 import resource
 import statistics
-import subprocess
-import sys
 import time
 
-from programs import clusters
+from programs import CALM_S, clusters, sleep_until
 from scale import BATCH_S
 
 SETTLE_S = 180
 QUIET_S = 3
 QUIET_MAX_S = 45
 REFRESH_S = 2 / 30  # frames a second for one VIP: two each 60 s, with room
-FEW = 5  # more nodes than that, in one kernel and on a few processors, get more patience: the same interval, so the same cost
 LOOK_S = 2
 # An idle daemon tests its disk at most once in ten seconds: one page, and those of inodes. A log entry takes many times as much.
 TEST_WRITE_BYTES = 4 * resource.getpagesize()
@@ -89,11 +86,6 @@ def quiet(cluster, vips):
     return all(look["disk_bytes"] <= TEST_WRITE_BYTES and look["announced_s"] < REFRESH_S * vips + 5 for look in looks)
 
 
-def takes_s(nodes, vips):
-    """About how long it takes until there is something to measure, and to take it away again."""
-    return 8 + nodes / 2 + vips / 400 + nodes * vips / 20000
-
-
 def wakeups(pid):
     return sum(
         int(line.split()[1])
@@ -103,39 +95,24 @@ def wakeups(pid):
     )
 
 
-@contextlib.contextmanager
-def neighbours(cluster, requests_s):
-    """Hosts of a large subnet look for each other: so many ARP requests a second that are about no VIP."""
-    if not requests_s:
-        yield
-        return
-    rogue = pathlib.Path(clusters.__file__).with_name("rogue.py")
-    command = ["ip", "netns", "exec", cluster.client, sys.executable, rogue, "eth0", "10.77.200.1", str(1000 / requests_s), "asks"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            assert process.stdout.readline() == "ready\n"
-            yield
-        finally:
-            process.kill()
-
-
-def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, requests_s=0, timing="default"):
-    profile = clusters.CALM if timing == "default" and nodes > FEW else timing
-    with clusters.Cluster(nodes, separate=True, profile=profile) as cluster:
+def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
+    with clusters.Cluster(nodes, separate=True, profile=timing) as cluster:
         cluster.start().wait_formed(timeout=SETTLE_S)
+        started = time.monotonic()
         if vips:
             cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(vips)], "--no-probe",
                                  "--timeout", f"{BATCH_S - 20}s", timeout=BATCH_S)
         clusters.wait_until(lambda: held(cluster) == vips, SETTLE_S, "all held")
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
             clusters.wait_until(lambda: quiet(cluster, vips), quiet_s, "quiet")
-        with neighbours(cluster, requests_s):
-            samples = [[sample(node) for node in cluster]]
-            for _ in range(max(1, round(seconds / LOOK_S))):
-                time.sleep(min(seconds, LOOK_S))  # the length of a look
-                samples.append([sample(node) for node in cluster])
+        if timing == "auto":
+            sleep_until(started + CALM_S)
+        samples = [[sample(node) for node in cluster]]
+        for _ in range(max(1, round(seconds / LOOK_S))):
+            time.sleep(min(seconds, LOOK_S))  # the length of a look
+            samples.append([sample(node) for node in cluster])
     looks = [[spent(*node)["cpu_percent"] for node in zip(before, after)] for before, after in itertools.pairwise(samples)]
     cpu = list(zip(*looks))  # of each node: where there are many, one of them is disturbed in every look
-    case = {"timing": timing, "nodes": nodes, "vips": vips, "seconds": seconds, "requests_s": requests_s}
+    case = {"timing": timing, "nodes": nodes, "vips": vips, "seconds": seconds}
     return case | most(samples[0], samples[-1]) | {
         "cpu_percent": max(map(min, cpu)), "cpu_median_percent": max(map(statistics.median, cpu))}  # fmt: skip

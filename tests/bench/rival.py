@@ -1,4 +1,4 @@
-"""Debian's keepalived in the namespaces of a cluster, in place of its daemons: VRRP for one address, the first node first."""
+"""Debian's keepalived in the namespaces of a cluster, in place of its daemons: VRRP for an IPv4 and an IPv6 VIP, the first node first."""
 
 import os
 import shutil
@@ -14,7 +14,10 @@ CONFIG = """\
 global_defs {{
     router_id {name}
 }}
-vrrp_instance vip {{
+"""
+
+INSTANCE = """\
+vrrp_instance {name} {{
     state BACKUP
     interface eth0
     {version}
@@ -31,12 +34,16 @@ vrrp_instance vip {{
 class Keepalived:
     """One node's. `process` is its parent; its own process group has both."""
 
-    def __init__(self, node, vip, priority, advert_s):
-        self.node, self.name, self.vip = node, node.name, vip
+    def __init__(self, node, vip, priority, advert_s, vip6=None):
+        self.node, self.name, self.vips = node, node.name, [vip]
         advert = "" if advert_s is None else f"advert_int {advert_s:g}"
         version = "" if advert_s is None else "version 3"  # its default, 2, has whole seconds
         self.config = node.folder / "keepalived.conf"
-        self.config.write_text(CONFIG.format(name=node.name, priority=priority, advert=advert, version=version, vip=vip))
+        text = CONFIG.format(name=node.name) + INSTANCE.format(name="vip", priority=priority, advert=advert, version=version, vip=vip)
+        if vip6:
+            self.vips.append(vip6)
+            text += INSTANCE.format(name="vip6", priority=priority, advert=advert, version="version 3", vip=vip6)
+        self.config.write_text(text)
         self.process = None
 
     def start(self):
@@ -78,5 +85,6 @@ class Keepalived:
 
     def clean(self):
         """What a killed one leaves behind."""
-        if not self.running and self.node.has(self.vip):
-            clusters.ip("-n", self.node.netns, "addr", "del", self.node.as_in_kernel(self.vip), "dev", "eth0")
+        for vip in self.vips:
+            if not self.running and self.node.has(vip):
+                clusters.ip("-n", self.node.netns, "addr", "del", self.node.as_in_kernel(vip), "dev", "eth0")

@@ -8,6 +8,7 @@ the new owner reply.
 """
 
 import contextlib
+import functools
 import os
 import pathlib
 import shutil
@@ -18,7 +19,7 @@ import time
 from statistics import median
 
 import rival
-from programs import TOP, clusters, start_in
+from programs import TOP, clusters, side_by_side, start_in
 
 VIP, PORT, FLOWS, PERIOD_S = "10.9.0.50", 7007, 16, 0.005
 AS, HOLD_S = 65100, 9
@@ -30,6 +31,7 @@ FRR = pathlib.Path("/usr/lib/frr")
 WATCH_S = 14
 LOSS_FREE_S = 1.5  # An outage is over after this time without loss.
 DEADLINE_S = 60
+LANES = [["power"], ["killed", "stopped"], ["partitioned", "drain"]]  # Each list of faults gets its own fabric.
 MANY_VIPS, MANY_VIPS_TARGET_MS = 2000, 2000
 
 BIRD = """\
@@ -194,7 +196,7 @@ class Client:
 
 
 class Vipd:
-    name, FAULTS = "vipd, default", ["power", "killed", "stopped", "partitioned", "drain"]
+    name = "vipd, default"
 
     def __init__(self):
         self.cluster = Fabric().start().wait_formed()
@@ -244,7 +246,7 @@ class Vipd:
 class Keepalived:
     """Runs keepalived with unicast VRRP between the racks. BIRD announces the VIP on whichever node has it on an interface."""
 
-    name, FAULTS = "keepalived and BIRD, advert_int 0.1", ["power", "killed", "stopped", "partitioned", "drain"]
+    name = "keepalived and BIRD, advert_int 0.1"
 
     def __init__(self):
         self.cluster = Fabric()
@@ -312,27 +314,25 @@ def measure_failover_after_fault(system, fault):
     return outage if over else float("inf"), twice
 
 
-def measure(rounds, seconds):
-    """Measures the failover of vipd and then of keepalived. Each round injects every kind of fault once,
-    so that all kinds have been measured about equally often if the time runs out."""
-    if not (FRR / "bgpd").exists() or shutil.which("bird", path=os.environ.get("PATH", "") + ":/usr/sbin") is None or rival.PROGRAM is None:
-        print("  left out: FRR, BIRD or keepalived is not there (tests/install installs them)", flush=True)
-        return []
+def require_routers():
+    if not (FRR / "bgpd").exists() or shutil.which("bird", path=os.environ.get("PATH", "") + ":/usr/sbin") is None:
+        raise SystemExit("FRR or BIRD is not there: tests/install installs them")
+
+
+def measure_system(make, faults, rounds):
     rows = []
-    for make in (Vipd, Keepalived):
-        end = time.monotonic() + seconds / 2
-        with contextlib.closing(make()) as system:
-            found = {fault: [] for fault in system.FAULTS}
-            for n in range(rounds):
-                for fault, rows_of in found.items():
-                    if n == 0 or time.monotonic() < end:
-                        rows_of.append(measure_failover_after_fault(system, fault))
-                        print(f"  {system.name}: {fault}: {rows_of[-1][0]:.0f} ms, split brain {rows_of[-1][1]:.0f} ms", flush=True)
-        for fault, rows_of in found.items():
-            outages, twice = zip(*rows_of)
-            rows.append({"system": system.name, "fault": fault, "rounds": len(outages), "median_ms": median(outages),
+    with contextlib.closing(make()) as system:
+        for fault in faults:
+            outages, twice = zip(*[measure_failover_after_fault(system, fault) for _ in range(rounds)])
+            print(f"  {system.name}: {fault}: {', '.join(f'{ms:.0f}' for ms in outages)} ms", flush=True)
+            rows.append({"system": system.name, "fault": fault, "rounds": rounds, "median_ms": median(outages),
                          "worst_ms": max(outages), "twice_worst_ms": max(twice)})  # fmt: skip
     return rows
+
+
+def measure(rounds):
+    require_routers()
+    return side_by_side([functools.partial(measure_system, make, faults, rounds) for make in (Vipd, Keepalived) for faults in LANES])
 
 
 def count_spine_routes_to_rack(cluster, rack):
@@ -343,9 +343,7 @@ def count_spine_routes_to_rack(cluster, rack):
 
 def measure_many_vips(rounds):
     """Cuts off a node with MANY_VIPS routed VIPs, and measures when the spine sends all of them to the other rack."""
-    if not (FRR / "bgpd").exists() or shutil.which("bird", path=os.environ.get("PATH", "") + ":/usr/sbin") is None:
-        print("  left out: FRR or BIRD is not there (tests/install installs them)", flush=True)
-        return []
+    require_routers()
     took_ms = []
     with contextlib.closing(Vipd()) as system:
         cluster = system.cluster

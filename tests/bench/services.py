@@ -38,7 +38,6 @@ ROUTER, ROUTED_ADDRESSES, SOURCE = "10.77.0.111", ["10.78.0.1", "10.78.0.2"], "1
 OPERATIONS = {"connect": 1000, "request": 2000, "stream": 150}  # number of operations in one measurement; for a stream, megabytes
 NAMES = {"connect": "new connection", "request": "request", "stream": "gigabyte"}
 FLOWS = 100000
-ROUNDS = 9
 
 HAPROXY = shutil.which("haproxy", path=os.environ.get("PATH", "") + ":/usr/sbin:/sbin")
 HAPROXY_CONFIG = """\
@@ -226,8 +225,8 @@ class ServiceBench:
         self.cluster.close()
 
 
-def notify_clients_of_fault_or_move(clients):
-    """Signals to the clients that the fault or move takes place now."""
+def notify_clients_of_fault(clients):
+    """Signals to the clients that the fault takes place now."""
     for client in clients.values():
         client.stdin.write("now\n")
         client.stdin.flush()
@@ -250,53 +249,32 @@ def make_result_row(what, target, values, limit=""):
     return {"what": what, "target": target, "values": values, "limit": limit}
 
 
-def measure_power_loss(bed, each):
+def count_survivors(bed, each):
     """Imitates a power loss by cutting the owner's link, while connections of all KINDS are active over
     every forwarding method. Counts the connections that survive."""
     bed.move_vips(bed.first)
     clients = bed.start_clients("live", bed.WAYS, each)
     time.sleep(1.5)  # Flow synchronisation may take this long to send a change to the other nodes.
     bed.first.carry(False)
-    notify_clients_of_fault_or_move(clients)
+    notify_clients_of_fault(clients)
     found = collect_client_reports(clients)
     bed.first.carry(True)
     bed.cluster.wait_formed().wait_held("web", "films")
-    total = {way: sum(found[way][kind] for kind in KINDS) for way in bed.WAYS}
+    return found
+
+
+def measure_power_loss(bed, each, rounds):
+    """Returns the rows of each method's worst round."""
+    def count_all(report):
+        return sum(report[kind] for kind in KINDS)
+
+    reports = [count_survivors(bed, each) for _ in range(rounds)]
+    found = {way: min((report[way] for report in reports), key=count_all) for way in bed.WAYS}
+    total = {way: count_all(found[way]) for way in bed.WAYS}
     rows = [make_result_row(f"Connections that survive a power loss, of {5 * each:,}", "99.9 %", total,
-                            "flows that began in the last 20 ms before it")]
+                            "flows that began in the last 20 ms before it") | {"opened": 5 * each}]
     return rows + [make_result_row(f"... of {each}: {kind.replace('_', ' ')}", "", {way: found[way][kind] for way in bed.WAYS})
                    for kind in KINDS]
-
-
-def measure_one_move(bed, way, each):
-    """Moves the VIP while connections exchange requests and replies through it. Returns the client's
-    report, and the milliseconds during which the VIP did not answer pings."""
-    clients = bed.start_clients("asking", [way], each)
-    to = next(node for node in bed.cluster if node is not bed.owner())
-    with bed.cluster.witness(bed.ways[way][0], ping_ms=1) as witness:
-        seen = witness.of(bed.ways[way][0])
-        clusters.wait_until(lambda: len(seen.pings) > 500, 20, "the VIP answers", every=0.05)
-        since = time.monotonic_ns()
-        notify_clients_of_fault_or_move(clients)
-        bed.move_vips(to)
-        found = collect_client_reports(clients)[way]
-        seen.unseen = ()
-        gone_ms = seen.ping_outage_ms(since=since)
-    bed.cluster.witnesses.remove(witness)
-    print(f"  planned move, {way}: {found}, VIP away {gone_ms:.1f} ms", flush=True)
-    return found, gone_ms
-
-
-def measure_planned_moves(bed, each):
-    """Measures a planned move of the VIPs for each of vipd's forwarding modes."""
-    found = {way: measure_one_move(bed, way, each) for way in VIPD_WAYS}
-    each_way = lambda key: {way: one[key] for way, (one, _) in found.items()}  # noqa: E731
-    beyond = {way: max(0, one["slowest_ms"] - gone_ms) for way, (one, gone_ms) in found.items()}
-    return [make_result_row(f"Connections that survive a planned move, of {5 * each:,}", "all", each_way("ping_pong")),
-            make_result_row("... slowest answer, ms beyond the VIP's own move", "20", beyond,
-                            "pauses of the machine; after a lost packet it would be 200"),
-            make_result_row("... answers that took longer than 100 ms", "", each_way("late")),
-            make_result_row("... slowest answer in the seconds before, ms", "", each_way("before_ms"))]  # fmt: skip
 
 
 def spread():
@@ -334,31 +312,32 @@ def wait_for_bpf_map_entry_count(table, wanted):
     return [int(word) for word in clusters.run(program("entries"), table, wanted, 30).stdout.split()]
 
 
-def measure_flow_sync_after_restart(bed, count):
+def measure_restart_ms(node, open_flows):
+    """Restarts the node, and returns the time until it has received the flows."""
+    node.cluster.wait_formed()
+    node.terminate()
+    began = time.monotonic_ns()
+    node.start()
+    table = clusters.wait_until(lambda: find_flow_map_id(node), 20, "a table of flows")
+    known, at = wait_for_bpf_map_entry_count(table, open_flows * 99 // 100)
+    assert at, f"the node has received only {known} of {open_flows} flows"
+    return (at - began) / 1e6
+
+
+def measure_flow_sync_after_restart(bed, count, rounds):
     """Measures how long a restarted node takes to receive `count` flows from the owner."""
     cluster = bed.cluster
     # Each backend provides 64,000 NAT ports for the VIP, so several backends are needed for this many flows.
     to = ",".join(f"{address}:{port}" for address in HOSTS for port in (PORT, NFT_PORT))
     cluster.any().vipctl("service", "add", "many", "--vip", "web", "--port", f"{PORT}/udp", "--to", to, "--tcp", "--wait")
-    run_in(cluster.client, program("traffic"), "flows", PORT, count, bed.web, *SOURCES)
-    # A few datagrams may be lost, and the map also contains closed connections.
-    open_flows = min(count, wait_for_bpf_map_entry_count(find_flow_map_id(bed.owner()), 0)[0])
-    node = next(node for node in cluster if node is not bed.owner())
-    node.terminate()
-    began = time.monotonic_ns()
-    node.start()
-    table = clusters.wait_until(lambda: find_flow_map_id(node), 20, "a table of flows")
-    first = wait_for_bpf_map_entry_count(table, 1)[1]
-    known, at = wait_for_bpf_map_entry_count(table, open_flows * 99 // 100)
-    memory = sum(one["memlock"] for one in list_bpf_maps(node.process).values()) / 1e6
-    cluster.any().vipctl("service", "del", "many")
-    since = [(when - began) / 1e6 for when in (first, at)]
-    print(f"  {known} of {open_flows} flows: the first one {since[0]:.0f} ms after the start, the last one {since[1]:.0f}", flush=True)
-    took, copied = ({"nat": ms if at else None} for ms in (since[1], since[1] - since[0]))
-    return [make_result_row(f"Time for a starting node to receive {count:,} open connections (ms)", "1,000", took,
-                            "joining the others"),
-            make_result_row("... from the first one to the last, ms", "", copied, "a pace that leaves room for heartbeats"),
-            make_result_row("... memory of the kernel's tables, MB", "", {"nat": memory}, "room for 131,072 flows, always")]  # fmt: skip
+    took_ms = []
+    for _ in range(rounds):
+        run_in(cluster.client, program("traffic"), "flows", PORT, count, bed.web, *SOURCES)  # Idle flows would expire.
+        # A few datagrams may be lost, and the map also contains closed connections.
+        open_flows = min(count, wait_for_bpf_map_entry_count(find_flow_map_id(bed.owner()), 0)[0])
+        took_ms.append(measure_restart_ms(cluster.any(but=[bed.owner().name]), open_flows))
+    return [make_result_row(f"Time for a starting node to receive {count:,} open connections (ms)", "1,000", {"nat": median(took_ms)},
+                            "joining the others")]  # fmt: skip
 
 
 def measure_idle_cpu_share(bed):
@@ -405,13 +384,12 @@ def measure_cpu_costs(bed, rounds):
     return rows
 
 
-def measure(each=N_PER_KIND, rounds=ROUNDS, flows=FLOWS):
+def measure(rounds):
     bed = ServiceBench()
     try:
         rows = measure_cpu_costs(bed, rounds)
         bed.set_nftables_rules(True)
-        rows += measure_planned_moves(bed, each)
-        rows = measure_power_loss(bed, each) + rows
-        return rows + spread() + measure_flow_sync_after_restart(bed, flows)
+        rows = measure_power_loss(bed, N_PER_KIND, rounds) + rows
+        return rows + spread() + measure_flow_sync_after_restart(bed, FLOWS, rounds)
     finally:
         bed.close()

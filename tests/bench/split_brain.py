@@ -4,13 +4,16 @@ Each fault lasts FAULT_S seconds. The observer queries every node directly, so t
 nodes a client happens to use."""
 
 import contextlib
+import functools
 import time
+from statistics import median
 
 import outage
 from programs import clusters, side_by_side
 
 FAULT_S = 10
-FAULTS = outage.Keepalived.FAULTS
+FAULTS = ["killed", "stopped", "partitioned"]  # After these faults, the client still reaches the old owner.
+SYSTEMS = [lambda: outage.Vipd("auto"), lambda: outage.Keepalived(None), lambda: outage.Keepalived(0.02)]
 DEADLINE_S = outage.DEADLINE_S
 
 
@@ -32,19 +35,14 @@ def measure_fault(system, fault):
     return split_ms, len(answering) > 1
 
 
-def measure_system(make_system):
-    rows = []
-    with contextlib.closing(outage.Begun(make_system)) as begun:
-        for fault in FAULTS:
-            result = begun.round(fault, measure_fault)
-            if result is None:
-                continue
-            split_ms, until_repair = result
-            rows.append({"system": begun.system.name, "fault": fault, "fault_s": FAULT_S, "split_ms": split_ms,
-                         "until_repair": until_repair})  # fmt: skip
-    return rows
+def measure_system(make_system, fault, rounds):
+    with contextlib.closing(outage.Pool(make_system)) as pool:
+        split_ms, until_repair = zip(*[pool.round(fault, measure_fault) for _ in range(rounds)])
+    # A median of zero must not hide a split brain in a single round.
+    return [{"system": pool.name, "fault": fault, "fault_s": FAULT_S, "split_ms": median(split_ms) or max(split_ms),
+             "until_repair": all(until_repair)}]  # fmt: skip
 
 
-def measure(systems):
-    """`systems` are functions that each create one system. All of them are measured at the same time."""
-    return side_by_side([lambda make=make: measure_system(make) for make in systems])
+def measure(rounds):
+    """Measures all systems and faults at the same time, each in its own cluster."""
+    return side_by_side([functools.partial(measure_system, make, fault, rounds) for make in SYSTEMS for fault in FAULTS])

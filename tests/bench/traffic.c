@@ -5,8 +5,6 @@
  *   bench_traffic live ADDRESS PORT EACH SOURCE...
  *       Opens EACH connections of each kind, and prints "ready". A line on standard input marks the event (a
  *       fault or a move). REPORT_DELAY_MS later it prints how many connections have survived.
- *   bench_traffic asking ADDRESS PORT EACH SOURCE...
- *       Works like "live", but all connections are ping-pong.
  *   bench_traffic cost ADDRESS PORT connect|request|stream COUNT
  *       Prints the total processor time, and the 10th percentile and mean of the latency, in nanoseconds.
  *   bench_traffic flows PORT COUNT ADDRESS SOURCE...
@@ -41,12 +39,10 @@ enum
     CHUNK_SIZE = 200,        /* bytes that an upload or download sends at once */
     CHUNK_INTERVAL_MS = 500, /* time between two chunks of an upload or download */
     PING_MS = 500,
-    ASKING_MS = 1000,
     SLOW_MS = 2000,
     IDLE_SEND_DELAY_MS =
         3000, /* time after the event at which idle clients send and uploads request their count */
     REPORT_DELAY_MS = 9000,
-    LATE_MS = 100,
     STALL_TIMEOUT_MS = 2500, /* time without expected data after which a connection counts as stalled */
     BUFFER_SIZE = 65536,
 };
@@ -61,7 +57,7 @@ enum kind
     STREAMING = 'g',
     ASK = 'q'
 };
-static char kinds[] = {PING, IDLE, DOWNLOAD, UPLOAD, SLOW};
+static const char kinds[] = {PING, IDLE, DOWNLOAD, UPLOAD, SLOW};
 static const char *const NAMES[] = {"ping_pong", "idle", "download", "upload", "slow_answer"};
 enum
 {
@@ -216,14 +212,7 @@ static void run_server(const char *port)
     }
 }
 
-/* The following functions implement the clients of the modes "live" and "asking". */
-
-/*
- * These variables record the latency of ping-pong connections: the maximum after and before the fault or
- * move, and the number of replies after it that took longer than LATE_MS.
- */
-static int64_t slowest_ms, slowest_before_ms;
-static int n_late, ping_ms = PING_MS;
+/* The following functions implement the clients of the mode "live". */
 
 static int connect_from_source_address(const char *source, const struct sockaddr_in *to)
 {
@@ -255,7 +244,7 @@ static void start_client_connection(int fd, char kind, int number)
     if (kind == IDLE || kind == SLOW) {
         send_request(fd, now);
     } else if (kind != DOWNLOAD) {
-        c->due_ms = now + number * 7 % ping_ms; /* The offset spreads the connections over the interval. */
+        c->due_ms = now + number * 7 % PING_MS; /* The offset spreads the connections over the interval. */
     }
 }
 
@@ -267,11 +256,7 @@ static void process_data_from_server(int fd, const char *bytes, size_t size, int
     c->received_ms = now;
     c->waits = false;
     if (c->kind == PING) {
-        c->due_ms = c->sent_ms + ping_ms;
-        slowest_ms = event_ms && now - c->sent_ms > slowest_ms ? now - c->sent_ms : slowest_ms;
-        slowest_before_ms =
-            !event_ms && now - c->sent_ms > slowest_before_ms ? now - c->sent_ms : slowest_before_ms;
-        n_late += event_ms && now - c->sent_ms > LATE_MS;
+        c->due_ms = c->sent_ms + PING_MS;
         c->survives = event_ms && !old;
     } else if (c->kind == IDLE) {
         c->survives = event_ms && !old;
@@ -352,8 +337,7 @@ static void print_surviving_connections(int each)
             alive[kind - kinds] += (c->survives || c->kind == DOWNLOAD) && !hangs;
         }
     }
-    printf("{\"each\": %d, \"slowest_ms\": %lld, \"before_ms\": %lld, \"late\": %d", each,
-           (long long)slowest_ms, (long long)slowest_before_ms, n_late);
+    printf("{\"each\": %d", each);
     for (int i = 0; i < KINDS_N; i++) {
         printf(", \"%s\": %d", NAMES[i], alive[i]);
     }
@@ -371,7 +355,6 @@ static void run_connection_survival_test(const char *address, const char *port, 
         start_client_connection(fd, kinds[i % KINDS_N], i);
     }
     (void)run_client_loop(get_time_ms() + PING_MS, 0);
-    slowest_before_ms = 0; /* Latency while the connections were being opened does not count. */
     printf("ready\n");
     fflush(stdout);
     int64_t event_ms = 0;
@@ -484,10 +467,6 @@ int main(int argc, char **argv)
     if (strcmp(what, "serve") == 0 && argc == 3) {
         run_server(argv[2]);
     } else if (strcmp(what, "live") == 0 && argc > 5) {
-        run_connection_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
-    } else if (strcmp(what, "asking") == 0 && argc > 5) {
-        memset(kinds, PING, sizeof kinds);
-        ping_ms = ASKING_MS;
         run_connection_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
     } else if (strcmp(what, "cost") == 0 && argc == 6) {
         struct sockaddr_in to = parse_socket_address(argv[2], argv[3]);

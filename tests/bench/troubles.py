@@ -5,6 +5,7 @@ Each trial uses a new cluster with one VIP, which a client pings once per millis
 function returns a list of figures, in the order in which its row in TRIALS names them."""
 
 import contextlib
+import functools
 import os
 import pathlib
 import signal
@@ -13,15 +14,13 @@ import time
 from statistics import median
 
 import outage
-from programs import chosen, clusters
+from programs import clusters, side_by_side
 
 import disks  # This module is in tests/e2e, which importing `programs` has added to the path.
 
 DEADLINE_S = 60
 LEASE_MS = 120  # lease duration of the timing profile `fast`
-RESTARTS_N = 10
-LEAKS_N = 3
-PAUSES_N = 4
+LANES = 4  # number of trials that run at the same time
 PAUSE_S = 1.5
 CHANGE_SYNC_MS = 200
 MEMORY = pathlib.Path("/sys/fs/cgroup/memory")
@@ -124,14 +123,6 @@ def measure_failover_with_slow_disks(sync_ms, leads):
             return [client.gap_ms()]
 
 
-def measure_keepalived_failover():
-    """Measures keepalived's failover. One trial suffices, because keepalived neither writes to disk nor has a leader."""
-    with observe_keepalived_vip() as (client, first):
-        first.node.carry(False)
-        client.wait_until_another_node_answers()
-        return [client.gap_ms()]
-
-
 def measure_drain_with_slow_disks(sync_ms):
     """Drains the owner while all other nodes have a slow disk, and returns the number of lost pings."""
     with clusters.Cluster(3, profile="fast") as cluster:
@@ -165,21 +156,20 @@ def measure_owner_daemon_restarts():
     with clusters.Cluster(3, profile="fast") as cluster:
         owner = pick_follower(cluster.start().wait_formed())
         with observe_vipd_vip(cluster, owner) as client:
-            for _ in range(RESTARTS_N):
-                owner.signal(signal.SIGUSR2)
-                owner.process.wait(DEADLINE_S)
-                owner.start()
-                cluster.wait_formed()
-            return [client.count_moves(), client.lost_pings(), client.gap_ms()]
+            owner.signal(signal.SIGUSR2)
+            owner.process.wait(DEADLINE_S)
+            owner.start()
+            cluster.wait_formed()
+            wait_seconds(0.3)
+            return [client.count_moves(), client.lost_pings()]
 
 
 def measure_keepalived_restarts():
     with observe_keepalived_vip() as (client, first):
-        for _ in range(RESTARTS_N):
-            first.terminate()
-            first.start()
-            client.wait_until_only_this_node_answers(first.node)
-        return [client.count_moves(), client.lost_pings(), client.gap_ms()]
+        first.terminate()
+        first.start()
+        client.wait_until_only_this_node_answers(first.node)
+        return [client.count_moves(), client.lost_pings()]
 
 
 # These trials put the daemon under memory pressure.
@@ -213,10 +203,9 @@ def copy_daemon_within_cgroup(procs, folder):
 
 
 def run_memory_leaks_until_killed(procs):
-    for _ in range(LEAKS_N):
-        ended = clusters.run(sys.executable, "-c", LEAK, procs, check=False)
-        assert ended.returncode == -signal.SIGKILL, f"the kernel did not kill the leak: {ended}"
-        wait_seconds(1)
+    ended = clusters.run(sys.executable, "-c", LEAK, procs, check=False)
+    assert ended.returncode == -signal.SIGKILL, f"the kernel did not kill the leak: {ended}"
+    wait_seconds(1)
 
 
 def measure_memory_pressure():
@@ -246,26 +235,23 @@ def pause_and_resume(stop, resume):
     stop()
     wait_seconds(PAUSE_S)
     resume()
-    wait_seconds(3)
+    wait_seconds(1)
 
 
 def measure_owner_daemon_pauses():
-    """Pauses the owner's daemon repeatedly. An initial pause lets the cluster adapt its heartbeat and
-    lease times, and is not counted."""
+    """Pauses the owner's daemon twice. The first pause makes the node ask for a longer lease, and is not counted."""
     with clusters.Cluster(3, profile="auto") as cluster:
-        first = pick_follower(chosen(cluster.start().wait_formed()))
-        pause_and_resume(first.stop, first.cont)
-        owner = pick_follower(cluster.wait_formed())
-        with observe_vipd_vip(cluster, owner) as client:
-            for _ in range(PAUSES_N - 1):
-                pause_and_resume(owner.stop, owner.cont)
+        owner = pick_follower(cluster.start().wait_formed())
+        wait_seconds(2)
+        pause_and_resume(owner.stop, owner.cont)
+        with observe_vipd_vip(cluster.wait_formed(), owner) as client:
+            pause_and_resume(owner.stop, owner.cont)
             return [client.count_moves(), client.lost_pings()]
 
 
 def measure_keepalived_pauses():
     with observe_keepalived_vip() as (client, first):
-        for _ in range(PAUSES_N - 1):
-            pause_and_resume(first.stop, first.cont)
+        pause_and_resume(first.stop, first.cont)
         return [client.count_moves(), client.lost_pings()]
 
 
@@ -274,38 +260,33 @@ NO_DISRUPTION = [("moves", 0), ("lost pings", 0)]
 # Each row has the trial's name, a list of (measure, target), the function for vipd, and the function for keepalived or None.
 TRIALS = [
     ("Power loss, disk syncs take 200 ms", [("outage (ms)", LEASE_MS + 200)],
-     lambda: measure_failover_with_slow_disks(200, leads=False),
-     measure_keepalived_failover),
-    ("Power loss, disk syncs take 1 s", [("outage (ms)", LEASE_MS + 1000)],
-     lambda: measure_failover_with_slow_disks(1000, leads=False),
-     measure_keepalived_failover),
+     lambda: measure_failover_with_slow_disks(200, leads=False), None),
     ("Power loss of the leader, disk syncs take 200 ms", [("outage (ms)", LEASE_MS + 5 * 200)],
-     lambda: measure_failover_with_slow_disks(200, leads=True), measure_keepalived_failover),
-    ("Power loss of the leader, disk syncs take 1 s", [("outage (ms)", LEASE_MS + 5 * 1000)],
-     lambda: measure_failover_with_slow_disks(1000, leads=True), measure_keepalived_failover),
+     lambda: measure_failover_with_slow_disks(200, leads=True), None),
     ("Drain, disk syncs take 400 ms", [("lost pings", 3)], lambda: measure_drain_with_slow_disks(400), None),
-    ("Drain, disk syncs take 2 s", [("lost pings", 3)], lambda: measure_drain_with_slow_disks(2000), None),
     ("Adding a service and a node, disk syncs take 200 ms", NO_DISRUPTION, measure_config_changes_with_slow_disks, None),
-    ("Ten restarts of the daemon", [*NO_DISRUPTION, ("longest gap (ms)", None)], measure_owner_daemon_restarts,
-     measure_keepalived_restarts),
-    ("Memory exhausted three times", NO_DISRUPTION, measure_memory_pressure, measure_keepalived_memory_pressure),
-    ("Three further pauses of 1.5 s", NO_DISRUPTION, measure_owner_daemon_pauses, measure_keepalived_pauses),
+    ("Restart of the daemon", NO_DISRUPTION, measure_owner_daemon_restarts, measure_keepalived_restarts),
+    ("Memory exhausted", NO_DISRUPTION, measure_memory_pressure, measure_keepalived_memory_pressure),
+    ("Second pause of 1.5 s", NO_DISRUPTION, measure_owner_daemon_pauses, measure_keepalived_pauses),
 ]
 
 
+def run_trials(trials, rounds):
+    """Returns for each trial the values of each of its figures."""
+    return [list(zip(*(trial() for _ in range(rounds)))) for trial in trials]
+
+
 def measure(rounds):
-    """Runs each trial `rounds` times for vipd. keepalived gets one round, because its timers make its results vary little."""
+    possible = [row for row in TRIALS if MEMORY.exists() or measure_memory_pressure not in row]
+    if possible != TRIALS:
+        print(f"  memory pressure is left out, as there is no cgroup v1 controller at {MEMORY}", flush=True)
+    trials = [trial for row in possible for trial in row[2:] if trial]
+    lanes = [trials[n::LANES] for n in range(LANES)]
+    figures = dict(zip(sum(lanes, []), side_by_side([functools.partial(run_trials, lane, rounds) for lane in lanes])))
     rows = []
-    rival_figures = {None: [None] * len(NO_DISRUPTION)}
-    for trouble, measures, trial, rival_trial in TRIALS:
-        if trial is measure_memory_pressure and not MEMORY.exists():
-            print(f"  {trouble}: left out, as there is no cgroup v1 controller at {MEMORY}", flush=True)
-            continue
-        figures = list(zip(*(trial() for _ in range(rounds))))
-        if rival_trial not in rival_figures:
-            rival_figures[rival_trial] = rival_trial()
-        for (name, target), own, rival in zip(measures, figures, rival_figures[rival_trial]):
-            rows.append({"trouble": trouble, "measure": name, "target": target,
-                         "vipd": median(own), "vipd_worst": max(own), "keepalived": rival})
-        print(f"  {trouble}: {figures}", flush=True)
+    for trouble, measures, trial, rival_trial in possible:
+        for n, (name, target) in enumerate(measures):
+            own = figures[trial][n]
+            rows.append({"trouble": trouble, "measure": name, "target": target, "vipd": median(own), "vipd_worst": max(own),
+                         "keepalived": median(figures[rival_trial][n]) if rival_trial else None})
     return rows

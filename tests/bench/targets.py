@@ -1,0 +1,54 @@
+"""The project's targets. Each compares two figures of one part, so it depends little on the machine."""
+
+import release
+
+COLUMNS = ["Comparison", "Result", "Target, at most", "Met"]
+
+
+def compare_outages(rows):
+    own, rival = ({row["fault"]: row["median_ms"] for row in rows if row["system"] == system}
+                  for system in ("vipd, auto", "keepalived, advert_int 0.02"))  # fmt: skip
+    return [
+        ("Power loss, to keepalived with `advert_int 0.02`", own["power"] / rival["power"], 1),
+        ("Power loss of the leader, to the same", own["leader too"] / rival["power"], 1),
+        ("Power loss after another node's stall, to before it", own["after a stall"] / own["power"], 1.2),
+    ]
+
+
+def compare_releases(rows):
+    ratios = {row["what"]: row["now"] / row["before"] for row in rows}
+    return [
+        ("CPU at rest, to release 0.6", ratios[release.IDLE_CPU], 1.2),
+        ("Memory at rest, to release 0.6", ratios[release.IDLE_MEMORY], 1.2),
+        ("CPU for one HTTPS check, to release 0.6", ratios[release.HTTPS_CPU], 0.1),
+    ]
+
+
+def compare_pairs(rows):
+    outages = {row["system"]: row["median_ms"] for row in rows}
+    ratio = outages["vipd, gateway"] / outages["keepalived, its defaults"]
+    return [("Arbiter `gateway` behind the ARP limit, to keepalived's default settings", ratio, 0.5)]
+
+
+def compare_connections(rows):
+    survival = next(row for row in rows if "opened" in row)
+    return [("DNAT connections that a power loss breaks, to all", 1 - survival["values"]["dnat"] / survival["opened"], 0)]
+
+
+def compare_instructions(rows):
+    costs = {row["what"].partition(",")[0]: row["values"] for row in rows if row["what"].startswith("Instructions")}
+    return [
+        *((f"{what}: DNAT, to IPVS with DNAT", cost["dnat"] / cost["IPVS, NAT"], 1) for what, cost in costs.items()),
+        *((f"{what}: 10,000 ports, to one port", cost["range"] / cost["dnat"], 1.02) for what, cost in costs.items()),
+    ]
+
+
+COMPARISONS = {"outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
+               "ipvs": compare_instructions}  # fmt: skip
+
+
+def list_rows(part, rows):
+    """Returns the rows of the part's table of targets."""
+    if part not in COMPARISONS:
+        return []
+    return [[what, ratio, target, "yes" if ratio <= target else "no"] for what, ratio, target in COMPARISONS[part](rows)]
