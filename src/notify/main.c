@@ -44,6 +44,7 @@ enum delivery_status
      * recipients, in hexadecimal.
      */
     DELIVERY_PARTLY_DEFERRED = 3,
+    DELIVERY_UNREACHABLE = 4, /* No connection to the server was made, so another node may succeed. */
 };
 
 /* The state of one transfer, which libcurl's callbacks share. */
@@ -402,6 +403,18 @@ static void print_delivery_failure(CURL *curl, CURLcode result, long code, const
     printf("\n");
 }
 
+static bool is_server_unreachable(CURL *curl, CURLcode result)
+{
+    curl_off_t connect_us = 0;
+
+    if (result == CURLE_OPERATION_TIMEDOUT) {
+        curl_easy_getinfo(curl, CURLINFO_CONNECT_TIME_T, &connect_us);
+        return connect_us == 0;
+    }
+    return result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST ||
+           result == CURLE_COULDNT_RESOLVE_PROXY;
+}
+
 /* Classifies a finished transfer, and prints its error or warning if it has one. Returns the exit status. */
 static enum delivery_status report_transfer_result(CURL *curl, CURLcode result,
                                                    const struct transfer *transfer, const char *curl_error)
@@ -427,7 +440,7 @@ static enum delivery_status report_transfer_result(CURL *curl, CURLcode result,
     if (server_replied && is_permanent_failure(code, is_mail)) {
         return DELIVERY_REJECTED;
     }
-    return DELIVERY_FAILED_TEMPORARILY;
+    return is_server_unreachable(curl, result) ? DELIVERY_UNREACHABLE : DELIVERY_FAILED_TEMPORARILY;
 }
 
 static enum delivery_status deliver_notification(const struct delivery_request *request)

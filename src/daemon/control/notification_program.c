@@ -63,7 +63,7 @@ static void write_common_headers(const struct config_notify *config, struct buff
     }
 }
 
-static void write_mail_request(const struct config_notify *config, const struct notification_job *job,
+static void write_mail_headers(const struct config_notify *config, const struct notification_job *job,
                                struct buffer *input)
 {
     const char *address = job->notice->receiver->target;
@@ -81,7 +81,6 @@ static void write_mail_request(const struct config_notify *config, const struct 
         }
     }
     buffer_print(input, "\n");
-    notice_write_mail(job->notice, input);
 }
 
 static bool ends_with(const char *string, const char *suffix)
@@ -103,7 +102,7 @@ bool notification_program_is_for_alertmanager(const struct receiver *receiver)
            ends_with(url, ALERTMANAGER_PATH);
 }
 
-static void write_webhook_request(const struct config_notify *config, const struct notice *notice,
+static void write_webhook_headers(const struct config_notify *config, const struct notice *notice,
                                   struct buffer *input)
 {
     const char *url = notice->receiver->target;
@@ -120,7 +119,19 @@ static void write_webhook_request(const struct config_notify *config, const stru
         buffer_print(input, "proxy %s\n", config->proxy);
     }
     buffer_print(input, "url %s%s\n\n", url, missing_path);
-    notice_write_json(notice, notification_program_is_for_alertmanager(notice->receiver), input);
+}
+
+void notification_program_write_body(const struct notification_job *job, struct buffer *out)
+{
+    const struct notice *notice = job->notice;
+
+    if (job->body != NULL) {
+        buffer_append(out, job->body);
+    } else if (notice->receiver->way == RECEIVER_MAIL) {
+        notice_write_mail(notice, out);
+    } else {
+        notice_write_json(notice, notification_program_is_for_alertmanager(notice->receiver), out);
+    }
 }
 
 /* ---------------------------------------------------------------- Starting the notification program */
@@ -146,10 +157,10 @@ static int start_program_with_input(const struct context *context, const struct 
 
     switch (notice->receiver->way) {
     case RECEIVER_MAIL:
-        write_mail_request(&context->config->notify, job, input);
+        write_mail_headers(&context->config->notify, job, input);
         break;
     case RECEIVER_WEBHOOK:
-        write_webhook_request(&context->config->notify, notice, input);
+        write_webhook_headers(&context->config->notify, notice, input);
         break;
     case RECEIVER_EXEC:
         if (!hooks_make_path(context->config, notice->receiver->target, user_program)) {
@@ -157,9 +168,9 @@ static int start_program_with_input(const struct context *context, const struct 
         }
         spec.program.path = user_program;
         spec.program.trusted = true;
-        notice_write_json(notice, false, input);
         break;
     }
+    notification_program_write_body(job, input);
     spec.input = input->bytes;
     spec.input_len = input->used;
     return child_start(ret, context->launcher, &spec, ops, ud);

@@ -11,8 +11,9 @@
 #define NOTIFICATION_TIMEOUT_MS 30000u /* The program is killed after this time. */
 
 /* The exit statuses of vipd-notify. */
-#define NOTIFY_EXIT_REJECTED 2 /* The server has rejected the message, and a repetition will not help. */
-#define NOTIFY_EXIT_PARTIAL 3  /* Only some of the mail addresses have got the message. */
+#define NOTIFY_EXIT_REJECTED 2    /* The server has rejected the message, and a repetition will not help. */
+#define NOTIFY_EXIT_PARTIAL 3     /* Only some of the mail addresses have got the message. */
+#define NOTIFY_EXIT_UNREACHABLE 4 /* No connection to the server was made. */
 
 /* Finds vipd-notify in the directory of the daemon's executable, as after a build, or in ../libexec/vipd. */
 void notification_program_find(char ret_path[PATH_MAX]);
@@ -23,10 +24,14 @@ bool notification_program_is_for_alertmanager(const struct receiver *receiver);
 struct notification_job
 {
     const struct notice *notice;
+    const char *body; /* the message as the leader has encoded it, or NULL to encode `notice` */
     const char *notify_path;
     uint64_t
         pending_addresses; /* the positions of the mail addresses that still need the message; 0 means all */
 };
+
+/* Appends the encoded message to `out`. */
+void notification_program_write_body(const struct notification_job *job, struct buffer *out);
 
 /* Starts the program. Returns 0, -EINVAL if the receiver does not name a program in hooks-dir, or another
  * negative errno. */

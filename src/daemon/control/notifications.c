@@ -8,6 +8,7 @@
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
+#include "daemon/control/notification_relay.h"
 #include "daemon/control/quorum_alert.h"
 #include "daemon/programs/hooks.h"
 
@@ -69,6 +70,8 @@ struct receiver_state
 
     /* The delivery of the current message. */
     struct child *child;
+    bool is_test;
+    bool is_relay_due;         /* Other nodes get the message before this node tries again. */
     uint64_t foreign_since_ms; /* when this node first saw that a former leader had begun the message */
     uint32_t n_failures;
     uint64_t first_failure_ms;
@@ -85,6 +88,7 @@ struct notifications
     const struct members *members;
     struct view_source *view;
     struct quorum_alert *quorum_alert;
+    struct notification_relay *relay;
     uint64_t next_poll_ms;
     /*
      * The receiver at which the next poll continues. One poll composes at most one message, because a
@@ -97,11 +101,14 @@ struct notifications
     struct receiver_state receivers[RECEIVERS_MAX];
 };
 
+static int get_slot(const struct receiver_state *state)
+{
+    return (int)(state - state->notifications->receivers);
+}
+
 static const struct receiver *get_receiver(const struct receiver_state *state)
 {
-    const struct notifications *notifications = state->notifications;
-
-    return &notifications->context->table->receivers[state - notifications->receivers];
+    return &state->notifications->context->table->receivers[get_slot(state)];
 }
 
 /*
@@ -234,6 +241,7 @@ static void finish_gathering_events(struct receiver_state *state, uint64_t now_m
     state->last_event_ms = 0;
     state->pending_addresses = 0;
     state->next_attempt_ms = 0;
+    state->is_relay_due = false;
     state->n_failures = 0;
     if (due.any) {
         state->message_ms[state->n_messages % BURST_MESSAGES] = now_ms;
@@ -305,6 +313,23 @@ static void on_program_ended(void *ud, const struct child_result *result)
         TEXT_PRINT(error, "%.150s", output[0] != '\0' ? output : result->why);
     }
     record_failed_attempt(state, receiver->way == RECEIVER_EXEC || status == NOTIFY_EXIT_REJECTED, error);
+
+    /* `vipctl notify test` must get the time to report that this node has failed. */
+    bool is_user_waiting = state->is_test && state->n_failures == 1;
+    state->is_relay_due =
+        !is_user_waiting && (receiver->way == RECEIVER_EXEC || status == NOTIFY_EXIT_UNREACHABLE);
+}
+
+static void on_message_relayed(void *ud, int slot, bool is_partial, const char *output)
+{
+    struct notifications *notifications = ud;
+    struct receiver_state *state = &notifications->receivers[slot];
+
+    if (is_partial) {
+        state->pending_addresses = notification_program_parse_pending(state->pending_addresses, &output);
+        return;
+    }
+    record_delivery(state, output);
 }
 
 static void attempt_delivery(struct receiver_state *state)
@@ -312,7 +337,9 @@ static void attempt_delivery(struct receiver_state *state)
     static const struct child_ops OPS = {.ended = on_program_ended};
     struct notifications *notifications = state->notifications;
     struct api_view view = view_make(notifications->view, false);
+    bool is_relayed = state->is_relay_due;
 
+    state->is_relay_due = false;
     (void)view_advance_failure_analysis(notifications->view, &view,
                                         SURVEY_BUDGET_MS); /* An incomplete analysis is left out. */
     AUTO_FREE struct notice *notice = notice_compose_message(&view, get_receiver(state));
@@ -322,9 +349,14 @@ static void attempt_delivery(struct receiver_state *state)
         return;
     }
     state->update.unheld = MAX(notice->unheld, notice->missed);
+    state->is_test = notice->test;
     const struct notification_job job = {.notice = notice,
                                          .notify_path = notifications->notify_path,
                                          .pending_addresses = state->pending_addresses};
+    if (is_relayed) {
+        notification_relay_begin_round(notifications->relay, get_slot(state), &job);
+        return;
+    }
     int err = notification_program_start(notifications->context, &job, &OPS, state, &state->child);
     if (err != 0) {
         record_failed_attempt(state, false, err == -EINVAL ? HOOKS_NO_PROGRAM : strerror(-err));
@@ -418,8 +450,14 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
          */
         state->next_attempt_ms = now_ms;
         state->n_events_hurried = table->n_history;
+        state->is_relay_due = false;
+        notification_relay_end_round(state->notifications->relay, get_slot(state));
     }
-    if (now_ms < state->next_attempt_ms || must_await_former_leader(state, now_ms)) {
+    if (notification_relay_poll_round(state->notifications->relay, get_slot(state))) {
+        return false;
+    }
+    if ((now_ms < state->next_attempt_ms && !state->is_relay_due) ||
+        must_await_former_leader(state, now_ms)) {
         return false;
     }
     attempt_delivery(state);
@@ -510,7 +548,8 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
     const struct table *table = notifications->context->table;
     int slot = table_receiver_by_name(table, value_get_string(request->args, "name", ""));
 
-    if (quorum_alert_receive_report(notifications->quorum_alert, request->args)) {
+    if (quorum_alert_receive_report(notifications->quorum_alert, request->args) ||
+        notification_relay_receive_report(notifications->relay, from, request->args)) {
         return;
     }
     if (slot == SLOT_NONE) {
@@ -599,17 +638,21 @@ struct notifications *notifications_new(const struct context *context, struct ra
     }
     notification_program_find(notifications->notify_path);
     notifications->quorum_alert = quorum_alert_new(context, members, view, notifications->notify_path);
+    notifications->relay = notification_relay_new(context, members, notifications->notify_path,
+                                                  on_message_relayed, notifications);
     return notifications;
 }
 
 void notifications_free(struct notifications *notifications)
 {
     quorum_alert_free(notifications->quorum_alert);
+    notification_relay_free(notifications->relay);
     free(notifications);
 }
 
 void notifications_close(struct notifications *notifications)
 {
+    notification_relay_close(notifications->relay);
     quorum_alert_close(notifications->quorum_alert);
     FOR_ALL(state, notifications->receivers) {
         child_abandon(state->child);

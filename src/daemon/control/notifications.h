@@ -27,7 +27,7 @@ void notifications_close(struct notifications *notifications);
 /* Starts the deliveries that are due, and proposes the commands about them. */
 void notifications_poll(struct notifications *notifications);
 
-/* Handles the request "notify.report", by which a former leader reports a delivery. */
+/* Handles the request "notify.report", by which nodes report deliveries and relay messages. */
 void notifications_receive_report(struct notifications *notifications, uint64_t from,
                                   const struct control_request *request);
 

@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import contextlib
+import socket
 import socketserver
 import threading
 import time
@@ -11,7 +12,7 @@ import pytest
 
 from cluster import VIPCTL, run
 
-DELIVERED, TRY_LATER, REFUSED, PARTLY = range(4)
+DELIVERED, TRY_LATER, REFUSED, PARTLY, UNREACHABLE = range(5)
 TRANSFER_TIMEOUT_S = 25  # vipd-notify's timeout for a whole transfer
 MAILS = [  # Each row has an SMTP command, the server's reply to it, and the expected exit status.
     ("", "421 too busy", TRY_LATER),
@@ -116,6 +117,17 @@ def test_http_responses_are_classified_as_success_temporary_or_permanent(answer,
     with run_tcp_server(send_canned_response) as port:
         done = deliver_webhook(port)
     assert done.returncode == status and (status == DELIVERED or done.stdout), done
+
+
+def test_a_server_that_refuses_or_ignores_connections_is_unreachable():
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        port = server.getsockname()[1]
+        assert deliver_webhook(port).returncode == deliver_mail(port).returncode == UNREACHABLE
+        server.listen(0)
+        with socket.create_connection(server.getsockname()):  # This fills the queue, so the kernel drops further requests.
+            done = deliver_webhook(port)
+    assert done.returncode == UNREACHABLE, done
 
 
 def test_delivery_to_a_hanging_server_times_out():
