@@ -4,6 +4,7 @@
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
+#include "ownership/lease/lease_request.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/pair/pair.h"
 
@@ -78,8 +79,8 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
         }
     }
     pace_table_changed(core, now);
-    /* V2: whatever an earlier run of this voter promised has run out by then */
-    time_ns earlier = RULE(V2_PROMISE) ? core->started + pace_get_longest_promise(core) : 0;
+    /* V2: whatever an earlier run of this voter promised has run out by then, but see voter_assume_requested_promises() */
+    time_ns earlier = RULE(V2_PROMISE) ? core->started + pace_get_longest_base_promise(core) : 0;
     for (int i = 0; i < NODES_MAX; i++) {
         uint64_t id = table->nodes[i].used ? table->nodes[i].id : 0;
         if (core->hearing[i].id != id) {
@@ -112,6 +113,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     core->due.plan = core->due.plan || !core->lead.n_planned || table->changed != core->lead.own;
     core->lead.calm_at = now + 2 * core_promise(core);
     epoch_table_changed(core);
+    lease_request_table_changed(core);
     agent_table_changed(core);
     tenure_handle_table_change(core, now);
     dry_run_table_changed(core);
@@ -195,6 +197,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         if (event->disk.caught_up && !core->caught_up) {
             core->caught_up = core->due.vips = core->due.heartbeat = true;
             core->start_index = event->disk.target;
+            voter_assume_requested_promises(core);
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             tenure_resume_all(core, event->now);
             roll_call_begin(core);
@@ -262,7 +265,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         core->shutdown.n_leaving = core->agent.n_present;
         core->agent.report.leaving = true;
         core->agent.report_at = 0;
-        core->shutdown.by = event->now + 4 * core_promise(core);
+        core->shutdown.by = event->now + 4 * (core_promise(core) + delay_get_reply_wait(core));
         return;
     }
     __builtin_trap(); /* The caller has passed a value that is no event type. */
@@ -283,6 +286,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->agent.waits = event->waits;
     core->agent.has_unreported_errors = event->has_unreported_errors;
     core->health.awaited_service = event->awaited_service;
+    core->request.has_exact_fence = event->has_exact_fence;
     core->units.are_starting = event->starts_units;
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;

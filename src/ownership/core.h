@@ -147,8 +147,12 @@ bool core_restart_has_longer_lease(const struct core *core, time_ns now);
 
 /* The longest delay of the last minute that any node tells of, and whose it is; cause DELAY_NONE: there was none. */
 void core_get_longest_delay(const struct core *core, time_ns now, struct delay *ret);
-/* Returns the longest pause that any node remembers for `timing: auto`. Its cause is DELAY_NONE if there is none. */
-struct delay core_get_longest_pause(const struct core *core, time_ns now);
+/* Returns the delay because of which the node requests a longer lease. Its cause is DELAY_NONE if there is none. */
+struct delay core_get_limiting_delay(const struct core *core, int node);
+/* Returns whether the node's daemon has not yet run long enough to request a short lease. */
+bool core_is_starting(const struct core *core, int node);
+/* Returns the promise that voters usually make to the node, which is the time that its failover takes. */
+uint32_t core_get_promise_ms(const struct core *core, int node);
 
 /* The own clock as it counts now: the worst of the last few seconds at most. */
 struct core_clock

@@ -29,6 +29,21 @@ struct hearing
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
+    /* These belong to delay.c: */
+    time_ns replied_to; /* the send time of this node's newest heartbeat to which it has replied */
+    time_ns round_trip; /* of that heartbeat */
+    uint32_t reported_silence_ms; /* from its last reply */
+    uint32_t silence_ms;          /* how late one of its heartbeats came; replies tell it so until `silence_until` */
+    time_ns silence_until;
+};
+
+#define DELAY_PERIODS_N (PAUSE_MEMORY_DAYS + 1)
+
+/* The longest delay in each of the last periods of some length (lease_request.c). */
+struct delay_memory
+{
+    uint64_t periods[DELAY_PERIODS_N];
+    struct delay longest[DELAY_PERIODS_N];
 };
 
 /* The first voter's word on what a node has released, beyond what is known: released.c. */
@@ -284,11 +299,19 @@ struct core
     {
         struct delay own[2], seen[2]; /* the longest since the last turn, and of the time before that */
         time_ns turn_at;
-        struct delay pause;  /* the last long pause of this or another node */
-        time_ns pause_until; /* when that pause is forgotten */
+        time_ns round_trip; /* of the newest heartbeat to which a majority has replied */
+        time_ns lag;        /* how late the event loop has been in all since that reply */
+        time_ns measured_from; /* Replies to earlier heartbeats say nothing about the network. */
         time_ns outages[2]; /* when the last two delays ended that were taken for failures, the later one first */
         time_ns awake; /* this node stood still until then: it says nothing of others who seemed to be silent */
     } delays;
+
+    struct /* lease_request.c */
+    {
+        struct delay_memory delays, pauses;
+        bool has_costly_vip;  /* This node owns a VIP with units or a provider. */
+        bool has_exact_fence; /* from the last event */
+    } request;
 
     struct /* disk.c */
     {
@@ -526,15 +549,6 @@ struct core
         uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
     } lead;
 
-    struct /* tune.c; by this leader's own clock */
-    {
-        uint64_t index; /* of the change of the timing that these are about */
-        time_ns since, looked;
-        time_ns calm[TIMING_STEPS_N]; /* no delay has spoken against that step since */
-        int step;                     /* of that timing */
-        bool slowed;                  /* the one before it was faster */
-    } tune;
-
     struct /* dry_run_requests.c; from the last plan */
     {
         bool defers_moves;
@@ -590,7 +604,8 @@ struct core
         uint64_t last_term, last_index;
         uint64_t missing; /* the nodes whose heartbeats have stopped */
         struct heartbeat told; /* as last sent */
-        bool rested; /* the one before said that it rests */
+        time_ns rested_at; /* the last one that said that it rests */
+        time_ns unhurried_at; /* the last one that did not request a short lease */
         time_ns rests_since; /* the first of those since then that say so; 0: the last did not */
         time_ns next_at; /* next heartbeat in turn */
         time_ns last_at;

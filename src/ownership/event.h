@@ -99,6 +99,7 @@ struct event
     bool waits; /* the kernel has yet to answer a request about its addresses or routes: more of them wait until then */
     bool awaits_fence; /* This process has not attached its packet fence yet (N7). Only EV_LINKS ends that wait. */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
+    bool has_exact_fence;       /* The packet fence ends a lease on time, and does not round it down. */
     bool starts_units;          /* A VIP of this node has units that are not active yet. */
     uint16_t awaited_service;   /* as in struct heartbeat */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */

@@ -111,7 +111,7 @@ struct heartbeat
     bool starts_units;   /* One of its VIPs has units that are not active yet. */
     bool restarts;       /* Its daemon is about to be restarted (restart.c). */
     bool has_unreported_errors; /* The table does not show the current errors of its kernel yet (table/kernel_error.h). */
-    struct delay pause;  /* the last long pause of any node that it has seen within PAUSE_MEMORY_DAYS (delay.c) */
+    struct delay pause;  /* the delay because of which it requests a longer lease (lease_request.c) */
     uint64_t unreachable; /* the voters with which it has no connection, or whose replies do not arrive (replies.c) */
     uint64_t claimed_number;  /* the terms of a pair that it may have claimed at the arbiter, or 0 (pair.c) */
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
@@ -122,6 +122,7 @@ struct heartbeat
     uint64_t doubted;     /* the passing checks that have failed a moment ago (doubt.c) */
     uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
     uint32_t epoch;       /* the epoch of its table (table/epoch.h) */
+    uint32_t timeout_ms;  /* the heartbeat timeout that it requests, or 0 (lease_request.c) */
 };
 
 #define ANSWER_REPORTS_MAX 64
@@ -151,6 +152,7 @@ struct answer
     uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent; 0 = not told (format 1) */
     uint64_t long_lease_index; /* Since format 6: the grant under which the ack is also a long promise, or 0. */
     uint32_t epoch; /* Since format 7: the epoch of the voter's table. */
+    uint32_t silence_ms; /* Since format 7: how late one of the receiver's last heartbeats came, or 0 (delay.c). */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

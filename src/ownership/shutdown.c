@@ -18,7 +18,7 @@ void shutdown_step(struct core *core, time_ns now, struct actions *actions)
         core->shutdown.since = now; /* Hooks and units have limits of their own. */
     }
     if (core->agent.n_present < core->shutdown.n_leaving || waits_for_disk || is_preparing) { /* it is getting on */
-        time_ns by = now + 4 * core_promise(core), last = core->shutdown.since + SHUTDOWN_MAX;
+        time_ns by = now + 4 * (core_promise(core) + delay_get_reply_wait(core)), last = core->shutdown.since + SHUTDOWN_MAX;
         core->shutdown.n_leaving = core->agent.n_present;
         core->shutdown.by = MIN(by, last);
     }

@@ -271,7 +271,7 @@ const struct condition_type CONDITION_TYPES[] = {
     },
     [CONDITION_SLOWS_TIMING] = {
         .code = "slows-timing",
-        /** VIEW_REQUIREMENT: The node's delays have slowed the cluster's timing. This is only a warning, and
+        /** VIEW_REQUIREMENT: The node's delays have lengthened its own lease. This is only a warning, and
          * does not affect `can_hold`. */
     },
     [CONDITION_NOT_RESTARTED] = {

@@ -6,10 +6,16 @@
 
 #include "table/arbiter.h"
 #include "table/bgp.h"
+#include "table/timing.h"
 
 static bool is_any_cluster(const struct table *table)
 {
     return true;
+}
+
+static bool has_automatic_timing(const struct table *table)
+{
+    return timing_is_auto(&table->settings);
 }
 
 static bool runs_bird(const struct table *table)
@@ -62,6 +68,9 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
     {"flap-damping", 7, true, draws_vips_back,
      "a VIP returns only twice to a node whose link or check flaps, and then stays where it works"},
+    {"min-lease", 7, true, has_automatic_timing,
+     "a failover can take half as long, but a node's first stall of 30 ms can cause one; VIPs with units or "
+     "providers get a lease of half a second"},
     {"pair-voters", 6, true, is_pair_without_arbiter,
      "either node keeps its VIPs when the other fails, but automatic failover needs an arbiter"},
     {"when-free", 6, true, is_any_cluster,

@@ -56,10 +56,11 @@ struct timing_change
     uint64_t index; /* of its entry; 0 = the timing is that of the founding */
     bool open;      /* a member may still go by an earlier one, or a promise of an earlier one run */
     struct timing lenient; /* while open: of all since then the shortest interval, and the longest of each other time */
+    uint32_t ceiling_ms; /* while open: the highest ceiling of `timing: auto` that has been lowered since then, or 0 */
     bool is_for_restart; /* The timing has stayed the same: only nodes that announce a restart get the longer promise. */
 };
 
-/* `timing: auto`: the leader chooses the timing, between these two intervals (table/timing.h). Both 0: somebody has set it. */
+/* `timing: auto`: each node chooses its lease, between those of the steps with these intervals (table/timing.h). Both 0: somebody has set it. */
 struct timing_range
 {
     uint32_t fastest_ms, slowest_ms;
@@ -82,11 +83,11 @@ struct delay
     uint8_t times; /* so many were too long for the timing in force; of `tuned` always 0 */
 };
 
-/* Why the timing is what it is, where the leader chooses it. */
+/* Why a leader before data format 7 has chosen the timing. */
 struct tuned
 {
     struct delay delay; /* the last one for which it was slowed down; none: it is as fast as it may be, or was not yet slowed down */
-    uint32_t calm_ms;   /* so long without a delay that speaks against it makes it faster; 0 = TUNE_CALM_MS */
+    uint32_t calm_ms;   /* so long without a delay that speaks against it makes it faster */
 };
 
 struct node
@@ -176,6 +177,7 @@ struct settings
     bool bgp_uses_main_table;
     bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
     bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
+    bool has_min_lease_of_timing; /* With `timing: auto`, a node without delays has exactly the lease of `timing.fastest`. */
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
 };
 #define FAILBACK_MAX_MS 86400000u

@@ -14,6 +14,11 @@
 #define STEP_DEFAULT 4
 #define STEP_WAN 6
 
+/* The heartbeat timeout of a short lease. Within it, a lost heartbeat is repeated five times. */
+#define SHORT_TIMEOUT_MS 50u
+/* A promise grows by this fraction more than its timeout, because a lease loses 2 % for clock drift. */
+#define DRIFT_DIVISOR 32u
+
 /*
  * A lease lasts promise_ms * 0.99 / 1.01 - margin_ms. That is about 120 ms with the profile "fast", 500 ms
  * with "default" and 2.9 s with "wan".
@@ -106,11 +111,6 @@ uint32_t timing_get_max_tolerated_delay_ms(const struct timing *timing)
     return timing->suspect_ms - timing->interval_ms;
 }
 
-uint32_t timing_get_safe_delay_ms(const struct timing *timing)
-{
-    return timing_get_max_tolerated_delay_ms(timing) / 2;
-}
-
 const struct timing *timing_find_profile(const char *name)
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
@@ -191,7 +191,7 @@ bool settings_equal(const struct settings *a, const struct settings *b)
     if (a->range.fastest_ms != b->range.fastest_ms || a->range.slowest_ms != b->range.slowest_ms) {
         return false;
     }
-    /* With `timing: auto`, the leader chooses the current timing, so that timing is not compared. */
+    /* With `timing: auto`, the current timing follows from the bounds, so that timing is not compared. */
     if (!timing_is_auto(a) && !timing_equal(&a->timing, &b->timing)) {
         return false;
     }
@@ -201,4 +201,99 @@ bool settings_equal(const struct settings *a, const struct settings *b)
         }
     }
     return streq(a->arbiter, b->arbiter) && streq(a->bgp_communities, b->bgp_communities);
+}
+
+/* ---------------------------------------------------------------- A lease for each node */
+
+bool timing_is_per_node(const struct table *table)
+{
+    return timing_is_auto(&table->settings) && table->format >= LEASE_REQUEST_FORMAT;
+}
+
+const struct timing *timing_get_base(const struct table *table)
+{
+    const struct timing_range *range = &table->settings.range;
+    uint32_t interval_ms = range->fastest_ms;
+
+    if (!timing_is_per_node(table)) {
+        /* No node could request a longer lease, so the cluster keeps its step as far as the bounds allow. */
+        interval_ms = MAX(interval_ms, MIN(table->timing.interval_ms, range->slowest_ms));
+    }
+    return &STEPS[timing_find_step_for_interval(interval_ms)];
+}
+
+static uint32_t get_slowest_promise_ms(const struct table *table)
+{
+    return STEPS[timing_find_step_for_interval(table->settings.range.slowest_ms)].promise_ms;
+}
+
+uint32_t timing_get_ceiling_ms(const struct table *table)
+{
+    return timing_is_per_node(table) ? get_slowest_promise_ms(table) : 0;
+}
+
+uint32_t timing_get_longest_promise_ms(const struct table *table)
+{
+    uint32_t ceiling_ms = MAX(timing_get_ceiling_ms(table), table->timing_change.ceiling_ms);
+
+    return MAX(timing_get_effective(table).promise_ms, ceiling_ms);
+}
+
+uint32_t timing_get_shortest_timeout_ms(const struct table *table)
+{
+    bool has_short_leases = timing_is_per_node(table) && !table->settings.has_min_lease_of_timing &&
+                            timing_equal(&table->timing, &STEPS[STEP_FAST]);
+
+    return has_short_leases ? SHORT_TIMEOUT_MS : table->timing.suspect_ms;
+}
+
+/* Returns the timeout whose promise is that of `timing.slowest`. */
+static uint32_t get_longest_timeout_ms(const struct table *table)
+{
+    const struct timing *base = &table->timing;
+    uint32_t room_ms = MAX(get_slowest_promise_ms(table), base->promise_ms) - base->promise_ms;
+
+    return base->suspect_ms + room_ms * DRIFT_DIVISOR / (DRIFT_DIVISOR + 1);
+}
+
+uint32_t timing_grant_timeout_ms(const struct table *table, uint32_t requested_ms)
+{
+    if (requested_ms == 0 || !timing_is_per_node(table)) {
+        return table->timing.suspect_ms;
+    }
+    if (requested_ms <= table->timing.suspect_ms) {
+        return MAX(requested_ms, timing_get_shortest_timeout_ms(table));
+    }
+    return MIN(requested_ms, get_longest_timeout_ms(table));
+}
+
+uint32_t timing_get_promise_for_timeout_ms(const struct table *table, uint32_t timeout_ms)
+{
+    const struct timing *base = &table->timing;
+
+    if (timeout_ms < base->suspect_ms) {
+        /* Voters ack such a node at once, so its lease needs no time for an ack that waits (voter.c). */
+        return timeout_ms + base->interval_ms / 2;
+    }
+    uint32_t extra_ms = timeout_ms - base->suspect_ms;
+    return base->promise_ms + extra_ms + extra_ms / DRIFT_DIVISOR;
+}
+
+bool timing_can_bridge(const struct table *table, uint32_t delay_ms)
+{
+    return delay_ms <= get_longest_timeout_ms(table) - table->timing.interval_ms;
+}
+
+bool timing_is_pause(const struct table *table, uint32_t delay_ms)
+{
+    return delay_ms > timing_get_shortest_timeout_ms(table) * 9 / 10 - table->timing.interval_ms;
+}
+
+uint32_t timing_get_raft_election_ms(const struct table *table)
+{
+    uint32_t election_ms = timing_get_effective(table).election_ms;
+
+    /* An election must succeed on any network for which nodes can request their leases. */
+    uint32_t least_ms = MIN(timing_get_ceiling_ms(table), STEPS[STEP_DEFAULT].election_ms);
+    return MAX(election_ms, least_ms);
 }

@@ -15,6 +15,11 @@
 /* A daemon that has announced its restart may send no heartbeats for this long. */
 #define TIMING_RESTART_MS 2000u
 
+/* A daemon measures its delays for this long before it requests a short lease. */
+#define TIMING_START_MS 10000u
+/* From this data format on, `timing: auto` gives each node the lease that it requests. */
+#define LEASE_REQUEST_FORMAT 7
+
 #define TIMING_TEXT_SIZE NAME_SIZE
 #define TIMING_ERROR_SIZE 192
 
@@ -25,7 +30,7 @@ extern const char *const TIMING_PROFILES[TIMING_PROFILES_N];
 /* Returns the timing of the profile with this name, or NULL if there is no such profile. */
 const struct timing *timing_find_profile(const char *name);
 
-/* With `timing: auto`, the leader chooses among TIMING_STEPS_N predefined timings, called steps. They are
+/* The bounds of `timing: auto` are two of TIMING_STEPS_N predefined timings, called steps. They are
  * numbered from the fastest to the slowest, and include the profiles. */
 #define TIMING_STEPS_N 7
 #define TIMING_STEP_NAMES "5ms, 10ms, fast, 50ms, default, 200ms or wan"
@@ -45,7 +50,7 @@ uint32_t timing_parse_step_name(const char *name);
  * interval. */
 const char *timing_get_step_name(uint32_t interval_ms);
 
-/* Returns whether the leader chooses the timing (`timing: auto`). */
+/* Returns whether the setting is `timing: auto`. */
 bool timing_is_auto(const struct settings *settings);
 
 /* Returns the default bounds of `timing: auto`, which are the profiles "fast" and "wan". */
@@ -58,10 +63,35 @@ bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING
 /* Returns how long a node or its heartbeats can be delayed before the node is considered dead. */
 uint32_t timing_get_max_tolerated_delay_ms(const struct timing *timing);
 
-/* Returns the delay that a timing tolerates with a safety factor of two: half of
- * timing_get_max_tolerated_delay_ms().
- */
-uint32_t timing_get_safe_delay_ms(const struct timing *timing);
+/* Returns whether voters grant the heartbeat timeout that each node requests. */
+bool timing_is_per_node(const struct table *table);
+
+/* Returns the timing that a cluster with `timing: auto` should have in its table. */
+const struct timing *timing_get_base(const struct table *table);
+
+/* Returns the longest promise that a node can request, or 0 if nodes make no requests. */
+uint32_t timing_get_ceiling_ms(const struct table *table);
+
+/* Returns the longest promise by which any voter may still be bound (rule V2). */
+uint32_t timing_get_longest_promise_ms(const struct table *table);
+
+/* Returns the shortest heartbeat timeout that a node can request. */
+uint32_t timing_get_shortest_timeout_ms(const struct table *table);
+
+/* Returns the heartbeat timeout that is granted for a request. A request of 0 stands for none. */
+uint32_t timing_grant_timeout_ms(const struct table *table, uint32_t requested_ms);
+
+/* Returns the promise that goes with a granted heartbeat timeout. */
+uint32_t timing_get_promise_for_timeout_ms(const struct table *table, uint32_t timeout_ms);
+
+/* Returns whether the longest lease of `timing: auto` outlasts a delay. */
+bool timing_can_bridge(const struct table *table, uint32_t delay_ms);
+
+/* Returns whether a delay is a pause, which ends the shortest lease or nearly does. */
+bool timing_is_pause(const struct table *table, uint32_t delay_ms);
+
+/* Returns Raft's election timeout. */
+uint32_t timing_get_raft_election_ms(const struct table *table);
 
 /* Formats a timing as the name of its profile, or else like "interval 50ms, suspect 200ms, promise 300ms". */
 void timing_format(const struct timing *timing, char ret[TIMING_TEXT_SIZE]);

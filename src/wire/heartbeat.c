@@ -100,6 +100,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, doubted, .since = 7),
     UINT(heartbeat, boot_id, .since = 7),
     UINT_UPTO(heartbeat, epoch, EPOCH_MAX, .since = 7),
+    UINT(heartbeat, timeout_ms, .since = 7),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif
@@ -152,7 +153,8 @@ static FIELDS(ANSWER_HEAD,
     UINT(answer, long_lease_index, .since = 6),
     UINT(answer, partial_node, .since = 7),
     PART(answer, partial, RELEASE_SET, .since = 7),
-    UINT_UPTO(answer, epoch, EPOCH_MAX, .since = 7));
+    UINT_UPTO(answer, epoch, EPOCH_MAX, .since = 7),
+    UINT(answer, silence_ms, .since = 7));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

@@ -3,6 +3,7 @@
 #include "wire/obstacle_fields.h"
 #include "wire/snapshot_parts.h"
 
+#include "table/timing.h"
 #include "wire/table_fields.h"
 
 /* clang-format off */
@@ -16,7 +17,8 @@ static FIELDS(TIMING_CHANGE,
     UINT(timing_change, index),
     BOOL(timing_change, open),
     STRUCT(timing_change, lenient, TIMING_FIELDS),
-    BOOL(timing_change, is_for_restart, .since = 6));
+    BOOL(timing_change, is_for_restart, .since = 6),
+    UINT_UPTO(timing_change, ceiling_ms, TIMING_MAX_MS, .since = 7));
 
 static FIELDS(LONG_LEASE,
     UINT_UPTO(long_lease, phase, LONG_LEASE_WITHDRAWN),

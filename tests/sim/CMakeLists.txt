@@ -35,7 +35,7 @@ simulator(sim -O2 -g)
 
 # A few seeds of each mode below. Without --all, tests/run runs only these.
 foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival pair "long-leases;--faults;100" "reach;--faults;40"
-    answers faulty "loss;20;--seconds;600")
+    auto stalls answers faulty "loss;20;--seconds;600")
   list(GET mode 0 name)
   add_test(NAME sim_sample_${name} COMMAND sim --${mode} --seeds 1..4)
   set_tests_properties(sim_sample_${name} PROPERTIES LABELS sample)
@@ -60,6 +60,12 @@ set_tests_properties(sim_slow_disks PROPERTIES COST 40)
 # Announced restarts, with their longer leases, among the random faults.
 add_test(NAME sim_restarts COMMAND sim --restarts --faults 100 --seeds 1..60)
 set_tests_properties(sim_restarts PROPERTIES COST 40)
+# Each node requests its own lease.
+add_test(NAME sim_auto COMMAND sim --auto --restarts --faults 100 --seeds 1..40)
+add_test(NAME sim_auto_pair COMMAND sim --auto --pair --faults 60 --seeds 1..40)
+add_test(NAME sim_auto_loss COMMAND sim --auto --loss 10 --seconds 120 --seeds 1..2)
+add_test(NAME sim_auto_faulty COMMAND sim --auto --faulty --faults 60 --seeds 1..4)
+add_test(NAME sim_stalls COMMAND sim --stalls --seconds 1300 --seeds 5..6)
 # Whenever the leader says that the loss of a node would be survived, it is.
 add_test(NAME sim_survival COMMAND sim --survival --seeds 1..2000)
 set_tests_properties(sim_survival PROPERTIES COST 30)

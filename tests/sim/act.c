@@ -169,10 +169,14 @@ static void lease(struct sim_node *node, const struct action *action)
 static void send_heartbeat(struct sim_node *node, const struct action *action)
 {
     uint8_t buf[DATAGRAM_MAX];
+    struct heartbeat heartbeat = action->heartbeat;
 
+    if (world.automatic && world.pace && !world.calm && node->slot % 2 == 0) {
+        heartbeat.timeout_ms = UINT32_MAX; /* No request may endanger safety. */
+    }
     foreign_sent(node, action->heartbeat.seq);
     if (members_host(action->to) >= 0) {
-        size_t len = heartbeat_encode(&action->heartbeat, FORMAT_LAST, node->table->cluster_id, buf);
+        size_t len = heartbeat_encode(&heartbeat, FORMAT_LAST, node->table->cluster_id, buf);
         net_send(node->slot, members_host(action->to), INPUT_DATAGRAM, buf, len);
         if (action->heartbeat.returns) {
             net_keep(node->slot, members_host(action->to), buf, len);
@@ -216,6 +220,9 @@ static void say(const struct sim_node *node, const struct action *action)
         [LOG_SPLIT_BRAIN] = "split brain",
     };
 
+    if (world.stalls && action->log.id == LOG_LEASE_LOST) {
+        stalls_check_lost_lease(node->slot);
+    }
     world_say(node->slot, "says: %s%s%c%s%s %llu", TEXTS[action->log.id], action->log.node >= 0 ? " node " : "",
               action->log.node >= 0 ? members_letter(node->table, action->log.node) : ' ', action->log.vip >= 0 ? " vip " : "",
               action->log.vip >= 0 ? node->table->vips[action->log.vip].name : "", (unsigned long long)action->log.value);

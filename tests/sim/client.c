@@ -384,8 +384,14 @@ static bool fill_member(struct sim_node *node, int s, int slot)
         if (chance_permille(&world.client, 700)) { /* what lasts longest, and what is over soonest */
             c->settings.timing = *timing_find_profile(chance_permille(&world.client, 500) ? "wan" : "fast");
         }
-        if (world.seed % 16 == 6 && chance_permille(&world.client, 700)) { /* the leader chooses */
+        if (world.automatic && world.seed % 8 == 2) { /* A slower timing would hide the longer promises that nodes request. */
+            c->settings.timing = world.timing;
+        }
+        if ((world.seed % 16 == 6 || world.automatic) && chance_permille(&world.client, 700)) {
             c->settings.range = timing_range_default();
+            if (world.automatic && chance_permille(&world.client, 400)) {
+                c->settings.range.slowest_ms = c->settings.range.fastest_ms;
+            }
         }
         return true;
     }

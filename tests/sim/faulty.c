@@ -121,6 +121,9 @@ static void falsify_heartbeat(struct heartbeat *beat)
     MAYBE_FALSIFY(beat->last_term);
     MAYBE_FALSIFY(beat->last_index);
     MAYBE_FALSIFY(beat->ack.seq);
+    if (world.automatic) {
+        MAYBE_FALSIFY(beat->timeout_ms);
+    }
     if (should_falsify_message()) {
         beat->ack.lease_us = (uint32_t)chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "sim.h"
+#include "table/timing.h"
 #include "table/format.h"
 #include "wire/command.h"
 
@@ -103,7 +104,8 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
     reader_check_applied_request(index, request, &outcome);
     outcome.index = RULE(REPEAT_INDEX) || outcome.index == 0 ? outcome.index : index;
     if (!world.scripted && node->replica.caught_up && outcome.code == OUTCOME_DONE &&
-        (node->table->timing_change.index == index || command.type == COMMAND_TIMING_DONE)) {
+        (node->table->timing_change.index == index || command.type == COMMAND_TIMING_DONE ||
+         (world.automatic && command.type == COMMAND_SETTINGS))) {
         ambush_paced(node->slot, index);
     }
     say(node, index, &command, &outcome);
@@ -393,9 +395,12 @@ void fsm_found(struct sim_node *node)
     command.found.cluster_id = 77;
     command.found.timing = world.timing;
     command.found.settings = (struct settings){.announce_count = 3, .announce_interval_ms = 200, .announce_refresh_ms = 5000,
-                                               .rebalance = world.seed % 5 != 4};
+                                               .rebalance = world.seed % 5 != 4 || world.stalls};
     TEXT_COPY(command.found.settings.arbiter, pair_get_first_arbiter());
     command.found.settings.long_lease_ms = long_leases_get_setting_ms();
+    if (world.automatic) {
+        command.found.settings.range = timing_range_default();
+    }
     command.found.n_nodes = (uint8_t)n;
     command.found.nodes = nodes;
     node->found_proposed = true;

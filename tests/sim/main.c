@@ -33,6 +33,8 @@ static const char *USAGE =
     "  --slow-kernel      some additions of addresses come late, and so does the packet fence\n"
     "  --slow-disks       syncs take up to 5 s; one event at a time, and each recovery has a bound\n"
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
+    "  --auto             the timing is auto, so each node requests its lease; goes with the other modes\n"
+    "  --stalls           hosts stall regularly for --seconds; only a host's first stall may cost its lease\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
@@ -302,6 +304,7 @@ int main(int argc, char **argv)
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
         {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
         {"takeovers", no_argument, NULL, 'O'},
+        {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
         {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
@@ -361,6 +364,12 @@ int main(int argc, char **argv)
             break;
         case 'V':
             options.survival = true;
+            break;
+        case 'a':
+            options.automatic = true;
+            break;
+        case 'T':
+            options.stalls = true;
             break;
         case 'U':
             options.restarts = true;

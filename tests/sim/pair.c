@@ -436,7 +436,8 @@ static bool prepare_stop(void)
 /* Pauses the surviving daemon for longer than its lease, or lets a stranger claim its VIPs once. */
 static void disturb_survivor(struct sim_node *survivor)
 {
-    uint64_t promise = survivor->table->timing.promise_ms * MS;
+    uint64_t promise =
+        core_get_promise_ms(survivor->core, table_node_by_id(survivor->table, survivor->id)) * MS;
 
     state.excused_until = world.now + promise;
     if (chance_permille(&state.chance, 500)) {
@@ -496,7 +497,8 @@ static void poll_node_loss_test(void)
         return;
     }
     struct sim_node *survivor = &world.nodes[1 - state.victim];
-    uint64_t promise = survivor->table->timing.promise_ms * MS;
+    uint64_t promise =
+        core_get_promise_ms(survivor->core, table_node_by_id(survivor->table, survivor->id)) * MS;
     /* The survivor must hold its VIPs without a gap only after a power loss in a pair without an arbiter. An
      * arbiter program may reply after a short lease has ended, and a planned stop may move VIPs. */
     bool must_keep_vips = state.kind == ARBITER_NONE && !state.is_planned_stop;

@@ -45,6 +45,8 @@
     X(N6_PROBE, "a VIP that nobody held is taken without asking for it")                                               \
     X(V3_NAMED, "a fenced node that a voter does not name has no promise of it left")                                  \
     X(V2_LONGEST, "a restarted voter knows only of the timing that is in force now")                                   \
+    X(V2_CEILING, "a restarted voter forgets that nodes may have requested longer promises")                           \
+    X(L7_CEILING, "a lower ceiling counts at once, though promises under the earlier one still run")                   \
     X(N1_GRANTED, "a lease is as long as the node's own timing has it, whatever the voters promised")                  \
     X(L7, "a change of the timing is over before every member knows of it")                                            \
     X(V4_VOID, "acks of heartbeats before the one that returned the promises count")                                   \

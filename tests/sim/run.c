@@ -16,7 +16,7 @@ static const struct timing TIMINGS[] = {
 /* That there may be in the end. */
 static const struct timing *slowest(void)
 {
-    return world.pace ? &TIMINGS[2] : &world.timing;
+    return world.pace || world.automatic ? &TIMINGS[2] : &world.timing;
 }
 
 /* The longest hold-down of a flapping node is 32 s, and two may follow on each other. A voter that is lost is replaced by a leader
@@ -51,7 +51,9 @@ void run_choose_timing(struct chance *c, struct timing *t)
 static void choose_timing(struct chance *c)
 {
     world.pace = !world.all_live && !world.scripted && world.seed % 4 == 2; /* for some timings so much loss is too much */
-    if (world.all_live) {
+    if (world.automatic) {
+        world.timing = TIMINGS[0];
+    } else if (world.all_live) {
         (void)chance_below(c, 10);
         world.timing = TIMINGS[world.seed % 2];
     } else if (world.scripted) {
@@ -74,6 +76,9 @@ static void choose_nodes(struct chance *c)
     unsigned shape = (unsigned)chance_below(c, world.all_live ? 5 : FIRST_PAIR_SHAPE);
     struct consensus_server servers[SIM_NODES];
 
+    if (world.stalls) {
+        shape = 0;
+    }
     if (world.pair) {
         shape = FIRST_PAIR_SHAPE + shape % N_PAIR_SHAPES;
     }
@@ -166,6 +171,8 @@ static void dispatch(struct timer *timer)
     case TIMER_SCRIPT:
         if (world.survival) {
             survival_handle_timer();
+        } else if (world.stalls) {
+            stalls_handle_timer();
         } else {
             slow_disks_handle_timer();
         }
@@ -302,7 +309,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.slow_kernel = options->slow_kernel || is_any_rule_broken(SIM_RULE_N7_ADD, SIM_RULE_N7_REPORT);
     world.slow_disks = options->slow_disks;
     world.survival = options->survival;
-    world.scripted = world.slow_disks || world.survival;
+    world.stalls = options->stalls;
+    world.automatic = options->automatic || world.stalls || is_any_rule_broken(SIM_RULE_V2_CEILING, SIM_RULE_L7_CEILING);
+    world.scripted = world.slow_disks || world.survival || world.stalls;
     world.script_done = false;
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
@@ -340,6 +349,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     }
     if (world.survival) {
         survival_start_mode();
+    } else if (world.stalls) {
+        stalls_start_mode(options->seconds);
     } else if (world.slow_disks) {
         slow_disks_start_mode();
     } else {

@@ -423,6 +423,8 @@ struct world
 
     int n; /* hosts */
     bool roster; /* members and voters change */
+    bool automatic; /* the cluster begins with `timing: auto` */
+    bool stalls;    /* hosts stall regularly (stalls.c) */
     bool pace;   /* the timing changes */
     int8_t host_of[IDS_MAX]; /* + 1; 0: the id's disk is gone, or never was */
     bool claimed[IDS_MAX];
@@ -575,6 +577,11 @@ void script_reset_state(void);
 void script_send_command(const struct sim_node *leader, const struct command *command, struct chance *chance);
 void script_add_vip(const struct sim_node *leader, int address, uint64_t nodes, struct chance *chance); /* nodes 0: any */
 int script_find_holder(int address); /* Returns the host that holds the address, or -1. */
+
+/* stalls.c */
+void stalls_start_mode(uint64_t seconds);
+void stalls_handle_timer(void);
+void stalls_check_lost_lease(int host);
 
 /* survival.c */
 void survival_start_mode(void);
@@ -745,6 +752,7 @@ struct options
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
     bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases, takeovers;
+    bool automatic, stalls;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

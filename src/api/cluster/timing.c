@@ -38,79 +38,137 @@ static const char *describe_delay(const struct api_call *call, const struct dela
     return api_format(call, "node %s waited %u ms for replies from other nodes%s", node, delay->ms, suffix);
 }
 
-/*
- * Returns the measured delay that keeps the automatic timing slow. That is the longest pause of a node in
- * the last PAUSE_MEMORY_DAYS if there was one, and otherwise the delay that made the leader choose a slower
- * timing.
- */
-static struct delay get_limiting_delay(const struct api_call *call)
+static bool is_running(const struct api_call *call, int node)
 {
-    struct delay pause = core_get_longest_pause(call->core, call->now);
-
-    if (pause.cause != DELAY_NONE && call->table->tuned.delay.cause != DELAY_NONE) {
-        return pause;
-    }
-    return call->table->tuned.delay;
+    return core_node_lease_ms(call->core, node, call->now) > 0;
 }
 
-/* Returns a message that explains why the leader has chosen the current timing, and stores its cause. */
-static const char *explain_automatic_timing(const struct api_call *call, enum timing_cause *ret_cause)
+/* Returns whether the node has a longer lease than it would have without its delays. */
+static bool is_slowed(const struct api_call *call, int node)
 {
-    const struct table *table = call->table;
-    const struct tuned *tuned = &table->tuned;
-    struct delay delay;
-
-    core_get_longest_delay(call->core, call->now, &delay);
-    struct delay pause = core_get_longest_pause(call->core, call->now);
-    if (pause.cause != DELAY_NONE && tuned->delay.cause != DELAY_NONE) {
-        *ret_cause = TIMING_CAUSE_SLOWED_BY_PAUSE;
-        return describe_delay(call, &pause,
-                              api_format(call, ", so heartbeats stay slower for %d days", PAUSE_MEMORY_DAYS));
+    if (!timing_is_per_node(call->table) || !is_running(call, node)) {
+        return false;
     }
-    if (tuned->delay.cause != DELAY_NONE) {
-        *ret_cause = TIMING_CAUSE_SLOWED_BY_DELAY;
-        return describe_delay(call, &tuned->delay, ", so heartbeats were slowed");
-    }
-    if (pause.cause != DELAY_NONE) {
-        *ret_cause = TIMING_CAUSE_RECENT_PAUSE;
-        return describe_delay(call, &pause, api_format(call, " within the last %d days", PAUSE_MEMORY_DAYS));
-    }
-    if (table->timing.interval_ms <= table->settings.range.fastest_ms) {
-        *ret_cause = TIMING_CAUSE_FASTEST_ALLOWED;
-        return api_format(
-            call, "this is the fastest allowed timing, and the longest delay in the last minute was %u ms",
-            delay.ms);
-    }
-    if (delay.cause != DELAY_NONE &&
-        delay.ms > timing_get_safe_delay_ms(
-                       timing_get_step(timing_find_step_for_interval(table->timing.interval_ms) - 1))) {
-        *ret_cause = TIMING_CAUSE_DELAY_TOO_LONG;
-        return describe_delay(call, &delay, ", which is too long for a faster timing");
-    }
-    *ret_cause = TIMING_CAUSE_SPEEDING_UP;
-    return "heartbeats will speed up if the delays stay low";
+    uint32_t longest_ms = timing_grant_timeout_ms(call->table, TIMING_MAX_MS);
+    return core_get_limiting_delay(call->core, node).cause != DELAY_NONE &&
+           longest_ms > timing_get_shortest_timeout_ms(call->table);
 }
 
-/* Returns the name of the node that keeps the automatic timing from being faster, or NULL if no node does. */
-static const char *get_limiting_node_name(const struct api_call *call)
+/* Returns the running node that remembers the longest delay, or SLOT_NONE. */
+static int find_most_delayed_node(const struct api_call *call)
+{
+    int found = SLOT_NONE;
+    uint32_t longest_ms = 0;
+
+    FOR_EACH_NODE(slot, node, call->table) {
+        struct delay delay = core_get_limiting_delay(call->core, slot);
+
+        if (delay.cause != DELAY_NONE && delay.ms > longest_ms && is_running(call, slot)) {
+            longest_ms = delay.ms;
+            found = slot;
+        }
+    }
+    return found;
+}
+
+/* Returns the owner of VIPs whose failover would take longest, or SLOT_NONE if there is no owner. */
+static int find_slowest_owner(const struct api_call *call)
+{
+    uint64_t owners = 0;
+    int slowest = SLOT_NONE;
+
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->owner != SLOT_NONE) {
+            owners |= 1ull << vip->owner;
+        }
+    }
+    FOR_BITS(node, owners) {
+        if (slowest == SLOT_NONE ||
+            core_get_promise_ms(call->core, node) > core_get_promise_ms(call->core, slowest)) {
+            slowest = node;
+        }
+    }
+    return slowest;
+}
+
+/* Returns how long the VIPs of a node that loses power stay down, or 0 if they do not fail over. */
+static uint32_t get_expected_failover_ms(const struct api_call *call)
 {
     const struct table *table = call->table;
 
-    if (!timing_is_auto(&table->settings) || table->tuned.delay.cause == DELAY_NONE) {
-        return NULL;
+    if (__builtin_popcountll(table->voters) < 3 && pair_get_arbiter_kind(&table->pair) == ARBITER_NONE) {
+        return 0;
     }
-
-    return api_get_node_name(table, get_limiting_delay(call).node);
+    return MAX(core_get_promise_ms(call->core, find_slowest_owner(call)), table->pair.promise_ms);
 }
 
 const char *api_describe_timing_slowdown(const struct api_call *call, int node)
 {
-    struct delay delay = get_limiting_delay(call);
-
-    if (get_limiting_node_name(call) == NULL || delay.node != node) {
+    if (!is_slowed(call, node)) {
         return NULL;
     }
-    return describe_delay(call, &delay, ", so the cluster's heartbeats were slowed");
+    struct delay delay = core_get_limiting_delay(call->core, node);
+    const char *period = "minute";
+
+    if (timing_is_pause(call->table, delay.ms)) {
+        period = "few days";
+    }
+    return describe_delay(call, &delay,
+                          api_format(call, " in the last %s, so a failover from that node takes %u ms",
+                                     period, core_get_promise_ms(call->core, node)));
+}
+
+/* Returns a message that explains the nodes' leases, and stores its cause. */
+static const char *explain_automatic_timing(const struct api_call *call, enum timing_cause *ret_cause)
+{
+    const struct table *table = call->table;
+    int node = find_most_delayed_node(call);
+    struct delay delay;
+
+    if (node != SLOT_NONE) {
+        delay = core_get_limiting_delay(call->core, node);
+        bool is_pause = timing_is_pause(table, delay.ms);
+        if (is_slowed(call, node)) {
+            *ret_cause = is_pause ? TIMING_CAUSE_SLOWED_BY_PAUSE : TIMING_CAUSE_SLOWED_BY_DELAY;
+            return api_describe_timing_slowdown(call, node);
+        }
+        if (is_pause) {
+            *ret_cause = TIMING_CAUSE_RECENT_PAUSE;
+            return describe_delay(call, &delay, " in the last few days, but cannot get a longer lease");
+        }
+    }
+    if (table->timing.interval_ms > table->settings.range.fastest_ms) {
+        *ret_cause = TIMING_CAUSE_SPEEDING_UP;
+        return "heartbeats will speed up when all nodes run this version";
+    }
+    core_get_longest_delay(call->core, call->now, &delay);
+    if (delay.cause != DELAY_NONE && !timing_can_bridge(table, delay.ms)) {
+        *ret_cause = TIMING_CAUSE_DELAY_TOO_LONG;
+        return describe_delay(call, &delay, ", which is too long for any lease that timing.slowest allows");
+    }
+    node = find_slowest_owner(call);
+    if (node != SLOT_NONE && core_is_starting(call->core, node)) {
+        *ret_cause = TIMING_CAUSE_SPEEDING_UP;
+        return api_format(call, "node %s has just started, and is measuring its delays",
+                          api_get_node_name(table, node));
+    }
+    *ret_cause = TIMING_CAUSE_FASTEST_ALLOWED;
+    if (node != SLOT_NONE && core_get_promise_ms(call->core, node) > table->timing.promise_ms) {
+        return api_format(
+            call, "node %s has a longer lease, because a needless move of its units or providers is costly",
+            api_get_node_name(table, node));
+    }
+    return api_format(
+        call, "this is the fastest allowed timing, and the longest delay in the last minute was %u ms",
+        delay.ms);
+}
+
+/* Returns the name of the node whose delays have lengthened its lease most, or NULL if there is none. */
+static const char *get_limiting_node_name(const struct api_call *call)
+{
+    int node = find_most_delayed_node(call);
+
+    return node != SLOT_NONE && is_slowed(call, node) ? api_get_node_name(call->table, node) : NULL;
 }
 
 void api_add_timing_finding(const struct api_call *call)
@@ -128,7 +186,7 @@ void api_add_timing_finding(const struct api_call *call)
      * exceed what the current timing tolerates.
      */
     bool too_long = delay.ms > timing_get_max_tolerated_delay_ms(&table->timing);
-    bool can_slow_down = is_auto && table->timing.interval_ms < table->settings.range.slowest_ms;
+    bool can_slow_down = is_auto && timing_can_bridge(table, delay.ms);
     if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
         api_add_problem(
             call, "timing", PROBLEM_TIMING_TOO_FAST,
@@ -197,5 +255,14 @@ void api_put_timing(const struct api_call *call, struct value *result)
     value_fill(call->arena, result, "timing %p", timing);
     if (table->timing_change.open && !table->timing_change.is_for_restart) {
         put_timing_change(call, result);
+    }
+}
+
+void api_put_failover_time(const struct api_call *call, struct value *result)
+{
+    uint32_t failover_ms = get_expected_failover_ms(call);
+
+    if (failover_ms != 0) {
+        value_fill(call->arena, result, "failover_ms %u", failover_ms);
     }
 }

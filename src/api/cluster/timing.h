@@ -14,10 +14,10 @@
  */
 void api_put_timing(const struct api_call *call, struct value *result);
 
-/*
- * Returns a message if a delay of `node` made the leader choose longer heartbeat and lease times. Returns
- * NULL otherwise.
- */
+/* Adds the time that a failover would take to `result`, unless the cluster has no automatic failover. */
+void api_put_failover_time(const struct api_call *call, struct value *result);
+
+/* Returns a message if a delay of `node` has made it request a longer lease. Returns NULL otherwise. */
 const char *api_describe_timing_slowdown(const struct api_call *call, int node);
 
 /*

@@ -76,26 +76,23 @@ const char *api_timing_cause_to_string(enum timing_cause cause)
     case TIMING_CAUSE_NONE:
         break;
     case TIMING_CAUSE_SLOWED_BY_PAUSE:
-        /** The cluster changed to a slower timing, and keeps it until three days after a node's last
-         * pause. */
+        /** A node has a longer lease until at least three days after its last pause. */
         return "slowed-by-pause";
     case TIMING_CAUSE_SLOWED_BY_DELAY:
-        /** The cluster changed to a slower timing because of a node's delay. It tries a faster timing again
-         * after a period without such delays, which lasts from one minute to one hour. */
+        /** A node has a longer lease until a minute after its last delay. */
         return "slowed-by-delay";
     case TIMING_CAUSE_RECENT_PAUSE:
-        /** A node paused within the last three days, but the cluster did not change to a slower timing, for
-         * example because it already used the slowest one allowed. The pause only prevents a faster
-         * timing. */
+        /** A node paused within the last days, but cannot get a longer lease. Either `timing.slowest`
+         * forbids it, or a rolling upgrade is unfinished. */
         return "recent-pause";
     case TIMING_CAUSE_FASTEST_ALLOWED:
-        /** The cluster uses the fastest timing that `timing.fastest` allows. */
+        /** Each node has the shortest lease that `timing.fastest` and `min-lease` allow for it. */
         return "fastest-allowed";
     case TIMING_CAUSE_DELAY_TOO_LONG:
-        /** A node's delay within the last minute was too long for a faster timing. */
+        /** A node's delay within the last minute was too long for any lease that `timing.slowest` allows. */
         return "delay-too-long";
     case TIMING_CAUSE_SPEEDING_UP:
-        /** The cluster will choose a faster timing if the delays of its nodes stay low. */
+        /** Leases may become shorter, once a daemon has run for ten seconds or a rolling upgrade ends. */
         return "speeding-up";
     case TIMING_CAUSE_AWAITING_NODES:
         /** The nodes in `awaits` have not received the new timing yet. */

@@ -138,6 +138,7 @@ struct value *api_show_status(const struct api_call *call)
     put_vips(call, result);
     api_put_service_summary(call, result);
     api_put_timing(call, result);
+    api_put_failover_time(call, result);
     struct value *maintenance = api_make_maintenance_summary(call);
     value_fill(call->arena, result, "maintenance %p?", maintenance);
     put_slow_disks(call, result);

@@ -138,6 +138,7 @@ static const struct setting
     { "bgp.extensions", "bgp", "extensions", SETTING_WORD },
     { "bgp.port", "bgp", "port", SETTING_WORD },
     { "bgp.table", "bgp", "table", SETTING_WORD },
+    { "min-lease", NULL, "min_lease", SETTING_WORD },
     { "flap-damping", NULL, "flap_damping", SETTING_WORD },
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },
     { "when-free", NULL, "when_free", SETTING_WORD },

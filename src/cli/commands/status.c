@@ -62,16 +62,20 @@ static void print_local_node(struct cli *cli, const struct vipd_value *daemon)
 }
 
 /* Prints the heartbeat interval. The reason for it is printed if a node has slowed the cluster down. */
-static void print_timing(struct cli *cli, const struct vipd_value *timing)
+static void print_timing(struct cli *cli, const struct vipd_value *timing, uintmax_t failover_ms)
 {
     const char *why = get_text_or(timing, "why", NULL);
 
     if (get_uint(timing, "interval_ms") == 0) {
         return;
     }
-    say(cli, "Timing: %s, heartbeat every %ju ms\n",
+    say(cli, "Timing: %s, heartbeat every %ju ms",
         get_text_or(timing, "mode", get_text_or(timing, "profile", "custom")),
         get_uint(timing, "interval_ms"));
+    if (failover_ms != 0) {
+        say(cli, ", failover in about %ju ms", failover_ms);
+    }
+    say(cli, "\n");
     if (why != NULL && (cli->format == FORMAT_WIDE || vipd_get(timing, "limited_by") != NULL)) {
         say(cli, "  ");
         text_wrap(cli->out, CLEAN(why), LINE_COLUMNS, 2);
@@ -86,7 +90,7 @@ static void print_cluster_summary(struct cli *cli, const struct vipd_value *stat
 
     print_headline(cli, status, daemon);
     print_local_node(cli, daemon);
-    print_timing(cli, vipd_get(status, "timing"));
+    print_timing(cli, vipd_get(status, "timing"), get_uint(status, "failover_ms"));
     say(cli, "VIPs%s: %ju of %ju held", get_bool(daemon, "quorum") ? "" : ", as far as this node knows",
         get_uint(vips, "held"), get_uint(vips, "total"));
     FOR_ALL(state, UNUSUAL_STATES) {

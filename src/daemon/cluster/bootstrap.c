@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "daemon/cluster/credential_file.h"
 #include "table/arbiter.h"
+#include "table/timing.h"
 
 struct bootstrap
 {
@@ -164,6 +165,9 @@ void bootstrap_propose_initial_table(struct bootstrap *bootstrap)
     }
     TEXT_COPY(command.found.cluster, bootstrap->context->config->cluster);
     command.found.settings.range = bootstrap->context->config->range;
+    if (command.format >= LEASE_REQUEST_FORMAT && timing_is_auto(&command.found.settings)) {
+        command.found.timing = *timing_get_step(timing_find_step_for_interval(command.found.settings.range.fastest_ms));
+    }
     if (command.format >= ARBITER_AUTO_FORMAT) {
         TEXT_COPY(command.found.settings.arbiter, ARBITER_AUTO_STORED);
     }

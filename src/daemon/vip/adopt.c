@@ -138,7 +138,7 @@ void adopt_remove_earlier_addresses(struct adopt *adopt)
 static void on_adopt_timer(void *ud)
 {
     struct adopt *adopt = ud;
-    uint32_t longest_ms = adopt->context->table->cluster_id ? timing_get_effective(adopt->context->table).promise_ms : 0;
+    uint32_t longest_ms = adopt->context->table->cluster_id ? timing_get_longest_promise_ms(adopt->context->table) : 0;
 
     if (!adopt->context->caught_up && longest_ms > adopt->adopt_ms) {
         timer_start(&adopt->adopt_timer, on_adopt_timer, longest_ms - adopt->adopt_ms);

@@ -55,6 +55,7 @@ int replica_apply_cluster_timing(struct replica *replica, const struct table *ta
 {
     struct timing timing = timing_get_effective(table);
 
+    timing.election_ms = timing_get_raft_election_ms(table);
     if (table->cluster_id == 0 || consensus == NULL || timing_equal(&timing, &replica->timing)) {
         return 0;
     }

@@ -3,6 +3,7 @@
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/release.h"
 #include "ownership/lease/epoch.h"
+#include "ownership/lease/lease_request.h"
 #include "ownership/lease/released.h"
 #include "ownership/pair/pair.h"
 
@@ -27,6 +28,22 @@ static time_ns known_rest(const struct core *core)
     return known ? rest_of(core) : 0;
 }
 
+/* Voters ack a node with a short lease at once. Returns when the first ack is overdue, among those of the voters that have acked recently. */
+static time_ns get_first_ack_deadline(const struct core *core, time_ns now)
+{
+    time_ns interval = core_interval(core);
+    time_ns deadline = NEVER;
+
+    FOR_BITS(voter, core->table->voters) {
+        time_ns acked = core->lease.acked[voter];
+        if (voter != core->slot && now < acked + core_suspect(core)) {
+            time_ns wait = MAX(interval / 4, 2 * core->hearing[voter].round_trip);
+            deadline = MIN(deadline, acked + interval + wait);
+        }
+    }
+    return deadline;
+}
+
 /* When the next heartbeat is due. Nobody sends a lost datagram again, so a majority that has acked none of the last two is told more often
  * until the lease ends, and a leader that has not until it would fence for it (L1). */
 static time_ns next_beat(const struct core *core, time_ns now)
@@ -41,7 +58,10 @@ static time_ns next_beat(const struct core *core, time_ns now)
     if (leader != SLOT_NONE && core->lease.acked[leader] < acked && now < core->lease.acked[leader] + 3 * core_suspect(core)) {
         acked = core->lease.acked[leader];
     }
-    time_ns pressing = acked + core->lease.kept + rest + 9 * interval / 4, soon = core->beat.last_at + interval / 4;
+    time_ns pressing = acked + core->lease.kept + rest + 9 * interval / 4 + delay_get_reply_wait(core), soon = core->beat.last_at + interval / 4;
+    if (pace_has_short_lease(core, core->slot)) {
+        pressing = MIN(pressing, get_first_ack_deadline(core, now));
+    }
     soon = MAX(soon, pressing);
     return MIN(soon, at);
 }
@@ -151,19 +171,25 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     beat.seq = ++core->beat.seq;
     reach_fill_heartbeat(core, &beat);
     delay_fill_heartbeat(core, &beat);
+    lease_request_fill_heartbeat(core, &beat);
     pair_fill_heartbeat(core, &beat);
+    voter_record_own_heartbeat(core, &beat);
     lease_record_sent_heartbeat(core, now);
+    if (!pace_has_short_lease(core, core->slot)) {
+        core->beat.unhurried_at = now;
+    }
     if (!beat.rests) {
         core->beat.rests_since = 0;
     } else if (core->beat.rests_since == 0) {
         core->beat.rests_since = now;
     }
-    core->beat.rested = core->beat.told.rests;
+    if (beat.rests) {
+        core->beat.rested_at = now;
+    }
     core->beat.told = beat;
     core->due.heartbeat = false;
     core->beat.last_at = now;
     core->beat.next_at = in_phase(core, now + core_interval(core) + known_rest(core));
-    voter_record_own_heartbeat(core, &beat);
     uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0);
     if (core->table->format >= HANDOVER_FORMAT) {
         to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */

@@ -33,7 +33,7 @@ static bool must_fence(const struct core *core, int i, time_ns now)
         return true;
     }
     if (RULE(L1_RELEASE) && core->lead.unreleased[i].index != NEVER &&
-        now > core->lead.unreleased[i].since + pace_get_release_timeout(core, now)) {
+        now > core->lead.unreleased[i].since + pace_get_release_timeout(core, i, now)) {
         return true;
     }
     if (!RULE(L1_DEAF) || !core->lead.lacking[i].since) {

@@ -86,6 +86,6 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
         core_deadline(actions, core->lead.elect_at);
         return;
     }
-    core->lead.elect_at = now + core_suspect(core) / 2;
+    core->lead.elect_at = now + core_suspect(core) / 2 + delay_get_reply_wait(core);
     core_act(actions, ACT_ELECT, core->lead.leader);
 }

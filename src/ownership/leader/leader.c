@@ -23,7 +23,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
     if (event->role.leader && (event->role.leader != core->lead.leader || event->role.term != core->lead.term)) {
         /* One that has just been elected may have to catch up before it says a word: a row of elections would keep it
          * from ever getting there. */
-        core->lead.elect_at = event->now + core_suspect(core);
+        core->lead.elect_at = event->now + core_suspect(core) + delay_get_reply_wait(core);
         core->lead.led_since = event->now;
         core->lead.restarted = false;
     }
@@ -179,7 +179,7 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (long_lease_propose_next_phase(core, now, actions)) {
         return true;
     }
-    if (tune_propose_timing(core, now, actions)) {
+    if (pace_propose_base_timing(core, actions)) {
         return true;
     }
     if (roster_step(core, now, actions)) {

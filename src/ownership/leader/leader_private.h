@@ -45,6 +45,8 @@ void leader_step(struct core *core, time_ns now, struct actions *actions);
 
 /* ---------------------------------------------------------------- lease_changes.c */
 
+/* Proposes the timing that follows from the bounds of `timing: auto`. Returns whether it proposed a command. */
+bool pace_propose_base_timing(struct core *core, struct actions *actions);
 bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions); /* the leader ends a change; whether something was proposed */
 /* Proposes a longer lease for a node that has announced its restart. Returns whether something was proposed. */
 bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions *actions);
@@ -130,11 +132,6 @@ enum outcome_code roster_refuses(const struct core *core, const struct command *
 /* ---------------------------------------------------------------- serving_watch.c */
 
 bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions);
-
-/* ---------------------------------------------------------------- tune.c */
-
-/* The leader chooses the timing; whether something was proposed */
-bool tune_propose_timing(struct core *core, time_ns now, struct actions *actions);
 
 /* ---------------------------------------------------------------- upgrade.c */
 

@@ -1,5 +1,5 @@
-/* The leader's part in changes that affect every lease: it ends a change of the timing (lease/pace.c),
- * lengthens leases for a restart (lease/restart.c), and confirms an epoch (lease/epoch.c). */
+/* The leader's part in changes that affect every lease: it begins and ends a change of the timing
+ * (lease/pace.c), lengthens leases for a restart (lease/restart.c), and confirms an epoch (lease/epoch.c). */
 
 #include "ownership/leader/leader_private.h"
 
@@ -10,6 +10,22 @@
  * and another a quarter too fast (SLEW_MAX_PPM).
  */
 #define CHANGE_OPEN_PROMISES 4
+/* A voter observes a lower ceiling at once, so there is only one such period. */
+#define CHANGE_OPEN_CEILINGS 2
+
+bool pace_propose_base_timing(struct core *core, struct actions *actions)
+{
+    const struct table *table = core->table;
+
+    if (!timing_is_auto(&table->settings) || timing_equal(timing_get_base(table), &table->timing)) {
+        return false;
+    }
+    struct command *command = leader_command(core, COMMAND_TUNE);
+    command->tune.index = table->timing_change.index;
+    command->tune.timing = *timing_get_base(table);
+    leader_propose(core, actions);
+    return true;
+}
 
 /* Proposes the end of a change of the timing, once every member has applied it and all longer promises
  * have expired (rule L7). Runs on the leader. Returns whether it proposed a command. */
@@ -23,8 +39,9 @@ bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *
         core->lead.timing_learned = change->index;
         core->lead.timing_learned_at = now;
     }
-    time_ns at = core->lead.timing_learned_at +
-                 (RULE(L7) ? CHANGE_OPEN_PROMISES * change->lenient.promise_ms * MS : 0);
+    uint32_t wait_ms =
+        MAX(CHANGE_OPEN_PROMISES * change->lenient.promise_ms, CHANGE_OPEN_CEILINGS * change->ceiling_ms);
+    time_ns at = core->lead.timing_learned_at + (RULE(L7) ? wait_ms * MS : 0);
     if (now < at) {
         core_deadline(actions, at);
         return false;
@@ -36,6 +53,9 @@ bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *
 
 bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions *actions)
 {
+    if (restart_fits_ceiling(core)) {
+        return false;
+    }
     FOR_MEMBERS_OF(node, member, core) {
         if (!restart_is_announced(core, node) || core->lead.extended_run[node] == core_node_run(core, node)) {
             continue;

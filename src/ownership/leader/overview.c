@@ -89,7 +89,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
             lag->excused = true;
         }
         if (least[i] != NEVER && core->table->nodes[i].status == NODE_ADMITTED) {
-            core_deadline(actions, lag->since + pace_get_release_timeout(core, now) + 1);
+            core_deadline(actions, lag->since + pace_get_release_timeout(core, i, now) + 1);
         }
     }
 }
@@ -159,7 +159,7 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
 /* How long a node may be getting nowhere with what it could hold. */
 time_ns overview_patience(const struct core *core, int node)
 {
-    return core_suspect(core) + core->lead.lacking[node].more;
+    return core_suspect(core) + pace_get_extra_time(core, node) + core->lead.lacking[node].more;
 }
 
 void overview_lacking(struct core *core, time_ns now, struct actions *actions)

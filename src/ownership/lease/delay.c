@@ -5,14 +5,14 @@
  * count:
  * - how late this node's event loop runs;
  * - the time between two heartbeats of a peer with consecutive sequence numbers;
- * - the round trip of the newest heartbeat that a majority has acked;
+ * - the round trip of the newest heartbeat that a majority has replied to;
  * - a time without any ack that is too long for random loss, as a burst of losses lasts equally long with
  *   every interval.
  *
- * With `timing: auto`, a long pause after which the same process continued is remembered for days, because
- * it is likely to happen again. */
+ * With `timing: auto`, this node's own delays decide which lease it requests (lease_request.c). */
 
 #include "ownership/lease/lease_private.h"
+#include "ownership/lease/lease_request.h"
 
 /* The longest delays are kept for two measuring windows of this length: the current one and the
  * previous one. */
@@ -27,17 +27,12 @@
  * seconds also has shorter stalls.
  */
 #define LOOP_DELAY_MAX_NS (10000 * MS)
-/*
- * A delay that exceeds both this time and the `suspect` timeout counts as a failure. `timing: auto` does not
- * lengthen the heartbeat interval and timeouts for it.
- */
+/* A loss of all messages for longer than both this time and the `suspect` timeout counts as a failure. */
 #define FAILURE_MIN_NS (500 * MS)
 /* The third network failure within this time counts as a delay, to which `timing: auto` does adapt. */
 #define FAILURE_WINDOW_NS (10000 * MS)
-/* A delay of a vipd process above this limit counts as a pause, which is remembered for PAUSE_MEMORY_DAYS. */
-#define PAUSE_MIN_NS (500 * MS)
-#define DAY_NS (86400000ull * MS)
-#define PAUSE_MEMORY_NS (PAUSE_MEMORY_DAYS * DAY_NS)
+/* A voter reports a late heartbeat in its replies for this long, so that a lost reply does no harm. */
+#define SILENCE_REPORT_NS (1000 * MS)
 /*
  * A gap between acks of more than this many heartbeat intervals counts as a burst of losses. Random loss is
  * unlikely to cause it, because after 2.25 intervals without an ack a node sends its heartbeats four times
@@ -80,8 +75,7 @@ static void rotate_delay_windows(struct core *core)
     core->delays.turn_at = now + DELAY_WINDOW_NS;
 }
 
-/* Records a delay of `node` in windows[0], the current measuring window, unless the delay counts as a
- * failure. */
+/* Records a delay of `node` in windows[0], the current measuring window. */
 static void record_delay(struct core *core, struct delay windows[2], time_ns duration, enum delay_cause cause,
                          int node)
 {
@@ -89,18 +83,8 @@ static void record_delay(struct core *core, struct delay windows[2], time_ns dur
     struct delay *longest = &windows[0];
 
     rotate_delay_windows(core);
-    if (cause != DELAY_NETWORK && duration > PAUSE_MIN_NS && timing_is_auto(&core->table->settings)) {
-        duration = MIN(duration, TIMING_MAX_MS * MS);
-        core->delays.pause =
-            (struct delay){.ms = (uint32_t)(duration / MS), .cause = (uint8_t)cause, .node = (int8_t)node};
-        core->delays.pause_until = core->last_now + PAUSE_MEMORY_NS;
-    } else {
-        if (duration > duration_max) {
-            return;
-        }
-        if (detect_isolated_failure(core, duration)) {
-            return;
-        }
+    if (duration > duration_max) {
+        return;
     }
     if (duration / MS > timing_get_max_tolerated_delay_ms(&core->table->timing) &&
         longest->times < UINT8_MAX) {
@@ -113,28 +97,47 @@ static void record_delay(struct core *core, struct delay windows[2], time_ns dur
     }
 }
 
-/*
- * Records the time `late` by which this node's event loop is behind schedule for the current event. Also
- * forgets a remembered pause that has expired.
- */
+static void record_own_delay(struct core *core, time_ns duration, enum delay_cause cause)
+{
+    uint32_t ms = (uint32_t)MIN(duration / MS, TIMING_MAX_MS);
+
+    record_delay(core, core->delays.own, duration, cause, core->slot);
+    lease_request_record_delay(core,
+                               (struct delay){.ms = ms, .cause = (uint8_t)cause, .node = (int8_t)core->slot});
+}
+
+/* A short timeout has no room for the time in which this node did not read its socket. */
+static void extend_short_timeouts(struct core *core, time_ns late)
+{
+    FOR_MEMBERS_OF(node, member, core) {
+        struct hearing *hearing = &core->hearing[node];
+
+        if (!hearing->missed && pace_has_short_lease(core, node)) {
+            hearing->since = MIN(MAX(hearing->heard, hearing->since) + late, core->last_now);
+        }
+    }
+}
+
+/* Records the time `late` by which this node's event loop is behind schedule for the current event. */
 void delay_record_loop_lag(struct core *core, time_ns late)
 {
-    if (core->last_now >= core->delays.pause_until || !timing_is_auto(&core->table->settings)) {
-        core->delays.pause = (struct delay){0};
-    }
-    if (!core->agent.running || core->slot == SLOT_NONE) {
+    if (core->slot == SLOT_NONE) {
         return;
     }
     if (late > core_interval(core) / 4) {
         core->delays.awake = core->last_now;
+        core->delays.lag += late;
+        extend_short_timeouts(core, late);
     }
-    record_delay(core, core->delays.own, late, DELAY_LOOP, core->slot);
+    if (core->agent.running) {
+        record_own_delay(core, late, DELAY_LOOP);
+    }
 }
 
 /* Records how late a heartbeat of `node` arrives. Must be called before the heartbeat is stored. */
 void delay_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat)
 {
-    const struct hearing *h = &core->hearing[node];
+    struct hearing *h = &core->hearing[node];
     time_ns now = core->last_now;
     time_ns previous_at = h->heard;
     time_ns interval = core_interval(core) * (h->last.rests ? REST_INTERVALS : 1);
@@ -142,34 +145,109 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     bool is_consecutive =
         previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
     bool was_listening = previous_at >= h->since && previous_at > core->delays.awake;
-    /* In a pair, acks stop while the other node restarts. That gap must not count as a network delay. */
-    if (h->last.run != heartbeat->run && pair_get_peer(core) == node) {
-        core->delays.awake = now;
+    /* Replies stop while a voter restarts. That gap must not count as a network delay. */
+    if ((h->last.run != heartbeat->run || heartbeat->restarts) && in_set(core->table->voters, node)) {
+        core->delays.measured_from = now;
     }
-    if (is_consecutive && was_listening && now >= core->pace.brisk_by && now - previous_at > interval) {
-        record_delay(core, core->delays.seen, now - previous_at - interval, DELAY_SILENCE, node);
+    if (!is_consecutive || !was_listening || now < core->pace.brisk_by || now - previous_at <= interval) {
+        return;
+    }
+    time_ns silence = now - previous_at - interval;
+    record_delay(core, core->delays.seen, silence, DELAY_SILENCE, node);
+
+    uint32_t silence_ms = (uint32_t)MIN(silence / MS, TIMING_MAX_MS);
+    if (timing_is_per_node(core->table) && h->last.lease_ms > 0 && timing_is_pause(core->table, silence_ms)) {
+        h->silence_ms = MAX(silence_ms, delay_get_silence_ms(core, node, now));
+        h->silence_until = now + SILENCE_REPORT_NS;
     }
 }
 
-/* Records the delay of the network when a majority has acked a newer heartbeat. `acked` is the send time
- * of that heartbeat, and `before` the send time of the one that a majority had acked previously. */
-void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked)
+uint32_t delay_get_silence_ms(const struct core *core, int node, time_ns now)
 {
-    bool was_idle = core->beat.rested || core->beat.told.rests;
-    time_ns interval = core_interval(core) * (was_idle ? REST_INTERVALS : 1);
+    return now < core->hearing[node].silence_until ? core->hearing[node].silence_ms : 0;
+}
 
-    if (!core->agent.running || core->slot == SLOT_NONE || before <= core->delays.awake || acked <= before) {
+/* A paused virtual machine may not see its pause. It believes the shortest silence that the other voters
+ * report, because a silence that only one of them has seen may be that voter's own fault. */
+static void record_reported_silence(struct core *core)
+{
+    uint32_t silence_ms = UINT32_MAX;
+
+    FOR_BITS(voter, core->table->voters) {
+        if (voter != core->slot && core->table->nodes[voter].status == NODE_ADMITTED) {
+            silence_ms = MIN(silence_ms, core->hearing[voter].reported_silence_ms);
+        }
+    }
+    /* This node measures its own stalls up to one interval too short. */
+    if (silence_ms != UINT32_MAX && silence_ms * MS > core->delays.own[0].ms * MS + core_interval(core)) {
+        record_own_delay(core, silence_ms * MS, DELAY_SILENCE);
+    }
+}
+
+/* Records the delay of the network when a majority has replied to a newer heartbeat. `sent` is the send
+ * time of that heartbeat, and `before` the send time of the one that a majority had replied to previously. */
+static void record_network_delay(struct core *core, time_ns before, time_ns sent)
+{
+    time_ns interval = core_interval(core) * (core->beat.rested_at >= before ? REST_INTERVALS : 1);
+    time_ns round_trip = core->delays.round_trip;
+    /* The gap is measured between send times, so that a long round trip does not look like a loss. */
+    time_ns gap = sent - before;
+    /* With a short lease, every heartbeat gets its own reply, so any longer gap is a loss. */
+    time_ns usual_gap = before > core->beat.unhurried_at ? interval : BURST_MIN_INTERVALS * interval;
+    bool is_burst = gap > usual_gap && gap - interval > round_trip;
+    time_ns duration = is_burst ? gap - interval : round_trip;
+    bool is_own_fault = 2 * core->delays.lag > duration;
+
+    if (is_own_fault || duration > DELAY_MAX_NS || (is_burst && detect_isolated_failure(core, duration))) {
+        /* Further replies may have been queued during the same stall or failure. */
+        core->delays.measured_from = core->last_now;
         return;
     }
-    if (core->table->voters == 1ull << core->slot) {
-        return; /* A node that is the only voter gets no acks over the network. */
+    record_own_delay(core, duration, DELAY_NETWORK);
+}
+
+static time_ns get_send_time_with_majority_of_replies(const struct core *core)
+{
+    time_ns replied_to[NODES_MAX];
+
+    for (int i = 0; i < core->nodes_end; i++) {
+        replied_to[i] = i == core->slot ? core->beat.last_at : core->hearing[i].replied_to;
     }
-    time_ns round_trip = core->last_now - acked;
-    round_trip -= MIN(core->lease.kept, round_trip);
-    /* The gap is measured between send times, so that a long round trip does not look like a loss. */
-    time_ns gap = acked - before;
-    bool is_burst = gap > BURST_MIN_INTERVALS * interval && gap - interval > round_trip;
-    record_delay(core, core->delays.own, is_burst ? gap - interval : round_trip, DELAY_NETWORK, core->slot);
+    return lease_get_time_of_majority(core, replied_to);
+}
+
+void delay_record_reply(struct core *core, int voter, uint64_t seq, time_ns kept, uint32_t silence_ms)
+{
+    struct hearing *hearing = &core->hearing[voter];
+    time_ns sent = core->lease.sent[seq % SEND_RING];
+
+    if (core->slot == SLOT_NONE || seq == 0 || seq > core->beat.seq || core->beat.seq - seq >= SEND_RING ||
+        sent <= hearing->replied_to) {
+        return;
+    }
+    time_ns before = get_send_time_with_majority_of_replies(core);
+    hearing->replied_to = sent;
+    hearing->round_trip = core->last_now - MIN(sent + kept, core->last_now);
+    hearing->reported_silence_ms = silence_ms;
+    if (silence_ms != 0) {
+        record_reported_silence(core);
+    }
+    if (get_send_time_with_majority_of_replies(core) == before) {
+        return;
+    }
+    core->delays.round_trip = hearing->round_trip;
+    if (core->caught_up && before > core->delays.measured_from) {
+        record_network_delay(core, before, sent);
+    }
+    core->delays.lag = 0;
+}
+
+time_ns delay_get_reply_wait(const struct core *core)
+{
+    if (!timing_is_per_node(core->table)) {
+        return 0;
+    }
+    return MIN(2 * core->delays.round_trip, pace_get_extra_time(core, core->slot));
 }
 
 /*
@@ -185,12 +263,11 @@ static struct delay combine_delay_windows(const struct delay windows[2])
     return longest;
 }
 
-/* Puts this node's longest delays and its remembered pause into an outgoing heartbeat. */
+/* Puts this node's longest delays into an outgoing heartbeat. */
 void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat)
 {
     beat->own_delay = combine_delay_windows(core->delays.own);
     beat->seen_delay = combine_delay_windows(core->delays.seen);
-    beat->pause = core->delays.pause;
 }
 
 /*
@@ -233,17 +310,4 @@ void core_get_longest_delay(const struct core *core, time_ns now, struct delay *
             merge_into_longest_delay(ret, &h->last.seen_delay, core);
         }
     }
-}
-
-struct delay core_get_longest_pause(const struct core *core, time_ns now)
-{
-    struct delay pause = {0};
-
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct hearing *h = &core->hearing[i];
-        if (is_self_or_sending_heartbeats(core, i, now)) {
-            merge_into_longest_delay(&pause, &h->last.pause, core);
-        }
-    }
-    return pause;
 }

@@ -40,6 +40,7 @@ void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
     if (ack->run == core->run || !RULE(N1_RUN)) {
         time_ns kept = ack->kept_us * 1000ull, interval = core_interval(core);
         core->lease.kept = MIN(kept, interval);
+        delay_record_reply(core, voter, ack->seq, core->lease.kept, 0);
         (void)take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
     }
 }
@@ -54,6 +55,9 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
         return;
     }
     core->replies.replied_at[voter] = now;
+    if (answer->run == core->run) {
+        delay_record_reply(core, voter, answer->seq, 0, answer->silence_ms);
+    }
     if (answer->run == core->run && answer->seq > core->lease.returned_seq) {
         core->lease.answered |= 1ull << voter;
     }
@@ -150,7 +154,6 @@ void lease_update(struct core *core)
     if (!RULE(N1_NOW) && before > core->lease.end) {
         core->lease.end = before;
     }
-    delay_record_majority_ack(core, core->lease.supported, acked);
     core->lease.supported = acked;
     core->lease.supported_until = lease_get_time_of_majority(core, full);
     if (core->lease.foreign && is_confirmed_since_claim(core)) {

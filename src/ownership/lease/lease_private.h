@@ -14,10 +14,16 @@
 
 /* ---------------------------------------------------------------- delay.c */
 
-/* How late the step is that begins; a heartbeat, before it is kept; the newest send time that a majority has acked was `before` */
 void delay_record_loop_lag(struct core *core, time_ns late);
 void delay_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat);
-void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked);
+/* Records a voter's reply to this process's heartbeat `seq`, whether it is an ack or not. The voter has
+ * kept it back for the time `kept`. */
+void delay_record_reply(struct core *core, int voter, uint64_t seq, time_ns kept, uint32_t silence_ms);
+/* Returns the `silence_ms` for a reply to the node. */
+uint32_t delay_get_silence_ms(const struct core *core, int node, time_ns now);
+/* Returns how much longer than usual this node waits for replies. The result is 0 with a fixed timing,
+ * which an administrator has chosen to suit the network. */
+time_ns delay_get_reply_wait(const struct core *core);
 void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat);
 
 /* ---------------------------------------------------------------- disk.c */
@@ -64,7 +70,14 @@ time_ns pace_get_promise_length(const struct core *core, int node, time_ns now);
 time_ns pace_lease_for_promise(const struct core *core, time_ns promise); /* that such an ack is good for */
 time_ns pace_get_longest_promise(const struct core *core); /* promise that may still run, of this node or another one (V2) */
 time_ns pace_get_longest_lease(const struct core *core); /* that an earlier run of this node may have had (N4, V4) */
-time_ns pace_get_release_timeout(const struct core *core, time_ns now); /* L1: that a node has for it; a hook may have begun before the change */
+time_ns pace_get_release_timeout(const struct core *core, int node, time_ns now); /* L1: that a node has for it; a hook may have begun before the change */
+time_ns pace_get_longest_base_promise(const struct core *core);
+/* Returns the heartbeat timeout that the node has requested, within the bounds of the timing. */
+time_ns pace_get_granted_timeout(const struct core *core, int node);
+/* Returns by how much that timeout is longer than the timing's, or 0. */
+time_ns pace_get_extra_time(const struct core *core, int node);
+/* Returns whether that timeout is shorter than the timing's. */
+bool pace_has_short_lease(const struct core *core, int node);
 void pace_table_changed(struct core *core, time_ns now);
 
 /* ---------------------------------------------------------------- pair_lease.c */
@@ -120,6 +133,8 @@ void restart_note_new_process(struct core *core, int node, time_ns now);
 void restart_note_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
 /* Returns how long the node may be silent after its last heartbeat because of an announced restart, or 0. */
 time_ns restart_get_grace_period(const struct core *core, int node);
+/* Returns whether voters may grant the lease for a restart without a log entry. */
+bool restart_fits_ceiling(const struct core *core);
 /* Returns whether the node should get a longer lease if it restarts. */
 bool restart_needs_longer_lease(const struct core *core, int node, time_ns now);
 
@@ -137,6 +152,8 @@ time_ns slew_true(const struct core *core, time_ns own); /* what is at least lef
 
 /* ---------------------------------------------------------------- voter.c */
 
+/* Assumes that the previous process has promised the ceiling to each node that it can have known (V2). */
+void voter_assume_requested_promises(struct core *core);
 void voter_table_changed(struct core *core, time_ns now, struct actions *actions);
 /* V1, also for this node's own heartbeat. Returns the lease that the ack is good for; 0: there is none. */
 time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now);

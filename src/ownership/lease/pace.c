@@ -65,17 +65,52 @@ time_ns core_lease(const struct core *core)
     return pace_lease_for_promise(core, core_promise(core));
 }
 
+/* Returns the longest promise of any timing that a voter may still use, without the nodes' requests. */
+time_ns pace_get_longest_base_promise(const struct core *core)
+{
+    return RULE(V2_LONGEST) ? timing_get_effective(core->table).promise_ms * MS : core_promise(core);
+}
+
 /* Returns the length of the longest promise that any voter may still be bound by (rule V2). */
 time_ns pace_get_longest_promise(const struct core *core)
 {
-    return RULE(V2_LONGEST) ? timing_get_effective(core->table).promise_ms * MS : core_promise(core);
+    return RULE(V2_LONGEST) ? timing_get_longest_promise_ms(core->table) * MS : core_promise(core);
 }
 
 /* Returns an upper bound for the length of any lease that this node may have had, also before it was
  * restarted (rules N4 and V4). */
 time_ns pace_get_longest_lease(const struct core *core)
 {
-    return get_timing_change(core)->open ? pace_get_longest_promise(core) : core_lease(core);
+    bool leases_differ = get_timing_change(core)->open || timing_is_per_node(core->table);
+
+    return leases_differ ? pace_get_longest_promise(core) : core_lease(core);
+}
+
+static uint32_t get_granted_timeout_ms(const struct core *core, int node)
+{
+    uint32_t requested_ms = node == SLOT_NONE ? 0 : core->hearing[node].last.timeout_ms;
+
+    return timing_grant_timeout_ms(core->table, requested_ms);
+}
+
+time_ns pace_get_granted_timeout(const struct core *core, int node)
+{
+    return get_granted_timeout_ms(core, node) * MS;
+}
+
+time_ns pace_get_extra_time(const struct core *core, int node)
+{
+    return MAX(pace_get_granted_timeout(core, node), core_suspect(core)) - core_suspect(core);
+}
+
+bool pace_has_short_lease(const struct core *core, int node)
+{
+    return pace_get_granted_timeout(core, node) < core_suspect(core);
+}
+
+uint32_t core_get_promise_ms(const struct core *core, int node)
+{
+    return timing_get_promise_for_timeout_ms(core->table, get_granted_timeout_ms(core, node));
 }
 
 /*
@@ -96,16 +131,36 @@ static bool uses_previous_timing(const struct core *core, int node)
  */
 time_ns pace_get_suspect_timeout(const struct core *core, int node)
 {
-    time_ns suspect = uses_previous_timing(core, node) ? get_timing_change(core)->lenient.suspect_ms * MS
-                                                       : core_suspect(core);
+    time_ns base = core_suspect(core);
+    time_ns suspect = pace_get_granted_timeout(core, node);
+
+    if (uses_previous_timing(core, node)) {
+        base = get_timing_change(core)->lenient.suspect_ms * MS;
+        suspect = MAX(suspect, base);
+    }
     if (core->hearing[node].last.rests) {
         /*
          * A standby without VIPs sends heartbeats less often. Its timeout is scaled, so that it may lose as
          * many of them as any other node.
          */
-        suspect *= REST_INTERVALS;
+        suspect += (REST_INTERVALS - 1) * base;
     }
     return MAX(suspect, restart_get_grace_period(core, node));
+}
+
+/* Returns the promise that the node has requested, which is never above the ceiling (rule V1). */
+static time_ns get_requested_promise(const struct core *core, int node, time_ns now)
+{
+    /* Until the table has this voter's identity, it could return with an empty data directory, and would
+     * then assume only the promises of the base timing (rule V2). */
+    if (core->table->nodes[core->slot].identity == 0) {
+        return core_promise(core);
+    }
+    if (restart_is_announced(core, node) && restart_fits_ceiling(core) &&
+        restart_needs_longer_lease(core, node, now)) {
+        return TIMING_RESTART_MS * MS;
+    }
+    return core_get_promise_ms(core, node) * MS;
 }
 
 /* Returns the length of the promise that this voter makes to `node` now (rule V1). */
@@ -113,14 +168,19 @@ time_ns pace_get_promise_length(const struct core *core, int node, time_ns now)
 {
     bool restarts = get_timing_change(core)->open && restart_is_announced(core, node);
     bool lenient = now < core->pace.lenient_by && (uses_previous_timing(core, node) || restarts);
-    return lenient ? get_timing_change(core)->lenient.promise_ms * MS : core_promise(core);
+    time_ns requested = get_requested_promise(core, node, now);
+
+    return lenient ? MAX(requested, get_timing_change(core)->lenient.promise_ms * MS) : requested;
 }
 
 /* Returns how long a node may take to release a VIP before the leader fences it (rule L1). Just after a
  * change of the timing the longer limit applies, because a user hook may have started before the change. */
-time_ns pace_get_release_timeout(const struct core *core, time_ns now)
+time_ns pace_get_release_timeout(const struct core *core, int node, time_ns now)
 {
-    return now < core->pace.lenient_by ? pace_get_longest_lease(core) : core_lease(core);
+    bool is_lenient = now < core->pace.lenient_by && get_timing_change(core)->open;
+
+    return (is_lenient ? pace_get_longest_base_promise(core) : core_lease(core)) +
+           pace_get_extra_time(core, node);
 }
 
 /*

@@ -8,7 +8,8 @@
  */
 static uint64_t find_voters_without_reply(const struct core *core, time_ns now)
 {
-    time_ns timeout = 2 * core_suspect(core) + REST_INTERVALS * core_interval(core);
+    time_ns timeout =
+        2 * core_suspect(core) + pace_get_extra_time(core, core->slot) + REST_INTERVALS * core_interval(core);
     uint64_t voters = 0;
 
     FOR_BITS(voter, core->table->voters) {
@@ -33,6 +34,7 @@ void replies_update(struct core *core, uint64_t unconnected, time_ns now)
             core->replies.replied_at[voter] = now;
         }
         core->replies.voters = core->table->voters;
+        core->delays.measured_from = now;
     }
     core->replies.unreachable = unconnected & core->table->voters;
     if (!core->voted) {

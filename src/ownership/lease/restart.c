@@ -2,9 +2,9 @@
  * Announced restarts: a daemon that is about to be restarted reports that in its last heartbeats.
  *
  * The other nodes then tolerate missing heartbeats for a grace period, so that its VIPs do not move. That
- * only delays the fencing of the node. The leader also adds an entry to the log, after which the voters give
- * the node a lease that lasts for the grace period, so that its kernel goes on answering for its VIPs. That
- * entry is handled as a change of the cluster's timing, whose rules make the longer promises safe (pace.c).
+ * only delays the fencing of the node. The voters also give the node a lease that lasts for the grace period,
+ * so that its kernel goes on answering for its VIPs. If the timing allows no such promise, the leader first
+ * adds a log entry. It is handled as a change of the timing, whose rules make the promise safe (pace.c).
  */
 
 #include "ownership/lease/lease_private.h"
@@ -49,12 +49,18 @@ static bool has_slow_disk(const struct core *core, uint64_t nodes, time_ns now)
     return false;
 }
 
+bool restart_fits_ceiling(const struct core *core)
+{
+    return timing_get_ceiling_ms(core->table) >= TIMING_RESTART_MS;
+}
+
 bool restart_needs_longer_lease(const struct core *core, int node, time_ns now)
 {
-    if (core->table->format < format_since(COMMAND_RESTART) || core_promise(core) >= RESTART_GRACE_NS) {
+    if (core->table->format < format_since(COMMAND_RESTART) || !in_set(core->owners, node) ||
+        core_get_promise_ms(core, node) >= TIMING_RESTART_MS) {
         return false;
     }
-    return in_set(core->owners, node) && !has_slow_disk(core, core->table->voters | 1ull << node, now);
+    return restart_fits_ceiling(core) || !has_slow_disk(core, core->table->voters | 1ull << node, now);
 }
 
 bool core_restart_has_longer_lease(const struct core *core, time_ns now)
@@ -62,7 +68,7 @@ bool core_restart_has_longer_lease(const struct core *core, time_ns now)
     if (!core_is_leased(core, now) || !restart_needs_longer_lease(core, core->slot, now)) {
         return true;
     }
-    return core->lease.end > now + core_promise(core);
+    return core->lease.end > now + MAX(core_promise(core), core_get_promise_ms(core, core->slot) * MS);
 }
 
 bool core_restart_is_known(const struct core *core, time_ns now)

@@ -37,6 +37,18 @@ time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now)
     return pace_lease_for_promise(core, promise);
 }
 
+void voter_assume_requested_promises(struct core *core)
+{
+    if (!RULE(V2_PROMISE) || !RULE(V2_CEILING)) {
+        return;
+    }
+    FOR_MEMBERS_OF(node, member, core) {
+        if (member->added <= core->start_index) {
+            core->voter.promised[node] = MAX(core->voter.promised[node], core->started + pace_get_longest_promise(core));
+        }
+    }
+}
+
 /* V3: what is left of the promises to fenced nodes, as one snapshot with `applied`. */
 static void report_promises(const struct core *core, time_ns now, struct answer *answer)
 {
@@ -78,7 +90,8 @@ void voter_record_heartbeat(struct core *core, int node, const struct heartbeat 
 {
     struct hearing *h = &core->hearing[node];
     delay_record_heartbeat(core, node, heartbeat);
-    if (heartbeat->lease_ms * MS + core_suspect(core) > core_lease(core)) {
+    time_ns lease = pace_lease_for_promise(core, core_get_promise_ms(core, node) * MS);
+    if (heartbeat->lease_ms * MS + pace_get_granted_timeout(core, node) > lease) {
         h->unserved = 0;
     } else if (!h->unserved || core_silent(core, node, now)) {
         h->unserved = now;
@@ -140,7 +153,7 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
         return false; /* A late ack would leave the other node less time to ask the arbiter. */
     }
     return core->voted && answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
-           answer->partial_node == 0 && !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
+           answer->partial_node == 0 && answer->silence_ms == 0 && !heartbeat->restarts && pace_get_granted_timeout(core, node) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
 void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
@@ -159,6 +172,7 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
     answer->run = heartbeat->run;
     answer->gen = heartbeat->gen;
     answer->seq = heartbeat->seq;
+    answer->silence_ms = delay_get_silence_ms(core, node, now);
     struct supported *last = &core->voter.supported[node];
     time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
     time_ns lease = 0;

@@ -151,13 +151,16 @@ static bool is_peer_silent(const struct core *core, int peer, time_ns now, struc
         return false;
     }
     /* The takeover must finish before this node's lease ends, so the wait for an ack is only 2.75 heartbeat
-     * intervals. By then this node has repeated its heartbeat twice. */
-    return is_due_or_set_timer(get_last_ack_time(core, peer) + 11 * core_interval(core) / 4, now, actions);
+     * intervals. By then this node has repeated its heartbeat twice. Most of a longer lease is for the
+     * other node's stalls. */
+    time_ns wait = 11 * core_interval(core) / 4 + pace_get_extra_time(core, core->slot) * 3 / 4;
+    return is_due_or_set_timer(get_last_ack_time(core, peer) + wait, now, actions);
 }
 
 static bool lets_peer_query_first(const struct core *core, int peer, time_ns now, struct actions *actions)
 {
-    time_ns silent_at = MAX(core->hearing[peer].heard, core->hearing[peer].since) + core_suspect(core);
+    time_ns silent_at =
+        MAX(core->hearing[peer].heard, core->hearing[peer].since) + pace_get_granted_timeout(core, peer);
     bool is_drained = core->table->nodes[core->slot].draining && core->agent.n_present == 0;
 
     if (!is_drained && !core_lacks_all_links(core)) {
@@ -213,7 +216,13 @@ static bool evaluate_probe_round(struct core *core, int peer)
     }
     time_ns promise = core->table->pair.promise_ms * MS;
     if (RULE(P5_TIMING)) {
-        promise = MAX(promise, pace_get_longest_promise(core));
+        promise = MAX(promise, pace_get_longest_base_promise(core));
+    }
+    /* While the lease that the other node has requested lasts, a reply of the gateway can still extend it. */
+    if (timing_is_per_node(core->table) || core->table->timing_change.ceiling_ms != 0) {
+        if (round < core->voter.promised[peer] + slew_wait(core)) {
+            return false;
+        }
     }
     time_ns wait = RULE(P5_WAIT) ? promise + slew_wait(core) : 0;
     return round - core->pair.absent_since >= wait;
@@ -239,7 +248,9 @@ static void probe_gateway_and_take_over_if_due(struct core *core, int peer, time
     time_ns interval = core_interval(core);
     bool is_leased = core_is_leased(core, now) || pair_may_continue_alone(core, now) || !RULE(P5_LEASE);
 
-    if (!is_leased || !is_due_or_set_timer(core->lease.supported + 3 * interval / 2, now, actions)) {
+    if (!is_leased || !is_due_or_set_timer(core->lease.supported + 3 * interval / 2 +
+                                               MIN(delay_get_reply_wait(core), PROBE_ROUND_MAX_NS),
+                                           now, actions)) {
         core->pair.solicited_at = 0;
         core->pair.absent_since = 0;
         return;

@@ -202,7 +202,8 @@ bool departure_awaits_acks_of(const struct core *core, int node, time_ns now)
     if (!in_set(voter_get_acking_standbys(core), node)) {
         return false;
     }
-    bool acks_this_node = core->lease.acked[node] != 0 && now - core->lease.acked[node] < core_suspect(core);
+    time_ns age_max = core_suspect(core) + pace_get_extra_time(core, node);
+    bool acks_this_node = core->lease.acked[node] != 0 && now - core->lease.acked[node] < age_max;
     bool has_own_lease = core->hearing[node].last.lease_ms > 0;
     return !acks_this_node || !has_own_lease;
 }

@@ -4,6 +4,7 @@
  * timing; see docs/design/leases.md.
  */
 
+#include "base/rule.h"
 #include "table/apply/apply.h"
 #include "table/defaults.h"
 #include "table/detail.h"
@@ -31,6 +32,18 @@ static void start_timing_change(const struct apply *apply, const struct timing *
     apply_add_history_event(apply, HISTORY_TIMING, REASON_NEW, SLOT_NONE, node, text);
 }
 
+/* Keeps a ceiling that has been lowered in the table until the promises made under it have expired (L7). */
+static void keep_earlier_ceiling(const struct apply *apply, uint32_t ceiling_ms)
+{
+    struct timing_change *change = &apply->table->timing_change;
+
+    change->lenient = timing_get_effective(apply->table);
+    change->ceiling_ms = MAX(change->ceiling_ms, ceiling_ms);
+    change->index = apply->index;
+    change->open = true;
+    change->is_for_restart = false;
+}
+
 /* Stores validated settings, and starts a timing change if they contain a new timing. Returns whether any
  * setting other than that timing has changed. */
 bool apply_store_settings(const struct apply *apply, const struct settings *settings)
@@ -49,7 +62,11 @@ bool apply_store_settings(const struct apply *apply, const struct settings *sett
         next.range.slowest_ms != table->settings.range.slowest_ms) {
         table->tuned = (struct tuned){0};
     }
+    uint32_t earlier_ceiling_ms = timing_get_ceiling_ms(table);
     table->settings = next;
+    if (timing_get_ceiling_ms(table) < earlier_ceiling_ms && RULE(L7_CEILING)) {
+        keep_earlier_ceiling(apply, earlier_ceiling_ms);
+    }
     bool has_fixed_timing = !timing_is_auto(settings) && settings->timing.interval_ms != 0;
     if (table->format >= 2 && has_fixed_timing && !timing_equal(&table->timing, &settings->timing)) {
         table->settings.timing = settings->timing;
@@ -73,7 +90,7 @@ void apply_settings(const struct apply *apply)
     }
 }
 
-/* Applies the timing that the leader has chosen under `timing: auto`. */
+/* Applies the timing that the leader has proposed for `timing: auto`. */
 void apply_auto_timing_change(const struct apply *apply)
 {
     struct table *table = apply->table;
@@ -131,5 +148,6 @@ void apply_end_of_timing_change(const struct apply *apply)
     change->open = false;
     change->is_for_restart = false;
     change->lenient = (struct timing){0};
+    change->ceiling_ms = 0;
     apply_mark_table_changed(apply);
 }

@@ -153,6 +153,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"long-lease", 0, &ATTRIBUTE_TIME, MEMBER(settings, long_lease_ms), .since = LONG_LEASE_FORMAT, .min = 1000, .max = LONG_LEASE_MAX_MS,
      .standard = LONG_LEASE_DEFAULT_MS, .or_zero = true, .expected = "0s (none), or a time from 1s to 30m",
      .help = "how long an owner keeps its VIPs if a voter fails while another one is down"},
+    {"min-lease", 0, &ATTRIBUTE_WORD, MEMBER(settings, has_min_lease_of_timing), .since = 7, .words = {"auto", "timing"},
+     .help = "whether the shortest lease of the automatic timing depends on a node's VIPs"},
     {"pair-voters", 0, &ATTRIBUTE_WORD, MEMBER(settings, pair_has_one_voter), .since = 7, .words = {"both", "one"},
      .help = "which nodes vote in a cluster of two that has no arbiter"},
     {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},

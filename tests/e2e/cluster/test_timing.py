@@ -1,6 +1,7 @@
 """Tests changes of the timing (the profile of heartbeat and lease times) in a running cluster. No VIP may
 be held by two nodes at once, or move needlessly."""
 
+import json
 import time
 
 import pytest
@@ -80,31 +81,35 @@ def test_cluster_can_be_bootstrapped_with_bounds_for_automatic_timing():
     with Cluster(1, profile="{fastest: default, slowest: wan}") as founded:
         timing = founded.start().wait_formed()["a"].vipctl("settings")["timing"]
         assert (timing["mode"], timing["fastest"], timing["slowest"]) == ("auto", "default", "wan"), timing
-        assert timing["interval_ms"] >= 100, timing  # The interval is longer if the machine has already stalled.
+        assert timing["interval_ms"] == 100, timing
 
 
-def test_a_new_cluster_chooses_its_timing():
+def test_an_owner_in_a_new_cluster_gets_a_short_lease_unless_it_is_delayed():
     with Cluster(3, profile=None) as founded:
         node = founded.start().wait_formed().any()
-        timing = node.vipctl("settings")["timing"]
-        assert (timing["mode"], timing["fastest"], timing["slowest"]) == ("auto", "fast", "wan"), timing
+        settings = node.vipctl("settings")
+        assert [settings["timing"][key] for key in ("mode", "now", "fastest", "slowest")] == ["auto", "fast", "fast", "wan"], settings
+        assert settings["min_lease"] == "auto"
+        founded.add_vip(founded.vip4(1), "--name", "web", "--wait")
 
-        def timing_is_faster_or_explained():
-            now = node.vipctl("settings")["timing"]
-            return now["interval_ms"] < 100 or "limited_by" in now or now["cause"] in ("delay-too-long", "recent-pause")
+        def is_short_or_explained():
+            status = json.loads(node.vipctl_raw("status", "-o", "json").stdout)
+            return status.get("failover_ms") == 60 or "limited_by" in status.get("timing", {})
 
-        wait_until(timing_is_faster_or_explained, 20, "it has chosen")
-
-
-def get_slowed_timing(node):
-    """Returns the timing settings if the heartbeat interval has grown beyond 100 ms and `explain node`
-    names a node as the cause. Otherwise returns None."""
-    timing = node.vipctl("settings")["timing"]
-    explained = node.vipctl_raw("explain", "node", timing.get("limited_by", ""), "-o", "json").stdout
-    return timing if timing["interval_ms"] > 100 and '"slows-timing"' in explained else None
+        wait_until(is_short_or_explained, 30, "the owner has chosen its lease")
 
 
-def test_automatic_timing_slows_down_after_a_node_pauses(cluster, tmp_path):
+def get_promises_ms(node):
+    return {row["name"]: row["promise_ms"] for row in node.vipctl("node", "list")}
+
+
+def pause(node, seconds):
+    node.stop()
+    time.sleep(seconds)  # This is the length of the fault.
+    node.cont()
+
+
+def test_a_pause_lengthens_the_lease_of_that_node_alone(cluster, tmp_path):
     node, late = cluster["a"], cluster["b"]
     for wrong, words in ((("timing=auto", "timing.interval=50ms"), ["cannot be set together with automatic timing"]),
                          (("timing.fastest=30ms",), ["50ms"]),
@@ -115,19 +120,22 @@ def test_automatic_timing_slows_down_after_a_node_pauses(cluster, tmp_path):
     assert node.vipctl("settings")["timing"]["fastest"] == "default"
     # doctor reads the node's own copy of the cluster state, which may lag behind the leader's.
     wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
+    wait_until(lambda: late.vipctl_raw("doctor").stdout.count("timing is auto"), 10, "b has applied the setting")
     with cluster.witness(cluster.vip4(1)) as witness:
-        late.stop()
-        stopped = time.monotonic()
-        cluster.wait_fenced(late, node)
-        wait_until(lambda: time.monotonic() > stopped + 1, 5, "the pause has lasted a second")
-        late.cont()
+        pause(late, 1.8)
         cluster.wait_formed()
-        wait_until(lambda: node.vipctl("settings")["timing"]["cause"] == "slowed-by-pause", 20, "a single pause is remembered")
-        timing = wait_until(lambda: get_slowed_timing(node), 20, "it is slower")
+        wait_until(lambda: node.vipctl("settings")["timing"].get("limited_by") == "b", 20, "a single pause is remembered")
+        promises = get_promises_ms(node)
+        assert promises["b"] > 2500 > max(promises["a"], promises["c"]), promises
+        assert '"slows-timing"' in node.vipctl_raw("explain", "node", "b", "-o", "json").stdout
+        n_lost = late.log_text().count("lease-lost")
+        assert n_lost > 0
+        pause(late, 1)
+        cluster.wait_formed()
+        assert late.log_text().count("lease-lost") == n_lost
         witness.assert_single()
-    assert timing["mode"] == "auto" and timing["limited_by"] in ("a", "b", "c") and timing["limited_by"] in timing["why"], timing
-    assert "Timing: auto, heartbeat every" in node.vipctl_raw("status").stdout
-    assert any(row["kind"] == "timing" and "node" in row for row in node.vipctl("history"))
+    timing = node.vipctl("settings")["timing"]
+    assert (timing["cause"], timing["interval_ms"]) == ("slowed-by-pause", 100), timing
     document = tmp_path / "cluster.yaml"
     document.write_text(node.vipctl_raw("export").stdout)
     assert "timing: {fastest: default, slowest: wan}" in document.read_text()

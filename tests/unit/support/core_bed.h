@@ -21,6 +21,7 @@ struct bed
     struct actions *actions;
     time_ns start, now;
     struct slew slew;
+    bool has_exact_fence;
     bool awaits_fence;       /* Every event says that the packet fence is not attached yet. */
     uint64_t seq[NODES_MAX]; /* of the last heartbeat from each node */
     struct answer answer;    /* copies of what the last step's last ACT_ANSWER and ACT_PROPOSE point to */
@@ -48,6 +49,7 @@ static inline void bed_step(struct bed *bed, struct event event)
 {
     event.now = bed->now;
     event.slew = bed->slew;
+    event.has_exact_fence = bed->has_exact_fence;
     event.awaits_fence = bed->awaits_fence;
     event.wall_ms = 1700000000000;
     core_step(bed->core, &event, bed->actions);

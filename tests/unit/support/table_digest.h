@@ -335,6 +335,7 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, table->settings.rebalance), table->rebalance);
         hash = digest_number(digest_number(hash, table->timing_change.index), table->timing_change.open);
         hash = table->timing_change.open ? digest_timing(hash, &table->timing_change.lenient) : hash;
+        hash = table->timing_change.ceiling_ms != 0 ? digest_number(hash, table->timing_change.ceiling_ms) : hash;
         hash = table->timing_change.is_for_restart ? digest_number(hash, 1) : hash;
         hash = digest_number(digest_number(hash, table->settings.range.fastest_ms), table->settings.range.slowest_ms);
         hash = digest_number(digest_number(hash, table->tuned.delay.ms), table->tuned.delay.cause);

@@ -1,0 +1,153 @@
+/* Chooses the heartbeat timeout that this node requests from the voters. See lease_request.h. */
+
+#include "ownership/lease/lease_request.h"
+
+#include "ownership/lease/lease_private.h"
+#include "table/units.h"
+
+/* A delay is forgotten three to four of these periods after it happened. */
+#define DELAY_PERIOD_NS (20000 * MS)
+#define PAUSE_PERIOD_NS (86400000ull * MS)
+/* Moving a unit or a provider's address takes seconds, so their owner bridges stalls up to this timeout. */
+#define COSTLY_MOVE_TIMEOUT_MS 460u
+
+/* ---------------------------------------------------------------- Remembering delays */
+
+static void remember_delay(struct delay_memory *memory, struct delay delay, uint64_t period)
+{
+    uint64_t i = period % DELAY_PERIODS_N;
+
+    if (memory->periods[i] != period || delay.ms > memory->longest[i].ms) {
+        memory->periods[i] = period;
+        memory->longest[i] = delay;
+    }
+}
+
+static struct delay recall_longest_delay(const struct delay_memory *memory, uint64_t period)
+{
+    struct delay longest = {0};
+
+    for (int i = 0; i < DELAY_PERIODS_N; i++) {
+        if (memory->periods[i] + DELAY_PERIODS_N > period && memory->longest[i].ms > longest.ms) {
+            longest = memory->longest[i];
+        }
+    }
+    return longest;
+}
+
+void lease_request_record_delay(struct core *core, struct delay delay)
+{
+    const struct table *table = core->table;
+
+    if (delay.ms == 0 || !timing_is_auto(&table->settings) || !timing_can_bridge(table, delay.ms)) {
+        return;
+    }
+    if (timing_is_pause(table, delay.ms)) {
+        remember_delay(&core->request.pauses, delay, core->last_now / PAUSE_PERIOD_NS);
+    } else {
+        remember_delay(&core->request.delays, delay, core->last_now / DELAY_PERIOD_NS);
+    }
+}
+
+static struct delay get_longest_remembered_delay(const struct core *core)
+{
+    struct delay pause = recall_longest_delay(&core->request.pauses, core->last_now / PAUSE_PERIOD_NS);
+    struct delay delay = recall_longest_delay(&core->request.delays, core->last_now / DELAY_PERIOD_NS);
+
+    return pause.ms >= delay.ms ? pause : delay;
+}
+
+/* ---------------------------------------------------------------- The request */
+
+static bool owns_vip_that_is_costly_to_move(const struct core *core)
+{
+    FOR_USED_VIPS(slot, vip, core->table) {
+        if (vip->owner == core->slot && (vip_is_attached(vip) || units_follow_vip(core->table, vip))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void lease_request_table_changed(struct core *core)
+{
+    const struct table *table = core->table;
+
+    if (!timing_is_auto(&table->settings)) {
+        core->request.delays = (struct delay_memory){0};
+        core->request.pauses = (struct delay_memory){0};
+        return;
+    }
+    core->request.has_costly_vip = in_set(core->owners, core->slot) && owns_vip_that_is_costly_to_move(core);
+    /* The leader of an earlier release may have slowed the whole cluster because of this node. */
+    if (core->caught_up && table->tuned.delay.cause != DELAY_NONE && table->tuned.delay.node == core->slot) {
+        lease_request_record_delay(core, table->tuned.delay);
+    }
+}
+
+/* A short lease costs datagrams and risks a needless failover, so only a node that gains by it has one. */
+static bool may_have_short_lease(const struct core *core)
+{
+    if (!in_set(core->owners, core->slot) || !core->request.has_exact_fence) {
+        return false;
+    }
+    if (__builtin_popcountll(core->table->voters) < 3) {
+        return false; /* Without a third voter, a failover needs time for an arbiter, or is impossible. */
+    }
+    bool is_moving_vips = core->agent.held < core->moved || core->agent.released < core->moved;
+    return core->agent.running && !is_moving_vips && !core_is_starting(core, core->slot);
+}
+
+static uint32_t get_least_timeout_ms(const struct core *core)
+{
+    const struct table *table = core->table;
+
+    if (core->request.has_costly_vip && !table->settings.has_min_lease_of_timing) {
+        return MAX(table->timing.suspect_ms, COSTLY_MOVE_TIMEOUT_MS);
+    }
+    return may_have_short_lease(core) ? timing_get_shortest_timeout_ms(table) : table->timing.suspect_ms;
+}
+
+static uint32_t get_timeout_for_delay_ms(const struct core *core, uint32_t delay_ms)
+{
+    return (MIN(delay_ms, TIMING_MAX_MS) + core->table->timing.interval_ms) * 3 / 2;
+}
+
+void lease_request_fill_heartbeat(const struct core *core, struct heartbeat *beat)
+{
+    if (!timing_is_auto(&core->table->settings)) {
+        return;
+    }
+    struct delay delay = get_longest_remembered_delay(core);
+    uint32_t timeout_ms = get_least_timeout_ms(core);
+
+    if (get_timeout_for_delay_ms(core, delay.ms) > timeout_ms) {
+        timeout_ms = get_timeout_for_delay_ms(core, delay.ms);
+        beat->pause = delay;
+    }
+    /* In a pair, each node's lease depends on the other node's acks. */
+    int peer = pair_get_peer(core);
+    if (peer != SLOT_NONE) {
+        timeout_ms = MAX(timeout_ms, get_timeout_for_delay_ms(core, core->hearing[peer].last.pause.ms));
+    }
+    beat->timeout_ms = timeout_ms;
+}
+
+bool core_is_starting(const struct core *core, int node)
+{
+    const struct table *table = core->table;
+
+    if (timing_get_shortest_timeout_ms(table) == table->timing.suspect_ms) {
+        return false;
+    }
+    /* Each process numbers its heartbeats from 1, so every node can estimate how long another has run. */
+    return core->hearing[node].last.seq * table->timing.interval_ms < TIMING_START_MS;
+}
+
+struct delay core_get_limiting_delay(const struct core *core, int node)
+{
+    struct delay delay = core->hearing[node].last.pause;
+
+    /* A node of an earlier release may report the pause of another node. */
+    return delay.node == node ? delay : (struct delay){0};
+}

@@ -1,0 +1,413 @@
+/* Tests which delays a node measures (delay.c), which lease it requests for them (lease_request.c), and what
+ * voters grant (pace.c). */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core_bed.h"
+#include "ownership/lease/lease_request.h"
+#include "table/defaults.h"
+#include "table/timing.h"
+#include "table/vip_texts.h"
+
+#define MESSAGE_SIZE 192
+
+#define FAST_INTERVAL_MS 20
+#define DEFAULT_INTERVAL_MS 100
+#define WAN_INTERVAL_MS 500
+
+#define SHORT_PROMISE_MS 60
+#define FAST_PROMISE_MS 125
+#define CEILING_MS 3000
+#define DAY (86400000ull * MS)
+
+/* Commits everything that the leader has proposed so far. */
+static void commit_proposals(struct bed *bed)
+{
+    while (bed->proposals > 0) {
+        bed->proposals = 0;
+        (void)bed_apply(bed, &bed->command);
+        bed_proposed(bed, bed->table->applied);
+        bed_applied(bed);
+    }
+}
+
+static struct delay get_longest_delay(struct bed *bed)
+{
+    struct delay delay;
+
+    core_get_longest_delay(bed->core, bed->now, &delay);
+    return delay;
+}
+
+static void run_timer_events_and_heartbeats(struct bed *bed, unsigned beats)
+{
+    for (unsigned i = 0; i < beats; i++) {
+        bed->now = bed->core->deadline < bed->now + 20 * MS ? bed->core->deadline : bed->now + 20 * MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        bed_acked(bed, 1);
+        bed_acked(bed, 2);
+        if (i % 5 == 0) {
+            bed_heard(bed, 1);
+            bed_heard(bed, 2);
+        }
+    }
+}
+
+static void test_stalls_of_peers_and_of_the_event_loop_are_measured(void **state)
+{
+    struct bed *bed = *state;
+
+    run_timer_events_and_heartbeats(bed, 50);
+    assert_true(bed->core->agent.running);
+    assert_in_range(get_longest_delay(bed).ms, 0, 20);
+
+    bed_heard(bed, 2);
+    /*
+     * Node c sends no heartbeat for 300 ms. Its sequence numbers have no gap, so no heartbeat was lost: the
+     * node has stalled.
+     */
+    for (int i = 0; i < 15; i++) {
+        run_timer_events_and_heartbeats(bed, 1);
+        bed_heard(bed, 1);
+        if (i % 5 == 0) {
+            bed->seq[2]--;
+        }
+    }
+    bed->seq[2] = bed->core->hearing[2].last.seq;
+    bed->now += 10 * MS;
+    time_ns silent = bed->now - bed->core->hearing[2].heard;
+    bed_heard(bed, 2);
+    run_timer_events_and_heartbeats(bed, 10);
+    assert_true(silent > 100 * MS || get_longest_delay(bed).cause != DELAY_SILENCE);
+
+    /* This node stalls. That is the longest delay, and must not be attributed to a peer. */
+    bed->now = bed->core->deadline + 350 * MS;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    bed_heard(bed, 2);
+    run_timer_events_and_heartbeats(bed, 10);
+    assert_int_equal(get_longest_delay(bed).cause, DELAY_LOOP);
+    assert_int_equal(get_longest_delay(bed).node, 0);
+    assert_in_range(get_longest_delay(bed).ms, 350, 360);
+}
+
+/* The daemon postpones its timer as far as the state machine allows. Such a wait must not slow the timing. */
+static void test_a_timer_postponed_within_its_slack_is_no_stall(void **state)
+{
+    struct bed *bed = *state;
+    unsigned n_postponed = 0;
+
+    bed_lead(bed);
+    run_timer_events_and_heartbeats(bed, 20);
+    for (int i = 0; i < 100; i++) {
+        if (bed->actions->latest > bed->actions->deadline) {
+            n_postponed++;
+        }
+        bed->now = MAX(bed->now, bed->actions->latest);
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        bed_acked(bed, 1);
+        bed_acked(bed, 2);
+        bed_heard(bed, 1);
+        bed_heard(bed, 2);
+        commit_proposals(bed);
+        assert_int_not_equal(get_longest_delay(bed).cause, DELAY_LOOP);
+    }
+    assert_true(n_postponed > 0);
+}
+
+/* ---------------------------------------------------------------- A lease for each node */
+
+/* Lets a voter ack the last heartbeat, and report a silence of this node. */
+static void ack(struct bed *bed, int voter, uint32_t silence_ms)
+{
+    struct answer answer = bed_answer_of(bed, voter);
+
+    answer.lease_us =
+        (uint32_t)(pace_lease_for_promise(bed->core, core_get_promise_ms(bed->core, 0) * MS) / 1000);
+    answer.silence_ms = silence_ms;
+    bed_answer(bed, &answer);
+}
+
+static void run_until_next_heartbeat(struct bed *bed)
+{
+    for (uint64_t seq = bed->core->beat.seq; bed->core->beat.seq == seq;) {
+        bed_rest(bed);
+        bed->now = MAX(bed->now, bed->core->deadline);
+        bed_step(bed, (struct event){.type = EV_TIMER});
+    }
+}
+
+/* Runs the node while the given set of voters replies at once. */
+static void run_for(struct bed *bed, unsigned ms, uint64_t voters)
+{
+    for (time_ns end = bed->now + ms * MS; bed->now < end;) {
+        run_until_next_heartbeat(bed);
+        FOR_BITS(voter, voters) {
+            bed_heard(bed, voter);
+            ack(bed, voter, 0);
+        }
+    }
+}
+
+#define BOTH_VOTERS 6u
+
+static uint32_t get_promise_after(struct bed *bed, unsigned ms)
+{
+    run_for(bed, ms, BOTH_VOTERS);
+    return core_get_promise_ms(bed->core, 0);
+}
+
+static uint32_t get_promise_after_stall(struct bed *bed, time_ns length)
+{
+    bed->now = bed->core->deadline + length;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    return get_promise_after(bed, 200);
+}
+
+static void test_an_owner_gets_a_short_lease_after_ten_seconds(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_int_equal(get_promise_after(bed, 9000), FAST_PROMISE_MS);
+    assert_int_equal(get_promise_after(bed, 1000), SHORT_PROMISE_MS);
+    bed->has_exact_fence = false;
+    assert_int_equal(get_promise_after(bed, 100), FAST_PROMISE_MS);
+}
+
+static void test_an_upgraded_cluster_keeps_the_lease_of_fast(void **state)
+{
+    struct bed *bed = *state;
+
+    defaults_fill_missing(&bed->table->settings, 6);
+    assert_int_equal(get_promise_after(bed, 11000), FAST_PROMISE_MS);
+}
+
+static void test_the_owner_of_a_unit_gets_half_a_second(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_true(
+        table_set_vip_strings(bed->table, 0, &(struct vip_texts){.unit = "app.service"}, VIP_SET_UNIT));
+    lease_request_table_changed(bed->core);
+    assert_in_range(get_promise_after(bed, 11000), 500, 520);
+}
+
+static void test_a_pause_is_remembered_for_days_and_a_short_delay_for_a_minute(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 10000, BOTH_VOTERS);
+    assert_int_equal(get_promise_after_stall(bed, 20 * MS), 70);
+    assert_int_equal(get_promise_after(bed, 55000), 70);
+    assert_int_equal(get_promise_after(bed, 25000), SHORT_PROMISE_MS);
+
+    assert_in_range(get_promise_after_stall(bed, 700 * MS), 1080, 1200);
+    assert_int_equal(core_get_limiting_delay(bed->core, 0).cause, DELAY_LOOP);
+    /* No lease could bridge a stall of days, so it only lets the time pass. */
+    assert_in_range(get_promise_after_stall(bed, 2 * DAY), 1080, 1200);
+    assert_in_range(get_promise_after_stall(bed, 200 * MS), 1080, 1200);
+    assert_in_range(get_promise_after_stall(bed, DAY - 1000 * MS), 1080, 1200);
+    assert_in_range(get_promise_after_stall(bed, DAY), 330, 400);
+    assert_int_equal(get_promise_after_stall(bed, 3 * DAY), SHORT_PROMISE_MS);
+}
+
+static void test_late_replies_count_only_if_a_majority_needs_them(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 10000, BOTH_VOTERS);
+    run_for(bed, 700, 1u << 1);
+    assert_int_equal(get_promise_after(bed, 100), SHORT_PROMISE_MS);
+
+    run_until_next_heartbeat(bed);
+    struct answer late = bed_answer_of(bed, 1);
+    run_for(bed, 700, 0);
+    bed_answer(bed, &late);
+    assert_in_range(get_promise_after(bed, 100), 1080, 1200);
+    assert_int_equal(core_get_limiting_delay(bed->core, 0).cause, DELAY_NETWORK);
+}
+
+static void test_a_single_network_outage_lengthens_no_lease(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 10000, BOTH_VOTERS);
+    run_for(bed, 1000, 0);
+    assert_int_equal(get_promise_after(bed, 200), SHORT_PROMISE_MS);
+}
+
+static void test_a_pause_that_only_the_voters_see_reaches_the_node(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 10000, BOTH_VOTERS);
+    run_for(bed, 700, 1u << 1);
+    bed_heard(bed, 2);
+    assert_in_range(bed->answer.silence_ms, 680, 720);
+
+    run_until_next_heartbeat(bed);
+    ack(bed, 1, 700);
+    assert_int_equal(get_promise_after(bed, 100), SHORT_PROMISE_MS);
+    run_until_next_heartbeat(bed);
+    ack(bed, 1, 700);
+    ack(bed, 2, 700);
+    assert_in_range(get_promise_after(bed, 100), 1080, 1200);
+}
+
+static void test_an_unanswered_heartbeat_is_repeated_early(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 10000, BOTH_VOTERS);
+    run_until_next_heartbeat(bed);
+    time_ns sent = bed->now;
+    run_until_next_heartbeat(bed);
+    assert_int_equal(bed->now - sent, FAST_INTERVAL_MS / 4 * MS);
+}
+
+static uint64_t get_promise_for_request_ms(struct bed *bed, uint32_t timeout_ms)
+{
+    struct heartbeat beat = bed_beat(bed, 1);
+
+    beat.timeout_ms = timeout_ms;
+    bed_hear(bed, &beat);
+    return pace_get_promise_length(bed->core, 1, bed->now) / MS;
+}
+
+static void test_voters_grant_requests_only_within_the_bounds(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_int_equal(get_promise_for_request_ms(bed, 0), FAST_PROMISE_MS);
+    assert_int_equal(get_promise_for_request_ms(bed, 1), SHORT_PROMISE_MS);
+    assert_in_range(get_promise_for_request_ms(bed, UINT32_MAX), CEILING_MS - 2, CEILING_MS);
+    bed->table->format = LEASE_REQUEST_FORMAT - 1;
+    assert_int_equal(get_promise_for_request_ms(bed, UINT32_MAX), FAST_PROMISE_MS);
+}
+
+static void test_a_restart_needs_no_log_entry(void **state)
+{
+    struct bed *bed = *state;
+
+    core_announce_restart(bed->core, bed->now);
+    assert_int_equal(pace_get_promise_length(bed->core, 0, bed->now), TIMING_RESTART_MS * MS);
+    assert_false(bed->table->timing_change.open);
+}
+
+static void test_an_unfinished_upgrade_keeps_the_step_of_the_earlier_leader(void **state)
+{
+    struct table *table = ((struct bed *)*state)->table;
+
+    table->timing = *timing_find_profile("wan");
+    assert_int_equal(timing_get_base(table)->interval_ms, FAST_INTERVAL_MS);
+    table->format = LEASE_REQUEST_FORMAT - 1;
+    assert_int_equal(timing_get_base(table)->interval_ms, WAN_INTERVAL_MS);
+}
+
+static void test_a_proposed_base_timing_does_not_undo_an_administrators_change(void **state)
+{
+    struct bed *bed = *state;
+    struct command tune = {.type = COMMAND_TUNE, .format = FORMAT_LAST, .tune.timing = bed->table->timing};
+    struct command fixed = {
+        .type = COMMAND_SETTINGS, .format = FORMAT_LAST, .settings = table_settings_default()};
+
+    fixed.settings.range = (struct timing_range){0};
+    fixed.settings.timing = *timing_find_profile("default");
+    bed_commit(bed, &fixed);
+    assert_int_equal(timing_get_longest_promise_ms(bed->table), CEILING_MS);
+    tune.tune.index = bed->table->timing_change.index;
+    assert_int_equal(bed_apply(bed, &tune), OUTCOME_STALE);
+}
+
+static void test_timing_steps_are_valid_ordered_and_named(void **state)
+{
+    char why[MESSAGE_SIZE];
+
+    (void)state;
+    for (int i = 0; i < TIMING_STEPS_N; i++) {
+        const struct timing *step = timing_get_step(i);
+        assert_true(timing_is_valid(step, why));
+        assert_int_equal(timing_parse_step_name(timing_get_step_name(step->interval_ms)), step->interval_ms);
+        assert_true(i == 0 || timing_get_max_tolerated_delay_ms(step) >
+                                  timing_get_max_tolerated_delay_ms(timing_get_step(i - 1)));
+        assert_non_null(strstr(TIMING_STEP_NAMES, timing_get_step_name(step->interval_ms)));
+    }
+    assert_int_equal(timing_parse_step_name("20ms"), FAST_INTERVAL_MS);
+    assert_int_equal(timing_parse_step_name("30ms"), 0);
+    assert_false(timing_range_is_valid(&(struct timing_range){DEFAULT_INTERVAL_MS, FAST_INTERVAL_MS}, why));
+    assert_non_null(strstr(why, "fastest is default"));
+    assert_false(timing_range_is_valid(&(struct timing_range){0, FAST_INTERVAL_MS}, why));
+    assert_false(timing_range_is_valid(&(struct timing_range){21, WAN_INTERVAL_MS}, why));
+    assert_true(timing_range_is_valid(&(struct timing_range){FAST_INTERVAL_MS, FAST_INTERVAL_MS}, why));
+}
+
+static int set_up_three_voters(void **state)
+{
+    struct bed *bed = bed_open_up(3);
+
+    bed->table->format = 2;
+    *state = bed;
+    return 0;
+}
+
+static int set_up_owner(void **state)
+{
+    struct bed *bed = bed_open_up(3);
+
+    bed->has_exact_fence = true;
+    bed->table->format = FORMAT_LAST;
+    bed->table->timing = *timing_find_profile("fast");
+    bed->table->settings.has_min_lease_of_timing = false;
+    bed->table->settings.range = timing_range_default();
+    bed_move(bed, bed_vip(bed, 0), 0);
+    bed_applied(bed);
+    run_for(bed, 100, BOTH_VOTERS);
+    bed_kernel(bed, 0, true);
+    *state = bed;
+    return 0;
+}
+
+static int tear_down_core(void **state)
+{
+    bed_close(*state);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_stalls_of_peers_and_of_the_event_loop_are_measured,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_timer_postponed_within_its_slack_is_no_stall,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_an_owner_gets_a_short_lease_after_ten_seconds, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_an_upgraded_cluster_keeps_the_lease_of_fast, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_the_owner_of_a_unit_gets_half_a_second, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_pause_is_remembered_for_days_and_a_short_delay_for_a_minute,
+                                        set_up_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_late_replies_count_only_if_a_majority_needs_them, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_single_network_outage_lengthens_no_lease, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_pause_that_only_the_voters_see_reaches_the_node, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_an_unanswered_heartbeat_is_repeated_early, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_voters_grant_requests_only_within_the_bounds, set_up_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_restart_needs_no_log_entry, set_up_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_an_unfinished_upgrade_keeps_the_step_of_the_earlier_leader,
+                                        set_up_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_proposed_base_timing_does_not_undo_an_administrators_change,
+                                        set_up_owner, tear_down_core),
+        cmocka_unit_test(test_timing_steps_are_valid_ordered_and_named),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
