@@ -73,8 +73,8 @@ def stopped(all_of_them):
     """The control: a node of each cluster that does lose its VIPs, and has to be counted."""
     victims = []
     for cluster in all_of_them:
-        leader = cluster.leader()
-        victims.append(next(node for node in cluster if node is not leader))
+        holder = max(cluster.any().vipctl("node", "list"), key=lambda row: (row["vips"] > 0, not row["leader"]))
+        victims.append(cluster[holder["name"]])
         victims[-1].stop()
     try:
         yield

@@ -24,7 +24,7 @@ FAST_PROMISE_MS = 125
 STALL_S = 0.7
 PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalived would take over at once.
 # The outage of a power loss varies by a heartbeat interval, which is a third of it. So those that have a target get more rounds.
-POWER_LOSSES = {"power": 3, "leader too": 3, "power, IPv6": 1, "after a stall": 2}
+POWER_LOSSES = {"power, IPv6": 1, "power": 3, "leader too": 3, "after a stall": 2}
 
 
 class System:
@@ -37,8 +37,8 @@ class System:
 class Vipd(System):
     """The product, with one of its timings."""
 
-    # A node remembers a stall, so that fault comes last.
-    FAULTS = ["power", "leader too", "power, IPv6", "drain", "SIGTERM", "killed", "partitioned", "deaf", "stopped", "after a stall"]
+    # The power losses come last, when the nodes have forgotten the delays of their start. The stall is remembered for days.
+    FAULTS = ["drain", "SIGTERM", "killed", "partitioned", "deaf", "stopped", *POWER_LOSSES]
 
     def __init__(self, profile):
         self.name = f"vipd, {profile}"
@@ -84,6 +84,7 @@ class Vipd(System):
         self.wait_until_settled(fault)
         owner = self.choose_owner(fault)
         self.cluster.move(self.vip, owner)
+        time.sleep(2 * FAST_PROMISE_MS / 1000)  # Only an owner asks for the shortest lease, and its earlier promises must end first.
         if fault == "after a stall":
             self.stall_other_follower(owner)
         if self.cluster.profile == "auto" and fault in POWER_LOSSES:

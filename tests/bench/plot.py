@@ -5,6 +5,7 @@ from html import escape
 
 WIDTH, PANEL, LEFT, RIGHT = 960, 420, 170, 50
 COLOURS = ["#1f6f8b", "#7fb7be", "#c8553d", "#f28f3b", "#6b705c", "#a5a58d", "#d4a373", "#6d597a", "#b56576"]
+NOT_PLOTTED = ["range", "one way"]  # The legend has no room for these variants.
 STYLE = """<style>
 text{font:12px sans-serif;fill:#222}.title{font-size:15px;font-weight:bold}.small{font-size:10px;fill:#555}
 .grid{stroke:#ddd}.axis{stroke:#555}@media(prefers-color-scheme:dark){text{fill:#ddd}.small{fill:#aaa}.grid{stroke:#444}}
@@ -96,7 +97,7 @@ def lines(rows, series, top):
 
 def beside(rows, top, title, shown, names):
     """A group for each row, a bar for each way, on a linear axis."""
-    ways = [way for way, value in rows[0]["values"].items() if value is not None]
+    ways = [way for way, value in rows[0]["values"].items() if value is not None and way not in NOT_PLOTTED]
     highest = max(row["values"][way] for row in rows for way in ways)
     parts = [text(LEFT, top - 34, title, kind="title")] + legend([names.get(way, way) for way in ways], top - 12)
     height = 70

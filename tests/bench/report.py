@@ -259,6 +259,7 @@ def as_markdown(part, result):
 def as_plot(results):
     rows = {part: results.get(part, {}).get("rows", []) for part in TABLES}
     outages = [{**row, "fault": FAULTS[row["fault"]], "system": SYSTEMS[row["system"]].replace("`", "")} for row in rows["outage"]]
+    outages.sort(key=lambda row: list(FAULTS.values()).index(row["fault"]))
     return plot.svg(outages, rows["scale"], SERIES)
 
 
