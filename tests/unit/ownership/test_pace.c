@@ -114,10 +114,10 @@ static void test_vip_release_keeps_the_longer_timeout_just_after_a_timing_change
     struct bed *bed = *state;
 
     change_timing_profile(bed, "fast");
-    assert_true(pace_get_release_timeout(bed->core, bed->now) >= 499 * MS);
+    assert_true(pace_get_release_timeout(bed->core, 1, bed->now) >= 499 * MS);
     bed_at(bed, 520);
     assert_true(bed->table->timing_change.open);
-    assert_int_equal(pace_get_release_timeout(bed->core, bed->now), core_lease(bed->core));
+    assert_int_equal(pace_get_release_timeout(bed->core, 1, bed->now), core_lease(bed->core));
 }
 
 static void test_restarted_voter_assumes_it_has_promised_the_longest_lease(void **state)
