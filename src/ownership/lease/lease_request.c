@@ -10,6 +10,8 @@
 #define PAUSE_PERIOD_NS (86400000ull * MS)
 /* Moving a unit or a provider's address takes seconds, so their owner bridges stalls up to this timeout. */
 #define COSTLY_MOVE_TIMEOUT_MS 460u
+/* With more VIPs, one request or snapshot can keep the event loop busy for much of a short lease. */
+#define SHORT_LEASE_VIPS_MAX 1000
 
 /* ---------------------------------------------------------------- Remembering delays */
 
@@ -89,6 +91,9 @@ void lease_request_table_changed(struct core *core)
 static bool may_have_short_lease(const struct core *core)
 {
     if (!in_set(core->owners, core->slot) || !core->request.has_exact_fence) {
+        return false;
+    }
+    if (core->table->n_vips > SHORT_LEASE_VIPS_MAX) {
         return false;
     }
     if (__builtin_popcountll(core->table->voters) < 3) {
