@@ -420,6 +420,7 @@ int main(int argc, char **argv)
     /* With a rule broken the calm may last until it is given up, and take ten times as long as the faults. */
     options.no_calm = want != NULL && (is_wanted(VIOLATION_SAFETY, want) || is_wanted(VIOLATION_FOREIGN, want)) &&
                       !is_wanted(VIOLATION_LIVENESS, want);
+    options.no_calm &= !sim_broken[SIM_RULE_P1_ASK]; /* That rule matters in a pair's final test. */
     if (chooses) {
         return choose(from, to, &options, want);
     }

@@ -20,6 +20,8 @@
 #define PROGRAM_OUTAGE_NS (3000 * MS)
 #define PAUSE_MAX_NS (2000 * MS) /* beyond the end of the survivor's lease */
 #define RESUME_MAX_NS (3000 * MS)
+#define UPLINK_TURN_NS (300 * MS)     /* This is longer than a round of probes. */
+#define TAKEOVER_TEST_NS (1000 * MS)  /* how long `vipctl takeover` listens for heartbeats */
 #define PROBE_ROUND_MIN_NS (150 * MS) /* This allows for a fast clock. */
 
 enum pair_timer
@@ -55,6 +57,15 @@ enum last_change
     LAST_CHANGE_TIMING,
 };
 
+/* The stages of a final test in which the stopped daemon only hangs, and a takeover is forced. */
+enum hang
+{
+    HANG_NONE,
+    HANG_BEGUN,
+    HANG_TAKEN_OVER,
+    HANG_ENDED,
+};
+
 static const char *const ARBITERS[] = {"", "program-0", PAIR_GATEWAY_ARBITER, "program-1"};
 
 static struct
@@ -66,6 +77,7 @@ static struct
     /* the number of the takeover terms under which the host last took over */
     uint64_t taken_number[SIM_NODES];
     bool has_no_uplink[SIM_NODES];
+    int flapping; /* the host that reaches the gateway in turn with the others, or -1 */
     bool is_cut_off[SIM_NODES];
     uint64_t solicited_at[SIM_NODES]; /* when the host last probed the gateway in the final test */
 
@@ -79,6 +91,7 @@ static struct
     uint64_t kept_since;  /* since when has_cluster_survived_stop() has been true, or 0 */
     int victim;           /* the stopped host, or -1 */
     bool is_planned_stop;
+    enum hang hang;
     uint64_t program_fails_until; /* The arbiter program is out of order when the final test stops a node. */
     enum arbiter_kind kind;
     unsigned held_before; /* the addresses that the surviving host held before the stop */
@@ -110,6 +123,7 @@ void pair_start_mode(void)
     memset(&state, 0, sizeof state);
     state.chance = (struct chance){chance_next(&world.slow)};
     state.victim = -1;
+    state.flapping = -1;
     for (int host = 0; host < world.n; host++) {
         schedule_pair_timer(PAIR_TIMER_UPLINK_CHANGES, host, choose_random_pause_ns(10, 40), 0);
     }
@@ -208,6 +222,14 @@ void pair_add_gateway(struct link *link)
     }
 }
 
+static bool has_uplink(int host)
+{
+    if (state.flapping >= 0 && !world.calm && world.now / UPLINK_TURN_NS % 2 == 0) {
+        return host == state.flapping;
+    }
+    return !state.has_no_uplink[host];
+}
+
 void pair_solicit(struct sim_node *node, uint64_t peer_id)
 {
     int peer = members_host(peer_id);
@@ -218,12 +240,12 @@ void pair_solicit(struct sim_node *node, uint64_t peer_id)
         }
         state.solicited_at[node->slot] = world.now;
     }
-    if (state.has_no_uplink[node->slot]) {
+    if (!has_uplink(node->slot)) {
         return;
     }
     schedule_pair_timer(PAIR_TIMER_GATEWAY_REPLIES, node->slot, chance_span(&state.chance, 50 * US, 500 * US),
                         0);
-    if (peer >= 0 && !world.nodes[peer].is_off && !state.has_no_uplink[peer]) {
+    if (peer >= 0 && !world.nodes[peer].is_off && has_uplink(peer)) {
         schedule_pair_timer(PAIR_TIMER_PEER_REPLIES, node->slot, chance_span(&state.chance, 20 * US, 50 * US),
                             0);
         schedule_pair_timer(PAIR_TIMER_PEER_REPLIES, peer, 20 * US, 0); /* The request is a broadcast. */
@@ -245,7 +267,7 @@ static void set_host_cut_off(int host, bool is_cut_off)
 }
 
 /* Cuts or restores a host's link to the gateway. A host that loses this link is usually cut off from the
- * other node too. */
+ * other node too. Sometimes the gateway then flaps between the two parts of the network. */
 static void toggle_link_to_gateway(int host)
 {
     bool loses_uplink = !state.has_no_uplink[host] && !world.calm;
@@ -253,6 +275,11 @@ static void toggle_link_to_gateway(int host)
     state.has_no_uplink[host] = loses_uplink;
     world_note("uplink", host, !loses_uplink, 0);
     set_host_cut_off(host, loses_uplink && chance_permille(&state.chance, 800));
+    state.flapping = -1;
+    if (loses_uplink && streq(pair_get_first_arbiter(), PAIR_GATEWAY_ARBITER) &&
+        chance_permille(&state.chance, 300)) {
+        state.flapping = host;
+    }
     if (!world.calm) {
         schedule_pair_timer(PAIR_TIMER_UPLINK_CHANGES, host,
                             loses_uplink ? choose_random_pause_ns(1, 5) : choose_random_pause_ns(1, 30), 0);
@@ -461,6 +488,13 @@ static void stop_one_node(void)
         state.program_fails_until = world.now + PROGRAM_OUTAGE_NS;
     }
     victim->lost = true;
+    if (world.takeovers && state.kind == ARBITER_NONE && state.last_change != LAST_CHANGE_MEMBER) {
+        world_say(state.victim, "hangs");
+        victim->stalled_until = UINT64_MAX / 2;
+        state.hang = HANG_BEGUN;
+        state.excused_until = world.now + victim->table->timing.promise_ms * MS + TAKEOVER_TEST_NS;
+        return;
+    }
     world_say(state.victim, "%s for good", state.is_planned_stop ? "is stopped" : "loses power");
     if (state.is_planned_stop) {
         node_input(victim, &(struct input){.kind = INPUT_TERM});
@@ -480,6 +514,28 @@ static bool has_cluster_survived_stop(char why[200])
     return !world.nodes[state.victim].alive && oracle_held(why);
 }
 
+/* Forces a takeover from the hung daemon, and lets that run again once the other node holds the VIPs. */
+static void advance_hang(void)
+{
+    struct sim_node *victim = &world.nodes[state.victim];
+    char why[200];
+
+    if (state.hang == HANG_BEGUN) {
+        takeovers_force(1 - state.victim, state.victim);
+        state.hang = HANG_TAKEN_OVER;
+        state.excused_until = world.now + TAKEOVER_TEST_NS;
+    } else if (state.hang == HANG_ENDED) {
+        world.script_done = true;
+    } else if (oracle_held(why)) {
+        victim->stalled_until = 0;
+        node_wake(victim, world.now);
+        state.hang = HANG_ENDED;
+        state.excused_until = world.now + RESUME_MAX_NS;
+    } else if (world.now - state.excused_until > TERMS_WAIT_MAX_NS) {
+        world_violated(VIOLATION_LIVENESS, "a forced takeover does not finish: %s", why);
+    }
+}
+
 static void poll_node_loss_test(void)
 {
     char why[200] = "the node has not ended";
@@ -494,6 +550,10 @@ static void poll_node_loss_test(void)
         return;
     }
     if (world.now < state.excused_until) {
+        return;
+    }
+    if (state.hang != HANG_NONE) {
+        advance_hang();
         return;
     }
     struct sim_node *survivor = &world.nodes[1 - state.victim];

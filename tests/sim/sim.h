@@ -549,6 +549,8 @@ void restarts_handle_timer(int host); /* host -1: the next announcement */
 /* takeovers.c */
 void takeovers_start_mode(void);
 void takeovers_handle_timer(void);
+/* After the faults, takes over on `host` from a daemon that only hangs. */
+void takeovers_force(int host, int hung);
 void takeovers_handle_input(struct sim_node *node);
 void takeovers_yield(struct sim_node *node, uint32_t epoch);
 bool takeovers_prepare_start(struct sim_node *node); /* Returns whether the host may start. */

@@ -15,6 +15,7 @@
 enum phase
 {
     PHASE_IDLE,
+    PHASE_FALLING_BEHIND,
     PHASE_SWITCHED_OFF,
     PHASE_TAKING_OVER,
     PHASE_RETURNING,
@@ -94,16 +95,28 @@ static void switch_on(int host)
     node_start(&world.nodes[host]);
 }
 
-static void switch_off_random_hosts(void)
+/* Chooses the host that will take over. It is often off at first, so that it misses committed entries. */
+static void choose_host(void)
 {
     state.chosen = (int)chance_below(&state.chance, (uint64_t)world.n);
+    if (chance_permille(&state.chance, 500)) {
+        switch_off(state.chosen);
+    }
+    state.phase = PHASE_FALLING_BEHIND;
+    state.deadline = world.now + 2000 * world.unit + 300000 * MS;
+}
+
+static void switch_off_random_hosts(void)
+{
     for (int host = 0; host < world.n; host++) {
         if (host != state.chosen && chance_permille(&state.chance, 600)) {
             switch_off(host);
         }
     }
+    if (has_bit(state.off, state.chosen)) {
+        switch_on(state.chosen);
+    }
     state.phase = PHASE_SWITCHED_OFF;
-    state.deadline = world.now + 2000 * world.unit + 300000 * MS;
 }
 
 void takeovers_handle_input(struct sim_node *node)
@@ -131,6 +144,14 @@ void takeovers_handle_input(struct sim_node *node)
     memset(world.digests, 0, sizeof world.digests);
     state.epoch = epoch;
     state.phase = PHASE_TAKING_OVER;
+}
+
+void takeovers_force(int host, int hung)
+{
+    state.chosen = host;
+    state.off = 1u << hung;
+    state.phase = PHASE_SWITCHED_OFF;
+    node_input(&world.nodes[host], &(struct input){.kind = INPUT_TAKEOVER});
 }
 
 static bool has_stored_epoch(int host)
@@ -207,8 +228,11 @@ void takeovers_handle_timer(void)
     switch (state.phase) {
     case PHASE_IDLE:
         if (have_all_reached_epoch()) {
-            switch_off_random_hosts();
+            choose_host();
         }
+        break;
+    case PHASE_FALLING_BEHIND:
+        switch_off_random_hosts();
         break;
     case PHASE_SWITCHED_OFF:
         node_input(&world.nodes[state.chosen], &(struct input){.kind = INPUT_TAKEOVER});
@@ -220,5 +244,5 @@ void takeovers_handle_timer(void)
         poll_return();
         break;
     }
-    schedule_timer(takeovers_is_in_progress() ? 0 : 20);
+    schedule_timer(state.phase == PHASE_IDLE || state.phase == PHASE_FALLING_BEHIND ? 10 : 0);
 }
