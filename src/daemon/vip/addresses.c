@@ -6,6 +6,7 @@
 
 #include "daemon/timer.h"
 #include "io/net/announce.h"
+#include "table/arbiter.h"
 #include "table/vmac.h"
 
 #define BATCH_MAX NETLINK_RENEW_MAX
@@ -22,6 +23,12 @@
  */
 #define LIFETIME_PER_IPV4_PAIR_US 10
 #define LIFETIME_PER_IPV6_PAIR_US 75
+
+/* Switches that inspect ARP allow 15 frames a second, and the probes of the gateway arbiter use ten. With
+ * more VIPs than PACED_VIPS_MAX, the first announcements alone exceed that limit. */
+#define TAKEOVER_FRAMES_PER_S 5
+#define TAKEOVER_PACING_MS 10000
+#define PACED_VIPS_MAX 4
 
 struct addresses
 {
@@ -149,6 +156,24 @@ static int list_vip_clients(void *ud, uint16_t slot, uint32_t *at,
     return conflict_list_clients(addresses->deps.conflict, slot, at, ret);
 }
 
+/* Returns whether this node has taken over in a pair that may use its gateway, and that has few VIPs. */
+static bool should_pace_after_takeover(const struct context *context)
+{
+    const struct table *table = context->table;
+    int n_vips = 0;
+
+    if (table->takeover.node != context->self || table->takeover.index != table->voters_index) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        n_vips++;
+        if (n_vips > PACED_VIPS_MAX) {
+            return false;
+        }
+    }
+    return arbiter_is_auto(&table->settings) || streq(table->settings.arbiter, PAIR_GATEWAY_ARBITER);
+}
+
 void addresses_announce(struct addresses *addresses, uint16_t slot)
 {
     const struct context *context = addresses->context;
@@ -162,10 +187,14 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
     if (!addresses->announce || item.dev[0] == '\0' || !vip_is_announced(vip)) {
         return;
     }
-    const struct announce_burst burst = {.count = settings->announce_count,
-                                         .interval_ms = settings->announce_interval_ms,
-                                         .refresh_ms = settings->announce_refresh_ms,
-                                         .per_s = settings->announce_rate};
+    struct announce_burst burst = {.count = settings->announce_count,
+                                   .interval_ms = settings->announce_interval_ms,
+                                   .refresh_ms = settings->announce_refresh_ms,
+                                   .per_s = settings->announce_rate};
+    if (burst.per_s == 0 && should_pace_after_takeover(context)) {
+        burst.per_s = TAKEOVER_FRAMES_PER_S;
+        burst.soft_ms = TAKEOVER_PACING_MS;
+    }
     int err = announce_start(addresses->announce, slot, item.dev, &vip->address.addr, &burst);
     if (err < 0) {
         log_write(LOG_NETLINK, "what=announce vip=%s error=\"%s\"", vip->name, strerror(-err));

@@ -61,6 +61,7 @@ struct vip_entry
     uint16_t key;
     bool queued;
     bool users; /* they are asked next, from there on: */
+    uint8_t n_users_asked; /* of the batch at `users_at` */
     uint32_t users_at;
     uint16_t position; /* in the heap, if it is queued */
     uint16_t left;     /* of the burst */
@@ -81,6 +82,7 @@ struct announce
     uint64_t repeats_from_ms; /* loop time; no repeat before */
     uint64_t firsts_until_ms; /* loop time; more of them are expected */
     uint32_t per_s;           /* the limit, 0 = none */
+    uint64_t limit_until_ms;  /* loop time at which it ends */
     uint64_t free_us;         /* loop time from which on it permits the next frame */
     struct                    /* the interface of the last VIP in this turn */
     {
@@ -242,6 +244,25 @@ static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip
     }
 }
 
+/* Returns the number of users to ask now. Under a rate limit that is one, because a whole batch would exceed it. */
+static int list_next_users(struct announce *an, struct vip_entry *vip, struct announce_user ret[ANNOUNCE_USERS_MAX])
+{
+    uint32_t next_at = vip->users_at;
+    int n = an->ops.users(an->ud, vip->key, &next_at, ret);
+
+    if (an->per_s > 0 && n > 0) {
+        ret[0] = ret[MIN(vip->n_users_asked, n - 1)];
+        vip->n_users_asked++;
+        if (vip->n_users_asked < n) {
+            return 1;
+        }
+        n = 1;
+    }
+    vip->n_users_asked = 0;
+    vip->users_at = next_at;
+    return n;
+}
+
 /* 0, -errno or REFUSED. */
 static int send_frames(struct announce *an, uint16_t key, int parts)
 {
@@ -254,7 +275,7 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
     int err = 0;
 
     if (parts & ASKS_USERS) {
-        n = an->ops.users(an->ud, key, &vip->users_at, users);
+        n = list_next_users(an, vip, users);
     }
     bool announces = parts & (ANNOUNCES | DEFENDS);
     bool router = announces && vip->addr.family == 6 && is_router(an);
@@ -356,7 +377,7 @@ static void go_on(struct announce *an, uint16_t key, int parts)
         vip->doubt_ms = now + early(key, MAX(doubt_ms, DOUBT_MS));
     }
     if (parts & ASKS_USERS) {
-        vip->users = vip->users_at != 0;
+        vip->users = vip->users_at != 0 || vip->n_users_asked != 0;
     }
     uint64_t next = MIN(vip->doubt_ms, vip->refresh_ms);
     if (vip->users) {
@@ -442,6 +463,9 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now = uv_now(an->handles.loop);
     uint32_t per_ms = now < an->firsts_until_ms ? ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS : ANNOUNCE_REPEATS_PER_MS, repeats = 0;
 
+    if (now >= an->limit_until_ms) {
+        an->per_s = 0;
+    }
     for (int i = 0; i < VIPS_PER_TURN && an->heap_n > 0 && !is_limited(an); i++) {
         uint16_t key = an->heap[0];
         uint64_t due = entry_of(an, key)->due_ms;
@@ -500,8 +524,9 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
     vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->handles.loop) + FIRST_DOUBT_MS : UINT64_MAX;
     TEXT_COPY(vip->dev, dev);
     an->per_s = burst->per_s;
+    an->limit_until_ms = burst->soft_ms > 0 ? uv_now(an->handles.loop) + burst->soft_ms : UINT64_MAX;
     an->firsts_until_ms = uv_now(an->handles.loop) + FIRSTS_MS;
-    bool waits = is_limited(an);
+    bool waits = is_limited(an) && burst->soft_ms == 0;
     if (waits) {
         queue(an, key, AT_ONCE);
     } else {
@@ -540,6 +565,7 @@ void announce_again(struct announce *an, const char *dev)
             vip->left = burst_count(vip);
             vip->users = false;
             vip->users_at = 0;
+            vip->n_users_asked = 0;
             queue(an, vip->key, AT_ONCE);
         }
     }

@@ -45,6 +45,7 @@ struct announce_burst
     uint32_t interval_ms; /* between them, 1.. ; longer where there are more than can go, and by up to as much again where there are many */
     uint32_t refresh_ms;  /* and then for ever, 0 = never */
     uint32_t per_s;       /* frames a second, of all VIPs together; 0 = no limit. With a limit, the forms of ARP take turns */
+    uint32_t soft_ms;     /* If not 0, the limit ends after this time, and does not delay the first announcement. */
 };
 
 struct announce_stats

@@ -1,16 +1,20 @@
 """Tests a pair with the gateway as its arbiter, while the cable of the VIP's owner passes only some frames."""
 
 import contextlib
+import socket
+import struct
 import time
 
 import pytest
 
+import kernel
 from cluster import CALM, ip_batch, run, wait_until
 from pairs import GATEWAY, WAIT_S, Pair
 
 PROMISE_S = 3  # of the timing CALM
 GATEWAY6 = "fe80::77"
 GATEWAY6_GROUP = "ff02::1:ff00:77"
+ETH_P_ALL, SO_TIMESTAMP = 3, 29
 each_family = pytest.mark.parametrize("gateway", [GATEWAY, GATEWAY6], ids=["ipv4", "ipv6"])
 
 
@@ -76,3 +80,41 @@ def test_failover_behind_a_switch_that_limits_arp():
         filter_frames(pair.bridge, "p-b", "ether type arp limit rate over 15/second burst 15 packets drop")
         pair.power_off(a)
         wait_until(lambda: b.has(vip), WAIT_S, "b takes over")
+
+
+def read_arp_times(capture):
+    """Returns the times in seconds at which the captured port has received ARP frames."""
+    times = []
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            frame, ancillary, _, source = capture.recvmsg(64, 64, socket.MSG_DONTWAIT)
+            if frame[12:14] == b"\x08\x06" and source[2] != socket.PACKET_OUTGOING:
+                seconds, microseconds = struct.unpack("ll", ancillary[0][2])
+                times.append(seconds + microseconds / 1e6)
+    return times
+
+
+@pytest.mark.release
+@pytest.mark.alone
+@pytest.mark.parametrize(("n_vips", "rate"), [(1, 0), (3, 0), (12, 5)])
+def test_a_takeover_sends_at_most_15_arp_frames_a_second(n_vips, rate, say):
+    with Pair("auto") as pair:
+        a, b = pair.form()
+        a.vipctl("settings", "set", f"announce.rate={rate}")
+        vips = [pair.vip4(number).split("/")[0] for number in range(n_vips)]
+        for vip in vips:
+            pair.add_vip(f"{vip}/16", "--prefer", "a")
+        # The new owner sends a request to each client that has asked for the VIP.
+        for client in (f"10.77.9.{number}" for number in range(1, 13)):
+            ip_batch([f"addr add {client}/16 dev eth0", "neigh flush dev eth0"], pair.client)
+            run("ip", "netns", "exec", pair.client, "ping", "-c1", "-I", client, vips[0])
+        with kernel.inside(pair.bridge, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)) as capture:
+            capture.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
+            pair.power_off(a)
+            capture.bind(("p-b", ETH_P_ALL))
+            wait_until(lambda: all(b.has(vip) for vip in vips), WAIT_S, "b takes over")
+            time.sleep(3)  # This is the time in which announcements are counted.
+            times = read_arp_times(capture)
+    peak = max(sum(begin <= at < begin + 1 for at in times) for begin in times)
+    say(f"{len(times)} frames, at most {peak} in a second")
+    assert peak <= 15
