@@ -34,7 +34,8 @@ struct call_takeover *call_takeover_new(const struct context *context, const str
     handler->lost_quorum = lost_quorum_new(context, &(struct lost_quorum_deps){.raft = deps->raft,
                                                                                .fsm = deps->fsm,
                                                                                .members = deps->members,
-                                                                               .presence = deps->presence});
+                                                                               .presence = deps->presence,
+                                                                               .arbiter = deps->arbiter});
     return handler;
 }
 

@@ -291,6 +291,7 @@ static void take_over_here(struct lost_quorum *handler, const struct table *tabl
         highest_term = MAX(highest_term, handler->reports[slot].term);
     }
     join_names(table, handler->named, names);
+    arbiter_owe_claim(handler->deps.arbiter, table, handler->named);
     handler->epoch = raft_node_begin_epoch(handler->deps.raft, table, handler->named, highest_term);
     if (handler->epoch == 0) {
         call_refuse(call, ERROR_UNSAFE, "run the command on another node, or see docs/repair/recovery.md",

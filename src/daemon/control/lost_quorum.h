@@ -7,6 +7,7 @@
 
 #include "daemon/cluster/fsm.h"
 #include "daemon/control/call.h"
+#include "daemon/pair/arbiter.h"
 #include "daemon/pair/presence.h"
 
 struct lost_quorum;
@@ -17,6 +18,7 @@ struct lost_quorum_deps
     struct fsm *fsm;
     const struct members *members;
     struct presence *presence;
+    struct arbiter *arbiter;
 };
 
 struct lost_quorum *lost_quorum_new(const struct context *context, const struct lost_quorum_deps *deps);

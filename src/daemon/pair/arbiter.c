@@ -111,6 +111,19 @@ bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const c
     return true;
 }
 
+void arbiter_owe_claim(struct arbiter *arbiter, const struct table *stored, uint64_t off)
+{
+    uint64_t absent_voters = stored->voters & off;
+
+    if (stored->pair.number == 0 || absent_voters == 0) {
+        return;
+    }
+    const struct node *node = &stored->nodes[__builtin_ctzll(absent_voters)];
+    struct pair_peer peer = {.id = node->id, .terms = stored->pair};
+    TEXT_COPY(peer.name, node->name);
+    owed_claim_record_takeover(arbiter->deps.owed_claim, &peer, false);
+}
+
 static void store_and_log_arbiter_result(struct arbiter *arbiter, enum api_arbiter_state result,
                                          const char *detail)
 {

@@ -43,6 +43,10 @@ bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *dec
 bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const char *decided_by,
                                const struct table *stored);
 
+/* Records the claim that this node will owe when it has taken over by hand from the members `off` of
+ * `stored`, if one of them is a voter of a pair. */
+void arbiter_owe_claim(struct arbiter *arbiter, const struct table *stored, uint64_t off);
+
 /* Returns the state of the pair for `vipctl status`. The member `peer` is empty if the Raft log has no
  * takeover terms in force. */
 struct api_pair arbiter_get_state(const struct arbiter *arbiter);

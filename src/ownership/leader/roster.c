@@ -243,7 +243,7 @@ static bool wants_second_voter(const struct core *core, int candidate)
     if (departure_pair_keeps_its_voter(core)) {
         return candidate != SLOT_NONE && core->table->nodes[candidate].wish == WISH_VOTER;
     }
-    return pair_needs_two_voters(core);
+    return pair_needs_two_voters(core) || pair_has_only_two_candidates(core);
 }
 
 /* Returns whether both nodes of a pair vote, although neither the settings nor a promotion ask for that. */

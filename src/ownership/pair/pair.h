@@ -19,6 +19,10 @@ uint64_t pair_find_two_members(const struct core *core);
  * vote. */
 bool pair_needs_two_voters(const struct core *core);
 
+/* Returns whether the cluster has an arbiter and exactly two members that can vote, because any others have
+ * never started or were demoted by hand. These two form a pair. */
+bool pair_has_only_two_candidates(const struct core *core);
+
 /* Returns whether the cluster has two voters that have takeover terms, or should get them. */
 bool pair_needs_terms(const struct core *core);
 

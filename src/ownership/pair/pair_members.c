@@ -20,16 +20,40 @@ uint64_t pair_find_two_members(const struct core *core)
     return __builtin_popcountll(members) == 2 ? members : 0;
 }
 
-bool pair_needs_two_voters(const struct core *core)
+static bool is_pair_without_witness(const struct core *core, uint64_t members)
 {
-    uint64_t members = pair_find_two_members(core);
-
     FOR_BITS(slot, members) {
         if (core->table->nodes[slot].witness) {
             return false;
         }
     }
-    return members != 0;
+    return __builtin_popcountll(members) == 2;
+}
+
+bool pair_needs_two_voters(const struct core *core)
+{
+    return is_pair_without_witness(core, pair_find_two_members(core));
+}
+
+bool pair_has_only_two_candidates(const struct core *core)
+{
+    const struct settings *settings = &core->table->settings;
+    bool has_arbiter =
+        arbiter_is_named(settings) || (arbiter_is_auto(settings) && !settings->pair_has_one_voter);
+    uint64_t candidates = core->table->voters;
+
+    if (core->table->format < EPOCH_FORMAT || !has_arbiter) {
+        return false;
+    }
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (member->removing) {
+            return false;
+        }
+        if (member->gen != 0 && member->wish != WISH_SPARE) {
+            candidates |= 1ull << slot;
+        }
+    }
+    return is_pair_without_witness(core, candidates);
 }
 
 bool pair_needs_terms(const struct core *core)
@@ -46,7 +70,8 @@ bool pair_needs_terms(const struct core *core)
         return false;
     }
     /* A further member does not end a pair before it votes. Its lease needs the acks of both voters, so the
-     * promises of the node that takes over cover it. A long lease would outlast the wait of P5. */
-    bool has_arbiter = arbiter_is_named(&table->settings);
+     * promises of the node that takes over cover it. A long lease would outlast the wait of P5.
+     * `auto` does not make a larger cluster depend on the gateway just because a node is away. */
+    bool has_arbiter = arbiter_is_named(&table->settings) || pair_has_only_two_candidates(core);
     return table->pair.number != 0 || (has_arbiter && table->long_lease.phase == LONG_LEASE_NONE);
 }

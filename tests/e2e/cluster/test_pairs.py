@@ -221,6 +221,16 @@ def test_a_drained_node_takes_over_although_a_third_node_was_added():
         assert pair.wait_held(vip) == [b]
 
 
+def test_a_pair_forms_again_although_a_third_node_has_never_started():
+    with Pair("auto", profile=CALM) as pair:
+        a, b = pair.form()
+        a.vipctl("node", "add", "c", UNSTARTED)
+        b.terminate()
+        wait_until(lambda: get_voters(a) == {"a"}, WAIT_S, "a is the only voter")
+        b.start()
+        pair.wait_paired()
+
+
 @pytest.mark.parametrize("arbiter", ["shared-folder", "gateway"])
 def test_the_owner_keeps_its_vip_when_the_other_node_loses_power(arbiter):
     with Pair(arbiter, profile=CALM) as pair:
@@ -332,12 +342,12 @@ def owes_claim(node):
     return '"takeover-unrecorded"' in node.vipctl_raw("doctor", "-o", "json").stdout
 
 
-def take_over_without_arbiter(pair):
+def take_over_without_arbiter(pair, *others):
     a, b = pair
     (pair.shared_folder / "vipd-arbiter").unlink()
     pair.power_off(a)
     wait_for_status(b, "is the directory mounted?")
-    b.vipctl("takeover", "a")
+    b.vipctl("takeover", "a", *others)
 
 
 def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
@@ -353,6 +363,16 @@ def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
         pair.block(["a"], ["b"])
         pair.power_on(a)
         wait_for_status(a, "the arbiter shared-folder refuses the takeover")
+
+
+def test_a_takeover_that_names_a_third_node_is_recorded_too():
+    with Pair("shared-folder", profile=CALM) as pair:
+        a, b = pair.form()
+        a.vipctl("node", "add", "c", UNSTARTED)
+        take_over_without_arbiter(pair, "c")
+        assert owes_claim(b)
+        (pair.shared_folder / "vipd-arbiter").touch()
+        wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
 
 
 def test_doctor_reports_an_owed_claim_until_the_other_node_is_back():

@@ -79,7 +79,7 @@ class Pair(Cluster):
         return self
 
     def is_paired(self):
-        wanted = "" if self.arbiter == "none" else self.arbiter
+        wanted = {"none": "", "auto": "gateway"}.get(self.arbiter, self.arbiter)
         terms = self.any().vipctl("status").get("pair", {})
         return terms.get("arbiter") == wanted and (wanted != "gateway" or "gateway" in terms)
 
