@@ -109,5 +109,9 @@ void api_put_node_loss_analysis(const struct api_call *call, struct value *resul
             value_push(call->arena, losses, loss_row(call, node, quorum));
         }
     }
+    if (losses->n == 0 && api_is_first_trial_pending(call)) {
+        value_fill(call->arena, result, "survives %p, losses %p", value_nil(call->arena), losses);
+        return;
+    }
     value_fill(call->arena, result, "survives %d, losses %p", losses->n == 0, losses);
 }

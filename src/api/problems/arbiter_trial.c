@@ -22,16 +22,18 @@ static struct value *make_own_result(const struct api_call *call)
     if (trial->state == API_TRIAL_PENDING) {
         return NULL;
     }
-    return value_row(call->arena, "gateway %s, passed %d, failure %s", trial->subject,
+    return value_row(call->arena, "subject %s, passed %d, failure %s", trial->subject,
                      trial->state == API_TRIAL_PASSED, trial->failure);
 }
 
-void api_put_own_gateway_trial(const struct api_call *call, struct value *report)
+void api_put_own_arbiter_trial(const struct api_call *call, struct value *report)
 {
-    struct value *result = arbiter_awaits_gateway(call->table) ? make_own_result(call) : NULL;
+    bool is_tried =
+        arbiter_awaits_gateway(call->table) || pair_get_arbiter_kind(&call->table->pair) != ARBITER_NONE;
+    struct value *result = is_tried ? make_own_result(call) : NULL;
 
     if (result != NULL) {
-        value_put(call->arena, report, "gateway_trial", result);
+        value_put(call->arena, report, "arbiter_trial", result);
     }
 }
 
@@ -45,7 +47,25 @@ static const struct value *find_result(const struct api_call *call, int node)
     if (daemon->report == NULL) {
         return NULL;
     }
-    return value_get(daemon->report(daemon->reports_ud, node), "gateway_trial");
+    return value_get(daemon->report(daemon->reports_ud, node), "arbiter_trial");
+}
+
+bool api_is_first_trial_pending(const struct api_call *call)
+{
+    const struct pair_terms *terms = &call->table->pair;
+    enum arbiter_kind kind = pair_get_arbiter_kind(terms);
+
+    /* In an earlier format, a node may run a release that makes no trials. */
+    if (kind == ARBITER_NONE || call->table->format < ARBITER_AUTO_FORMAT) {
+        return false;
+    }
+    const char *subject = kind == ARBITER_GATEWAY ? ADDR_TEXT(&terms->gateway) : terms->arbiter;
+    FOR_BITS(node, call->table->voters) {
+        if (!streq(value_get_string(find_result(call, node), "subject", ""), subject)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 enum api_trial_state api_judge_gateway_trials(const struct api_call *call, const char **ret_failure)
@@ -61,7 +81,7 @@ enum api_trial_state api_judge_gateway_trials(const struct api_call *call, const
     FOR_BITS(node, call->table->voters) {
         const struct value *result = find_result(call, node);
 
-        if (!streq(value_get_string(result, "gateway", ""), ADDR_TEXT(&gateway))) {
+        if (!streq(value_get_string(result, "subject", ""), ADDR_TEXT(&gateway))) {
             state = API_TRIAL_PENDING;
         } else if (!value_get_bool(result, "passed", false)) {
             *ret_failure =

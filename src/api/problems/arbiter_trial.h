@@ -4,6 +4,8 @@
 /* The result of a node's trial of the pair's arbiter. For `arbiter: auto`, this module also combines the
  * results of both nodes (docs/design/pairs.md). */
 
+#include <stdbool.h>
+
 struct api_call;
 struct value;
 
@@ -28,8 +30,11 @@ struct api_arbiter_trial
 /* Returns the state of this node's trial of `subject`. */
 enum api_trial_state api_get_own_trial_state(const struct api_call *call, const char *subject);
 
-/* Adds the result of the gateway's trial to this node's self-diagnostics, if the leader is waiting for it. */
-void api_put_own_gateway_trial(const struct api_call *call, struct value *report);
+/* Adds the result of this node's trial to its self-diagnostics, if there is one. */
+void api_put_own_arbiter_trial(const struct api_call *call, struct value *report);
+
+/* Returns whether the pair has an arbiter for which a node has not reported a trial yet. */
+bool api_is_first_trial_pending(const struct api_call *call);
 
 /* Returns the combined state of both nodes' trials of the gateway, and for API_TRIAL_FAILED a reason in
  * *ret_failure. arbiter_awaits_gateway() must be true. */

@@ -546,7 +546,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     api_move_findings_to_rows(&call, true, rows);
 
     struct value *report = value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
-    api_put_own_gateway_trial(&call, report);
+    api_put_own_arbiter_trial(&call, report);
     return report;
 }
 

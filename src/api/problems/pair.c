@@ -134,8 +134,10 @@ static const char *format_advice_for_silent_peer(const struct api_call *call)
                           "vipd is stopped and stays so, run %s --force here.",
                           pair->peer, pair->peer, format_takeover_from_peer(call));
     }
-    return api_format(call, "Start %s, or repair the network. If %s is off, run %s here.", pair->peer,
-                      pair->peer, format_takeover_from_peer(call));
+    return api_format(call,
+                      "Start %s, or repair the network. If %s is off, run %s here. If only its vipd is "
+                      "stopped, and stays so, add --force.",
+                      pair->peer, pair->peer, format_takeover_from_peer(call));
 }
 
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)

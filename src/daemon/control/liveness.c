@@ -37,8 +37,8 @@ bool liveness_refuse_if_alive(struct liveness_test *test, const struct members *
     const char *name = test->name;
     struct presence_reply reply = presence_get_last_peer_reply(presence);
     uint64_t silent_ms = peers_silent_ms(members_peers(members), test->id);
-    static const char HINT[] =
-        "power off that host; if another device responds at its address, use --force to skip this test";
+    static const char HINT[] = "power off that host; if its vipd stays stopped, or another device responds "
+                               "at its address, use --force to skip this test";
 
     if (silent_ms < daemon_now_ms() - test->begun_ms) {
         liveness_refuse_running_daemon(call, name);

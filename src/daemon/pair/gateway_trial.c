@@ -231,7 +231,10 @@ static void restart_if_subject_has_changed(struct gateway_trial *trial, const st
     bool is_candidate = arbiter_awaits_gateway(trial->context->table);
     bool is_same = addr_equal(&attempt->gateway, gateway) && attempt->peer_id == peer_id;
 
-    if (is_same && attempt->is_candidate == is_candidate) {
+    /* A candidate's trial is the stricter one, so it still counts when the gateway has become the arbiter. */
+    bool stays_valid = attempt->is_candidate && attempt->result.state == API_TRIAL_PASSED;
+    if (is_same && (attempt->is_candidate == is_candidate || stays_valid)) {
+        attempt->is_candidate = is_candidate;
         return;
     }
     *attempt = (struct attempt){.gateway = *gateway, .peer_id = peer_id, .is_candidate = is_candidate};

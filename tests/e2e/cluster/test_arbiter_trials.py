@@ -58,6 +58,14 @@ def test_a_new_pair_fails_over_with_default_settings(gateway):
         assert wait_for_pair_key(survivor, "gateway") == gateway
 
 
+def test_two_voters_beside_a_demoted_node_use_the_gateway():
+    with Cluster(3, profile=CALM) as cluster:
+        add_default_routes(cluster)
+        a, _, _ = cluster.start().wait_formed()
+        a.vipctl("node", "demote", "c", "--force")
+        assert wait_for_pair_key(a, "gateway") == GATEWAY
+
+
 def test_only_a_document_that_names_the_arbiter_ends_auto():
     with Cluster(2, profile=CALM) as cluster:
         add_default_routes(cluster)
@@ -104,6 +112,7 @@ def test_a_silent_gateway_costs_the_redundancy():
     silent = "10.77.0.249"
     with Pair("gateway", gateway=silent, profile=CALM) as pair:
         a, _ = pair.form()
+        assert a.vipctl("status")["survives"] is not True  # The first trial takes three seconds.
         wait_for_cause(a, "arbiter-unusable")
         wait_for_redundancy(a, False)
         ip_batch([f"addr add {silent}/32 dev eth0"], pair.client)
