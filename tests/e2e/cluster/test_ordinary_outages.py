@@ -1,0 +1,213 @@
+"""Takes clusters with default settings through the faults of docs/repair/quorum.md. After each, a client must be served again, either
+without a person, or after the commands that `vipctl status` prints. Node a owns the VIP at first.
+
+The sleeps are part of the stories: they are the lengths of faults, and the time until a person arrives."""
+
+import signal
+import time
+
+import pytest
+
+from cluster import DONE, UNSAFE, Cluster, ip_batch, wait_until
+from pairs import WAIT_S, Pair
+from restarts import client_can_ping
+
+pytestmark = pytest.mark.release
+
+GATEWAY = "10.77.0.249"
+SETTLE_S = 4  # This outlasts a lease and an arbiter's takeover.
+REBOOT_S = 5
+REPAIR_S = 13  # The other nodes have long leases by then.
+
+
+class Site:
+    """Each public method is a step of a story. `names` has one letter for each node."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.vip = cluster.vip4(0).split("/")[0]
+
+    def _set_ports(self, names, state):
+        ip_batch([f"link set p-{name} {state}" for name in names], self.cluster.bridge)
+
+    def wait(self, seconds=SETTLE_S):
+        time.sleep(float(seconds))
+
+    def unplug(self, names):
+        self._set_ports(names, "down")
+
+    def plug(self, names):
+        self._set_ports(names, "up")
+        wait_until(lambda: all(self.cluster[name].forwards() for name in names), WAIT_S, "the switch forwards")
+
+    def cut_power(self, names):
+        running = [self.cluster[name] for name in names if self.cluster[name].running]
+        for node in running:
+            node.signal(signal.SIGSTOP)
+        self.unplug(names)
+        for node in running:
+            node.kill()
+            node.exec("ip", "addr", "flush", "to", self.vip, check=False)  # The address may expire at this moment.
+
+    def shut_down(self, names, apart_s=0):
+        for name in names:
+            self.cluster[name].signal(signal.SIGTERM)
+            self.wait(apart_s)
+        for name in names:
+            self.cluster[name].process.wait(WAIT_S)
+        self.unplug(names)
+
+    def boot(self, names):
+        self.plug(names)
+        self.cluster.start(*names)
+
+    def reboot(self, names):
+        self.shut_down(names)
+        self.wait(REBOOT_S)
+        self.boot(names)
+
+    def repair(self, name):
+        self.cut_power(name)
+        self.wait(REPAIR_S)
+
+    def kill(self, name):
+        self.cluster[name].kill()
+
+    def stall(self, name, seconds):
+        self.cluster[name].stop()
+        self.wait(seconds)
+        self.cluster[name].cont()
+
+    def upgrade(self, name):
+        self.cluster[name].signal(signal.SIGUSR2)
+        self.cluster[name].process.wait(WAIT_S)
+        self.cluster[name].start()
+
+    def firewall(self, name):
+        self.cluster.isolate(name, everything=True)
+
+    def gateway(self, state):
+        ip_batch([f"addr {'add' if state == 'on' else 'del'} {GATEWAY}/32 dev eth0"], self.cluster.client)
+
+    def arbiter(self, state):
+        self.gateway(state)
+        shared, away = self.cluster.folder / "shared", self.cluster.folder / "away"
+        source, target = (away, shared) if state == "on" else (shared, away)
+        if source.exists():
+            source.rename(target)
+
+    def vipctl(self, *words):
+        self.cluster["a"].vipctl(*words)
+
+
+AUTO = []
+TAKE = ["takeover a"]
+FORCE = ["takeover a --force"]
+TAKE_B = ["takeover b"]
+UNDRAIN = ["undrain b"]
+
+ARBITERS = ["none", "auto", "shared-folder"]
+# Each row has a story, and the commands that each of the arbiters needs.
+PAIR_ROWS = {
+    "owner-dies": ("cut_power a", TAKE, AUTO, AUTO),
+    "other-dies": ("cut_power b", AUTO, AUTO, AUTO),
+    "daemon-gone": ("kill a", TAKE + FORCE, FORCE, AUTO),
+    "cable-pulled": ("unplug a", TAKE, AUTO, AUTO),
+    "firewall": ("firewall a", AUTO, AUTO, AUTO),
+    "switch-reboots": ("arbiter off; unplug ab; wait; plug ab; arbiter on", AUTO, AUTO, AUTO),
+    "gateway-reboots": ("gateway off; wait; gateway on", AUTO, AUTO, AUTO),
+    "death-without-switch": ("arbiter off; unplug ab; wait 2; cut_power a; wait 2; plug b; arbiter on", TAKE, TAKE, AUTO),
+    "death-without-arbiter": ("arbiter off; cut_power b; wait 3; arbiter on", AUTO, TAKE_B, AUTO),
+    "survivor-stalls": ("cut_power b; wait; stall a 0.7", AUTO, AUTO, AUTO),
+    "survivor-upgrades": ("cut_power b; wait; upgrade a", TAKE_B, AUTO, AUTO),
+    "survivor-reboots": ("cut_power b; wait; reboot a", TAKE_B, AUTO, AUTO),
+    "both-reboot": ("reboot ab", AUTO, AUTO, AUTO),
+    "blackout": ("cut_power ab; boot b", TAKE, TAKE, AUTO),
+    "uneven-blackout": ("cut_power b; wait 2; cut_power a; boot b", TAKE, TAKE, FORCE),
+    "ups-in-turn": ("shut_down b; shut_down a; boot b", TAKE, TAKE, TAKE),
+    "survivor-drained": ("vipctl drain b --wait; cut_power a", TAKE + UNDRAIN, UNDRAIN, UNDRAIN),
+    "third-unstarted": ("vipctl node add c 10.77.0.241:7400; wait 1; cut_power b", AUTO, AUTO, AUTO),
+}
+# A row lists several outcomes if the order of the nodes' last messages decides.
+THREE_ROWS = {
+    "owner-dies": ("cut_power a", AUTO),
+    "switch-reboots": ("unplug abc; wait; plug abc", AUTO),
+    "blackout-two-boot": ("cut_power abc; boot bc", AUTO),
+    "blackout-one-boots": ("cut_power abc; boot b", ["takeover a c"]),
+    "uneven-blackout": ("repair c; cut_power ab; boot bc", TAKE),
+    "ups-at-once": ("shut_down abc; boot bc", AUTO),
+    "ups-20ms-apart": ("shut_down cba 0.02; boot bc", AUTO, TAKE),
+    "ups-in-turn": ("shut_down c; shut_down b; shut_down a; boot bc", TAKE),
+    "two-reboot-in-turn": ("shut_down b; reboot c; boot b", AUTO),
+    "two-reboot-at-once": ("reboot bc", AUTO),
+    "crash-in-repair": ("repair c; cut_power b; wait 5; boot b", AUTO),
+    "death-in-repair": ("repair c; cut_power a", ["takeover a c"]),
+    "reboot-and-death-in-repair": ("repair c; reboot b; wait; cut_power a; boot c", TAKE),
+}
+
+
+def find_advice(node):
+    """Returns the first command in the node's status that would change something, without its comment, or None."""
+    for problem in node.vipctl("status")["problems"]:
+        command = problem.get("command", "").split("  #")[0].removeprefix("vipctl ")
+        if command.startswith(("takeover", "undrain")):
+            return command
+    return None
+
+
+def follow_advice(site, outcomes):
+    """Acts as a person who arrives a little later, until the client is served. Returns the commands."""
+    cluster = site.cluster
+    node = cluster["b"] if cluster["b"].running else cluster["a"]
+    commands = []
+
+    def look():
+        if client_can_ping(cluster, site.vip):
+            return "served"
+        return len(commands) < max(map(len, outcomes)) and find_advice(node)
+
+    site.wait()
+    while (command := wait_until(look, WAIT_S, f"service or advice after {commands}", every=0.2)) != "served":
+        done = node.vipctl_raw(*command.split())
+        if done.returncode == UNSAFE and "add --force" in " ".join(node.vipctl_raw("status").stdout.split()):
+            commands.append(command)  # The named host still answers.
+            command += " --force"
+            done = node.vipctl_raw(*command.split())
+        assert done.returncode == DONE, f"{command}: {done.stderr}\n{node.vipctl_raw('status').stdout}"
+        commands.append(command)
+    return commands
+
+
+def play(site, story, outcomes, say):
+    cluster = site.cluster
+    cluster.add_vip(cluster.vip4(0))
+    cluster.move(site.vip, cluster["a"])
+    wait_until(lambda: all(cluster.vip(site.vip, at=node)["owner"] == "a" for node in cluster), WAIT_S, "all know the owner")
+    with cluster.witness(site.vip, period_ms=10) as witness:
+        cluster.wait_served(witness, site.vip)
+        for step in story.split(";"):
+            verb, *arguments = step.split()
+            getattr(site, verb)(*arguments)
+        commands = follow_advice(site, outcomes)
+        wait_until(lambda: witness.answering(site.vip), WAIT_S, "the observer gets a reply")
+        say(f"{commands}, longest outage {witness.of(site.vip).outage_ms():.0f} ms")
+        witness.assert_single()
+    assert commands in outcomes
+
+
+@pytest.mark.parametrize("arbiter", ARBITERS)
+@pytest.mark.parametrize("row", PAIR_ROWS)
+def test_two_machines(row, arbiter, say):
+    story, *commands = PAIR_ROWS[row]
+    with Pair(arbiter, GATEWAY, profile=None) as pair:
+        site = Site(pair)
+        site.gateway("on")
+        pair.form()
+        play(site, story, [commands[ARBITERS.index(arbiter)]], say)
+
+
+@pytest.mark.parametrize("row", THREE_ROWS)
+def test_three_machines(row, say):
+    story, *outcomes = THREE_ROWS[row]
+    with Cluster(3, profile=None) as cluster:
+        play(Site(cluster.start().wait_formed()), story, outcomes, say)
