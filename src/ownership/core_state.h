@@ -517,6 +517,7 @@ struct core
         time_ns transfer_at; /* not before */
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
         time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
+        time_ns departure_since; /* since when a voter's departure has needed a change of the voters, or 0 */
         time_ns roster_at;   /* no change of members or voters before */
         time_ns awake_at;    /* likewise, since it last stood still: by then who is gone is missed again */
         bool configuring;    /* what is proposed is a configuration */

@@ -61,16 +61,6 @@ static bool are_takeover_terms_outdated(const struct core *core)
            terms->promise_ms != wanted.promise_ms;
 }
 
-static bool is_any_voter_departing(const struct core *core, time_ns now)
-{
-    FOR_BITS(voter, core->table->voters) {
-        if (departure_is_pending(core, voter, now)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void propose_pair_command(struct core *core, enum pair_action action, struct actions *actions)
 {
     struct command *command = leader_command(core, COMMAND_PAIR);
@@ -107,7 +97,7 @@ bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct 
         }
         return pair_propose_withdrawal(core, actions);
     }
-    if (!is_pair || !is_settled || is_any_voter_departing(core, now)) {
+    if (!is_pair || !is_settled || departure_is_any_pending(core, now)) {
         return false;
     }
     propose_pair_command(core, PAIR_SET_TERMS, actions);

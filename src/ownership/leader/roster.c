@@ -10,6 +10,8 @@
 #include "ownership/pair/pair.h"
 #include "ownership/standing/departure.h"
 
+#define FURTHER_STOPS_WAIT_NS (500 * MS)
+
 /* How dispensable a voter is. */
 enum weakness
 {
@@ -286,8 +288,30 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
     return false;
 }
 
+/* Returns whether it is too early to tell a departure from the shutdown of the whole cluster. That needs no demotion, and one would
+ * keep some majorities from starting the cluster again. Two voters have no such majority. */
+static bool waits_for_further_stops(struct core *core, time_ns now, struct actions *actions)
+{
+    if (__builtin_popcountll(core->table->voters) <= 2 || !departure_is_any_pending(core, now)) {
+        core->lead.departure_since = 0;
+        return false;
+    }
+    if (core->lead.departure_since == 0) {
+        core->lead.departure_since = now;
+    }
+    time_ns until = core->lead.departure_since + FURTHER_STOPS_WAIT_NS;
+    if (now >= until) {
+        return false;
+    }
+    core_deadline(actions, until);
+    return true;
+}
+
 static bool change_voters_for_departure(struct core *core, time_ns now, struct actions *actions)
 {
+    if (waits_for_further_stops(core, now, actions)) {
+        return false;
+    }
     struct departure_step step = departure_get_next_step(core, now);
 
     switch (step.change) {

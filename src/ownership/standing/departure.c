@@ -191,6 +191,16 @@ bool departure_is_pending(const struct core *core, int node, time_ns now)
            plan_next_voter_change(core, node, now).change != DEPARTURE_NO_CHANGE;
 }
 
+bool departure_is_any_pending(const struct core *core, time_ns now)
+{
+    FOR_BITS(voter, core->table->voters) {
+        if (departure_is_pending(core, voter, now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now)
 {
     return count_voters(core) <= DRAIN_VOTERS_MAX &&

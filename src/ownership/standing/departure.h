@@ -30,6 +30,9 @@ struct departure_step departure_get_next_step(const struct core *core, time_ns n
  * cluster keeps its majority without that node. */
 bool departure_is_pending(const struct core *core, int node, time_ns now);
 
+/* Returns whether that is so for any voter. */
+bool departure_is_any_pending(const struct core *core, time_ns now);
+
 /* Returns whether draining and stopping `node` would hand its vote to another node, so that the majority
  * survives. */
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now);

@@ -128,7 +128,6 @@ PAIR_ROWS = {
     "survivor-drained": ("vipctl drain b --wait; cut_power a", TAKE + UNDRAIN, UNDRAIN, UNDRAIN),
     "third-unstarted": ("vipctl node add c 10.77.0.241:7400; wait 1; cut_power b", AUTO, AUTO, AUTO),
 }
-# A row lists several outcomes if the order of the nodes' last messages decides.
 THREE_ROWS = {
     "owner-dies": ("cut_power a", AUTO),
     "switch-reboots": ("unplug abc; wait; plug abc", AUTO),
@@ -136,7 +135,7 @@ THREE_ROWS = {
     "blackout-one-boots": ("cut_power abc; boot b", ["takeover a c"]),
     "uneven-blackout": ("repair c; cut_power ab; boot bc", TAKE),
     "ups-at-once": ("shut_down abc; boot bc", AUTO),
-    "ups-20ms-apart": ("shut_down cba 0.02; boot bc", AUTO, TAKE),
+    "ups-20ms-apart": ("shut_down cba 0.02; boot bc", AUTO),
     "ups-in-turn": ("shut_down c; shut_down b; shut_down a; boot bc", TAKE),
     "two-reboot-in-turn": ("shut_down b; reboot c; boot b", AUTO),
     "two-reboot-at-once": ("reboot bc", AUTO),
@@ -155,7 +154,7 @@ def find_advice(node):
     return None
 
 
-def follow_advice(site, outcomes):
+def follow_advice(site, expected):
     """Acts as a person who arrives a little later, until the client is served. Returns the commands."""
     cluster = site.cluster
     node = cluster["b"] if cluster["b"].running else cluster["a"]
@@ -164,7 +163,7 @@ def follow_advice(site, outcomes):
     def look():
         if client_can_ping(cluster, site.vip):
             return "served"
-        return len(commands) < max(map(len, outcomes)) and find_advice(node)
+        return len(commands) < len(expected) and find_advice(node)
 
     site.wait()
     while (command := wait_until(look, WAIT_S, f"service or advice after {commands}", every=0.2)) != "served":
@@ -178,7 +177,7 @@ def follow_advice(site, outcomes):
     return commands
 
 
-def play(site, story, outcomes, say):
+def play(site, story, expected, say):
     cluster = site.cluster
     cluster.add_vip(cluster.vip4(0))
     cluster.move(site.vip, cluster["a"])
@@ -188,11 +187,11 @@ def play(site, story, outcomes, say):
         for step in story.split(";"):
             verb, *arguments = step.split()
             getattr(site, verb)(*arguments)
-        commands = follow_advice(site, outcomes)
+        commands = follow_advice(site, expected)
         wait_until(lambda: witness.answering(site.vip), WAIT_S, "the observer gets a reply")
         say(f"{commands}, longest outage {witness.of(site.vip).outage_ms():.0f} ms")
         witness.assert_single()
-    assert commands in outcomes
+    assert commands == expected
 
 
 @pytest.mark.parametrize("arbiter", ARBITERS)
@@ -203,11 +202,11 @@ def test_two_machines(row, arbiter, say):
         site = Site(pair)
         site.gateway("on")
         pair.form()
-        play(site, story, [commands[ARBITERS.index(arbiter)]], say)
+        play(site, story, commands[ARBITERS.index(arbiter)], say)
 
 
 @pytest.mark.parametrize("row", THREE_ROWS)
 def test_three_machines(row, say):
-    story, *outcomes = THREE_ROWS[row]
+    story, expected = THREE_ROWS[row]
     with Cluster(3, profile=None) as cluster:
-        play(Site(cluster.start().wait_formed()), story, outcomes, say)
+        play(Site(cluster.start().wait_formed()), story, expected, say)
