@@ -288,6 +288,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->health.awaited_service = event->awaited_service;
     core->request.has_exact_fence = event->has_exact_fence;
     core->units.are_starting = event->starts_units;
+    core->units.starts = event->unit_starts;
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;
     if (changed) {

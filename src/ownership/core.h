@@ -230,8 +230,10 @@ bool core_prepares_release(const struct core *core);
 bool core_may_run_units(const struct core *core, int vip, time_ns now);
 /* Returns whether the table says that a unit of the VIP does not run on its owner. */
 bool core_units_fail(const struct core *core, int slot);
-/* Returns whether the VIP has units, and its owner is still starting those or another VIP's. */
+/* Returns whether the VIP has units, and its owner is still starting them. */
 bool core_units_are_starting(const struct core *core, int slot);
+/* Returns whether the VIP's units are starting, and the latest run of an owner check has failed. */
+bool core_starting_units_fail_check(const struct core *core, int slot);
 /* Returns the end of this node's lease, or 0 if it has none. */
 time_ns core_get_lease_end(const struct core *core, time_ns now);
 /* The before-take program that this node waits for before it takes the VIP; NULL: none. */

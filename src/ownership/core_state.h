@@ -414,6 +414,7 @@ struct core
     {
         uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
         bool are_starting;           /* from the last event */
+        struct unit_starts starts;   /* likewise */
     } units;
 
     struct /* health.c */

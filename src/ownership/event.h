@@ -101,6 +101,7 @@ struct event
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
     bool has_exact_fence;       /* The packet fence ends a lease on time, and does not round it down. */
     bool starts_units;          /* A VIP of this node has units that are not active yet. */
+    struct unit_starts unit_starts;
     uint16_t awaited_service;   /* as in struct heartbeat */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */
     bool has_two_voters;  /* Raft's newest configuration has this node and exactly one other voter. */

@@ -20,6 +20,13 @@ struct lacks
     uint16_t vips[LACKS_MAX];
 };
 
+/* The VIPs of a node whose units are starting. */
+struct unit_starts
+{
+    struct lacks pending; /* The list is empty if there are too many. */
+    struct lacks failing; /* The units are active, but the latest run of an owner check has failed. */
+};
+
 #ifndef RELEASE_EXCEPTIONS_MAX
 #define RELEASE_EXCEPTIONS_MAX 64
 #endif
@@ -116,6 +123,7 @@ struct heartbeat
     uint64_t claimed_number;  /* the terms of a pair that it may have claimed at the arbiter, or 0 (pair.c) */
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
     /* Since format 7: */
+    struct unit_starts unit_starts; /* the details of `starts_units` */
     struct release_set partial; /* what it has released beyond `released`; the index is 0 if there is nothing */
     uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
     uint16_t awaited_service; /* one more than the slot of a service whose resting backend keeps a maintenance waiting; 0 = none */

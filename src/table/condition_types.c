@@ -573,7 +573,7 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_UNITS_STARTING] = {
         .code = "moving",
         .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} is not active yet there"},
-        .in[VIEW_SERVING] = {"{units} is starting on {node} after a failure"},
+        .in[VIEW_SERVING] = {"{units} is starting on {node}, and does not work yet"},
         .problem = {.command = "journalctl -u vipd  # on {node}"},
     },
     [CONDITION_AWAITING_PROVIDER] = {

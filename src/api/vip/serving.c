@@ -17,9 +17,12 @@ struct diagnosis
     const char *command; /* shows the details */
 };
 
-/* An outage lasts while the units start on the next node, although the table has no fault of that node. */
-static bool is_starting_during_outage(const struct api_call *call, int slot)
+/* The table has no fault of starting units. Yet their check may fail, or an earlier outage may still last. */
+static bool is_down_while_starting(const struct api_call *call, int slot)
 {
+    if (core_starting_units_fail_check(call->core, slot)) {
+        return true;
+    }
     return call->table->vips[slot].unserved_since_ms != 0 && core_units_are_starting(call->core, slot);
 }
 
@@ -28,7 +31,7 @@ static struct diagnosis diagnose_held_vip(const struct api_call *call, int slot)
     struct condition condition = {
         .kind = CONDITION_UNITS_STARTING, .node = call->table->vips[slot].owner, .vip = slot};
 
-    if (!serving_find_condition(call->table, slot, &condition) && !is_starting_during_outage(call, slot)) {
+    if (!serving_find_condition(call->table, slot, &condition) && !is_down_while_starting(call, slot)) {
         return (struct diagnosis){.why = NULL};
     }
     return (struct diagnosis){.why = api_describe_condition(call, &condition, VIEW_SERVING),
@@ -88,7 +91,7 @@ void api_add_serving_finding(const struct api_call *call)
 
     serving_find_faulty_vips(call->table, faulty);
     FOR_VIPS(slot, vip, call->table) {
-        bool is_down = bitset_test(faulty, slot) || is_starting_during_outage(call, slot);
+        bool is_down = bitset_test(faulty, slot) || is_down_while_starting(call, slot);
 
         if (!is_down || !is_held_and_selected(call, slot)) {
             continue;

@@ -7,6 +7,9 @@
 #include "base/backoff.h"
 #include "base/base.h"
 
+/* A simple service is active before it listens, so a run that fails this early means nothing. */
+#define EARLY_RUN_MS 500
+
 /* Units that have not passed in time keep running this much longer. Only a restart reads a repaired
  * configuration, and the time grows so that a slow application can finish its start. */
 static const struct backoff RESTART = {.first_ms = 30000, .max_delay_ms = 3600000};
@@ -20,6 +23,9 @@ static void record_run_during_start(struct unit_health *health, int check, const
         uint64_t due_ms = health->since_ms + MAX(UNIT_HEALTH_START_MS, spec->fall * spec->every_ms);
 
         health->streaks[check] = 0;
+        if (now_ms >= health->since_ms + EARLY_RUN_MS) {
+            health->unready |= bit;
+        }
         if (now_ms >= due_ms) {
             health->failed |= bit;
         }
@@ -28,6 +34,7 @@ static void record_run_during_start(struct unit_health *health, int check, const
         }
         return;
     }
+    health->unready &= ~bit;
     health->streaks[check]++;
     if (health->streaks[check] >= spec->rise) {
         health->streaks[check] = 0;

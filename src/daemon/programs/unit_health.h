@@ -27,6 +27,7 @@ struct unit_health
     bool is_overdue;          /* A check has not passed for so long that the units need a restart. */
     uint64_t passed;          /* the checks that have had `rise` successful runs in a row */
     uint64_t failed;
+    uint64_t unready;            /* the checks that have not passed yet, and whose latest run has failed */
     uint8_t streaks[CHECKS_MAX]; /* consecutive successes until the check has passed, and then failures */
 };
 

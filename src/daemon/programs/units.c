@@ -665,24 +665,46 @@ static bool expects_units_to_run(const struct units *units, int slot)
            vip->obstacles.refusal.kind == REFUSAL_NONE;
 }
 
-bool units_are_starting(struct units *units)
+static bool have_units_started(const struct units *units, const struct unit_list *list)
 {
-    rebuild_units_if_table_changed(
-        units); /* The heartbeat that confirms a change must already know of new units. */
-    for (unsigned i = 0; i < units->set.n_units; i++) {
+    for (unsigned i = list->first; i < list->first + list->n; i++) {
         const struct api_unit *unit = &units->set.units[i];
-        bool is_active = unit->order == UNIT_ORDER_RUN && unit->state == UNIT_STATE_ACTIVE;
-        if (!is_active && expects_units_to_run(units, unit->vip)) {
-            return true;
+        if (unit->order != UNIT_ORDER_RUN || unit->state != UNIT_STATE_ACTIVE) {
+            return false;
         }
     }
+    return (get_checks_to_run(units, list) & ~list->health.passed) == 0;
+}
+
+static void append_vip_if_it_fits(struct lacks *vips, int slot)
+{
+    if (vips->n < LACKS_MAX) {
+        vips->vips[vips->n] = (uint16_t)slot;
+        vips->n++;
+    }
+}
+
+bool units_list_starts(struct units *units, struct unit_starts *ret)
+{
+    unsigned n_starting = 0;
+
+    /* The heartbeat that confirms a change must already know of new units. */
+    rebuild_units_if_table_changed(units);
+    *ret = (struct unit_starts){0};
     FOR_FIRST(list, units->set.lists, units->set.n_lists) {
-        if ((get_checks_to_run(units, list) & ~list->health.passed) != 0 &&
-            expects_units_to_run(units, list->slot)) {
-            return true;
+        if (have_units_started(units, list) || !expects_units_to_run(units, list->slot)) {
+            continue;
+        }
+        n_starting++;
+        append_vip_if_it_fits(&ret->pending, list->slot);
+        if (list->health.unready != 0) {
+            append_vip_if_it_fits(&ret->failing, list->slot);
         }
     }
-    return false;
+    if (n_starting > LACKS_MAX) {
+        ret->pending.n = 0;
+    }
+    return n_starting > 0;
 }
 
 struct unit_checks units_get_checks(const struct units *units)

@@ -31,8 +31,9 @@ struct unit_checks units_get_checks(const struct units *units);
 /* Records a run of such a check. The next units_poll() acts on it. */
 void units_record_check_run(struct units *units, int check, bool has_succeeded, const char *detail);
 
-/* Returns whether a VIP of this node has units that are not healthy yet, and not known to fail. */
-bool units_are_starting(struct units *units);
+/* Lists this node's VIPs whose units are not healthy yet, and not known to fail. Returns whether there are
+ * any. */
+bool units_list_starts(struct units *units, struct unit_starts *ret);
 
 /* Returns the units' states on this node, for `vipctl doctor`. They are valid until the loop's next
  * iteration. */

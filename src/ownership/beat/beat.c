@@ -150,6 +150,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .disk_error = core->disk.error,
         .hands_over = core->release.awaits_next_owner || core_prepares_release(core),
         .starts_units = core->units.are_starting,
+        .unit_starts = core->units.starts,
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
         .unreachable = core->replies.unreachable,

@@ -66,6 +66,16 @@ void refusal_end(struct core *core, unsigned vip, enum refusal_kind kind)
     tenure_mark_changed(core, vip);
 }
 
+void refusal_give_up_after(struct core *core, unsigned vip, time_ns duration, time_ns now)
+{
+    struct refusal_watch *watch = get_watch(core, vip);
+
+    if (watch->kinds != 0 && !watch->reported.is_long && now >= watch->since + duration) {
+        watch->reported.is_long = true;
+        tenure_mark_changed(core, vip);
+    }
+}
+
 bool refusal_withholds_address(const struct core *core, unsigned vip)
 {
     return REFUSAL_TYPES[core->agent.tenures[vip].refusal.reported.kind].withholds_address;
@@ -127,10 +137,7 @@ bool refusal_step(struct core *core, unsigned vip, time_ns now, struct actions *
     if (watch->kinds == 0) {
         return false;
     }
-    if (!watch->reported.is_long && now >= watch->since + LONG_REFUSAL_NS) {
-        watch->reported.is_long = true;
-        tenure_mark_changed(core, vip);
-    }
+    refusal_give_up_after(core, vip, LONG_REFUSAL_NS, now);
     if (watch->retry_at != 0 && now >= watch->retry_at) {
         core->due.vips = true;
     }

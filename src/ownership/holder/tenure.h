@@ -99,6 +99,9 @@ void refusal_begin(struct core *core, unsigned vip, struct refusal refusal, time
 /* Ends the refusal of the given kind, if there is one. */
 void refusal_end(struct core *core, unsigned vip, enum refusal_kind kind);
 
+/* Lets the VIP try the other nodes again if it has been refused here for at least `duration`. */
+void refusal_give_up_after(struct core *core, unsigned vip, time_ns duration, time_ns now);
+
 /* Returns whether this node lacks the VIP's address because of a refusal. */
 bool refusal_withholds_address(const struct core *core, unsigned vip);
 

@@ -15,6 +15,8 @@
 /* systemd calls a simple service active before it has read its configuration, so it must stay up this long.
  */
 #define TRIAL_NS (2000 * MS)
+/* An outage of this length ends only when units have run for TRIAL_NS, and not with each new attempt. */
+#define LONG_OUTAGE_MS 20000
 
 /* Returns whether the VIP is held, and its owner has started its units. */
 static bool is_started(const struct core *core, int slot, time_ns now)
@@ -89,6 +91,13 @@ static bool do_checks_pass(const struct table *table, const struct vip *vip)
     return true;
 }
 
+static bool have_units_lasted(const struct core *core, int slot, time_ns now)
+{
+    time_ns since = core->serving.trials[slot].running_since;
+
+    return since != 0 && now >= since + TRIAL_NS;
+}
+
 static bool has_outage_ended(const struct core *core, int slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
@@ -102,6 +111,11 @@ static bool has_outage_ended(const struct core *core, int slot, time_ns now)
     }
     if (!vip->settings.enabled) {
         return true;
+    }
+    bool is_long =
+        vip->moved_ms > vip->unserved_since_ms && vip->moved_ms - vip->unserved_since_ms >= LONG_OUTAGE_MS;
+    if (is_long && units_follow_vip(core->table, vip) && !have_units_lasted(core, slot, now)) {
+        return false;
     }
     return !bitset_test(core->serving.faulty, slot) && is_started(core, slot, now) &&
            do_checks_pass(core->table, vip);
@@ -137,11 +151,7 @@ static void update_trials(struct core *core, time_ns now)
 
 static bool has_trial_passed(const struct core *core, int slot, time_ns now)
 {
-    if (!is_on_trial(&core->table->vips[slot])) {
-        return false;
-    }
-    time_ns since = core->serving.trials[slot].running_since;
-    return since != 0 && now >= since + TRIAL_NS;
+    return is_on_trial(&core->table->vips[slot]) && have_units_lasted(core, slot, now);
 }
 
 static bool is_change_due(const struct core *core, enum serving_change change, int slot, time_ns now)

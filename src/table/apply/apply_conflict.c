@@ -8,6 +8,8 @@
 #include "table/first_probe.h"
 #include "table/provider.h"
 #include "table/refusal.h"
+#include "table/serving.h"
+#include "table/units.h"
 
 static const enum history_kind CONFLICT_EVENTS[] = {
     [CONFLICT_NONE] = HISTORY_CONFLICT_END,
@@ -46,6 +48,24 @@ static void record_conflict(const struct apply *apply, struct vip *vip, const st
     vip->conflict_ms = kind != CONFLICT_NONE ? apply->command->at_ms : 0;
 }
 
+/* A VIP that every node refuses is offered to the others again after a while. Its group would move too, which is right only if the
+ * group's one application is what fails. */
+static bool may_try_other_nodes_again(const struct table *table, const struct vip *refused, enum refusal_kind kind)
+{
+    if (refused->group == SLOT_NONE) {
+        return true;
+    }
+    if (kind != REFUSAL_UNIT || table->format < SERVING_FORMAT) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip != refused && vip->group == refused->group && units_follow_vip(table, vip)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void record_refusal(const struct apply *apply, struct vip *vip, const struct obstacles *reported)
 {
     const struct refusal *refusal = &reported->refusal;
@@ -53,9 +73,7 @@ static void record_refusal(const struct apply *apply, struct vip *vip, const str
     if (refusals_equal(refusal, &vip->obstacles.refusal)) {
         return;
     }
-    /* A VIP that every node refuses is offered to the others again after a long while, but only if it is alone: what is held of its
-     * group stays where it is. */
-    if (refusal->is_long && vip->group == SLOT_NONE) {
+    if (refusal->is_long && may_try_other_nodes_again(apply->table, vip, refusal->kind)) {
         vip->refused = 0;
     }
     vip_set_refusal_of_node(vip, vip->owner, refusal->kind, apply->table->format);

@@ -349,6 +349,39 @@ def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene
     assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
 
 
+def test_a_slow_start_delays_no_other_vip_of_the_node(scene):
+    scene.a.write("/root/app.slow-start", "")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "app")
+    try:
+        scene.c.vipctl("vip", "add", "10.77.1.2/16", "--name", "files", "--nodes", "a", "--unit", "data", "--wait")
+        assert scene.a.vipctl("vip", "show", "web")["unit_state"] == "starting"
+    finally:
+        scene.c.vipctl("vip", "del", "files", "--wait")
+
+
+def test_an_application_that_fails_its_first_checks_is_not_serving(scene):
+    def is_down_while_starting():
+        row = scene.c.vipctl("vip", "show", "web")
+        return (row["state"], row["unit_state"], row["serving"]) == ("held", "starting", False)
+
+    scene.a.write("/root/checked.hangs", "")
+    scene.c.vipctl("check", "add", "patient", "--file", "/run/checked/ok", "--scope", "owner", "--every", "60s")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "checked", "--require", "patient")
+    wait_until(is_down_while_starting, PATIENCE_S, "the VIP is not serving", every=0.3)
+    scene.a.run("touch", "/run/checked/ok")
+    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], PATIENCE_S, "the VIP is serving", every=0.3)
+
+
+@pytest.mark.release
+def test_a_vip_returns_from_broken_nodes_to_one_where_its_unit_has_only_crashed(scene):
+    scene.add_vip_on_a()
+    scene.b.write("/root/app.broken", "")
+    scene.c.write("/root/app.broken", "")
+    scene.a.systemctl("kill", "--signal=KILL", "app")
+    wait_until(lambda: scene.cluster["c"].has(VIP), PATIENCE_S, "the VIP is on the last node")
+    wait_until(lambda: scene.find_hosts_running() == ["a"], 30 + PATIENCE_S, "app runs on a", every=1)
+
+
 @pytest.mark.release
 def test_an_application_that_never_passes_its_check_is_restarted(scene):
     scene.a.write("/root/checked.hangs", "")

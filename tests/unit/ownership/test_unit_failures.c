@@ -11,12 +11,14 @@
 #include "api/vip/serving.h"
 #include "api_cluster.h"
 #include "ownership/view/lost_vips.h"
+#include "table/refusal.h"
 #include "table/serving.h"
 #include "table/vip_texts.h"
 #include "wire/value.h"
 
 enum
 {
+    NODE_A = 0,
     NODE_B = 1,
     NODE_C = 2,
 };
@@ -51,14 +53,19 @@ static void commit(struct command command)
     cluster_pass(cluster, 500);
 }
 
+static void report_obstacles(int8_t node, struct conflict_item *item)
+{
+    commit((struct command){
+        .type = COMMAND_CONFLICT,
+        .conflict = {.node = node, .id = cluster->table->nodes[node].id, .n_items = 1, .items = item}});
+}
+
 static void fail_units_on(int8_t node)
 {
     struct conflict_item item = {.moved = web->moved, .obstacles.refusal.kind = REFUSAL_UNIT};
 
     assert_int_equal(web->owner, node);
-    commit((struct command){
-        .type = COMMAND_CONFLICT,
-        .conflict = {.node = node, .id = cluster->table->nodes[node].id, .n_items = 1, .items = &item}});
+    report_obstacles(node, &item);
 }
 
 static void drain(int8_t node)
@@ -174,6 +181,67 @@ static void test_quick_failover_and_later_starts_are_no_outage(void **state)
     assert_int_equal(sum_outages_ms(), 0);
 }
 
+static void test_start_of_another_vips_units_delays_no_trial(void **state)
+{
+    cluster->starts_units[NODE_C] = true;
+    cluster->unit_starts[NODE_C].pending = (struct lacks){.n = 1, .vips = {1}};
+    drain(NODE_B);
+    assert_int_not_equal(web->fallback_node, 0);
+    cluster_pass(cluster, 3000);
+    assert_int_equal(web->fallback_node, 0);
+}
+
+static void test_starting_units_whose_check_fails_do_not_serve(void **state)
+{
+    cluster->starts_units[NODE_B] = true;
+    cluster->unit_starts[NODE_B].failing = (struct lacks){.n = 1, .vips = {0}};
+    cluster_pass(cluster, 500);
+    assert_false(is_shown_as_serving());
+}
+
+static void fail_own_units(void)
+{
+    assert_int_equal(web->owner, NODE_A);
+    cluster_step(cluster,
+                 (struct event){.type = EV_UNITS, .units = {.have_stopped = true, .have_failed = true}});
+    struct conflict_item item = {.moved = web->moved, .obstacles = core_get_vip_obstacles(cluster->core, 0)};
+    if (!refusals_equal(&item.obstacles.refusal, &web->obstacles.refusal)) {
+        report_obstacles(NODE_A, &item);
+    }
+    cluster_pass(cluster, 1000);
+}
+
+/* Makes b give up, and fails the units on a until the VIP leaves. Returns the number of seconds on a. */
+static unsigned fail_one_round(void)
+{
+    struct conflict_item item = {.moved = web->moved,
+                                 .obstacles.refusal = {.kind = REFUSAL_UNIT, .is_long = true}};
+    unsigned seconds = 0;
+
+    report_obstacles(NODE_B, &item);
+    cluster_pass(cluster, 1000);
+    for (; web->owner == NODE_A && seconds < 100; seconds++) {
+        fail_own_units();
+    }
+    return seconds;
+}
+
+static void test_other_nodes_are_tried_again_at_growing_intervals(void **state)
+{
+    web->settings.nodes = 1u << NODE_A | 1u << NODE_B;
+    assert_in_range(fail_one_round(), 20, 22);
+    assert_in_range(fail_one_round(), 20, 27);
+    assert_in_range(fail_one_round(), 40, 56);
+}
+
+static void test_group_tries_other_nodes_again(void **state)
+{
+    cluster->table->groups[0] = (struct group){.name = "site"};
+    web->group = 0;
+    web->settings.nodes = 1u << NODE_A | 1u << NODE_B;
+    assert_in_range(fail_one_round(), 20, 22);
+}
+
 static void commit_maintenance_of_b(enum maintenance_op op)
 {
     commit((struct command){.type = COMMAND_MAINTENANCE,
@@ -238,6 +306,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_move_from_the_last_node_names_the_failure, setup, teardown),
         cmocka_unit_test_setup_teardown(test_outage_spans_the_attempts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_quick_failover_and_later_starts_are_no_outage, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_start_of_another_vips_units_delays_no_trial, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_starting_units_whose_check_fails_do_not_serve, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_other_nodes_are_tried_again_at_growing_intervals, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_group_tries_other_nodes_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_fails, setup, teardown),
         cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_hangs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_paused_maintenance_ends_after_the_last_return, setup, teardown),

@@ -34,6 +34,7 @@ struct cluster
     bool silent[CLUSTER_NODES];   /* b or c is not heard and does not answer */
     uint64_t restarts[CLUSTER_NODES]; /* of b's and c's daemons */
     bool starts_units[CLUSTER_NODES]; /* b or c reports that it is starting units. */
+    struct unit_starts unit_starts[CLUSTER_NODES];
     struct event queue[CLUSTER_EVENTS];
     unsigned first, last;
     struct event kernel[ACTIONS_MAX]; /* goes before all others (N3) */
@@ -168,6 +169,7 @@ static inline void cluster_peers(struct cluster *cluster)
         struct heartbeat beat = { .from = node->id, .run = 5 + cluster->restarts[slot], .gen = node->gen, .seq = ++cluster->seq[slot],
                                   .applied = cluster->table->applied, .released = cluster->table->applied,
                                   .held = cluster->table->applied, .lease_ms = 400, .starts_units = cluster->starts_units[slot],
+                                  .unit_starts = cluster->unit_starts[slot],
                                   .slow_ppm = cluster->others[slot].slow_ppm,
                                   .fast_ppm = cluster->others[slot].fast_ppm, .leader = 1, .last_term = 1,
                                   .last_index = cluster->table->applied };
