@@ -1,8 +1,10 @@
 #include "daemon/bgp/bgp.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/data_files.h"
 #include "daemon/timer.h"
@@ -33,6 +35,11 @@
  * reconcile again. With the largest number of VIPs, reconciling takes tens of milliseconds. */
 #define RECONCILE_PAUSE_FACTOR 100
 #define RECONCILE_PAUSE_MAX_MS 3000
+
+/* A BIRD that systemd restarts has this long to establish a session. A stop looks like a restart for a
+ * moment, so the polls are more frequent while BIRD does not run. */
+#define RESTART_MAX_MS 8000
+#define RESTART_POLL_MS 20
 
 #define FAMILIES_N 2
 static const uint8_t FAMILY_BITS[FAMILIES_N] = {LINK_IPV4, LINK_IPV6};
@@ -66,6 +73,8 @@ struct bgp
     uint64_t faulty_since_ms[NEIGHBORS_MAX]; /* since when an established session has had a fault, or 0 */
     struct bgp_retention retentions[FAMILIES_N];
 };
+
+static void poll_sessions(void *ud);
 
 static bool is_bgp_enabled(const struct context *context)
 {
@@ -250,6 +259,37 @@ static void restore_bgp_state_from_table(struct bgp *bgp)
     }
 }
 
+/* Returns whether vipd-bgp.service has announced a restart within RESTART_MAX_MS. The file is next to BIRD's
+ * socket, so the lookup blocks no more than a connection to BIRD does. */
+static bool is_bird_restart_announced(const struct context *context)
+{
+    char path[PATH_MAX];
+    struct stat status;
+
+    TEXT_PRINT(path, "%s/" DATA_DIRECTORY_BGP "/restarting", context->config->data);
+    if (lstat(path, &status) < 0) {
+        return false;
+    }
+    int64_t now_s = daemon_wall_ms() / 1000;
+    return status.st_mtime <= now_s && status.st_mtime >= now_s - RESTART_MAX_MS / 1000;
+}
+
+/* Returns whether an address family has lost its last session, and has not given up its routed VIPs yet. */
+static bool has_lost_last_session(const struct bgp *bgp)
+{
+    uint8_t routed_families = 0;
+
+    FOR_FIRST(session, bgp->sessions, bgp->n_sessions) {
+        routed_families |= neighbor_get_routed_families(session);
+    }
+    for (int i = 0; i < FAMILIES_N; i++) {
+        if (bgp->retentions[i].dev[0] != '\0' && (routed_families & FAMILY_BITS[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Decides again, for each address family, whether this node keeps its routed VIPs although it has no BGP
  * session (vip/bgp_retention.h). Returns whether the decision has changed for either family. */
 static bool update_routed_vip_retention(struct bgp *bgp, bool bird_runs)
@@ -264,6 +304,10 @@ static bool update_routed_vip_retention(struct bgp *bgp, bool bird_runs)
                                         .now_ms = daemon_now_ms()};
     bool has_changed = false;
 
+    input.is_bird_restarting = has_lost_last_session(bgp) && is_bird_restart_announced(bgp->context);
+    if (input.is_bird_restarting && !bird_runs) {
+        timer_start_unless_due_sooner(&bgp->poll_timer, poll_sessions, RESTART_POLL_MS);
+    }
     for (int i = 0; i < FAMILIES_N; i++) {
         char before[DEV_SIZE];
 

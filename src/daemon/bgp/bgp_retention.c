@@ -68,6 +68,9 @@ static uint64_t compute_release_time_ms(const struct bgp_retention *retention,
 {
     uint64_t up_since_ms = retention->peer_up_since_ms[slot];
 
+    if (input->is_bird_restarting) {
+        return UINT64_MAX;
+    }
     if (!input->bird_runs || input->n_neighbors == 0) {
         return 0;
     }

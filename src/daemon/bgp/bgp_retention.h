@@ -27,6 +27,7 @@ struct bgp_retention_input
     const struct neighbor *neighbors; /* this node's sessions as they are now */
     unsigned n_neighbors;
     bool bird_runs;
+    bool is_bird_restarting;  /* systemd has begun a restart of BIRD a moment ago. */
     uint64_t reconfigured_ms; /* when BIRD last got a new file, or 0 */
     uint32_t hold_ms;
     uint64_t now_ms;
