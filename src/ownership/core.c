@@ -186,6 +186,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_APPLIED:
         return;
     case EV_HEARTBEAT:
+        outage_record_heartbeat(core, event);
         beat_receive(core, event->heartbeat, event->now, actions);
         return;
     case EV_ANSWER:
@@ -199,6 +200,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
             core->start_index = event->disk.target;
             voter_assume_requested_promises(core);
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
+            outage_record_adoption(core, event->now);
             tenure_resume_all(core, event->now);
             roll_call_begin(core);
         }

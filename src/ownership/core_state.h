@@ -442,6 +442,7 @@ struct core
         time_ns silent[NODES_MAX]; /* the last word of a fenced node */
         time_ns lost;              /* when this node's lease ended; 0: it is running */
         int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
+        uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
         struct histogram lasted;
     } outage;
 

@@ -123,6 +123,7 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
     core->outage.lost = running ? 0 : end;
     if (!running && core->outage.alone_ms == 0) {
         core->outage.alone_ms = core->wall_ms - (int64_t)((now - end) / MS);
+        core->outage.unaffected = 0;
     } else if (running && core->lead.leader != 0 && core->lead.leader != core->self) {
         /* Another node leads, so the cluster had a majority without this node. */
         core->outage.alone_ms = 0;
@@ -152,6 +153,32 @@ uint64_t core_get_ms_without_lease(const struct core *core, time_ns now)
 void core_set_last_majority_time(struct core *core, int64_t alive_ms)
 {
     core->outage.alone_ms = alive_ms;
+}
+
+/* After a quick restart, the VIPs work until the previous process's lease ends. No outage begins sooner. */
+void outage_record_adoption(struct core *core, time_ns now)
+{
+    if (core->outage.alone_ms == 0 || core->agent.adopt_by <= core->started) {
+        return;
+    }
+    int64_t started_ms = core->wall_ms - (int64_t)((now - core->started) / MS);
+    int64_t lease_end_ms = core->outage.alone_ms + (int64_t)((core->agent.adopt_by - core->started) / MS);
+    if (started_ms < lease_end_ms) {
+        core->outage.alone_ms = lease_end_ms;
+    }
+}
+
+/* Looks at a heartbeat before it is acked. If the other voter of a pair has a lease before this process has
+ * acked anything, it has kept its VIPs while this node was away. */
+void outage_record_heartbeat(struct core *core, const struct event *event)
+{
+    if (core->outage.alone_ms == 0 || !event->has_two_voters || event->heartbeat->lease_ms == 0) {
+        return;
+    }
+    int node = table_node_by_id(core->table, event->heartbeat->from);
+    if (node != SLOT_NONE && core->hearing[node].heard == 0) {
+        core->outage.unaffected |= 1ull << node;
+    }
 }
 
 /* Forgets since when this node has had no majority, because a leader will record any outage. */

@@ -61,7 +61,7 @@ static void start_tracking_outages(struct core *core)
             bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));
         }
         if (lacked_majority && bit_get(core->outage_record.had, (unsigned)i) &&
-            core->outage_record.missing[i] == 0) {
+            core->outage_record.missing[i] == 0 && !in_set(core->outage.unaffected, v->owner)) {
             core->outage_record.missing[i] =
                 v->owner == SLOT_NONE && v->moved_ms < alone_ms ? v->moved_ms : alone_ms;
         }
