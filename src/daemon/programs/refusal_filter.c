@@ -9,7 +9,7 @@ struct filter_job
     struct job job;
     struct nft_refusals table;
     unsigned n_addrs;
-    struct addr addrs[NFT_REFUSALS_ADDRESSES_MAX];
+    struct nft_refusals_address addrs[NFT_REFUSALS_ADDRESSES_MAX];
     int err;
 };
 
@@ -18,7 +18,7 @@ struct refusal_filter
     const struct context *context;
     void (*on_applied)(void *ud);
     void *ud;
-    uint64_t vips[VIPS_MAX / 64]; /* those of the last job */
+    struct filtered_vips vips; /* those of the last job */
     int logged_err;
     struct filter_job update;
 };
@@ -45,31 +45,37 @@ static void on_table_updated(void *ud)
 }
 
 static void collect_addresses(struct filter_job *update, const struct table *table,
-                              const uint64_t vips[VIPS_MAX / 64])
+                              const struct filtered_vips *vips)
 {
     bool is_group_wanted[GROUPS_MAX] = {false};
+    bool is_group_paused[GROUPS_MAX] = {false};
 
     FOR_VIPS(slot, vip, table) {
-        if (vip->group != SLOT_NONE && bitset_test(vips, slot)) {
+        if (vip->group != SLOT_NONE && bitset_test(vips->all, slot)) {
             is_group_wanted[vip->group] = true;
+            is_group_paused[vip->group] |= bitset_test(vips->paused, slot);
         }
     }
     update->n_addrs = 0;
     FOR_VIPS(slot, vip, table) {
-        bool is_wanted = bitset_test(vips, slot) || (vip->group != SLOT_NONE && is_group_wanted[vip->group]);
+        bool is_wanted =
+            bitset_test(vips->all, slot) || (vip->group != SLOT_NONE && is_group_wanted[vip->group]);
+        bool is_paused =
+            bitset_test(vips->paused, slot) || (vip->group != SLOT_NONE && is_group_paused[vip->group]);
         if (is_wanted && update->n_addrs < NFT_REFUSALS_ADDRESSES_MAX) {
-            update->addrs[update->n_addrs] = addr_without_zone(&vip->address.addr);
+            update->addrs[update->n_addrs] = (struct nft_refusals_address){
+                .addr = addr_without_zone(&vip->address.addr), .drops_syns = is_paused};
             update->n_addrs++;
         }
     }
 }
 
-void refusal_filter_set_vips(struct refusal_filter *filter, const uint64_t vips[VIPS_MAX / 64])
+void refusal_filter_set_vips(struct refusal_filter *filter, const struct filtered_vips *vips)
 {
-    if (refusal_filter_is_busy(filter) || memcmp(filter->vips, vips, sizeof filter->vips) == 0) {
+    if (refusal_filter_is_busy(filter) || memcmp(&filter->vips, vips, sizeof filter->vips) == 0) {
         return;
     }
-    memcpy(filter->vips, vips, sizeof filter->vips);
+    filter->vips = *vips;
     collect_addresses(&filter->update, filter->context->table, vips);
     filter->update.table.probed_port = filter->context->config->listen.port;
     worker_queue(filter->context->workers[WORKER_KERNEL], &filter->update.job);

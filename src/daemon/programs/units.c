@@ -7,12 +7,15 @@
 
 #include "daemon/programs/units.h"
 
+#include <assert.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
 #include "base/backoff.h"
 #include "daemon/programs/refusal_filter.h"
 #include "daemon/programs/unit_health.h"
+#include "daemon/timer.h"
+#include "table/fallback.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
 
@@ -27,6 +30,11 @@
 #define LISTEN_DELAY_MS 2000 /* A simple service is active before it listens. */
 #define MOVE_DELAY_MS 2000   /* A VIP whose units fail moves within this time, if it can. */
 #define FILTER_WAIT_MS 200   /* A stop waits this long at most for the refusal filter. */
+
+/* In a planned move, new connections are not accepted either while the units stop or start. This pause also
+ * affects other programs' ports, so it ends before a client repeats its SYN. */
+#define PAUSE_MAX_MS 950
+#define LAST_REQUESTS_MS 100 /* The pause begins this long before the stop. */
 
 static const struct backoff RETRY = {.first_ms = 1000, .max_delay_ms = 30000, .window_ms = 60000};
 
@@ -48,6 +56,8 @@ struct unit_list
     uint64_t active_since_ms;
     uint64_t stopping_since_ms;
     uint64_t transition_since_ms;
+    bool is_pause_due;
+    uint64_t paused_ms;   /* when the pause of new connections began */
     uint64_t unfailed_ms; /* when has_failed was last seen to be false */
     bool has_timed_out;
     struct unit_health health; /* has no checks unless all units are active */
@@ -79,6 +89,7 @@ struct units
 {
     const struct context *context;
     struct refusal_filter *filter;
+    struct timer poll_timer;
     uint64_t started_ms;
     uint64_t table_changed; /* table->changed when `set` was built */
     struct unit_set set;
@@ -95,7 +106,7 @@ struct units
     struct unit_message message;
 };
 
-static void on_filter_applied(void *ud)
+static void poll_units(void *ud)
 {
     units_poll(ud);
 }
@@ -105,8 +116,9 @@ struct units *units_new(const struct context *context)
     struct units *units = daemon_alloc(sizeof *units);
 
     units->context = context;
-    units->filter = refusal_filter_new(context, on_filter_applied, units);
+    units->filter = refusal_filter_new(context, poll_units, units);
     units->started_ms = daemon_now_ms();
+    timer_init(&units->poll_timer, context, units);
     return units;
 }
 
@@ -144,6 +156,13 @@ static struct unit_list *find_unit_list_of_vip(struct unit_set *set, int slot)
 
 /* ---------------------------------------------------- Building the set of units from the replicated table */
 
+/* Returns whether the VIP's last move was planned, or undoes a planned one. */
+static bool is_moving_as_planned(const struct vip *vip)
+{
+    return vip->owner != SLOT_NONE &&
+           (reason_is_planned(vip->reason) || fallback_get_trial_origin(vip) != SLOT_NONE);
+}
+
 /* Appends a VIP and its units to units->set. What units->previous_set knows about them is kept. */
 static void add_units_of_vip(struct units *units, int slot, const struct vip *vip)
 {
@@ -175,6 +194,8 @@ static void add_units_of_vip(struct units *units, int slot, const struct vip *vi
     if (list.moved != vip->moved) {
         list.moved = vip->moved;
         list.transition_since_ms = 0;
+        list.is_pause_due = previous_list != NULL && is_moving_as_planned(vip);
+        list.paused_ms = 0;
         list.has_failed = false;
         list.n_failed_starts = 0;
         list.is_recovering = false;
@@ -362,9 +383,15 @@ static bool is_in_transition(const struct units *units, const struct unit_list *
     return list->active_since_ms == 0 || now_ms < list->active_since_ms + LISTEN_DELAY_MS;
 }
 
+static void poll_again_at(struct units *units, uint64_t at_ms, uint64_t now_ms)
+{
+    assert(at_ms > now_ms);
+    timer_start_unless_due_sooner(&units->poll_timer, poll_units, at_ms - now_ms);
+}
+
 static void update_refusal_filter(struct units *units)
 {
-    uint64_t vips[VIPS_MAX / 64] = {0};
+    struct filtered_vips vips = {0};
 
     FOR_FIRST(list, units->set.lists, units->set.n_lists) {
         uint64_t now_ms = daemon_now_ms();
@@ -378,16 +405,38 @@ static void update_refusal_filter(struct units *units)
         if (list->transition_since_ms == 0) {
             list->transition_since_ms = now_ms;
         }
-        bitset_assign(vips, list->slot, now_ms < list->transition_since_ms + TRANSITION_MAX_MS);
+        bitset_assign(vips.all, list->slot, now_ms < list->transition_since_ms + TRANSITION_MAX_MS);
+        if (list->paused_ms != 0 && now_ms < list->paused_ms + PAUSE_MAX_MS) {
+            bitset_assign(vips.paused, list->slot, true);
+            poll_again_at(units, list->paused_ms + PAUSE_MAX_MS, now_ms);
+        }
     }
-    refusal_filter_set_vips(units->filter, vips);
+    refusal_filter_set_vips(units->filter, &vips);
 }
 
-/* Returns whether the VIP's running units should not be stopped yet, because clients would be refused. */
-static bool awaits_refusal_filter(const struct units *units, const struct unit_list *list)
+/* Stops accepting the VIP's new connections, once in each planned move. */
+static void begin_pause_if_due(struct unit_list *list)
 {
-    return list->active_since_ms != 0 && !list->is_recovering && refusal_filter_is_busy(units->filter) &&
-           daemon_now_ms() < list->transition_since_ms + FILTER_WAIT_MS;
+    if (list->is_pause_due) {
+        list->is_pause_due = false;
+        list->paused_ms = daemon_now_ms();
+        list->transition_since_ms = list->paused_ms;
+    }
+}
+
+/* Prepares the stop of a VIP's running units. Returns whether it must wait, because clients would fail. */
+static bool delay_stop_for_clients(struct units *units, struct unit_list *list)
+{
+    if (list->active_since_ms == 0 || list->is_recovering) {
+        return false;
+    }
+    begin_pause_if_due(list);
+    uint64_t now_ms = daemon_now_ms();
+    if (list->paused_ms != 0 && now_ms < list->paused_ms + LAST_REQUESTS_MS) {
+        poll_again_at(units, list->paused_ms + LAST_REQUESTS_MS, now_ms);
+        return true;
+    }
+    return refusal_filter_is_busy(units->filter) && now_ms < list->transition_since_ms + FILTER_WAIT_MS;
 }
 
 /* ---------------------------------------------------------------- Deciding which units must run or stop */
@@ -539,11 +588,15 @@ static void update_units_that_should_run(struct units *units, struct unit_list *
 {
     list->stopping_since_ms = 0;
     list->has_timed_out = false;
+    if (context_owns_vip(units->context, &units->context->table->vips[list->slot])) {
+        begin_pause_if_due(list);
+    }
     if (!start_units_in_order(units, list)) {
         list->active_since_ms = 0;
         list->health = (struct unit_health){0};
         return;
     }
+    list->paused_ms = 0;
     enum unit_verdict verdict = update_health(units, list);
     if (verdict == UNIT_VERDICT_NEVER_PASSED) {
         /* The units keep running for a while, because the application may only be slow. */
@@ -605,7 +658,7 @@ static bool update_desired_unit_states_of_vip(struct units *units, struct unit_l
         return false;
     }
     bool has_lease = core_is_leased(core, now);
-    if (has_lease && awaits_refusal_filter(units, list)) {
+    if (has_lease && delay_stop_for_clients(units, list)) {
         return false;
     }
     return update_units_that_should_stop(units, list, has_lease);
@@ -648,6 +701,7 @@ void units_poll(struct units *units)
         struct unit_list *list = &units->set.lists[i];
         report_unit_state_to_core(units, list, update_desired_unit_states_of_vip(units, list, daemon_now()));
     }
+    update_refusal_filter(units); /* A pause may have begun or ended. */
     send_desired_unit_states_if_changed(units, core_get_lease_end(units->context->core, daemon_now()));
 }
 

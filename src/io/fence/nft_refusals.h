@@ -2,7 +2,8 @@
 #define VIPD_IO_FENCE_NFT_REFUSALS_H
 
 /* An nftables table that drops the TCP resets with which this host refuses new connections to some addresses.
- * The clients then repeat their SYN. The table belongs to a socket, so it cannot outlast the daemon. */
+ * It can also drop the SYNs themselves. The clients then repeat their SYN. The table belongs to a socket, so
+ * it cannot outlast the daemon. */
 
 #include "base/addr.h"
 #include "base/base.h"
@@ -10,6 +11,12 @@
 #define NFT_REFUSALS_ADDRESSES_MAX 256
 
 struct nl_sock;
+
+struct nft_refusals_address
+{
+    struct addr addr;
+    bool drops_syns; /* Other hosts cannot connect even to a port on which something listens. */
+};
 
 /* The caller initialises this struct with zeros, and sets the port. One thread at a time may use it. */
 struct nft_refusals
@@ -20,7 +27,8 @@ struct nft_refusals
 
 /* Replaces the addresses, and deletes the table if there are none. The call may block. Returns 0, or a
  * negative errno after which there is no table. */
-NODISCARD int nft_refusals_set_addresses(struct nft_refusals *refusals, const struct addr *addrs, unsigned n);
+NODISCARD int nft_refusals_set_addresses(struct nft_refusals *refusals,
+                                         const struct nft_refusals_address *addrs, unsigned n);
 
 /* Deletes the table, if there is one. */
 void nft_refusals_close(struct nft_refusals *refusals);

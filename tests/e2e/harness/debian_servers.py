@@ -84,6 +84,14 @@ class SteadyClient:
         self.ended = threading.Event()
         self.thread = threading.Thread(target=kernel.inside, args=(netns, self._connect_steadily))
 
+    def _classify_reply(self, reply):
+        if reply.startswith(self.server.reply):
+            return "served"
+        if not reply:
+            return "connected, closed"
+        state = re.search(rb"the database system is ([a-z ]+)", reply)
+        return f"told to wait, {state[1].decode()}" if state else f"rejected, {reply[:100]!r}"
+
     def _connect(self):
         start = time.monotonic()
         stage = "not connected"
@@ -91,7 +99,7 @@ class SteadyClient:
             with socket.create_connection((self.address, self.server.port), CLIENT_TIMEOUT_S) as connection:
                 stage = "connected"
                 connection.sendall(self.server.request)
-                outcome = "served" if connection.recv(4096).startswith(self.server.reply) else "connected, rejected"
+                outcome = self._classify_reply(connection.recv(4096))
         except OSError as error:
             outcome = f"{stage}, {type(error).__name__}"
         return outcome, time.monotonic() - start

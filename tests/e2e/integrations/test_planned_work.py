@@ -43,11 +43,13 @@ def wait_for_more_attempts(client):
     wait_until(lambda: len(client.attempts) >= n_wanted, PATIENCE_S, "the client has gone on for a second")
 
 
-def assert_all_connected(client):
-    """A move ends the requests that are under way, and a server may reject some while it starts or stops. Those must be few."""
+def assert_all_served(client, n_resets_max):
+    """A VIP without units moves at once, so each move may reset the one request that is under way."""
     outcomes = client.count_outcomes()
-    assert not any(outcome.startswith("not connected") for outcome in outcomes), outcomes
-    assert len(client.attempts) - outcomes["served"] < CONNECTIONS_PER_S, outcomes
+    assert outcomes.pop("connected, ConnectionResetError", 0) <= n_resets_max, str(client)
+    # PostgreSQL itself gives this reply if it has not finished its start after a second.
+    assert outcomes.pop("told to wait, starting up", 0) < CONNECTIONS_PER_S / 2, str(client)
+    assert set(outcomes) == {"served"}, str(client)
 
 
 def run_maintenance(host, script, *options):
@@ -93,8 +95,8 @@ def test_maintenance_keeps_clients_served_and_stops_at_the_node_that_it_breaks(k
 
         assert ["typing error" in host.path(server.config).read_text() for host in (a, b)] == [True, False]
         assert set(afterwards.count_outcomes()) == {"served"}
-        assert_all_connected(during_good)
-        assert_all_connected(during_bad)
+        assert_all_served(during_good, n_resets_max=0 if follows_vip else 2)
+        assert_all_served(during_bad, n_resets_max=0 if follows_vip else 1)
 
 
 @pytest.mark.parametrize("timing", ["auto", "wan"])
@@ -120,4 +122,4 @@ def test_reboot_of_the_owner_refuses_no_client_in_the_tutorials_setup(timing, sa
                 host.wait_booted()
                 wait_redundant(c)
         say(f"two reboots of the owner, timing {timing}: {client}")
-        assert_all_connected(client)
+        assert_all_served(client, n_resets_max=2)

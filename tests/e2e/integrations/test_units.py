@@ -195,6 +195,18 @@ def test_clients_are_refused_only_once_the_unit_has_started(scene):
     wait_until(lambda: not has_filter("a"), PATIENCE_S, "a has removed its filter")
 
 
+def test_another_programs_port_is_served_during_a_slow_stop(scene):
+    def connect():
+        socket.create_connection((VIP, 81), timeout=20).close()
+
+    scene.add_vip_on_a()
+    scene.a.write("/root/app.slow-stop", "")
+    with kernel.inside(scene.a.node.netns, lambda: socket.create_server(("", 81))):
+        scene.c.vipctl("vip", "move", "web", "--to", "b")
+        wait_until(lambda: ("a", "app", "stopping", True) in scene.read_events(), PATIENCE_S, "app is being stopped")
+        kernel.inside(scene.cluster.client, connect)
+
+
 def test_wait_returns_only_when_the_unit_is_active(scene):
     scene.add_vip_on_a()
     scene.b.write("/root/app.slow-start", "")
