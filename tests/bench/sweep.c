@@ -1,5 +1,5 @@
 /*
- * Who has them now: many addresses (IPv4), asked from outside until the last one answers from where it should.
+ * Who has them now: many addresses of either family, asked from outside until the last one answers from where it should.
  *
  *   sweep DEV MAC[,MAC...]     the hardware addresses of the nodes that can have the addresses
  *
@@ -15,10 +15,13 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <ifaddrs.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
+#include <netinet/icmp6.h>
 #include <netinet/ip.h>
+#include <netinet/ip6.h>
 #include <netinet/ip_icmp.h>
 #include <poll.h>
 #include <stdbool.h>
@@ -42,7 +45,8 @@ enum {
 
 struct vip
 {
-    uint32_t address; /* network order */
+    uint8_t address[16];
+    size_t size; /* 4 or 16 */
     bool done;
     double after_ms;
 };
@@ -53,6 +57,7 @@ static struct sweep
     struct sockaddr_ll to;
     uint8_t mac[6];
     uint32_t own; /* this host's address, network order */
+    struct in6_addr own6;
     uint8_t nodes[NODES_MAX][6];
     unsigned n_nodes;
     struct vip vips[VIPS_MAX];
@@ -76,21 +81,21 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static uint32_t slot_of(uint32_t address)
+static uint32_t slot_of(const uint8_t *address, size_t size)
 {
-    uint32_t slot = address * 2654435761u >> 16;
-    while (s.table[slot] != 0 && s.vips[s.table[slot] - 1].address != address) {
+    uint32_t tail;
+    memcpy(&tail, address + size - sizeof tail, sizeof tail);
+    uint32_t slot = ntohl(tail) * 2654435761u >> 16;
+    while (s.table[slot] != 0 && memcmp(s.vips[s.table[slot] - 1].address, address, size) != 0) {
         slot = (slot + 1) % TABLE;
     }
     return slot;
 }
 
 /* The awaited address of these bytes, or NULL. */
-static struct vip *awaited(const uint8_t *bytes)
+static struct vip *awaited(const uint8_t *bytes, size_t size)
 {
-    uint32_t address;
-    memcpy(&address, bytes, 4);
-    unsigned at = s.table[slot_of(address)];
+    unsigned at = s.table[slot_of(bytes, size)];
     return at == 0 || s.vips[at - 1].done ? NULL : &s.vips[at - 1];
 }
 
@@ -107,21 +112,47 @@ static uint16_t checksum(const void *data, size_t n)
     return htons((uint16_t)~sum);
 }
 
-static void ask(const struct vip *vip, const uint8_t *node)
+/* These two functions write an echo request, and return its size. */
+static size_t build_ipv4_echo(const struct vip *vip, uint8_t *packet)
 {
-    uint8_t frame[14 + 20 + 8] = {0};
     struct iphdr ip = {.version = 4, .ihl = 5, .ttl = 64, .protocol = IPPROTO_ICMP, .saddr = s.own};
     struct icmphdr icmp = {.type = ICMP_ECHO, .un.echo = {.id = htons(IDENTIFIER)}};
-    memcpy(frame, node, 6);
-    memcpy(frame + 6, s.mac, 6);
-    frame[12] = 8;
-    ip.tot_len = htons(28);
-    ip.daddr = vip->address;
+    ip.tot_len = htons(sizeof ip + sizeof icmp);
+    memcpy(&ip.daddr, vip->address, sizeof ip.daddr);
     ip.check = checksum(&ip, sizeof ip);
     icmp.checksum = checksum(&icmp, sizeof icmp);
-    memcpy(frame + 14, &ip, sizeof ip);
-    memcpy(frame + 34, &icmp, sizeof icmp);
-    (void)!sendto(s.fd, frame, sizeof frame, MSG_DONTWAIT, (struct sockaddr *)&s.to, sizeof s.to); /* asked again */
+    memcpy(packet, &ip, sizeof ip);
+    memcpy(packet + sizeof ip, &icmp, sizeof icmp);
+    return sizeof ip + sizeof icmp;
+}
+
+static size_t build_ipv6_echo(const struct vip *vip, uint8_t *packet)
+{
+    struct
+    {
+        struct ip6_hdr ip;
+        struct icmp6_hdr icmp;
+    } echo = {.ip.ip6_src = s.own6, .icmp.icmp6_type = ICMP6_ECHO_REQUEST};
+    memcpy(&echo.ip.ip6_dst, vip->address, sizeof echo.ip.ip6_dst);
+    echo.icmp.icmp6_id = htons(IDENTIFIER);
+    echo.ip.ip6_plen = htons(sizeof echo.icmp);
+    echo.ip.ip6_hlim = IPPROTO_ICMPV6; /* At this point the header has the same sum as the pseudo-header. */
+    echo.icmp.icmp6_cksum = checksum(&echo, sizeof echo);
+    echo.ip.ip6_vfc = 6 << 4;
+    echo.ip.ip6_nxt = IPPROTO_ICMPV6;
+    memcpy(packet, &echo, sizeof echo);
+    return sizeof echo;
+}
+
+static void ask(const struct vip *vip, const uint8_t *node)
+{
+    uint8_t frame[ETH_HLEN + sizeof(struct ip6_hdr) + sizeof(struct icmp6_hdr)];
+    uint16_t type = htons(vip->size == 4 ? ETH_P_IP : ETH_P_IPV6);
+    size_t size = vip->size == 4 ? build_ipv4_echo(vip, frame + ETH_HLEN) : build_ipv6_echo(vip, frame + ETH_HLEN);
+    memcpy(frame, node, 6);
+    memcpy(frame + 6, s.mac, 6);
+    memcpy(frame + 12, &type, sizeof type);
+    (void)!sendto(s.fd, frame, ETH_HLEN + size, MSG_DONTWAIT, (struct sockaddr *)&s.to, sizeof s.to); /* asked again */
     s.asked++;
 }
 
@@ -141,24 +172,39 @@ static void tell_done(void)
     s.awaiting = false;
 }
 
-static void hear(const uint8_t *frame, size_t n)
+static void handle_announcement(const struct vip *vip, const uint8_t *node)
 {
-    struct vip *vip;
-    int type = frame[12] << 8 | frame[13];
-    if (n < 42 || memcmp(frame + 6, s.mac, 6) == 0 || memcmp(frame + 6, s.not, 6) == 0) {
-        return;
+    s.heard = now_ns();
+    if (vip != NULL) {
+        ask(vip, node);
     }
-    if (type == ETH_P_ARP && memcmp(frame + 28, frame + 38, 4) == 0) {
-        s.heard = now_ns();
-        if ((vip = awaited(frame + 28)) != NULL) {
-            ask(vip, frame + 6);
-        }
-    } else if (type == ETH_P_IP && frame[23] == IPPROTO_ICMP && frame[34] == ICMP_ECHOREPLY &&
-               (frame[38] << 8 | frame[39]) == IDENTIFIER && (vip = awaited(frame + 26)) != NULL) {
+}
+
+static void handle_echo_reply(struct vip *vip, const uint8_t *icmp)
+{
+    if (vip != NULL && (icmp[4] << 8 | icmp[5]) == IDENTIFIER) {
         s.heard = now_ns();
         vip->after_ms = (double)(int64_t)(s.heard - s.start) / 1e6;
         vip->done = true;
         s.left--;
+    }
+}
+
+static void hear(const uint8_t *frame, size_t n)
+{
+    int type = frame[12] << 8 | frame[13];
+    if (n < 42 || memcmp(frame + 6, s.mac, 6) == 0 || memcmp(frame + 6, s.not, 6) == 0) {
+        return;
+    }
+    bool is_icmpv6 = type == ETH_P_IPV6 && n >= 62 && frame[20] == IPPROTO_ICMPV6;
+    if (type == ETH_P_ARP && memcmp(frame + 28, frame + 38, 4) == 0) {
+        handle_announcement(awaited(frame + 28, 4), frame + 6);
+    } else if (type == ETH_P_IP && frame[23] == IPPROTO_ICMP && frame[34] == ICMP_ECHOREPLY) {
+        handle_echo_reply(awaited(frame + 26, 4), frame + 34);
+    } else if (is_icmpv6 && n >= 78 && frame[54] == ND_NEIGHBOR_ADVERT) {
+        handle_announcement(awaited(frame + 62, 16), frame + 6);
+    } else if (is_icmpv6 && frame[54] == ICMP6_ECHO_REPLY) {
+        handle_echo_reply(awaited(frame + 22, 16), frame + 54);
     }
 }
 
@@ -198,12 +244,13 @@ static bool parse_mac(const char *text, uint8_t *mac)
 
 static void add(const char *text)
 {
-    struct vip vip = {0};
-    if (s.n == VIPS_MAX || inet_pton(AF_INET, text, &vip.address) != 1) {
+    bool is_ipv6 = strchr(text, ':') != NULL;
+    struct vip vip = {.size = is_ipv6 ? 16 : 4};
+    if (s.n == VIPS_MAX || inet_pton(is_ipv6 ? AF_INET6 : AF_INET, text, vip.address) != 1) {
         errno = EINVAL;
         die(text);
     }
-    uint32_t slot = slot_of(vip.address);
+    uint32_t slot = slot_of(vip.address, vip.size);
     s.vips[s.n++] = vip;
     s.table[slot] = (uint16_t)s.n;
 }
@@ -281,6 +328,21 @@ static void open_packet(const char *dev)
     setsockopt(s.fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size);
 }
 
+static void find_own_ipv6_address(const char *dev)
+{
+    struct ifaddrs *all;
+    if (getifaddrs(&all) < 0) {
+        die(dev);
+    }
+    for (const struct ifaddrs *one = all; one != NULL; one = one->ifa_next) {
+        const struct sockaddr_in6 *address = (const struct sockaddr_in6 *)one->ifa_addr;
+        if (address != NULL && address->sin6_family == AF_INET6 && address->sin6_scope_id == 0 && strcmp(one->ifa_name, dev) == 0) {
+            s.own6 = address->sin6_addr;
+        }
+    }
+    freeifaddrs(all);
+}
+
 int main(int argc, char **argv)
 {
     if (argc != 3) {
@@ -288,6 +350,7 @@ int main(int argc, char **argv)
         return 2;
     }
     open_packet(argv[1]);
+    find_own_ipv6_address(argv[1]);
     for (char *mac = strtok(argv[2], ","); mac != NULL && s.n_nodes < NODES_MAX; mac = strtok(NULL, ",")) {
         if (!parse_mac(mac, s.nodes[s.n_nodes++])) {
             errno = EINVAL;

@@ -1,0 +1,57 @@
+"""Measures how much longer a failover takes with ten times as many VIPs, in both address families.
+
+One node holds all VIPs and is cut off. The time ends when the last VIP answers the client from the other node."""
+
+import time
+
+from statistics import median
+
+from programs import clusters
+from scale import BATCH_S, SETTLE_S, Sweep, told
+
+SIZES = {4: (500, 5000), 6: (300, 3000)}
+ROUNDS = 5
+TARGET_RATIO = 1.5
+ANNOUNCEMENTS_S = 6  # After this time, the previous move's announcements are over.
+
+
+def wait_until_held(cluster, count):
+    clusters.wait_until(lambda: cluster["c"].vipctl("status")["vips"]["held"] == count, SETTLE_S, "all VIPs are held")
+
+
+def measure_failover(cluster, sweep, vips):
+    """Returns the milliseconds until all VIPs answer, and until all are held."""
+    owner = next(node for node in cluster if node.has(vips[0]))
+    time.sleep(ANNOUNCEMENTS_S)
+    start = time.monotonic()
+    answer_ms = sweep.time(lambda: owner.carry(False), away_from=owner)[2]
+    wait_until_held(cluster, len(vips))
+    held_ms = (time.monotonic() - start) * 1000
+    owner.carry(True)
+    cluster.wait_formed(timeout=SETTLE_S)
+    return answer_ms, held_ms
+
+
+def measure_size(family, count, rounds):
+    with clusters.Cluster(3) as cluster:
+        vips = [(cluster.vip4 if family == 4 else cluster.vip6)(number) for number in range(count)]
+        cluster.start().wait_formed()
+        told(cluster["c"], "drain", "b")
+        told(cluster["c"], "vip", "add", *vips, "--nodes", "a,b", "--no-probe", "--timeout", f"{BATCH_S - 20}s")
+        wait_until_held(cluster, count)
+        told(cluster["c"], "undrain", "b")
+        sweep = Sweep(cluster, [vip.split("/")[0] for vip in vips])
+        try:
+            answers, holds = zip(*(measure_failover(cluster, sweep, vips) for _ in range(rounds)))
+        finally:
+            sweep.close()
+    return {"family": family, "vips": count, "rounds": rounds, "median_ms": median(answers), "worst_ms": max(answers),
+            "held_ms": median(holds)}  # fmt: skip
+
+
+def measure(rounds=ROUNDS):
+    rows = []
+    for family, sizes in SIZES.items():
+        few, many = (measure_size(family, count, rounds) for count in sizes)
+        rows += [few, many | {"ratio": many["median_ms"] / few["median_ms"], "target": TARGET_RATIO}]
+    return rows
