@@ -346,6 +346,8 @@ struct core
         time_ns adopt_by;            /* what an earlier run left is kept until then (N4); 0 = not */
         uint64_t present[BIT_WORDS]; /* VIP slots whose address is in the kernel, or may be there at any moment: */
         uint64_t late[BIT_WORDS];    /* ... its addition is under way */
+        uint64_t interim[BIT_WORDS]; /* These VIPs are `late`, but answer by an interim route and are announced. */
+        uint32_t n_interim;
         bool waits;                  /* as the last event had it */
         bool awaits_fence;           /* The node has applied its log, but has not attached its packet fence yet (N7). */
         bool has_unreported_errors;  /* from the last event */

@@ -140,6 +140,7 @@ struct event
             struct addr addr;
             bool present;
             bool late;   /* the addition is under way: `present` means that it may be there at any moment. Another one tells the end */
+            bool interim; /* With `late`: the VIP already answers, by an interim route. */
             bool failed; /* the addition or removal failed; `present` still tells what the kernel has */
             uint16_t error; /* errno, where the kernel refused the addition; else 0 */
             bool more;   /* another EV_KERNEL follows at once: decide nothing yet */

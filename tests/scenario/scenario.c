@@ -49,7 +49,7 @@ static const char *WORDS =
     "          index=N leader=NODE reach=VIP:WORD]  from another node; `table` = as a good node would say now\n"
     "asked VIP WORD                  this node asked it as a client does: unknown answered silent no-neighbour filtered no-route alone other-mac no-arp\n"
     "answer NODE acked|refused [seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table except=VIP+VIP]\n"
-    "kernel ADDR present|gone [failed] [refused] [late]   refused: EINVAL; late: the addition is under way\n"
+    "kernel ADDR present|gone [failed] [refused] [late] [interim]   refused: EINVAL; late: the addition is under way; interim: a route answers\n"
     "foreign ADDR [MAC]              another host claims it; without a MAC: another node of the cluster\n"
     "probed VIP silent|failed        nobody answered the last probe of it, or nothing was asked\n"
     "hooked VIP before-take|before-release|attach|verify [failed]   such a program has ended\n"
@@ -940,7 +940,8 @@ static void do_kernel(char **words, int n)
         fail("'%s' is not an address", words[0]);
     }
     event.kernel.present = !strcmp(words[1], "present");
-    event.kernel.late = flag(words, n, "late");
+    event.kernel.interim = flag(words, n, "interim");
+    event.kernel.late = event.kernel.interim || flag(words, n, "late");
     event.kernel.error = flag(words, n, "refused") ? EINVAL : 0;
     event.kernel.failed = event.kernel.error || flag(words, n, "failed");
     step(&event);
@@ -1105,6 +1106,7 @@ static void describe(const struct pile *p, char *buf, size_t size)
         for (unsigned i = 0; i < a->heartbeat.lacks.n && used < (int)size; i++) {
             used += snprintf(buf + used, size - (size_t)used, " lacks=%s", table->vips[a->heartbeat.lacks.vips[i]].name);
         }
+        snprintf(buf + strlen(buf), size - strlen(buf), " n-held=%u waits=%d", a->heartbeat.n_held, a->heartbeat.waits);
         describe_partial(&a->heartbeat.partial, buf + strlen(buf), size - strlen(buf));
         break;
     }

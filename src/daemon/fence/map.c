@@ -190,6 +190,11 @@ void fence_map_prepare_address(struct fence_map *map, int slot)
     }
 }
 
+void fence_map_prepare_interim_route(struct fence_map *map, int slot)
+{
+    tell_kernel_has(map, slot, FENCE_KERNEL_HAS);
+}
+
 void fence_map_address_changed(struct fence_map *map, const struct addr *addr)
 {
     int slot = table_vip_by_addr(get_table(map), addr);

@@ -54,6 +54,9 @@ void fence_map_follow_interfaces(struct fence_map *map);
 /* Records in the fence's map that the VIP's address is about to be added to an interface. */
 void fence_map_prepare_address(struct fence_map *map, int slot);
 
+/* Records that the VIP is about to get an interim route, which does not expire as an address does. */
+void fence_map_prepare_interim_route(struct fence_map *map, int slot);
+
 /* Updates the map after this daemon or another program has added or removed the address. */
 void fence_map_address_changed(struct fence_map *map, const struct addr *addr);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "daemon/timer.h"
+#include "daemon/vip/interim.h"
 #include "io/net/announce.h"
 #include "table/arbiter.h"
 #include "table/vmac.h"
@@ -37,10 +38,13 @@ struct addresses
     const struct addresses_ops *ops;
     void *ud;
     struct announce *announce;
+    struct interim *interim;
     struct timer renew_timer;
     int next_renewed_slot;        /* The next batch of renewals begins at this VIP. */
     uint32_t shortest_lifetime_s; /* the shortest lifetime given since the current round of renewals began */
     struct netlink_item batch[BATCH_MAX];
+    /* The core may start another batch while it gets the results of this one. */
+    struct netlink_item background_batch[INTERIM_BATCH_MAX];
 };
 
 /* ---------------------------------------------------------------- The interface and form of an address
@@ -446,6 +450,10 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
     if (!link) {
         return NETLINK_FORM_CORRECT;
     }
+    if (netlink_has_interim_route(context->netlink, context_vip_addr(context, slot)) &&
+        mirror_find(netlink_mirror(context->netlink), context_vip_addr(context, slot)) == NULL) {
+        return NETLINK_FORM_CORRECT; /* The address has yet to be added. */
+    }
     if (own_report_awaits_fence(addresses->deps.own_report)) {
         return NETLINK_FORM_CORRECT; /* A correction would renew the address, which rule N7 forbids. */
     }
@@ -474,30 +482,30 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
 
 /* ------------------------------------------ Adding and removing addresses for the ownership state machine */
 
-/* Adds the addresses of `n` actions to the kernel. Returns how many were handled within BATCH_BUDGET_MS. */
-static int add_address_batch(struct addresses *addresses, const struct action *actions, int n)
+/* Adds the addresses of `n` VIPs to the kernel. Returns how many were handled within BATCH_BUDGET_MS. */
+static int add_address_batch(struct addresses *addresses, const uint16_t *slots, int n,
+                             struct netlink_item *batch)
 {
-    struct netlink_item *batch = addresses->batch;
     int interface_errors[BATCH_MAX] = {0};
 
     addresses->ops->batch_begins(addresses->ud);
     for (int i = 0; i < n; i++) {
-        adopt_drop_form(addresses->deps.adopt, actions[i].vip);
-        interface_errors[i] = prepare_interface(addresses, actions[i].vip, &batch[i]);
-        fence_map_prepare_address(addresses->deps.map, actions[i].vip);
-        addresses->ops->before_add(addresses->ud, actions[i].vip);
+        adopt_drop_form(addresses->deps.adopt, slots[i]);
+        interface_errors[i] = prepare_interface(addresses, slots[i], &batch[i]);
+        fence_map_prepare_address(addresses->deps.map, slots[i]);
+        addresses->ops->before_add(addresses->ud, slots[i]);
     }
     int n_done =
         netlink_add(addresses->context->netlink, batch, n, grant_lifetime_s(addresses), BATCH_BUDGET_MS);
     for (int i = 0; i < n_done; i++) {
         if (batch[i].result == NETLINK_FOREIGN) {
-            replace_address(addresses, actions[i].vip, &batch[i]);
+            replace_address(addresses, slots[i], &batch[i]);
         }
         if (interface_errors[i] != 0) {
             batch[i].result = interface_errors[i];
         }
         if (batch[i].result == 0) {
-            addresses->ops->after_add(addresses->ud, actions[i].vip);
+            addresses->ops->after_add(addresses->ud, slots[i]);
         }
     }
     return n_done;
@@ -537,12 +545,10 @@ static void report_address_result(struct addresses *addresses, const struct netl
 {
     const struct context *context = addresses->context;
     const struct addr *addr = &item->address.addr;
-    struct event event = {.type = EV_KERNEL,
-                          .kernel = {.addr = *addr,
-                                     .late = netlink_comes(context->netlink, addr),
-                                     .present = netlink_has(context->netlink, addr)}};
+    struct event event = interim_make_kernel_event(context->netlink, addr);
+    bool is_overdue = netlink_comes(context->netlink, addr);
 
-    if (item->result == REQUESTER_BUSY || (item->result == REQUESTER_LATE && !event.kernel.late)) {
+    if (item->result == REQUESTER_BUSY || (item->result == REQUESTER_LATE && !is_overdue)) {
         /*
          * The outcome is unknown. The ownership state machine repeats the action when the requester thread
          * is free again.
@@ -560,13 +566,81 @@ static void report_address_result(struct addresses *addresses, const struct netl
     } else if (is_addition && item->result == 0) {
         own_report_clear_kernel_error(addresses->deps.own_report, addr, true);
     }
-    if (item->result != 0 && !event.kernel.late) {
+    if (item->result != 0 && !is_overdue) {
         const char *error =
             item->result < 0 ? kernel_reason_to_string(&item->reason, item->result) : "no such interface";
         log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", is_addition ? "add" : "remove",
                   PREFIX_TEXT(&item->address), item->dev, error);
     }
     context_post_result(context, &event);
+}
+
+/* Adds the addresses of VIPs that have interim routes; see interim_add_addresses_fn. */
+static int add_addresses_in_background(void *ud, const uint16_t *slots, int n)
+{
+    struct addresses *addresses = ud;
+    int n_done = add_address_batch(addresses, slots, n, addresses->background_batch);
+
+    FOR_FIRST(item, addresses->background_batch, n_done) {
+        if (item->result != 0 && !requester_is_overdue_or_busy(item->result)) {
+            /* If the route stays, the next pass tries both again. */
+            (void)!netlink_del_interim_routes(addresses->context->netlink, item, 1, 0);
+        }
+        report_address_result(addresses, item, true);
+    }
+    return n_done;
+}
+
+/* Gives interim routes to those of `n` VIPs that can use one, within BATCH_BUDGET_MS. Leaves the VIPs that
+ * need their address instead at the front of `slots`, and returns their number. */
+static int add_interim_routes(struct addresses *addresses, uint16_t *slots, int n)
+{
+    const struct context *context = addresses->context;
+    uint16_t routed[BATCH_MAX] = {0};
+    uint8_t mac[MAC_SIZE];
+    int n_routed = 0;
+    int n_left = 0;
+
+    for (int i = 0; i < n; i++) {
+        uint16_t slot = slots[i];
+        if (!interim_suits_vip(addresses->interim, slot)) {
+            slots[n_left++] = slot;
+            continue;
+        }
+        fence_map_prepare_interim_route(addresses->deps.map, slot);
+        addresses->batch[n_routed] =
+            make_address_request(addresses, slot, core_link_for(context->core, slot), mac);
+        routed[n_routed++] = slot;
+    }
+    int n_done = netlink_add_interim_routes(context->netlink, addresses->batch, n_routed, BATCH_BUDGET_MS);
+    for (int i = 0; i < n_routed; i++) {
+        const struct addr *addr = &addresses->batch[i].address.addr;
+        if (netlink_has_interim_route(context->netlink, addr)) {
+            const struct event event = interim_make_kernel_event(context->netlink, addr);
+            addresses->ops->after_add(addresses->ud, routed[i]); /* Replies may need a route or a rule. */
+            context_post_result(context, &event);
+            continue;
+        }
+        fence_map_address_changed(addresses->deps.map, addr);
+        if (i < n_done) {
+            slots[n_left++] = routed[i];
+        }
+    }
+    return n_left;
+}
+
+/* Executes `n` additions. Returns how many items of addresses->batch have a result to report. */
+static int execute_additions(struct addresses *addresses, const struct action *actions, int n)
+{
+    uint16_t slots[BATCH_MAX] = {0};
+
+    for (int i = 0; i < n; i++) {
+        slots[i] = actions[i].vip;
+    }
+    if (interim_begin_additions(addresses->interim, n)) {
+        n = add_interim_routes(addresses, slots, n);
+    }
+    return add_address_batch(addresses, slots, n, addresses->batch);
 }
 
 unsigned addresses_execute_actions(struct addresses *addresses, const struct action *actions,
@@ -582,7 +656,7 @@ unsigned addresses_execute_actions(struct addresses *addresses, const struct act
     if (!is_addition) {
         n_done = remove_address_batch(addresses, actions, (int)n);
     } else if (!context_is_stopping(addresses->context)) {
-        n_done = add_address_batch(addresses, actions, (int)n);
+        n_done = execute_additions(addresses, actions, (int)n);
     }
     FOR_FIRST(item, addresses->batch, n_done) {
         report_address_result(addresses, item, is_addition);
@@ -601,12 +675,14 @@ struct addresses *addresses_new(const struct context *context, const struct addr
     addresses->deps = *deps;
     addresses->ops = ops;
     addresses->ud = ud;
+    addresses->interim = interim_new(context, deps->fence, add_addresses_in_background, addresses);
     timer_init(&addresses->renew_timer, context, addresses);
     return addresses;
 }
 
 void addresses_free(struct addresses *addresses)
 {
+    interim_free(addresses->interim);
     free(addresses);
 }
 

@@ -23,7 +23,7 @@ struct addresses_ops
     void (*batch_begins)(void *ud);
     /* The address of this VIP is about to be added. */
     void (*before_add)(void *ud, int slot);
-    /* The kernel has accepted the address of this VIP. */
+    /* The kernel has accepted the address or the interim route of this VIP. */
     void (*after_add)(void *ud, int slot);
     /* This address is about to be removed. */
     void (*before_remove)(void *ud, const struct addr *addr);

@@ -167,6 +167,10 @@ int adopt_open(struct adopt *adopt, bool is_member)
     if (n == 0 || n > VIPS_MAX || !packet_fence_has_earlier(adopt->fence)) {
         return remove_all(adopt);
     }
+    int err = check_removed(adopt, netlink_flush_interim_routes(adopt->context->netlink)); /* Only addresses are adopted. */
+    if (err < 0) {
+        return err;
+    }
     /* This run's fence knows them from the start, VIPs of its table or not: it may take the earlier one's place while the table
      * knows none of them, as that of a node which has only just joined, and they are removed a moment later. */
     fence_map_add_adopted(adopt->map, adopt->earlier, n);

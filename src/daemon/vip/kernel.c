@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "daemon/timer.h"
+#include "daemon/vip/interim.h"
 #include "io/net/sockaddr.h"
 #include "table/timing.h"
 #include "table/upgrade.h"
@@ -180,7 +181,8 @@ const struct intruder *kernel_last_intruder(const struct kernel *kernel)
 
 static void tell_address(struct kernel *kernel, const struct addr *addr)
 {
-    bool present = netlink_has(kernel->context->netlink, addr);
+    const struct event event = interim_make_kernel_event(kernel->context->netlink, addr);
+    bool present = event.kernel.present;
 
     fence_map_address_changed(kernel->deps.map, addr);
     if (!present) {
@@ -188,7 +190,7 @@ static void tell_address(struct kernel *kernel, const struct addr *addr)
     }
     /* of one that an earlier run left the core learns when the table has caught up */
     if (!present || (!adopt_has_earlier_address(kernel->deps.adopt, addr) && table_vip_by_addr(kernel->context->table, addr) != SLOT_NONE)) {
-        POST_EVENT(kernel->context, EV_KERNEL, .kernel = {.addr = *addr, .present = present});
+        context_post_event(kernel->context, &event);
     }
 }
 

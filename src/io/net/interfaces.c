@@ -59,16 +59,26 @@ bool netlink_comes(const struct netlink *nl, const struct addr *addr)
         return false;
     }
     FOR_FIRST(request, nl->submission.requests, nl->submission.n) {
-        if (request->act != RTSOCK_DELETE && mirror_matches(&nl->mirror, &request->address, addr)) {
+        if (request->act != RTSOCK_DELETE && request->act != RTSOCK_DELETE_ROUTE && mirror_matches(&nl->mirror, &request->address, addr)) {
             return true;
         }
     }
     return false;
 }
 
+bool netlink_has_interim_route(const struct netlink *nl, const struct addr *addr)
+{
+    return addr_set_contains(&nl->interim_routes, addr);
+}
+
+bool netlink_has_any_interim_route(const struct netlink *nl)
+{
+    return !addr_set_is_empty(&nl->interim_routes);
+}
+
 bool netlink_has(const struct netlink *nl, const struct addr *addr)
 {
-    return mirror_find(&nl->mirror, addr) || netlink_comes(nl, addr);
+    return mirror_find(&nl->mirror, addr) || netlink_has_interim_route(nl, addr) || netlink_comes(nl, addr);
 }
 
 bool netlink_expires(const struct netlink *nl, const struct addr *addr)
@@ -78,7 +88,7 @@ bool netlink_expires(const struct netlink *nl, const struct addr *addr)
             return false;
         }
     }
-    return true;
+    return !netlink_has_interim_route(nl, addr);
 }
 
 int netlink_zone_ifindex(const struct netlink *nl, const struct addr *addr)

@@ -24,6 +24,7 @@ struct mirror_link
     bool no_arp; /* it is told to answer nobody who looks for its addresses */
     bool port;        /* of a bridge, bond or the like, which takes what comes for its addresses */
     uint64_t port_ms; /* from when on that counts; for the owner of the mirror, too */
+    bool in_vrf; /* Its master is a VRF, whose table has its local routes. */
     int bridge; /* the index of the bridge whose port it is, or 0 */
     int parent; /* ifindex of the interface that it is on, as of VLANs and macvlans; 0 = none */
     uint8_t mac[6]; /* zero where it has none of six bytes */

@@ -434,6 +434,7 @@ static void release(void *self)
     rtsock_close(&nl->requests);
     rtsock_close(&nl->renewal.sock);
     free(nl->changes);
+    addr_set_clear(&nl->interim_routes);
 }
 
 static int open_sockets(struct netlink *nl)

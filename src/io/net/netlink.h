@@ -95,6 +95,18 @@ NODISCARD int netlink_sync(struct netlink *netlink);
  * each). So it takes only as many of the first items as fit into budget_ms, more or less, and at least one. Returns how many: the others are as before. */
 NODISCARD int netlink_add(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms);
 
+/* These functions add and delete interim routes (interim_route.h). They take items and a time budget as netlink_add() does. Afterwards,
+ * netlink_has_interim_route() tells the outcome. Every function that removes an address also removes its interim route. */
+NODISCARD int netlink_add_interim_routes(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
+NODISCARD int netlink_del_interim_routes(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
+
+/* Deletes all interim routes, also those of an earlier process. Returns 0, or -errno if one may remain. */
+NODISCARD int netlink_flush_interim_routes(struct netlink *netlink);
+
+/* These functions return whether the kernel may have an interim route that this process has added. */
+bool netlink_has_interim_route(const struct netlink *netlink, const struct addr *addr);
+bool netlink_has_any_interim_route(const struct netlink *netlink);
+
 /* Beyond this number on one interface, an IPv4 VIP gets its subnet's prefix length only if no other VIP of the subnet has it.
  * All but the first VIP of a subnet are secondary addresses, whose routes the kernel rebuilds each time their primary goes. */
 #define NETLINK_SUBNET_VIPS_MAX 64
@@ -145,13 +157,13 @@ NODISCARD int netlink_address_del(struct netlink *netlink, const struct addr *ad
 NODISCARD int netlink_del(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
 
 /* Whether an interface other than loopback has the address, with or without our mark, or may get it at any moment, by an addition that is
- * late; as of the last netlink_sync, of our own operations, or of the loop. */
+ * late; as of the last netlink_sync, of our own operations, or of the loop. An interim route counts as the address. */
 bool netlink_has(const struct netlink *netlink, const struct addr *addr);
 
 /* Whether it is being added, by a request that is late. */
 bool netlink_comes(const struct netlink *netlink, const struct addr *addr);
 
-/* Whether all that it has of the address is marked, and so goes by itself when nobody renews it. */
+/* Whether all that it has of the address is marked, and so goes by itself when nobody renews it. An interim route does not. */
 bool netlink_expires(const struct netlink *netlink, const struct addr *addr);
 
 /* Interfaces for virtual MAC addresses, each with one VIP: the one of a slot of the table. They are none of netlink_links(). */
@@ -165,8 +177,8 @@ NODISCARD int netlink_vmac_tidy(struct netlink *netlink);
  * is still on its way cannot bring an address back behind it. */
 void netlink_seal(struct netlink *netlink);
 
-/* Removes every address with our mark, after a fresh dump (rule N4); cb, which may be NULL, hears of each. Returns how
- * many, or -errno: something may be left. */
+/* Removes every interim route, and every address with our mark, after a fresh dump (rule N4); cb, which may be NULL, hears of each
+ * address. Returns how many addresses, or -errno: something may be left. */
 NODISCARD int netlink_flush_marked(struct netlink *netlink,
                                    void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud);
 

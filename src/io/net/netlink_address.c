@@ -1,5 +1,5 @@
 /*
- * Adds, renews and deletes the addresses of VIPs in the kernel.
+ * Adds, renews and deletes the addresses of VIPs in the kernel, and their interim routes.
  *
  * The requester's thread (requester.h) sends a batch of up to RTSOCK_BATCH requests with one system call.
  * Normally the batch is complete when netlink_add() or netlink_del() returns. If the kernel takes too long,
@@ -14,6 +14,7 @@
 #include <linux/ip.h>
 
 #include "io/net/device.h"
+#include "io/net/interim_route.h"
 #include "io/net/link_config.h"
 #include "io/net/netlink_private.h"
 
@@ -30,10 +31,11 @@
 
 /* ------------------------------------------------------------------ batches of address requests */
 
-/* Returns whether the kernel's reply to a deletion means that the address is gone. */
+/* Returns whether the kernel's reply to a deletion means that the address or route is gone. */
 static bool is_deletion_successful(int result)
 {
-    return result == 0 || result == -EADDRNOTAVAIL || result == -ENODEV || result == -ENXIO;
+    return result == 0 || result == -EADDRNOTAVAIL || result == -ENODEV || result == -ENXIO ||
+           result == -ESRCH;
 }
 
 /*
@@ -143,14 +145,36 @@ static int send_address_batch(void *arg)
     return err;
 }
 
-static bool has_request_succeeded(const struct rtsock_request *request)
+/* Updates the netlink cache with the result of one request. Returns whether the request has succeeded. */
+static bool apply_result_to_cache(struct netlink *nl, const struct rtsock_request *request)
 {
     switch (request->act) {
     case RTSOCK_REPLACE:
     case RTSOCK_RENEW:
-        return request->result == 0;
+        if (request->result != 0) {
+            return false;
+        }
+        netlink_take_address(nl, &request->address, false);
+        return true;
     case RTSOCK_DELETE:
-        return is_deletion_successful(request->result);
+        if (!is_deletion_successful(request->result)) {
+            return false;
+        }
+        netlink_take_address(nl, &request->address, true);
+        return true;
+    case RTSOCK_ADD_ROUTE:
+        /* If the reply is missing, the route may exist. */
+        if (request->result != 0 && request->result != -ETIMEDOUT) {
+            addr_set_remove(&nl->interim_routes, &request->address.addr);
+        }
+        return request->result == 0;
+    case RTSOCK_DELETE_ROUTE:
+        if (!is_deletion_successful(request->result)) {
+            return false;
+        }
+        addr_set_remove(&nl->interim_routes, &request->address.addr);
+        netlink_queue_change(nl, &request->address, false);
+        return true;
     }
     abort();
 }
@@ -159,9 +183,7 @@ static bool has_request_succeeded(const struct rtsock_request *request)
 static void apply_batch_results_to_cache(struct netlink *nl, const struct submission *submission, int err)
 {
     FOR_FIRST(request, submission->requests, submission->n) {
-        if (has_request_succeeded(request)) {
-            netlink_take_address(nl, &request->address, request->act == RTSOCK_DELETE);
-        } else {
+        if (!apply_result_to_cache(nl, request)) {
             /*
              * The request may have failed because the interface has changed, for example because IPv6 was
              * disabled.
@@ -388,6 +410,80 @@ void netlink_seal(struct netlink *nl)
     nl->sealed = true;
 }
 
+/* ------------------------------------------------------------------ interim routes */
+
+static void append_route_request_to_batch(struct netlink *nl, enum rtsock_act act, const struct addr *addr,
+                                          int ifindex)
+{
+    const struct mirror_address route = {
+        .addr = *addr, .len = addr_bits(addr), .ifindex = ifindex, .marked = true};
+
+    append_to_batch(nl, act, &route, 0);
+}
+
+static void add_chunk_of_routes(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+{
+    if (nl->sealed || requester_has_overdue_request(nl->config.requester) || begin_address_batch(nl) < 0) {
+        return;
+    }
+    FOR_FIRST(item, items, n) {
+        const struct addr *addr = &item->address.addr;
+        const struct mirror_link *link = netlink_link(nl, item->dev);
+
+        if (link == NULL || link->loopback || link->in_vrf || netlink_has(nl, addr)) {
+            continue;
+        }
+        if (addr_set_add(&nl->interim_routes, addr) == 0) {
+            append_route_request_to_batch(nl, RTSOCK_ADD_ROUTE, addr, link->ifindex);
+        }
+    }
+    (void)submit_address_batch(nl); /* The netlink cache records the outcome. */
+}
+
+int netlink_add_interim_routes(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
+{
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, add_chunk_of_routes);
+}
+
+static void append_route_deletions_to_batch(struct netlink *nl, const struct netlink_item *items, int n)
+{
+    FOR_FIRST(item, items, n) {
+        if (netlink_has_interim_route(nl, &item->address.addr)) {
+            append_route_request_to_batch(nl, RTSOCK_DELETE_ROUTE, &item->address.addr, 0);
+        }
+    }
+}
+
+static void delete_chunk_of_routes(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+{
+    if (begin_address_batch(nl) < 0) {
+        return;
+    }
+    append_route_deletions_to_batch(nl, items, n);
+    (void)submit_address_batch(nl); /* The netlink cache records the outcome. */
+}
+
+int netlink_del_interim_routes(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
+{
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, delete_chunk_of_routes);
+}
+
+static int run_route_flush(void *arg)
+{
+    return interim_route_flush();
+}
+
+int netlink_flush_interim_routes(struct netlink *nl)
+{
+    char unused = 0;
+    int err = requester_run_request(nl->config.requester, run_route_flush, &unused, sizeof unused);
+
+    if (err == 0) {
+        addr_set_clear(&nl->interim_routes);
+    }
+    return err;
+}
+
 /* ------------------------------------------------------------------ renewals
  *
  * Renewals of address lifetimes run continually on a worker thread, and the loop does not wait for them. The
@@ -509,6 +605,7 @@ static int run_address_deletion_round(struct netlink *nl, struct netlink_item *i
     /* Secondary addresses go first, so that the kernel promotes none that is about to be deleted. */
     append_deletions_to_batch(nl, items, n, true);
     append_deletions_to_batch(nl, items, n, false);
+    append_route_deletions_to_batch(nl, items, n);
     int n_sent = nl->submission.n;
     err = submit_address_batch(nl);
     FOR_FIRST(request, nl->submission.requests, n_sent) {
@@ -621,6 +718,7 @@ int netlink_flush_marked(struct netlink *nl, void (*cb)(void *ud, const struct a
                          void *ud)
 {
     int n_removed = 0;
+    int routes_err = netlink_flush_interim_routes(nl);
 
     for (int round = 0; round <= DELETE_RETRIES_MAX; round++) {
         int n_found = dump_and_delete_marked_addresses(nl, cb, ud);
@@ -631,6 +729,9 @@ int netlink_flush_marked(struct netlink *nl, void (*cb)(void *ud, const struct a
         }
         if (n_found == 0) {
             int err = netlink_vmac_tidy(nl);
+            if (routes_err < 0) {
+                return routes_err;
+            }
             return err < 0 ? err : n_removed;
         }
         n_removed += n_found;

@@ -4,6 +4,7 @@
 /* Between netlink.c (keeps the mirror true), interfaces.c (what the mirror says), netlink_form.c (the form of a VIP), netlink_address.c and
  * netlink_vmac.c (changes). */
 
+#include "io/net/addr_set.h"
 #include "io/net/netlink.h"
 #include "io/net/rtsock.h"
 #include "io/process/clock.h"
@@ -60,6 +61,7 @@ struct netlink
     struct link current_links[LINK_NAMES_MAX]; /* deliver() compares these with `last`. They are too large for the stack. */
     int n_last;
 
+    struct addr_set interim_routes; /* from before the request for a route, until the kernel has refused or deleted it */
     struct submission submission; /* being put together, or late */
     struct renewal_job /* has a socket of its own and knows nothing of the mirror */
     {

@@ -9,6 +9,7 @@
 #include <linux/if_link.h>
 
 #include "io/net/gateway.h"
+#include "io/net/interim_route.h"
 #include "io/net/nlparse.h"
 
 #define REQUEST_RCVBUF (4 * 1024 * 1024) /* RTSOCK_BATCH answers of about 1 KiB each, with room */
@@ -107,6 +108,7 @@ static bool read_link(const struct nlmsghdr *message, struct rtsock_news *ret)
         .no_arp = (info->ifi_flags & IFF_NOARP) != 0,
         .port = nlparse_link_is_port(&parsed),
         .bridge = streq(parsed.master_kind, "bridge") ? parsed.master_ifindex : 0,
+        .in_vrf = streq(parsed.master_kind, "vrf"),
         .parent = parsed.parent_ifindex,
     };
     TEXT_COPY(ret->link.name, parsed.name);
@@ -178,6 +180,9 @@ static bool read_deleted_route(const struct nlmsghdr *message, struct rtsock_new
     struct parsed_route route;
     if (!nlparse_route(message, &route) || (route.header.rtm_flags & RTM_F_CLONED) != 0) {
         return false;
+    }
+    if (interim_route_matches(&route)) {
+        return false; /* Such a route is not restored, because its address follows anyway. */
     }
     if (is_foreign_deletion(message, route.header.rtm_protocol)) {
         ret->what = RTSOCK_PATH_GONE;
@@ -317,6 +322,10 @@ static struct nl_msg *message_of(const struct rtsock_request *request, bool mark
     case RTSOCK_DELETE:
         type = RTM_DELADDR;
         break;
+    case RTSOCK_ADD_ROUTE:
+        return interim_route_build_addition(&address->addr, address->ifindex);
+    case RTSOCK_DELETE_ROUTE:
+        return interim_route_build_deletion(&address->addr);
     }
     struct nl_msg *message = nlsock_new_sized_message(ADDRESS_REQUEST_BYTES, type, flags, &header, sizeof header);
     if (message != NULL && put_address(message, request, markless) < 0) {

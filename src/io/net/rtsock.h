@@ -37,6 +37,8 @@ enum rtsock_act
     RTSOCK_REPLACE, /* add, or set lifetime and mark of what is there */
     RTSOCK_RENEW,   /* set lifetime and mark of what is there; it never adds: -EINVAL */
     RTSOCK_DELETE,  /* exactly this entry, by address, peer, length and interface */
+    RTSOCK_ADD_ROUTE, /* These two concern the interim route of the address (interim_route.h). */
+    RTSOCK_DELETE_ROUTE,
 };
 
 struct rtsock_request

@@ -32,6 +32,10 @@ int tickle_open_socket(uint8_t family)
     }
     socket_room(fd, SO_SNDBUF, SEND_BUFFER_BYTES);
     socket_room(fd, SO_RCVBUF, 0); /* The socket is never read, so it needs no receive buffer. */
+    if (family == 6) {
+        /* The VIP may have only its interim route so far. If this fails, all other VIPs still work. */
+        (void)!socket_set(fd, IPPROTO_IPV6, IPV6_FREEBIND, 1);
+    }
     return fd;
 }
 

@@ -107,7 +107,17 @@ static time_ns news_gap(const struct core *core, const struct heartbeat *beat)
  * the previous process's lease expires, so a node that has some and cannot attach its packet fence gets no extra time. */
 static bool needs_time_for_kernel(const struct core *core)
 {
-    return core->agent.awaits_fence ? core->agent.n_present == 0 : core->agent.waits;
+    if (core->agent.awaits_fence) {
+        return core->agent.n_present == 0;
+    }
+    return core->agent.waits || core->agent.n_interim > 0;
+}
+
+/* Counts the VIPs in the kernel. All interim routes together count as one: the leader then sees each added address as progress (L1), and 0
+ * still means that the kernel has no VIP (T1). */
+static uint32_t count_vips_in_kernel(const struct core *core)
+{
+    return core->agent.n_present - core->agent.n_interim + MIN(core->agent.n_interim, 1);
 }
 
 void beat_step(struct core *core, time_ns now, struct actions *actions)
@@ -128,7 +138,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .partial = *released_get_partial(core, core->slot),
         .held = core->agent.held,
         .lacks = core->agent.lacks,
-        .n_held = core->agent.n_present,
+        .n_held = count_vips_in_kernel(core),
         .lease_ms = agent_get_kernel_lease_ms(core, now),
         .returns = core->lease.returned,
         .waits = needs_time_for_kernel(core),

@@ -132,21 +132,25 @@ uint32_t agent_get_kernel_lease_ms(const struct core *core, time_ns now)
     return agent_is_fence_open(core, now) ? (uint32_t)((core->agent.gate - now) / MS) : 0;
 }
 
-static void begin_hold(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+static void announce_vip(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     outage_end_on_hold(core, (int)vip, now);
-    bit_put(core->agent.silent, vip, false);
     core_act(actions, ACT_ANNOUNCE, 0)->vip = (uint16_t)vip;
+}
+
+static void begin_hold(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    bit_put(core->agent.silent, vip, false);
+    /* Under a rate limit, a second burst would delay the first announcements of other VIPs. */
+    if (!bit_get(core->agent.interim, vip) || core->table->settings.announce_rate == 0) {
+        announce_vip(core, vip, now, actions);
+    }
     core_log(actions, LOG_HOLD, core->slot, (int)vip, 0);
 }
 
-void agent_kernel(struct core *core, const struct event *event, struct actions *actions)
+static void update_presence(struct core *core, int vip, const struct event *event, struct actions *actions)
 {
     const struct addr *addr = &event->kernel.addr;
-    int vip = slot_of_present(core, addr);
-    if (vip == SLOT_NONE) {
-        return;
-    }
     bool was = bit_get(core->agent.present, (unsigned)vip);
     bool had_failed = bit_get(core->agent.failed, (unsigned)vip);
     bit_put(core->agent.failed, (unsigned)vip, event->kernel.failed);
@@ -187,6 +191,34 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
         core_act(actions, ACT_SILENCE, 0)->vip = (uint16_t)vip;
         bool back = core_may_hold(core, vip, event->now);
         core_log(actions, back ? LOG_READD : LOG_DROP, core->slot, vip, 0);
+    }
+}
+
+/* A VIP with an interim route is announced, but is not held until it has its address. */
+static void update_interim_route(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
+{
+    bool was_interim = bit_get(core->agent.interim, vip);
+
+    if (!was_interim && event->kernel.interim && core_is_leased(core, event->now) && right_allowed(core, vip, event->now)) {
+        bit_put(core->agent.interim, vip, true);
+        core->agent.n_interim++;
+        announce_vip(core, vip, event->now, actions);
+    } else if (was_interim && !event->kernel.late) {
+        bit_put(core->agent.interim, vip, false);
+        core->agent.n_interim--;
+        if (!event->kernel.present) {
+            core_act(actions, ACT_SILENCE, 0)->vip = (uint16_t)vip;
+        }
+    }
+}
+
+void agent_kernel(struct core *core, const struct event *event, struct actions *actions)
+{
+    int vip = slot_of_present(core, &event->kernel.addr);
+
+    if (vip != SLOT_NONE) {
+        update_presence(core, vip, event, actions);
+        update_interim_route(core, (unsigned)vip, event, actions);
     }
 }
 

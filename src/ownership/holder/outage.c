@@ -131,7 +131,7 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
     if (running) {
         return;
     }
-    FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->agent.silent[w]) {
+    FOR_VIP_BITS(vip, core, (core->agent.present[w] & ~core->agent.silent[w]) | core->agent.interim[w]) {
         if (core->table->vips[vip].owner == core->slot && core->outage.since[vip] == 0) {
             core->outage.since[vip] = end;
         }
