@@ -10,9 +10,7 @@ from programs import clusters
 from scale import BATCH_S, SETTLE_S, Sweep, told
 
 SIZES = {4: (500, 5000), 6: (300, 3000)}
-ROUNDS = 5
-TARGET_RATIO = 1.5
-ANNOUNCEMENTS_S = 6  # After this time, the previous move's announcements are over.
+ANNOUNCEMENTS_S = 4  # After this time, the previous move's announcements are over.
 
 
 def wait_until_held(cluster, count):
@@ -49,9 +47,5 @@ def measure_size(family, count, rounds):
             "held_ms": median(holds)}  # fmt: skip
 
 
-def measure(rounds=ROUNDS):
-    rows = []
-    for family, sizes in SIZES.items():
-        few, many = (measure_size(family, count, rounds) for count in sizes)
-        rows += [few, many | {"ratio": many["median_ms"] / few["median_ms"], "target": TARGET_RATIO}]
-    return rows
+def measure(rounds):
+    return [measure_size(family, count, rounds) for family, sizes in SIZES.items() for count in sizes]

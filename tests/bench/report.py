@@ -168,6 +168,11 @@ def scale_table(rows):
     return columns, [[r["vips"], *[duration(r.get(key)) for key in keys]] for r in rows]
 
 
+def growth_table(rows):
+    body = [[f"IPv{r['family']}", r["vips"], median_and_worst(r["median_ms"], r["worst_ms"]), duration(r["held_ms"])] for r in rows]
+    return ["Family", "VIPs", "All reply", "All are held"], body
+
+
 def routes_table(rows):
     columns = ["Routed VIPs", "Rounds", "Time after the lease expires", "Target"]
     return columns, [[r["vips"], r["rounds"], median_and_worst(r["median_ms"], r["worst_ms"]), duration(r["target_ms"])] for r in rows]
@@ -229,7 +234,7 @@ def services_table(rows):
     return columns, [[r["what"], r["target"], *[r["values"].get(method) for method in methods]] for r in main_rows]
 
 
-TABLES = {"outage": outage_table, "split-brain": split_brain_table,
+TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table,

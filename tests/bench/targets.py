@@ -30,6 +30,11 @@ def compare_pairs(rows):
     return [("Arbiter `gateway` behind the ARP limit, to keepalived's default settings", ratio, 0.5)]
 
 
+def compare_sizes(rows):
+    return [(f"{many['vips']:,} IPv{many['family']} VIPs, to {few['vips']}", many["median_ms"] / few["median_ms"], 1.5)
+            for few, many in zip(rows[::2], rows[1::2])]  # fmt: skip
+
+
 def compare_connections(rows):
     survival = next(row for row in rows if "opened" in row)
     return [("DNAT connections that a power loss breaks, to all", 1 - survival["values"]["dnat"] / survival["opened"], 0)]
@@ -44,7 +49,7 @@ def compare_instructions(rows):
 
 
 COMPARISONS = {"outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
-               "ipvs": compare_instructions}  # fmt: skip
+               "growth": compare_sizes, "ipvs": compare_instructions}  # fmt: skip
 
 
 def list_rows(part, rows):
