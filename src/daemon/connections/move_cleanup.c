@@ -10,6 +10,10 @@
 
 #include "daemon/connections/stale_flows.h"
 
+/* A poll visits every VIP, so it must not follow each batch of a large move. The pause between two polls
+ * grows by 1 ms for this many VIPs. */
+#define VIPS_PER_PAUSE_MS 100
+
 struct flow_scan
 {
     struct job job;
@@ -27,6 +31,7 @@ struct move_cleanup
     int last_err;
     uint64_t was_here[VIPS_MAX / 64]; /* the VIP slots of which this host may have connections */
     uint8_t movements[VIPS_MAX];      /* the enum vip_movement of each slot, for the next scan */
+    uint64_t paused_until_ms;
     struct flow_scan scan;
 };
 
@@ -122,6 +127,13 @@ void move_cleanup_poll(struct move_cleanup *cleanup)
 
     if (!context->caught_up || context_is_stopping(context)) {
         return;
+    }
+    if (uv_now(context->loop) < cleanup->paused_until_ms) {
+        return;
+    }
+    if (cleanup->awaits_removal || cleanup->has_movements) {
+        cleanup->paused_until_ms =
+            uv_now(context->loop) + (uint64_t)context->table->n_vips / VIPS_PER_PAUSE_MS;
     }
     if (cleanup->table_changed == 0) {
         assume_vips_of_earlier_process(cleanup);

@@ -85,7 +85,9 @@ void netlink_take_address(struct netlink *nl, const struct mirror_address *addre
     if (changed) {
         netlink_queue_change(nl, &told, false);
         nl->links_dirty |= !told.marked;
-        nl->summaries_valid = false;
+        if (!told.marked || told.len < addr_bits(&told.addr)) { /* The summaries ignore VIPs that are a /32. */
+            nl->summaries_valid = false;
+        }
     }
 }
 
