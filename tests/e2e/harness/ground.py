@@ -174,6 +174,8 @@ class Ground(Cluster):
     def starve(self, node, spare):
         """Leaves the node's daemon `spare` bytes, and somebody who wants them, too."""
         folder = self.memories[node]
+        if (folder / "memory.swap.max").exists():
+            (folder / "memory.swap.max").write_text("0")  # The hog would fill the host's swap space before it is killed.
         usage = int((folder / MEMORY_USAGE).read_text())
         (folder / MEMORY_LIMIT).write_text(str(usage + spare))
         self.starved.add(node)
