@@ -26,7 +26,7 @@ static const char *WORDS =
     "self NAME                       the node under test; before `found`\n"
     "found NAME...                   an entry: founds the cluster (ids 1.., all voters)\n"
     "entry vip NAME ADDR [prefer=NODE] [probe] [yield] [reset] [attach] [before-take=MS] [after-take=MS] [before-release=MS] [after-release=MS] | conflict NODE VIP none|taken|defended|yielded|refused|refused-long MAC | move VIP NODE|none [VIP NODE|none]... [REASON] | fence NODE [VIP>NODE...] | clear NODE | admit NODE\n"
-    "      | drain NODE | undrain NODE | delete VIP | purge VIP | disable VIP | links NODE DEV up|down|alone PREFIX [MAC]\n"
+    "      | drain NODE | undrain NODE | leave NODE [run=N] | delete VIP | purge VIP | disable VIP | links NODE DEV up|down|alone PREFIX [MAC]\n"
     "      | add NODE | set NODE voter|spare|auto | remove NODE | gone NODE | voting COUNT REPLACE-MS | voters\n"
     "      | timing fast|default|wan | failback MS | hold-down AFTER MS | timing-done | format 2 | reached VIP NODE|ok   the VIP is not reached there\n"
     "      | configure NODE voter|standby|none   a configuration of Raft, with that node in its new place\n"
@@ -734,6 +734,12 @@ static void do_entry(char **words, int n)
         command.node.node = (int8_t)slot;
         command.node.fence = table->nodes[slot].fence;
         command.node.since = n > 2 ? number(words[2]) : table->nodes[slot].since;
+        commit(&command);
+    } else if (!strcmp(kind, "leave")) {
+        command.type = COMMAND_LEAVE;
+        command.leave.node = (int8_t)node_slot(words[1]);
+        command.leave.id = node_id(words[1]);
+        command.leave.run = option_or(words, n, "run", 5);
         commit(&command);
     } else if (!strcmp(kind, "drain") || !strcmp(kind, "undrain")) {
         command.type = COMMAND_DRAIN;

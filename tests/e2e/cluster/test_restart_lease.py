@@ -1,7 +1,24 @@
 """Tests the time between the restart of a daemon and its first lease."""
 
+import time
+
 from cluster import Cluster, wait_until
 from restarts import LONG_LEASE, WAIT_S, client_can_ping, restart_without_acks
+
+FENCE_REPLACED_S = 5  # This is half of LONG_LEASE, at whose end the earlier fence closes by itself.
+
+
+def assert_fence_closes_early(cluster, address):
+    """A worker thread attaches the new fence, so the earlier one may pass a few more packets."""
+    deadline = time.monotonic() + FENCE_REPLACED_S
+
+    def is_closed():
+        is_overdue = time.monotonic() > deadline
+        is_open = client_can_ping(cluster, address)
+        assert not (is_open and is_overdue), "the earlier fence is still in force"
+        return not is_open
+
+    wait_until(is_closed, WAIT_S, "the fence closes", every=0.1)
 
 
 def test_vip_replies_under_the_earlier_lease_until_the_new_daemon_has_its_own():
@@ -44,8 +61,25 @@ def test_new_daemon_replaces_the_earlier_fence_before_it_releases_a_vip():
             leader.vipctl("vip", "add", cluster.vip4(number), "--nodes", owner.name, "--wait")
 
         restart_without_acks(owner)
+        owner.make_eternal(kept, deleted)  # Their expiry must not pass for the daemon's work.
         assert client_can_ping(cluster, kept)
 
         leader.vipctl("vip", "del", deleted)
         wait_until(lambda: deleted not in owner.exec("ip", "-brief", "address").stdout, WAIT_S, "the address is removed")
-        assert not client_can_ping(cluster, kept)
+        assert_fence_closes_early(cluster, kept)
+
+
+def test_a_change_of_the_voters_ends_the_lease_from_before_the_restart():
+    with Cluster(3, profile=LONG_LEASE) as cluster:
+        leader = cluster.start().wait_formed().leader()
+        owner, third = (node for node in cluster if node is not leader)
+        vip = cluster.vip4(0)
+        address = vip.split("/")[0]
+        cluster.add_vip(vip, "--nodes", owner.name)
+
+        restart_without_acks(owner)
+        owner.make_eternal(address)  # Its expiry must not pass for a closed fence.
+        assert client_can_ping(cluster, address)
+
+        leader.vipctl("node", "demote", third.name, "--force", "--wait")
+        assert_fence_closes_early(cluster, address)

@@ -1,6 +1,7 @@
 """A daemon that comes back within its lease keeps its VIPs: nobody else moves, and hardly a ping is lost."""
 
 import contextlib
+import ctypes
 import json
 import pathlib
 import re
@@ -69,8 +70,8 @@ def test_a_node_that_makes_way_and_is_then_told_to_end_gives_its_vips_away(clust
     vips = spread(cluster)
     node = cluster.wait_held(vips[0])[0]
     node.stop()  # both signals find it as it makes way
-    node.signal(signal.SIGUSR2)
-    node.signal(signal.SIGTERM)
+    for number in (signal.SIGUSR2, signal.SIGTERM):  # Only signals for the same thread are handled in the order of their numbers.
+        assert ctypes.CDLL(None).tgkill(node.pid, node.pid, number) == 0
     node.cont()
     assert node.process.wait(20) == 0
     assert not node.has(vips[0])

@@ -464,9 +464,20 @@ static void who_may_own(void **state)
     assert_false(table_may_own(&table, 40, vip));
 }
 
+static void takeover_precedes_its_fence_in_the_history(void **state)
+{
+    uint64_t first = table.n_history;
+
+    table.takeover = (struct takeover){.number = 1, .index = table.applied, .node = table.nodes[0].id};
+    assert_int_equal(fence(1, NULL, 0), OUTCOME_DONE);
+    assert_int_equal(table.history[first % HISTORY_MAX].kind, HISTORY_TAKEOVER);
+    assert_int_equal(last_history()->kind, HISTORY_FENCE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T(takeover_precedes_its_fence_in_the_history),
         cmocka_unit_test_setup(founded, empty),
         cmocka_unit_test_setup(bad_foundings, empty),
         cmocka_unit_test_setup(eight_voters_are_too_many, empty),
