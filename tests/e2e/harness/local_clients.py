@@ -1,5 +1,7 @@
 """A cluster with a service whose clients run on the nodes."""
 
+import time
+
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
 from traffic import CLIENT, SERVER, read_next_client_round, start_script
 
@@ -122,7 +124,9 @@ class Scene:
             self.clients[f"{mode}: {who}{begun}"] = self.stack.enter_context(client)
 
     def wait_all_connections_work(self, when, but=()):
+        since = time.monotonic()
         for name, client in self.clients.items():
             if name.startswith(but):
                 continue
-            wait_until(lambda client=client: read_next_client_round(client)[0] == CONNECTIONS, 40, f"{when}, {name}: all connections work")
+            wait_until(lambda client=client: read_next_client_round(client, since)[0] == CONNECTIONS, 40,
+                       f"{when}, {name}: all connections work")

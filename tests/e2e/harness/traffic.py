@@ -86,10 +86,11 @@ def start_script(netns, text, *args):
         process.wait()
 
 
-def read_next_client_round(client):
-    """Returns (working connections, servers, client addresses seen) for the client's first round that starts after this call."""
-    called, begun = time.monotonic(), 0
-    while begun < called:
+def read_next_client_round(client, since=None):
+    """Returns (working connections, servers, client addresses seen) for the client's first unread round that starts after the
+    monotonic time `since`, or else after this call."""
+    since, begun = since or time.monotonic(), 0
+    while begun < since:
         begun, good, servers, *clients = client.stdout.readline().split()
         begun = float(begun)
     return int(good), int(servers), "".join(clients)

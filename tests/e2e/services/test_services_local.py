@@ -10,6 +10,8 @@ from cluster import wait_until
 from local_clients import PORTS, Scene
 from traffic import run_script
 
+SETTLE_S = 3
+
 
 @pytest.mark.parametrize("family", [4, 6])
 @pytest.mark.parametrize("translated", [False, True])
@@ -25,7 +27,10 @@ def test_local_clients_keep_connections_when_the_vip_moves(say, family, translat
             scene.wait_all_connections_work(f"the VIP is on {to}")
             for mode in PORTS if turn == 0 else []:
                 scene.start_clients(mode, ", begun on b")
-            scene.wait_all_connections_work(f"the VIP is on {to}, with new ones")
+            # Meanwhile the previous owner ends the handover, and the nodes exchange their flows.
+            until = time.monotonic() + SETTLE_S
+            while time.monotonic() < until:
+                scene.wait_all_connections_work(f"the VIP has been on {to} for a while")
         scene.a.link("down")
         scene.a.kill()
         scene.cluster.wait_held("web", but=("a",))
