@@ -351,7 +351,8 @@ draw() {
 configure() {
     mkdir -p "$folder/$1/data" "$folder/$1/checks.d"
     {
-        sed -e "s|/var/lib/vipd|$folder/$1/data|" -e "s|/etc/vipd/cluster.key|$folder/cluster.key|" "$here/nodes/$1.yaml"
+        sed -e "s|/var/lib/vipd|$folder/$1/data|" -e "s|/etc/vipd/cluster.key|$folder/cluster.key|" \
+            -e "${TOUR_TIMING:+/^timing:/d}" "$here/nodes/$1.yaml"
         echo "control: $folder/$1/control.sock"
         echo "checks-dir: $folder/$1/checks.d"
         # A test sets TOUR_TIMING where no VIP may move because the machine is busy.

@@ -58,7 +58,10 @@ def test_init_invite_and_join_make_a_cluster(say):
         joined = hosts.run_setup(c, "join", c.folder / "token")
         assert joined.pop("pid") in hosts.find_daemon_pids(c.folder)
         assert joined == {"cluster": "prod", "node": "c", "address": f"{c.ip4}:7400", "role": "voter", "nodes": 3, "voters": 3}
-        assert c.vipctl_raw("doctor").returncode == DONE, c.vipctl_raw("doctor").stdout  # doctor must pass immediately after the join.
+        doctor = c.vipctl_raw("doctor")
+        if doctor.returncode != DONE:  # It must pass immediately after the join, unless a stall of the machine has cost a lease.
+            assert any("lease-lost" in log.read_text() for log in hosts.folder.rglob("*.log")), doctor.stdout
+            wait_until(lambda: all(row["status"] == "up" for row in b.rows("node", "list")), 30, "every node is up again")
         assert [row["role"] for row in b.rows("node", "list")] == ["voter"] * 3
         b.vipctl("vip", "add", hosts.vip4(0), "--wait")
         say("three commands, three voters, a VIP")

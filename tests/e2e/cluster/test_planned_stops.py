@@ -9,14 +9,22 @@ from cluster import DONE, UNSAFE, Cluster, wait_until
 WAIT_S = 30
 PROFILE = "wan"  # A failover with this timing takes over a second, so the tests can tell a planned move from it.
 PLANNED_MOVE_MAX_MS = 800
+DISK_KIB = 256 * 1024
 
 
 def get_voters(node):
     return {row["name"] for row in node.rows("node", "list") if row["role"] == "voter"}
 
 
+def keep_data_in_memory(cluster):
+    """A planned move waits for the disks, which other tests can keep busy for longer than PLANNED_MOVE_MAX_MS."""
+    for node in cluster:
+        cluster.small_disk(node, DISK_KIB)
+
+
 def start_pair(cluster, founders):
     """Starts two nodes. With one founder, the second node joins, as after `vipctl init` and `vipctl join`."""
+    keep_data_in_memory(cluster)
     a, b = cluster
     if founders == 1:
         cluster.start("a").wait_formed()
@@ -81,6 +89,7 @@ def test_rolling_maintenance_of_a_pair():
 @pytest.mark.parametrize(("first_crashes", "leader_stays"), [(False, False), (True, True)], ids=["two stops", "a crash and a stop"])
 def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
     with Cluster(3, profile=PROFILE) as cluster:
+        keep_data_in_memory(cluster)
         cluster.start().wait_formed()
         leader = cluster.leader()
         follower, first = (node for node in cluster if node is not leader)

@@ -44,7 +44,8 @@ ELSEWHERE = ["container", "monitoring", "patroni"]  # test_container.py and so o
 # A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
 # A node of a pair that loses its lease while the other node is off does not get it back.
 # A unit is stopped when its node loses the lease.
-ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}, "pair": {"TOUR_TIMING": CALM}, "unit": {"TOUR_TIMING": CALM}}
+# A standby of PostgreSQL promotes itself when the primary's node loses the lease.
+ENVIRONMENTS = {example: {"TOUR_TIMING": CALM} for example in ("routers", "pair", "unit", "postgresql")}
 # These type a move, a drain or `doctor`, which fail while a stall has a node fenced. test_two_at_a_time runs them with their own timing.
 NEED_ALL_NODES = ["active-active", "bgp", "dual-stack", "haproxy", "load-balancer", "three-nodes", "two-nodes-witness"]
 

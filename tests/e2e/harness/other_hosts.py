@@ -38,6 +38,16 @@ class Rogue:
             ip("-n", self.netns, "addr", "del", *where)
 
     @contextlib.contextmanager
+    def answers_all_probes(self):
+        """Answers the ARP probes for every address of the subnet. The kernel does this, so a busy machine delays no answer."""
+        route = ("local", "10.77.0.0/16", "dev", "lo")
+        ip("-n", self.netns, "route", "add", *route)
+        try:
+            yield
+        finally:
+            ip("-n", self.netns, "route", "del", *route)
+
+    @contextlib.contextmanager
     def announces(self, address, every_ms=100, *how):
         process = witnesses.spawn(
             ["ip", "netns", "exec", self.netns, sys.executable, HARNESS / "rogue.py", "eth0",

@@ -3,11 +3,10 @@
 interface of this network namespace every so many ms, until it is ended; or with `probes` only asks whether somebody has it, as
 before it is taken (an ARP probe, or duplicate address detection). Says "ready" after the first one. Further ones:
 
-answers   a gateway that answers every ARP request, whatever address that is for
 router    says by VRRP that it is there, from the MAC address 00:00:5e:00:01:NN, NN being the last byte of ADDRESS
 asks      the hosts of a large subnet, which look for each other by ARP: for addresses near ADDRESS
 
-    rogue.py DEV ADDRESS EVERY_MS [probes|answers|router|asks]
+    rogue.py DEV ADDRESS EVERY_MS [probes|router|asks]
 """
 
 import ipaddress
@@ -56,15 +55,6 @@ def icmp(mac, source, target, to, body):
     return to + mac + struct.pack("!H", ETH_P_IPV6) + header + body
 
 
-def answer_all(link, mac):
-    print("ready", flush=True)
-    while True:
-        frame = link.recv(2048)
-        if frame[12:14] == b"\x08\x06" and frame[20:22] == b"\0\x01" and frame[28:32] != frame[38:42]:
-            body = struct.pack("!HHBBH", 1, 0x0800, 6, 4, 2) + mac + frame[38:42] + frame[22:32]
-            link.send(frame[6:12] + mac + frame[12:14] + body)
-
-
 def ask_all(link, mac, address, every_ms):
     print("ready", flush=True)
     begun, sent = time.monotonic(), 0
@@ -86,9 +76,7 @@ def main():
     dev, address, every_ms = sys.argv[1], ipaddress.ip_address(sys.argv[2]), float(sys.argv[3])
     mac = bytes.fromhex(pathlib.Path(f"/sys/class/net/{dev}/address").read_text().strip().replace(":", ""))
     link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
-    link.bind((dev, ETH_P_ARP if sys.argv[4:] == ["answers"] else 0))
-    if sys.argv[4:] == ["answers"]:
-        answer_all(link, mac)
+    link.bind((dev, 0))
     if sys.argv[4:] == ["asks"]:
         ask_all(link, mac, address.packed, every_ms)
     kinds = (arp_probe, solicitation) if sys.argv[4:] == ["probes"] else (arp, advertisement)

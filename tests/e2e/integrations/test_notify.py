@@ -92,10 +92,10 @@ def test_hanging_webhook_blocks_nothing_and_deferred_mail_is_retried(cluster):
 
 
 def test_node_failure_and_recovery_send_one_notification_each(cluster):
-    cluster["a"].vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
+    cluster["a"].vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--prefer", "a", "--wait")
     cluster["a"].vipctl("vip", "add", "10.77.1.2/16", "--name", "only", "--nodes", "c", "--wait")
-    cluster["a"].vipctl("leader", "transfer", "c", "--wait")
-    cluster["c"].kill()  # Node c is the leader, and the only node that can hold the VIP `only`.
+    cluster["a"].vipctl("leader", "transfer", "a", "--wait")  # A long election would add messages about the quorum.
+    cluster["c"].kill()  # Node c is the only node that can hold the VIP `only`.
     (message,) = wait_until(lambda: cluster.came("http", "DOWN: 1 VIP"), WAIT_S, "the failure is told")
     body = json.loads(message["body"])
     assert body["severity"] == "critical" and body["status"] == "firing"
@@ -134,6 +134,8 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     other.vipctl("vip", "add", "10.77.1.9/16", "--name", "lark")
     leader.kill()
     wait_until(lambda: cluster.came("http", "VIP lark was added"), WAIT_S, "the next leader tells it")
+    failure = f"node {leader.name} failed"
+    wait_until(lambda: any(row["path"] == "/early" for row in cluster.came("http", failure)), WAIT_S, "and the previous leader's failure")
     leader.start()
     wait_until(lambda: cluster.came("http", f"node {leader.name} is back"), WAIT_S, "and what comes after it")
     told = [row for row in cluster.came("http", "VIP lark was added") if row["path"] == "/early"]

@@ -212,8 +212,13 @@ def test_wait_returns_only_when_the_unit_is_active(scene):
     scene.b.write("/root/app.slow-start", "")
     scene.c.vipctl("vip", "move", "web", "--to", "b")
     scene.wait_runs_only_on("b")
-    done = scene.c.run("vipctl", "vip", "move", "web", "--to", "b", "--wait", "--timeout", "2s", check=False)
-    assert "app.service is not active yet" in " ".join((done.stdout + done.stderr).split())
+
+    def names_the_unit():
+        done = scene.c.run("vipctl", "vip", "move", "web", "--to", "b", "--wait", "--timeout", "2s", check=False)
+        assert done.returncode != 0, done.stdout
+        return "app.service is not active yet" in " ".join((done.stdout + done.stderr).split())
+
+    wait_until(names_the_unit, PATIENCE_S, "the leader knows what b waits for")
     scene.b.path("/root/app.slow-start").unlink()
     scene.c.vipctl("vip", "move", "web", "--to", "b", "--wait")
     assert scene.b.systemctl("is-active", "app") == "active"

@@ -200,11 +200,13 @@ def test_disabling_the_probe_is_suggested_only_for_proxy_arp():
         printer, gated = cluster.vip4(63), cluster.vip4(64)
         with rogue.has(printer):
             node.vipctl("vip", "add", printer, "--name", "print", "--nodes", "a")
+            others.wait_for_conflict(cluster, "print")
             row = others.unheld(cluster, "print")
             assert others.MAC in row["why"] and "probe" not in row["why"]
             assert "--probe" not in node.vipctl_raw("explain", "vip", "print").stdout
-        with rogue.announces(gated, 1000, "answers"):
+        with rogue.answers_all_probes():
             node.vipctl("vip", "add", gated, "--name", "gated", "--nodes", "b")
+            others.wait_for_conflict(cluster, "gated")
             row = others.unheld(cluster, "gated")
             assert others.MAC in row["why"] and "--probe no" in row["why"]
             node.vipctl("vip", "set", "gated", "--probe", "no", "--wait")

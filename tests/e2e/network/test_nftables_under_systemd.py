@@ -37,9 +37,10 @@ def test_the_fence_survives_a_restart_and_a_flush_after_the_daemons_death():
 
         with cluster.witness(VIP) as witness:
             wait_until(lambda: witness.answering(VIP) == ["a"], PATIENCE_S, "a answers")
-            a.systemctl("kill", "--signal=KILL", "vipd")
+            a.run("sh", "-c", "kill -KILL $(systemctl show -P MainPID vipd)")
+            a.node.make_eternal(VIP)  # On a busy machine, the address could expire before systemd has replied.
             wait_until(lambda: a.systemctl("show", "-P", "MainPID", "vipd") == "0", PATIENCE_S, "the daemon is dead")
-            a.node.make_eternal(VIP)  # Only the fence can end the lease now.
+            a.node.make_eternal(VIP)  # This undoes a last renewal. Only the fence can end the lease now.
             a.node.exec("nft", "flush", "ruleset")
             wait_until(lambda: witness.answering(VIP) in (["b"], ["c"]), PATIENCE_S, "another node alone answers")
             assert a.node.has(VIP)
