@@ -101,6 +101,9 @@ class Scene:
         for netns, address, at in backends:
             own = address if mode != "direct" else "0.0.0.0" if self.family == 4 else "::"
             self.stack.enter_context(start_script(netns, UDP_SERVER if mode == "udp" else SERVER, own, at))
+        for netns, address, at in backends:  # A backend that fails its first check would take seconds to come up.
+            query = ["ss", "-Hln", "-u" if mode == "udp" else "-t", "src", f"*:{at}" if mode == "direct" else f"[{address}]:{at}"]
+            wait_until(lambda: ip("netns", "exec", netns, *query).stdout, 20, f"{address} listens")
         pool = ",".join(f"{address}:{at}" if self.family == 4 else f"[{address}]:{at}" for _, address, at in backends)
         self.a.vipctl("service", "add", mode, "--vip", "web", "--port", f"{port}/udp" if mode == "udp" else str(port), "--to", pool,
                       *(["--mode", "direct"] if mode == "direct" else []), "--wait")  # fmt: skip
