@@ -60,8 +60,7 @@ def test_new_daemon_replaces_the_earlier_fence_before_it_releases_a_vip():
         for number in range(2):
             leader.vipctl("vip", "add", cluster.vip4(number), "--nodes", owner.name, "--wait")
 
-        restart_without_acks(owner)
-        owner.make_eternal(kept, deleted)  # Their expiry must not pass for the daemon's work.
+        restart_without_acks(owner, eternal=[kept, deleted])  # Their expiry must not pass for the daemon's work.
         assert client_can_ping(cluster, kept)
 
         leader.vipctl("vip", "del", deleted)
@@ -77,8 +76,7 @@ def test_a_change_of_the_voters_ends_the_lease_from_before_the_restart():
         address = vip.split("/")[0]
         cluster.add_vip(vip, "--nodes", owner.name)
 
-        restart_without_acks(owner)
-        owner.make_eternal(address)  # Its expiry must not pass for a closed fence.
+        restart_without_acks(owner, eternal=[address])  # Its expiry must not pass for a closed fence.
         assert client_can_ping(cluster, address)
 
         leader.vipctl("node", "demote", third.name, "--force", "--wait")

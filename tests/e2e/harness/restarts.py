@@ -16,11 +16,13 @@ def client_can_ping(cluster, address):
     return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
 
-def restart_without_acks(node):
+def restart_without_acks(node, eternal=()):
     """Restarts the daemon so that it catches up with the Raft log over TCP, but receives no heartbeat
-    acks and therefore gets no lease."""
+    acks and therefore gets no lease. The addresses in `eternal` do not expire meanwhile."""
     node.signal(signal.SIGUSR2)
     assert node.process.wait(WAIT_S) == 0
+    if eternal:
+        node.make_eternal(*eternal)
     node.exec("nft", "-f", "-", input=DROP_DATAGRAMS)
     node.start()
     wait_until(lambda: (control.ask(node.control, "daemon") or {}).get("caught_up"), WAIT_S, "the table has caught up")
