@@ -23,7 +23,7 @@ def build():
         source.mkdir(parents=True, exist_ok=True)
         clusters.run(*GIT, "archive", "-o", source / "source.tar", LAST_RELEASE)
         clusters.run("tar", "-xf", "source.tar", cwd=source)
-        clusters.run("cmake", "--preset", "release", cwd=source)
+        clusters.run("cmake", "--preset", "release", cwd=source, timeout=BUILD_S)
     clusters.run("ninja", "-C", programs, "vipd", "vipctl", timeout=BUILD_S)
     return programs
 
