@@ -266,7 +266,9 @@ static bool is_bird_restart_announced(const struct context *context)
     char path[PATH_MAX];
     struct stat status;
 
-    TEXT_PRINT(path, "%s/" DATA_DIRECTORY_BGP "/restarting", context->config->data);
+    if (TEXT_PRINT(path, "%s/" DATA_DIRECTORY_BGP "/restarting", context->config->data) >= PATH_MAX) {
+        return false;
+    }
     if (lstat(path, &status) < 0) {
         return false;
     }
