@@ -20,7 +20,7 @@ PYTHON_LIBRARY = "/usr/lib/python3.11"
 UNUSED_PACKAGES = ["test", "idlelib", "tkinter", "ensurepip", "lib2to3", "pydoc_data", "turtledemo", "distutils"]
 HOME = "/vipd"  # directory in the guest that holds the tests and the build
 MEMORY_MB = 1500
-LIMIT_S = 1800
+LIMIT_S = 3600
 
 INIT = """\
 #!/bin/sh

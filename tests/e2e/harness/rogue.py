@@ -4,9 +4,8 @@ interface of this network namespace every so many ms, until it is ended; or with
 before it is taken (an ARP probe, or duplicate address detection). Says "ready" after the first one. Further ones:
 
 router    says by VRRP that it is there, from the MAC address 00:00:5e:00:01:NN, NN being the last byte of ADDRESS
-asks      the hosts of a large subnet, which look for each other by ARP: for addresses near ADDRESS
 
-    rogue.py DEV ADDRESS EVERY_MS [probes|router|asks]
+    rogue.py DEV ADDRESS EVERY_MS [probes|router]
 """
 
 import ipaddress
@@ -55,17 +54,6 @@ def icmp(mac, source, target, to, body):
     return to + mac + struct.pack("!H", ETH_P_IPV6) + header + body
 
 
-def ask_all(link, mac, address, every_ms):
-    print("ready", flush=True)
-    begun, sent = time.monotonic(), 0
-    while True:
-        while sent < (time.monotonic() - begun) * 1000 / every_ms:
-            sent += 1
-            body = struct.pack("!HHBBH", 1, 0x0800, 6, 4, 1) + mac + address + bytes(6) + address[:3] + bytes((sent % 256,))
-            link.send(b"\xff" * 6 + mac + struct.pack("!H", ETH_P_ARP) + body)
-        time.sleep(every_ms / 1000)
-
-
 def vrrp(address):
     header = struct.pack("!BBHHHBBH4s4s", 0x45, 0xC0, 28, 0, 0, 255, 112, 0, bytes((10, 77, 0, 251)), bytes((224, 0, 0, 18)))
     mac = bytes((0, 0, 0x5E, 0, 1, address[-1]))
@@ -77,8 +65,6 @@ def main():
     mac = bytes.fromhex(pathlib.Path(f"/sys/class/net/{dev}/address").read_text().strip().replace(":", ""))
     link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
     link.bind((dev, 0))
-    if sys.argv[4:] == ["asks"]:
-        ask_all(link, mac, address.packed, every_ms)
     kinds = (arp_probe, solicitation) if sys.argv[4:] == ["probes"] else (arp, advertisement)
     frame = vrrp(address.packed) if sys.argv[4:] == ["router"] else kinds[address.version == 6](mac, address.packed)
     link.send(frame)
