@@ -10,12 +10,12 @@ from pairs import ARBITERS, Pair  # isort: skip  # `programs` has put tests/e2e 
 
 SETTLE_S = 1.5  # After this time, a restarted node's promises have ended, and the switch allows a full burst of ARP frames again.
 
-# Replies to the observer do not count, because a real network has no host that asks every few milliseconds.
+# Frames for the observer do not count, because a real network has no host that asks every few milliseconds.
 ARP_LIMIT = """\
 table netdev switch {{
     chain port_{name} {{
         type filter hook ingress device "p-{name}" priority 0;
-        arp operation reply arp daddr ip 10.77.0.199-10.77.0.231 accept
+        arp daddr ip 10.77.0.199-10.77.0.231 accept
         ether type arp limit rate over 15/second burst 15 packets drop
     }}
 }}
