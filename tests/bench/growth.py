@@ -1,7 +1,8 @@
 """Measures how much longer a failover takes with ten times as many VIPs, in both address families.
 
-One node holds all VIPs and is cut off. The time ends when the last VIP answers the client from the other node."""
+One node holds all VIPs and loses power. The time ends when the last VIP answers the client from the other node."""
 
+import signal
 import time
 
 from statistics import median
@@ -17,15 +18,22 @@ def wait_until_held(cluster, count):
     clusters.wait_until(lambda: cluster["c"].vipctl("status")["vips"]["held"] == count, SETTLE_S, "all VIPs are held")
 
 
+def cut_power(node):
+    """A daemon that kept running would delete its addresses, with the processors and the kernel's lock that all nodes share here."""
+    node.signal(signal.SIGSTOP)
+    node.carry(False)
+
+
 def measure_failover(cluster, sweep, vips):
     """Returns the milliseconds until all VIPs answer, and until all are held."""
     owner = next(node for node in cluster if node.has(vips[0]))
     time.sleep(ANNOUNCEMENTS_S)
     start = time.monotonic()
-    answer_ms = sweep.time(lambda: owner.carry(False), away_from=owner)[2]
+    answer_ms = sweep.time(lambda: cut_power(owner), away_from=owner)[2]
     wait_until_held(cluster, len(vips))
     held_ms = (time.monotonic() - start) * 1000
     owner.carry(True)
+    owner.cont()
     cluster.wait_formed(timeout=SETTLE_S)
     return answer_ms, held_ms
 
@@ -38,7 +46,7 @@ def measure_size(family, count, rounds):
         told(cluster["c"], "vip", "add", *vips, "--nodes", "a,b", "--no-probe", "--timeout", f"{BATCH_S - 20}s")
         wait_until_held(cluster, count)
         told(cluster["c"], "undrain", "b")
-        sweep = Sweep(cluster, [vip.split("/")[0] for vip in vips])
+        sweep = Sweep(cluster, [vip.split("/")[0] for vip in vips], is_realtime=True)
         try:
             answers, holds = zip(*(measure_failover(cluster, sweep, vips) for _ in range(rounds)))
         finally:

@@ -22,11 +22,11 @@ SETTLE_S = 120
 class Sweep:
     """The client that waits until all addresses answer from somewhere else."""
 
-    def __init__(self, cluster, addresses):
+    def __init__(self, cluster, addresses, is_realtime=False):
         self.cluster = cluster
         macs = ",".join(node.mac() for node in cluster)
         self.process = start_in(
-            cluster.client, program("sweep"), "eth0", macs, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            cluster.client, program("sweep"), "eth0", macs, first=is_realtime, stdin=subprocess.PIPE, stdout=subprocess.PIPE
         )
         self._order("\n".join(f"address {address}" for address in addresses))
 

@@ -19,6 +19,7 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
+#include <net/if_arp.h>
 #include <netinet/icmp6.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
@@ -197,7 +198,7 @@ static void hear(const uint8_t *frame, size_t n)
         return;
     }
     bool is_icmpv6 = type == ETH_P_IPV6 && n >= 62 && frame[20] == IPPROTO_ICMPV6;
-    if (type == ETH_P_ARP && memcmp(frame + 28, frame + 38, 4) == 0) {
+    if (type == ETH_P_ARP && frame[21] == ARPOP_REQUEST && memcmp(frame + 28, frame + 38, 4) == 0) {
         handle_announcement(awaited(frame + 28, 4), frame + 6);
     } else if (type == ETH_P_IP && frame[23] == IPPROTO_ICMP && frame[34] == ICMP_ECHOREPLY) {
         handle_echo_reply(awaited(frame + 26, 4), frame + 34);
