@@ -14,11 +14,14 @@
 #include "table/units.h"
 #include "table/vip_texts.h"
 
-#define INTERIM_ROUTES_FORMAT                                                                                \
-    7 /* A version that reads only older formats would not delete leftover routes. */
+/* A version that reads only older formats would not delete leftover routes. */
+#define INTERIM_ROUTES_FORMAT 7
 #define DIRECT_ADDRESSES_MAX 64 /* For so few VIPs, routes would save no noticeable time. */
 #define BATCH_MIN 8
 #define PAUSE_MS 4
+/* The addresses wait 1 ms for this many new routes. Further routes go first, and so do the returning clients,
+ * from whom the daemon's real-time threads would take a processor. */
+#define ROUTES_PER_WAIT_MS 32
 #define DELETION_BUDGET_MS 4
 /* The core visits all VIPs whenever some have become held, so it learns of them only this often. */
 #define REPORT_INTERVAL_MS 100
@@ -31,7 +34,8 @@ struct interim
     void *ud;
     struct timer timer;
     bool is_running;
-    bool yields; /* The core is adding routes, which end outages and therefore go first. */
+    bool has_new_batch; /* The core has requested a large batch since the timer last fired. */
+    int n_new_routes;   /* in large batches, since the last work on addresses */
     int next_added_slot;
     int next_deleted_slot;
     int batch_size;
@@ -210,11 +214,17 @@ static void on_timer(void *ud)
 
     if (context_is_stopping(context) || !netlink_has_any_interim_route(context->netlink)) {
         interim->is_running = false;
+        interim->n_new_routes = 0;
         return;
     }
-    if (interim->yields) {
-        interim->yields = false;
-    } else if (!requester_has_overdue_request(context->requester)) {
+    if (interim->has_new_batch) {
+        interim->has_new_batch = false;
+        timer_start(&interim->timer, on_timer,
+                    PAUSE_MS + (uint64_t)interim->n_new_routes / ROUTES_PER_WAIT_MS);
+        return;
+    }
+    if (!requester_has_overdue_request(context->requester)) {
+        interim->n_new_routes = 0;
         continues = advance_pass(interim);
     }
     timer_start(&interim->timer, on_timer, continues ? NEXT_TURN : PAUSE_MS);
@@ -236,7 +246,9 @@ bool interim_begin_additions(struct interim *interim, int n)
         find_groups_that_need_addresses(interim);
     }
     if (n > DIRECT_ADDRESSES_MAX) {
-        interim->yields = true;
+        interim->has_new_batch = true;
+        /* The core repeats what has not fit into the time budget, so the sum needs a limit. */
+        interim->n_new_routes = MIN(interim->n_new_routes + n, (int)table->n_vips);
     }
     if (!interim->is_running) {
         interim->is_running = true;

@@ -31,6 +31,7 @@
 #include "wire/arp_nd.h"
 
 #define VIPS_PER_TURN 256
+#define MANY_VIPS 1024 /* Beyond this number, the time that frames take is a large part of an outage. */
 #define TURN_MS 8 /* of repeats; the next ones go so much later */
 #define FIRSTS_MS 100 /* so long after a first announcement more of them are expected */
 #define NA_COUNT 3       /* RFC 4861, 10: MAX_NEIGHBOR_ADVERTISEMENT, RETRANS_TIMER */
@@ -89,6 +90,7 @@ struct announce
         char name[DEV_SIZE];
         struct device_address is;
         int err;
+        uint64_t queried_ms; /* loop time */
         int forwards; /* its switch of IPv6; 0: not read yet */
     } device;
     int heap_n;
@@ -235,6 +237,8 @@ static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip
     if (an->per_s > 0) {
         sends_reply = vip->left > 0 && (vip->burst.count - vip->left) % 2 == 1;
         sends_request = !sends_reply;
+    } else if (an->stats.active > MANY_VIPS && vip->left == vip->burst.count && vip->left > 1) {
+        sends_reply = false; /* The repeats have both frames. */
     }
     if (sends_request) {
         send_frame(an, frame, arp_nd_build_arp(frame, an->device.is.mac, &vip->addr, false), err);
@@ -307,7 +311,8 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
 {
     const struct vip_entry *vip = entry_of(an, key);
 
-    if (!streq(an->device.name, vip->dev)) {
+    if (!streq(an->device.name, vip->dev) || an->device.queried_ms != uv_now(an->handles.loop)) {
+        an->device.queried_ms = uv_now(an->handles.loop);
         TEXT_COPY(an->device.name, vip->dev);
         an->device.err = device_query_address(an->handles.fd, vip->dev, &an->device.is);
         an->device.forwards = 0;
@@ -442,7 +447,10 @@ static void on_timer(uv_timer_t *timer);
 /* From on_timer least_ms is 1: libuv 1.44 calls a timer of 0 ms again before the loop does anything else. */
 static void arm(struct announce *an, uint64_t least_ms)
 {
-    an->device.name[0] = '\0'; /* the turn is over */
+    /* With many VIPs, all calls in one iteration of the loop share one lookup of the interface. */
+    if (an->stats.active < VIPS_PER_TURN || an->device.err != 0) {
+        an->device.name[0] = '\0';
+    }
     if (an->heap_n == 0) {
         uv_timer_stop(&an->timer);
         return;
@@ -560,6 +568,7 @@ bool announce_is_elsewhere(const struct announce *an, uint16_t key, const char *
 
 void announce_again(struct announce *an, const char *dev)
 {
+    an->device.name[0] = '\0'; /* The interface has changed. */
     FOR_FIRST(vip, an->entries, an->stats.active) {
         if (streq(vip->dev, dev)) {
             vip->left = burst_count(vip);

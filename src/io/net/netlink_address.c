@@ -26,6 +26,7 @@
  * because the time per address is not known yet.
  */
 #define FIRST_SLICE_ITEMS 8
+#define FIRST_SLICE_ROUTES 128 /* A route takes microseconds, however many there are. */
 #define NS_PER_MS 1000000
 #define LIFETIME_FOREVER_S UINT32_MAX
 
@@ -249,11 +250,12 @@ static int submit_address_batch(struct netlink *nl)
  */
 static int process_addresses_within_time_budget(
     struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms,
+    uint64_t first_slice_items,
     void (*process_slice)(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s))
 {
     uint64_t now_ns = uv_hrtime();
     const uint64_t deadline_ns = now_ns + (uint64_t)budget_ms * NS_PER_MS;
-    uint64_t slice_items_max = FIRST_SLICE_ITEMS;
+    uint64_t slice_items_max = first_slice_items;
     int n_done = 0;
 
     while (n_done < n && (n_done == 0 || now_ns < deadline_ns)) {
@@ -352,7 +354,8 @@ static void add_chunk_of_addresses(struct netlink *nl, struct netlink_item *item
 
 int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms)
 {
-    return process_addresses_within_time_budget(nl, items, n, valid_s, budget_ms, add_chunk_of_addresses);
+    return process_addresses_within_time_budget(nl, items, n, valid_s, budget_ms, FIRST_SLICE_ITEMS,
+                                                add_chunk_of_addresses);
 }
 
 /*
@@ -442,7 +445,8 @@ static void add_chunk_of_routes(struct netlink *nl, struct netlink_item *items, 
 
 int netlink_add_interim_routes(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
 {
-    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, add_chunk_of_routes);
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, FIRST_SLICE_ROUTES,
+                                                add_chunk_of_routes);
 }
 
 static void append_route_deletions_to_batch(struct netlink *nl, const struct netlink_item *items, int n)
@@ -465,7 +469,8 @@ static void delete_chunk_of_routes(struct netlink *nl, struct netlink_item *item
 
 int netlink_del_interim_routes(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
 {
-    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, delete_chunk_of_routes);
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, FIRST_SLICE_ROUTES,
+                                                delete_chunk_of_routes);
 }
 
 static int run_route_flush(void *arg)
@@ -651,7 +656,8 @@ static void delete_chunk_of_addresses(struct netlink *nl, struct netlink_item *i
 
 int netlink_del(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
 {
-    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, delete_chunk_of_addresses);
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, FIRST_SLICE_ITEMS,
+                                                delete_chunk_of_addresses);
 }
 
 int netlink_address_del(struct netlink *nl, const struct addr *addr)

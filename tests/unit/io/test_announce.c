@@ -366,7 +366,7 @@ static void test_again(void **state)
 
 static void test_many(void **state)
 {
-    enum { MANY = 10000 };
+    enum { MANY = 10000, WITH_REPLY = 1024 }; /* Only so many first announcements have both frames. */
     /* where they leave: the other end takes in 1000 (net.core.netdev_max_backlog) before its CPU has a turn */
     close(fx->capture);
     open_capture(fx->home, "v0");
@@ -379,7 +379,8 @@ static void test_many(void **state)
         assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
     }
     uint64_t t1 = uv_hrtime();
-    wait_frames(4 * MANY);
+    assert_int_equal(captured(NULL), MANY + WITH_REPLY);
+    wait_frames(3 * MANY + WITH_REPLY);
     uint64_t t2 = uv_hrtime();
     print_message("%d VIPs: first announcements %.1f ms, the second round after %.1f ms\n", MANY,
                   (double)(t1 - t0) / 1e6, (double)(t2 - t1) / 1e6);
