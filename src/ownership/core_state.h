@@ -359,6 +359,7 @@ struct core
         time_ns retry_at;
         bool results; /* of address operations, that no whole step has seen */
         time_ns results_at; /* what follows from results: not before */
+        int next_to_add;    /* the VIP slot at which the last batch of additions was full, or 0 */
         bool breath;        /* the loop is to turn once before the next operations */
         time_ns look_at; /* at every VIP again: not before */
         uint64_t released, held;

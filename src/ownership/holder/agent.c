@@ -90,6 +90,7 @@ static int slot_of_present(const struct core *core, const struct addr *addr)
 void agent_table_changed(struct core *core)
 {
     core->agent.strays = false;
+    core->agent.next_to_add = 0;
     FOR_VIP_BITS(vip, core, core->agent.present[w]) {
         const struct vip *v = &core->table->vips[vip];
         core->agent.strays |= !v->used || !addr_equal(&v->address.addr, &core->agent.where[vip]);
@@ -178,6 +179,7 @@ static void update_presence(struct core *core, int vip, const struct event *even
     }
     if (event->kernel.present) {
         if (right_denied(core, (unsigned)vip)) {
+            core->agent.next_to_add = 0;
             core_log(actions, LOG_INTRUDER, core->slot, vip, 0);
         }
         if (core_is_leased(core, event->now) && right_allowed(core, (unsigned)vip, event->now)) {
@@ -270,15 +272,18 @@ static bool announce_kept(struct core *core, time_ns now, struct actions *action
     return n == 0;
 }
 
-static void add_permitted(struct core *core, time_ns now, struct actions *actions)
+/* Adds one batch of the VIPs from the slot `first` on. */
+static void add_permitted(struct core *core, int first, time_ns now, struct actions *actions)
 {
     unsigned n = 0;
-    FOR_USED_VIPS(vip, v, core->table) {
-        if (v->owner != core->slot || bit_get(core->agent.present, (unsigned)vip) ||
+    for (int vip = first; vip < core->table->vips_end; vip++) {
+        const struct vip *v = &core->table->vips[vip];
+        if (!v->used || v->owner != core->slot || bit_get(core->agent.present, (unsigned)vip) ||
             !core_link_for(core, vip) || !core_link_for(core, vip)->up) {
             continue;
         }
         if (n >= ADDR_BATCH) {
+            core->agent.next_to_add = vip;
             actions->more = true;
             return;
         }
@@ -292,6 +297,7 @@ static void add_permitted(struct core *core, time_ns now, struct actions *action
             continue;
         }
         if (n >= ADDR_BATCH) {
+            core->agent.next_to_add = vip;
             actions->more = true;
             return;
         }
@@ -378,7 +384,7 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
     }
     if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
         if (announce_kept(core, now, actions)) {
-            add_permitted(core, now, actions);
+            add_permitted(core, 0, now, actions);
         } else {
             core->due.vips = actions->more = true;
         }
@@ -390,12 +396,31 @@ static void take_results(struct core *core, time_ns now, struct actions *actions
 {
     core->agent.results = false;
     core->agent.breath = true;
-    if (now >= core->agent.results_at) {
+    if (now >= core->agent.results_at && core->agent.next_to_add == 0) {
         core->agent.results_at = look_again(core->table, now);
         release_update_report(core);
         update_held(core, now);
     }
     core->due.vips = actions->more = true;
+}
+
+/* Returns whether the next batch of additions may follow without a look at the other VIPs. */
+static bool may_continue_adding(const struct core *core, time_ns now)
+{
+    if (core->agent.next_to_add == 0 || !core->agent.breath || core->roll_call.is_waiting) {
+        return false;
+    }
+    return agent_is_fence_open(core, now) && core->agent.released >= core->moved && now < core->hook.due;
+}
+
+static void continue_adding(struct core *core, time_ns now, struct actions *actions)
+{
+    int first = core->agent.next_to_add;
+
+    core->agent.next_to_add = 0;
+    core->agent.breath = false;
+    add_permitted(core, first, now, actions);
+    core->due.vips = actions->more = true; /* All VIPs are examined after the last batch. */
 }
 
 /* Looks at every VIP, when there is reason to and it is time. Address operations by the hundred take time: after the results of one
@@ -406,6 +431,8 @@ static void look_at_all(struct core *core, bool turned, time_ns now, struct acti
     time_ns look_at = core->agent.breath ? now : core->agent.look_at;
     if (core->agent.breath && !turned) {
         core->due.vips = actions->more = true;
+    } else if (may_continue_adding(core, now)) {
+        continue_adding(core, now, actions);
     } else if (now < look_at) {
         core->due.vips = true;
         core_deadline(actions, look_at);
@@ -413,6 +440,7 @@ static void look_at_all(struct core *core, bool turned, time_ns now, struct acti
         core->agent.look_at = look_again(core->table, now);
         bool settle = core->due.settling;
         core->agent.breath = core->due.vips = core->due.settling = false;
+        core->agent.next_to_add = 0;
         hold_and_drop(core, now, actions);
         release_update_report(core);
         update_held(core, now);
