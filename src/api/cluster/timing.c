@@ -11,6 +11,7 @@
 #include "api/request/object.h"
 #include "api/request/row_cause.h"
 #include "ownership/core.h"
+#include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
 #include "table/timing.h"
 #include "wire/value.h"
@@ -20,6 +21,8 @@
  * may be chance.
  */
 #define PROBLEM_DELAYS_MIN 3
+/* The rounds of probes before and after the wait of rule P5 take about this long. */
+#define GATEWAY_PROBING_MS 300
 
 /* Returns a message like "node c stalled for 230 ms", followed by `suffix`. */
 static const char *describe_delay(const struct api_call *call, const struct delay *delay, const char *suffix)
@@ -95,11 +98,25 @@ static int find_slowest_owner(const struct api_call *call)
 static uint32_t get_expected_failover_ms(const struct api_call *call)
 {
     const struct table *table = call->table;
+    int owner = find_slowest_owner(call);
+    uint32_t promise_ms = core_get_promise_ms(call->core, owner);
 
-    if (__builtin_popcountll(table->voters) < 3 && pair_get_arbiter_kind(&table->pair) == ARBITER_NONE) {
+    if (!core_speaks(call->core, call->now)) {
         return 0;
     }
-    return MAX(core_get_promise_ms(call->core, find_slowest_owner(call)), table->pair.promise_ms);
+    switch (pair_get_arbiter_kind(&table->pair)) {
+    case ARBITER_GATEWAY:
+        return MAX(promise_ms, table->pair.promise_ms) + GATEWAY_PROBING_MS;
+    case ARBITER_PROGRAM:
+        return promise_ms;
+    case ARBITER_NONE:
+        break;
+    }
+    int lost = owner != SLOT_NONE ? owner : table_node_by_id(table, core_leader(call->core));
+    if (lost == SLOT_NONE || !standing_find_survivors(call->core, 1ull << lost, call->now).has_quorum) {
+        return 0;
+    }
+    return promise_ms;
 }
 
 const char *api_describe_timing_slowdown(const struct api_call *call, int node)

@@ -44,6 +44,7 @@ static void test_status_says_whether_a_loss_is_survived(void **state)
     assert_true(value_is(result(bench, "survives"), VALUE_NIL)); /* nobody has looked */
     assert_int_equal(surveyed(bench)->n, 0);
     assert_true(value_as_bool(result(bench, "survives"), false));
+    assert_int_equal(value_as_uint(result(bench, "failover_ms"), 0), cluster->table->timing.promise_ms);
 
     assert_int_equal(add(bench, "10.0.0.51/24", "name", "db", "nodes*", "b", NULL), CONTROL_DONE);
     cluster_pass(cluster, 500);
@@ -61,6 +62,7 @@ static void test_status_says_whether_a_loss_is_survived(void **state)
     cluster->silent[2] = true; /* a third of the voters is gone: no other can be spared */
     cluster_pass(cluster, 3000);
     assert_int_equal(surveyed(bench)->n, 2);
+    assert_null(result(bench, "failover_ms"));
     assert_false(value_as_bool(value_get(value_first(result(bench, "losses")), "quorum"), true));
 }
 
