@@ -80,7 +80,8 @@ static void say(const struct sim_node *node, uint64_t index, const struct comman
         at += (size_t)snprintf(more + at, sizeof more - at, " %s>%c", node->table->vips[moves[i].vip].name,
                                members_letter(node->table, moves[i].to));
     }
-    world_say(node->slot, "applied %llu %s %s%s", (unsigned long long)index, NAMES[command->type], more,
+    const char *name = command->type < LENGTH(NAMES) ? NAMES[command->type] : "other";
+    world_say(node->slot, "applied %llu %s %s%s", (unsigned long long)index, name, more,
               outcome->code == OUTCOME_DONE ? "" : outcome->code == OUTCOME_STALE ? " (stale)" : " (refused)");
 }
 

@@ -276,6 +276,9 @@ void kernel_table_changed(struct sim_node *node)
         return;
     }
     node->fenced_changed = node->table->changed;
+    if (node->attached && node->table->voters_index > node->replica.target) {
+        kernel_lease(node, node->own_lease_end); /* The daemon ends an earlier run's lease when the voters change. */
+    }
     for (int i = 0; i < node->table->vips_end; i++) {
         const struct vip *vip = &node->table->vips[i];
         int address = vip->used ? address_index(&vip->address.addr) : -1;

@@ -166,6 +166,11 @@ static void configure(struct core *core, int node, enum configure_role role, tim
 /* L5: every node that is not cleared has applied the change before. */
 static bool all_have_applied(const struct core *core)
 {
+    /* The leader's own kernel may still have a lease that its previous process got under the earlier voters (N7). */
+    bool may_have_earlier_lease = core->last_now < core->started + pace_get_longest_promise(core) + slew_wait(core);
+    if (may_have_earlier_lease && agent_get_reported_index(core) < core->table->voters_index) {
+        return false;
+    }
     FOR_MEMBERS_OF(i, n, core) {
         if (n->status != NODE_CLEARED && i != core->slot &&
             core->hearing[i].applied < core->table->voters_index) {

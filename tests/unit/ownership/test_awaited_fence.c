@@ -157,9 +157,45 @@ static void test_node_acks_heartbeats_while_it_waits(void **state)
     assert_true(bed->answer.acked);
 }
 
+/* Lets the leader decide, and commits what it proposes. */
+static void commit_decisions(struct bed *bed)
+{
+    bed_heard(bed, PEER);
+    while (bed->proposals > 0) {
+        bed->proposals = 0;
+        bed->command.format = FORMAT_LAST;
+        (void)bed_apply(bed, &bed->command);
+        bed_proposed(bed, bed->table->applied);
+        bed_applied(bed);
+        bed_heard(bed, PEER);
+    }
+}
+
+/* The previous process may have extended its lease alone, which the next terms would not allow for. */
+static void test_a_leader_sets_new_terms_only_after_attaching(void **state)
+{
+    struct bed *bed = bed_open(2);
+    struct command withdrawal = {.type = COMMAND_PAIR, .format = FORMAT_LAST, .pair.action = PAIR_WITHDRAW_TERMS};
+
+    bed->table->format = FORMAT_LAST;
+    bed->table->settings.pair_has_one_voter = false;
+    bed->awaits_fence = true;
+    bed_caught_up(bed);
+    bed_commit(bed, &withdrawal);
+    bed_lead(bed);
+    commit_decisions(bed);
+    assert_int_equal(bed->table->pair.number, 0);
+
+    finish_attaching(bed);
+    commit_decisions(bed);
+    assert_int_not_equal(bed->table->pair.number, 0);
+    bed_close(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_leader_sets_new_terms_only_after_attaching),
         cmocka_unit_test_setup_teardown(test_address_is_added_only_after_the_fence_is_attached, open_bed,
                                         close_bed),
         cmocka_unit_test_setup_teardown(test_only_a_new_report_ends_the_wait, open_bed, close_bed),
