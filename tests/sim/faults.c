@@ -342,7 +342,7 @@ static void slew(const struct fault *fault, bool on)
 static void set_link(struct sim_node *node, bool up)
 {
     node->kernel.link_up = up;
-    if (node->alive && node->phase == STARTED) {
+    if (node->alive && node->phase > START_LINKS) {
         struct input input = {.kind = INPUT_LINKS};
         node_input(node, &input);
     }
