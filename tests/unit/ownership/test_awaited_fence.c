@@ -175,7 +175,8 @@ static void commit_decisions(struct bed *bed)
 static void test_a_leader_sets_new_terms_only_after_attaching(void **state)
 {
     struct bed *bed = bed_open(2);
-    struct command withdrawal = {.type = COMMAND_PAIR, .format = FORMAT_LAST, .pair.action = PAIR_WITHDRAW_TERMS};
+    struct command withdrawal = {
+        .type = COMMAND_PAIR, .format = FORMAT_LAST, .pair.action = PAIR_WITHDRAW_TERMS};
 
     bed->table->format = FORMAT_LAST;
     bed->table->settings.pair_has_one_voter = false;
