@@ -231,13 +231,46 @@ bool notice_filter_matches_vip(const struct table *table, const struct receiver 
            node_filter_matches(table, receiver, vip->prev);
 }
 
+/* Returns whether the VIP has never had an owner, and a node lacks only the first verdict of a check. */
+static bool awaits_first_verdict(const struct table *table, const struct vip *vip)
+{
+    if (vip->owner != SLOT_NONE || vip->reason != REASON_NEW) {
+        return false;
+    }
+    /* The first failure of a role check is not an event, so nothing would raise the alarm later. */
+    uint64_t required = table_checks_of(table, vip) & table->required & ~table->roles;
+    for (int node = 0; node < NODES_MAX; node++) {
+        uint64_t undecided = 0;
+
+        FOR_BITS(check, required) {
+            if (!has_bit(table->checks[check].passing | table->checks[check].failing, node)) {
+                undecided |= 1ull << check;
+            }
+        }
+        if (undecided != 0 && table_may_own_despite(table, node, vip, undecided)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum vip_state notice_get_vip_state(const struct api_view *view, int slot)
+{
+    char why[API_EXPLANATION_SIZE];
+    enum vip_state state = api_get_vip_state(view, slot, why);
+
+    if (state == VIP_UNHELD && awaits_first_verdict(view->table, &view->table->vips[slot])) {
+        return VIP_MOVING;
+    }
+    return state;
+}
+
 static uint32_t count_unheld_vips(const struct api_view *view, const struct receiver *receiver)
 {
     uint32_t n_unheld = 0;
-    char why[API_EXPLANATION_SIZE];
 
     for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if (view->table->vips[slot].used && api_get_vip_state(view, slot, why) == VIP_UNHELD &&
+        if (view->table->vips[slot].used && notice_get_vip_state(view, slot) == VIP_UNHELD &&
             notice_filter_matches_vip(view->table, receiver, slot)) {
             n_unheld++;
         }

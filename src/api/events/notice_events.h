@@ -52,6 +52,10 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
 /* Returns whether the VIP in `slot` exists and passes the receiver's filters for VIPs, groups and nodes. */
 bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot);
 
+/* Returns the VIP's state for notifications. A new VIP that waits for the first verdict of a check counts as
+ * moving, so that it raises no alarm. */
+enum vip_state notice_get_vip_state(const struct api_view *view, int slot);
+
 /* Says whether a receiver needs a message. */
 struct notice_due
 {

@@ -97,14 +97,12 @@ static void count_vips_by_state(struct notice *notice)
 {
     const struct api_view *view = notice->view;
     uint32_t counts[VIP_STATES_N] = {0};
-    char why[API_EXPLANATION_SIZE];
 
     for (int slot = 0; slot < view->table->vips_end; slot++) {
         if (!notice_filter_matches_vip(view->table, notice->receiver, slot)) {
             continue;
         }
-        enum vip_state state = api_get_vip_state(view, slot, why);
-        counts[state]++;
+        counts[notice_get_vip_state(view, slot)]++;
     }
     notice->held = counts[VIP_HELD];
     notice->moving = counts[VIP_MOVING] + counts[VIP_ATTACHING];

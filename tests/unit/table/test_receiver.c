@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "api/events/notice_events.h"
 #include "api/notify/notices.h"
 #include "api_cluster.h"
 #include "base/secret.h"
@@ -407,6 +408,41 @@ static void test_title_of_a_problem_leaves_out_recoveries(void **state)
     assert_string_equal(strstr(notice->title, "] ") + 2, notice->items[1].text);
     free(notice);
     free(table);
+}
+
+static void assert_alarm_counts_vips(struct cluster *cluster, uint32_t n_unheld)
+{
+    const struct receiver receiver = {.name = "ops", .severity = SEVERITY_CRITICAL};
+    const struct api_view view = cluster_view(cluster);
+    struct notice_due due;
+
+    notice_check_if_message_is_due(&view, &receiver, 0, &due);
+    assert_int_equal(due.unheld, n_unheld);
+    struct notice *notice = notice_compose_message(&view, &receiver);
+    assert_int_equal(notice != NULL ? notice->unheld : 0, n_unheld);
+    free(notice);
+}
+
+static void test_new_vip_raises_no_alarm_before_the_first_verdict(void **state)
+{
+    struct cluster *cluster = cluster_open();
+    struct table *table = cluster->table;
+
+    TEXT_COPY(table->checks[0].spec.name, "nginx");
+    table->required = 1;
+    table->everywhere = 1;
+    cluster_add_vip(cluster, "web", "10.0.0.50/24", 1);
+    cluster_pass(cluster, 1000);
+    assert_int_equal(table->vips[0].owner, SLOT_NONE);
+    assert_alarm_counts_vips(cluster, 0);
+
+    table->checks[0].failing = 1u << 1; /* The other nodes have no verdict, but may not hold the VIP. */
+    assert_alarm_counts_vips(cluster, 1);
+
+    table->checks[0].failing = 0;
+    table->vips[0].reason = REASON_CRASH; /* The VIP has had an owner. */
+    assert_alarm_counts_vips(cluster, 1);
+    cluster_close(cluster);
 }
 
 static void test_title_of_a_test_message_names_unheld_vips(void **state)
@@ -808,6 +844,7 @@ int main(void)
         cmocka_unit_test(test_only_loopback_hosts_count_as_local),
         cmocka_unit_test(test_line_breaks_in_names_are_removed_from_notifications),
         cmocka_unit_test(test_title_of_a_problem_leaves_out_recoveries),
+        cmocka_unit_test(test_new_vip_raises_no_alarm_before_the_first_verdict),
         cmocka_unit_test(test_title_of_a_test_message_names_unheld_vips),
         cmocka_unit_test(test_mail_body_is_wrapped_at_78_columns),
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
