@@ -533,6 +533,29 @@ static bool is_about_peer(const struct api_call *call, const struct value *probl
     return problem_cause_from_string(value_get_string(problem, "cause", "")) == PROBLEM_UDP_BLOCKED && !has_bit(call->daemon->connected, node);
 }
 
+/* Returns the problem of a drained node without which a cluster with one voter cannot return to three, or NULL. */
+static struct value *find_drain_that_withholds_votes(const struct api_call *call)
+{
+    uint64_t candidates = 0;
+
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (node->status == NODE_ADMITTED && node->wish != WISH_SPARE && !node->removing && !node->leaving) {
+            candidates |= 1ull << slot;
+        }
+    }
+    if (__builtin_popcountll(call->table->voters) != 1 || __builtin_popcountll(candidates) < 3) {
+        return NULL;
+    }
+    for (struct value *drain = api_get_first_problem(call, "drain"); drain != NULL; drain = drain->next) {
+        int node = table_node_by_name(call->table, value_get_string(drain, "node", ""));
+
+        if (node != SLOT_NONE && has_bit(candidates & ~call->table->voters, node)) {
+            return drain;
+        }
+    }
+    return NULL;
+}
+
 /* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */
 static void find_redundancy(const struct api_call *call)
 {
@@ -570,6 +593,11 @@ static void find_redundancy(const struct api_call *call)
                 return;
             }
         }
+    }
+    struct value *drain = quorum ? NULL : find_drain_that_withholds_votes(call);
+    if (drain != NULL) {
+        value_fill(call->arena, drain, "effect %s", api_format(call, "until the node is undrained, the cluster has only one voter, and %s", effect));
+        return;
     }
     api_add_finding(call, effect,
                     &(struct finding){

@@ -397,6 +397,22 @@ static const struct value *finding(struct bench *bench, const char *check)
     return NULL;
 }
 
+static void test_doctor_blames_a_drain_for_a_single_voter(void **state)
+{
+    struct bench *bench = *state;
+    struct cluster *cluster = bench->cluster;
+
+    cluster_add_vip(cluster, "own", "10.0.0.50/24", 0);
+    cluster_pass(cluster, 500);
+    cluster->table->voters = 1;
+    cluster->table->nodes[2].draining = true;
+    assert_int_equal(surveyed(bench)->n, 1);
+    assert_non_null(strstr(text(finding(bench, "drain"), "effect"), "only one voter"));
+
+    cluster->table->nodes[1].wish = WISH_SPARE; /* An undrain would not give three voters. */
+    assert_null(value_get(finding(bench, "drain"), "effect"));
+}
+
 static void test_advice_on_a_missing_fence_fits_the_configuration(void **state)
 {
     struct bench *bench = *state;
@@ -810,6 +826,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_follower_is_told_what_it_missed, setup, teardown),
         cmocka_unit_test_setup_teardown(test_announce_is_for_the_holder, setup, teardown),
         cmocka_unit_test_setup_teardown(test_explain_plan_doctor, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_doctor_blames_a_drain_for_a_single_voter, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_dead_node_is_no_fault_of_the_network, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_timing_that_is_too_fast_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_slewed_clock_is_told, setup, teardown),
