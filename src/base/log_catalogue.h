@@ -69,7 +69,7 @@ X(FOUNDING, LOG_NOTE, "bootstrapping the cluster: waiting for the other nodes li
 X(FOUNDED, LOG_NOTE, "the cluster has been created", "")
 X(LEFTOVER, LOG_NOTE, "removed a VIP that the previous vipd process left behind", "")
 X(ADOPT, LOG_NOTE, "found VIPs of the previous vipd process; they stay up if this node still owns them", "")
-X(HANDING, LOG_NOTE, "exiting for a restart: the VIPs stay up, and the next vipd process takes them over if it starts before the lease expires", "")
+X(HANDING, LOG_NOTE, "exiting for a restart: the VIPs stay up if the next vipd process starts and reaches a quorum before the lease expires", "")
 X(CONFIG_OPEN, LOG_WARN, "other users can write the node configuration file, and could make themselves administrators of the cluster", "chown root:root FILE && chmod 644 FILE")
 X(FENCE_WEAK, LOG_WARN, "the packet fence is off ('fence: addresses'): if vipd hangs or is killed, its VIPs stay up until their address lifetime (valid_lft) expires", "")
 X(SERVICES, LOG_WARN, "the load balancer is not working correctly on this node", "packets for service ports may be delivered to this host or dropped; run vipctl doctor")

@@ -482,7 +482,7 @@ static void describe_outage(const struct table *table, const struct history *ent
     const char *until = CLOCK_TEXT(entry->at_ms, "%T");
 
     if (entry->no_majority) {
-        buffer_print(out, "no quorum from %s to %s; ", from, until);
+        buffer_print(out, "no quorum from %s (estimated) to %s; ", from, until);
     }
     if (entry->missed == 1) {
         buffer_print(out, "VIP %s was", entry->subject);

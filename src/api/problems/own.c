@@ -71,8 +71,8 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
     uint32_t long_lease_ms = core_get_long_lease_ms(call->core, call->now);
     if (long_lease_ms > 0) {
         return api_format(call,
-                          "This node keeps its VIPs for another %u s, because it has a long lease. The other "
-                          "VIPs may be down.",
+                          "This node keeps its VIPs for another %u s, because it has a long lease. Do not "
+                          "restart vipd here, or they go down. The other VIPs may be down.",
                           long_lease_ms / 1000);
     }
     if (n_silent < n_needed) {

@@ -22,7 +22,7 @@ static bool confirm_that_nodes_are_off(struct cli *cli)
     char question[2 * NAMES_SIZE];
 
     /* The warning is not part of the question, which is skipped with --yes and without a terminal. */
-    fputs("warning: a takeover loses the changes that no running node has stored\n", stderr);
+    fputs("warning: without a quorum, a takeover loses changes that no running node has\n", stderr);
     TEXT_PRINT(question, "If a named node still runs, two nodes may hold the same VIPs. %s %s switched off?",
                cli->n_args > 1 ? "Are" : "Is", join_named_nodes(cli, names));
     return confirm(cli, question);
@@ -50,6 +50,7 @@ static void print_takeover_result(struct cli *cli, const struct vipd_value *resu
         } else {
             say(cli, "Start %s only where it reaches %s. It rejoins automatically.\n", peer, self);
         }
+        say(cli, "A returning vipd may exit once. Without systemd, start it again yourself.\n");
     }
     if (last_event_ms != 0) {
         say(cli, "Node %s may lack changes that were made after %s.\n", self, TIME(last_event_ms));

@@ -557,6 +557,20 @@ static unsigned count_leader_and_nodes_not_up(const struct vipd_value *nodes)
     return count;
 }
 
+/* Explains why nodes that nobody has drained appear as drained without a quorum. Returns the number of
+ * lines. */
+static unsigned print_note_on_stopped_nodes(struct cli *cli, const struct vipd_value *nodes)
+{
+    FOR_EACH(node, nodes) {
+        if (has_text(node, "status", "draining") || has_text(node, "status", "drained")) {
+            say(cli, "Without a quorum, \"%s\" can also mean that the node was stopped cleanly\n",
+                get_text(node, "status"));
+            return 1;
+        }
+    }
+    return 0;
+}
+
 /* Returns how many rows of VIPs fit on the screen if the other output takes `n_used_rows` rows. */
 static unsigned compute_max_vip_rows(unsigned n_used_rows)
 {
@@ -582,7 +596,9 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
     n_used_rows += print_arbiter(cli, vipd_get(status, "pair"));
-    if (get_bool(status, "long_leases")) {
+    if (!get_bool(daemon, "quorum")) {
+        n_used_rows += print_note_on_stopped_nodes(cli, nodes);
+    } else if (get_bool(status, "long_leases")) {
         say(cli, "Long leases: if one more voter fails, the other nodes keep their VIPs for a while\n");
         n_used_rows++;
     }

@@ -411,7 +411,7 @@ static const struct command table[] = {
         "3) while one still answers in any way, even to ARP. On a terminal, it asks for confirmation. Later,\n"
         "start the nodes one at a time, where they reach the others; they rejoin automatically.\n"
         "With a quorum, the command stops the wait for the long lease of NODE to expire (see\n"
-        "docs/start/two-machines.md).",
+        "docs/repair/quorum.md).",
         "  vipctl takeover b --dry-run\n  vipctl takeover b\n  vipctl takeover b c\n", takeover_options, 1, CLI_WORDS_MAX, true, run_takeover,
     },
     {
@@ -497,7 +497,8 @@ static const struct command table[] = {
         "notify add", "NAME [TO]", NOTIFY, "Report events by mail, webhook or program",
         "The cluster combines events that happen together into one message; it does not send one message per\n"
         "node or VIP. TO is a mail address or a URL, and is short for --mail or --webhook. The leader sends\n"
-        "mail through the mail server that is set under notify: in its node configuration file.",
+        "most messages, but any node may have to. A node sends mail through the mail server that is set under\n"
+        "notify: in its node configuration file, so set it on every node.",
         "  vipctl notify add ops --mail ops@example.com\n"
         "  vipctl notify add chat --webhook -      # prompts for the secret URL\n"
         "  vipctl notify add pager --exec page --severity critical --vip 'web-*'\n",
