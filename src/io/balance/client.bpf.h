@@ -759,6 +759,8 @@ static __always_inline int handle_transit_packet(struct __sk_buff *skb, struct w
         struct backend_value *backend = bpf_map_lookup_elem(&backends, &work->flow.backend);
         work->needs_reply_refresh = false;
         if (backend && backend->flags & BACKEND_KEEPS_FLOWS) {
+            /* The owner's packets also get here if it forwards them over another link than the VIP's. */
+            update_flow_for_client_packet(flow, work);
             return deliver_to_local_backend(skb, work, backend, false);
         }
         return NOT_HANDLED;
