@@ -287,6 +287,18 @@ static bool any_moves(const struct api_view *view)
     return false;
 }
 
+/* A document may change services too. Its wait has no `until` if it is for all VIPs. */
+static bool document_services_settled(const struct api_view *view, const struct value *args, char why[WHY_SIZE], enum wait_cause *ret_cause)
+{
+    uint64_t index = value_get_uint(args, "index", 0);
+
+    if (index == 0 || !streq(value_get_string(args, "until", "apply"), "apply")) {
+        return true;
+    }
+    *ret_cause = WAIT_CAUSE_SERVICE_PENDING;
+    return api_are_changed_services_set_up(view, index, why, WHY_SIZE);
+}
+
 /* Returns whether the change has taken effect. If it has not, `why` and `*ret_cause` give the reason. */
 static bool settled(const struct api_view *view, const struct control_request *request, char why[WHY_SIZE], enum wait_cause *ret_cause)
 {
@@ -305,7 +317,7 @@ static bool settled(const struct api_view *view, const struct control_request *r
     }
     if (vips != NULL) {
         *ret_cause = WAIT_CAUSE_VIP_PENDING;
-        return vips_settled(view, request->args, vips, why);
+        return vips_settled(view, request->args, vips, why) && document_services_settled(view, request->args, why, ret_cause);
     }
     if (node != NULL) {
         *ret_cause = WAIT_CAUSE_NODE_PENDING;
@@ -325,7 +337,10 @@ static bool settled(const struct api_view *view, const struct control_request *r
         return view->table->rebalance == 0 && !any_moves(view);
     }
     *ret_cause = WAIT_CAUSE_VIP_PENDING;
-    return until[0] != '\0' || all_settled(view, why); /* settings are real once applied */
+    if (until[0] != '\0') {
+        return true; /* settings are real once applied */
+    }
+    return all_settled(view, why) && document_services_settled(view, request->args, why, ret_cause);
 }
 
 /* Returns a VIP that the awaited change should move, and whose move has failed at its provider; or NULL. */

@@ -491,6 +491,80 @@ static bool is_backend_drain_finished(const struct api_call *call, int slot, int
     return left == 0;
 }
 
+/* Returns a node that runs a healthy backend and is still setting up the service, or SLOT_NONE. */
+static int find_pending_backend_node(const struct api_call *call, int slot)
+{
+    const struct service *service = &call->table->services[slot];
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->draining || !api_is_backend_node_unready(call, slot, backend)) {
+            continue;
+        }
+        const struct api_backend_report *report =
+            api_find_backend_report(api_get_primary_service_report(call, slot), &backend->at);
+        if (report == NULL || report->verdict != API_BACKEND_PASSES) {
+            continue;
+        }
+        int node = table_node_by_addr(call->table, &backend->at.addr);
+        report = api_find_backend_report(api_get_service_report(call, node, slot), &backend->at);
+        if (api_get_node_state(call->view, node) == NODE_STATE_UP && (report == NULL || !report->failing)) {
+            return node;
+        }
+    }
+    return SLOT_NONE;
+}
+
+/* Returns an owner or a backend's node that has yet to set up the service, or SLOT_NONE. */
+static int find_pending_node(const struct api_call *call, int slot)
+{
+    const struct service *service = &call->table->services[slot];
+
+    FOR_BITS(node, api_get_service_owners(call->table, service)) {
+        const struct api_service_report *report = api_get_service_report(call, node, slot);
+
+        if (report == NULL || report->changed < service->changed) {
+            return node;
+        }
+    }
+    return find_pending_backend_node(call, slot);
+}
+
+static bool is_service_set_up(const struct api_call *call, int slot, char *why, size_t size)
+{
+    int node = find_pending_node(call, slot);
+
+    if (node != SLOT_NONE) {
+        snprintf(why, size, "node %.63s has not set up the service %.63s yet", call->table->nodes[node].name,
+                 call->table->services[slot].name);
+        return false;
+    }
+    /* An owner reports no backend as healthy before its eBPF programs are attached. */
+    const struct service *service = &call->table->services[slot];
+    FOR_BITS(owner, api_get_service_owners(call->table, service)) {
+        const struct api_service_report *report = api_get_service_report(call, owner, slot);
+
+        if (report != NULL && !are_all_backends_checked(service, report, why, size)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool api_are_changed_services_set_up(const struct api_view *view, uint64_t index, char *why, size_t size)
+{
+    const struct api_call call = API_INTERNAL_CALL(view, NULL);
+
+    for (int slot = 0; slot < view->table->services_end; slot++) {
+        const struct service *service = &view->table->services[slot];
+
+        if (service->name[0] != '\0' && service->changed >= index &&
+            !is_service_set_up(&call, slot, why, size)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why,
                                      size_t size)
 {
@@ -529,5 +603,5 @@ bool api_is_service_change_in_effect(const struct api_view *view, const struct v
         snprintf(why, size, "no node holds the VIP %.63s", view->table->vips[service->vips[0]].name);
         return false;
     }
-    return true;
+    return backend >= 0 || streq(until, "service.check") || is_service_set_up(&call, slot, why, size);
 }

@@ -45,6 +45,10 @@ const char *api_describe_unanswered_connections(const struct api_call *call, int
 bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why,
                                      size_t size);
 
+/* Returns whether the nodes have set up all services that were changed at log index `index` or later. If not,
+ * `why` receives the reason. */
+bool api_are_changed_services_set_up(const struct api_view *view, uint64_t index, char *why, size_t size);
+
 /* Returns whether the backend is a standby, such as a database replica: it fails the service's role check,
  * which only the primary server should pass, while another backend passes that check. */
 bool api_is_standby_backend(const struct api_call *call, int slot, int backend_index);

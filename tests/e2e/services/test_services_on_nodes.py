@@ -1,0 +1,54 @@
+"""Tests services whose backends are the nodes' own addresses on another link than the VIP's."""
+
+import socket
+
+import kernel
+import pytest
+from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from service_probes import serve_folder
+
+VIP = "10.77.1.1"
+
+
+@pytest.fixture
+def site(tmp_path):
+    (tmp_path / "index.html").write_text("hello")
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        for node in cluster:
+            node.extra["interfaces"] = "[eth0, eth1]"
+        cluster.start().wait_formed()
+        serve_folder(cluster["c"].netns, "8080", tmp_path)
+        cluster["a"].vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "b,c", "--wait")
+        cluster["a"].vipctl("vip", "move", "web", "--to", "b", "--wait")
+        yield cluster, f"{cluster['c'].cluster_ip4}:8080"
+
+
+def fetch_page(cluster):
+    with kernel.inside(cluster.client, lambda: socket.create_connection((VIP, 80), PATIENCE_S)) as connection:
+        connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        with connection.makefile("rb") as response:
+            return response.read()
+
+
+def test_the_first_service_forwards_when_apply_has_waited(site, tmp_path):
+    cluster, backend = site
+    document = tmp_path / "cluster.yaml"
+    document.write_text(f'services:\n  web: {{vips: [web], ports: [80], to: ["{backend}"]}}\n')
+    cluster["a"].vipctl("apply", "-f", document, "--wait")
+    assert fetch_page(cluster).endswith(b"hello")
+
+
+def test_closed_connections_do_not_count_when_their_backend_becomes_the_owner(site):
+    cluster, backend = site
+    a = cluster["a"]
+    a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{backend},{a.cluster_ip4}:8080", "--wait")
+
+    def read_states():
+        return {row["state"] for row in a.vipctl("service", "show", "web")["backends"]}
+
+    wait_until(lambda: read_states() == {"up", "down"}, PATIENCE_S, "only the backend on c is used", every=0.2)
+    for _ in range(10):
+        assert fetch_page(cluster).endswith(b"hello")
+    a.vipctl("vip", "move", "web", "--to", "c", "--wait")
+    # A connection whose end was missed would count for a minute.
+    a.vipctl("service", "drain", "web", backend, "--force", "--wait", "--timeout", "20s")
