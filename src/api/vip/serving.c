@@ -75,9 +75,10 @@ static void add_problem(const struct api_call *call, int first, uint32_t n_vips,
     if (n_vips == 1) {
         message = api_format(call, "VIP %s is held, but not serving%s: %s", names, since, diagnosis.why);
     } else {
-        message = api_format(call, "%u VIPs are held, but not serving%s: %s%s", n_vips, since, names,
+        message = api_format(call, "%u VIPs are held, but not serving: %s%s", n_vips, names,
                              n_vips > NAMED_VIPS_MAX ? ", ..." : "");
-        finding.effect = api_format(call, "%s: %s", vip->name, diagnosis.why);
+        finding.effect = api_format(call, "%s%s: %s; for the others, run vipctl vip show VIP", vip->name,
+                                    since, diagnosis.why);
     }
     api_add_finding(call, message, &finding);
 }

@@ -308,9 +308,11 @@ static void print_backend_health_check(struct cli *cli, const struct vipd_value 
     if (port != 0) {
         say(cli, "%s %ju", is_port_check ? "" : " at port", port);
     }
-    say(cli, " every %s, timeout %s; down after %ju failures in a row, up after %ju passes\n",
-        DURATION(get_uint(check, "every_ms")), DURATION(get_uint(check, "timeout_ms")),
-        get_uint(check, "fall"), get_uint(check, "rise"));
+    uint64_t fall = get_uint(check, "fall");
+    uint64_t rise = get_uint(check, "rise");
+    say(cli, " every %s, timeout %s; down after %ju %s, up after %ju %s\n",
+        DURATION(get_uint(check, "every_ms")), DURATION(get_uint(check, "timeout_ms")), fall,
+        fall == 1 ? "failure" : "failures in a row", rise, rise == 1 ? "pass" : "passes");
 }
 
 static void print_service_details(struct cli *cli, const struct vipd_value *row)

@@ -240,6 +240,10 @@ static unsigned print_service_summary(struct cli *cli, const struct vipd_value *
     }
     if (vipd_count(down) > 0) {
         say(cli, "; %s: %s", COLOURED("down", COLOUR_BAD), JOIN(down));
+        uint64_t n_mentioned = n_up + n_draining + n_unknown + vipd_count(down);
+        if (n_backends > n_mentioned) {
+            say(cli, " and %ju more", n_backends - n_mentioned);
+        }
     }
     say(cli, "\n");
     return 1;
