@@ -88,7 +88,8 @@ class Vipd(System):
         if fault == "after a stall":
             self.stall_other_follower(owner)
         if self.cluster.profile == "auto" and fault in POWER_LOSSES:
-            print(f"  {self.name}: {fault}: the owner's promise is {read_promises_ms(self.cluster)[owner]} ms", flush=True)
+            why = owner.vipctl("settings")["timing"]["why"]
+            print(f"  {self.name}: {fault}: the owner's promise is {read_promises_ms(self.cluster)[owner]} ms ({why})", flush=True)
         return owner
 
     def strike(self, fault, owner):
