@@ -19,7 +19,7 @@ QUIET_MS = 300  # one node alone has answered for so long before a fault
 AFTER_S = 0.3  # still watched once another one answers
 DEADLINE_S = 20
 FAILURES_MAX = 3  # rounds that do not come to their end
-REPLACEMENTS_MAX = 3  # of clusters that the machine has stalled
+RESTARTS_MAX = 10  # of clusters whose daemons the machine has stalled
 FAST_PROMISE_MS = 125
 STALL_S = 0.7
 PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalived would take over at once.
@@ -70,6 +70,14 @@ class Vipd(System):
             return False
         self.wait_until_settled(fault)
         return read_promises_ms(self.cluster)[self.choose_owner(fault)] > FAST_PROMISE_MS
+
+    def forget_stalls(self):
+        """Restarts the slowed daemons one at a time. A new cluster would start three at once, which stalls the other clusters."""
+        for node, promise_ms in read_promises_ms(self.cluster).items():
+            if promise_ms > FAST_PROMISE_MS:
+                node.kill()
+                self.cluster.start().wait_formed(timeout=DEADLINE_S).wait_held(self.vip, timeout=DEADLINE_S)
+        self.started = time.monotonic()
 
     def stall_other_follower(self, owner):
         other = self.cluster.any(but=[owner.name, self.cluster.leader().name])
@@ -225,7 +233,7 @@ class Pool:
     """Equal systems that take turns, so that each recovers from its fault while the others are measured."""
 
     def __init__(self, make, size=1):
-        self.make, self.failures, self.replacements = make, 0, 0
+        self.make, self.failures, self.restarts = make, 0, 0
         self.systems = collections.deque(make() for _ in range(size))
         self.name = self.systems[0].name
 
@@ -238,10 +246,11 @@ class Pool:
         """Returns the result of measure_round(). A round that does not finish is reported and repeated."""
         while True:
             try:
-                if self.replacements == REPLACEMENTS_MAX or not self.systems[0].is_slowed(fault):
+                if self.restarts == RESTARTS_MAX or not self.systems[0].is_slowed(fault):
                     return measure_round(self.systems[0], fault)
-                self.replacements += 1
-                self.replace_first("the machine has stalled it")
+                self.restarts += 1
+                print(f"  {self.name}: daemons are restarted, because the machine has stalled them", flush=True)
+                self.systems[0].forget_stalls()
             except AssertionError as late:  # a Timeout, or a command that was refused as the machine had stood still
                 self.failures += 1
                 if self.failures > FAILURES_MAX:

@@ -1,6 +1,7 @@
 """Compares the main figures with those of the last release. The same code measures both versions."""
 
 import functools
+from statistics import median
 
 import commits
 import https_checks
@@ -41,7 +42,7 @@ def measure_outages(rounds):
 
 
 def measure_https(rounds):
-    return {HTTPS_CPU: https_checks.measure(max(4, rounds))["cpu_ms"]}
+    return {HTTPS_CPU: https_checks.measure(4 * rounds)["cpu_ms"]}  # The kernel counts processor time in steps of 10 ms.
 
 
 def measure_many_vips(rounds):
@@ -49,8 +50,8 @@ def measure_many_vips(rounds):
     return {f"1,000 VIPs: {what} (ms)": row[f"{what}_ms"] for what in ("add", "failover", "drain")}
 
 
-def measure_changes(rounds):
-    row = commits.measure_rounds("memory", rounds)
+def measure_changes(_rounds):
+    row = commits.measure_rounds("memory", 1)
     return {"One change, on tmpfs (µs)": row["one_us"], "One change with `vipctl`, on tmpfs (ms)": 1000 / row["vipctl_s"]}
 
 
@@ -61,6 +62,12 @@ def measure_version(programs, measure_figures, rounds):
     return [measure_figures(rounds)]
 
 
+def measure_in_turns(jobs, rounds):
+    """Returns the medians of each job's figures. The machine's speed changes within seconds, so the jobs alternate."""
+    turns = [[side_by_side([job])[0] for job in jobs] for _ in range(rounds)]
+    return [{what: median(row[what] for row in rows) for what in rows[0]} for rows in zip(*turns)]
+
+
 def measure(baseline, rounds):
     """The versions run at the same time, so that the machine treats them alike, unless they would compete for the processors."""
     versions = [(baseline or build()).resolve(), clusters.BIN]
@@ -69,6 +76,8 @@ def measure(baseline, rounds):
         jobs = [functools.partial(measure_version, programs, measure_figures, rounds) for programs in versions]
         if measure_figures in (measure_rest, measure_outages):
             before, now = side_by_side(jobs)
+        elif measure_figures is measure_changes:
+            before, now = measure_in_turns(jobs, 2 * rounds)
         else:
             before, now = (side_by_side([job])[0] for job in jobs)
         rows += [{"what": what, "before": before[what], "now": now[what]} for what in now]
