@@ -9,6 +9,8 @@
 #include "client/client_private.h"
 #include "table/author.h"
 
+#define LAST_TRY_RESERVE_MS 1000u
+
 static const struct vipd_options NO_OPTIONS;
 
 int vipd_client_open(const char *socket, struct vipd_client **ret)
@@ -127,6 +129,10 @@ static int call(struct vipd_client *client, const char *op, const struct vipd_ar
         return r;
     }
     /* What the daemon may take: less than we wait, so that its answer, which tells why, still comes in time. */
+    if (patient && asking.changes) {
+        /* A last try that the deadline cuts short would turn a certain refusal into an unknown outcome. */
+        asking.retry_ms -= MIN(timeout_ms / 4, LAST_TRY_RESERVE_MS);
+    }
     request.timeout_ms = patient || asking.changes ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
     r = ask(&asking, &request);
     if (r == 0 && options->wait && !options->dry_run && reply->reply.code == CONTROL_DONE) {
