@@ -1,6 +1,7 @@
 # A unit test is one file tests/unit/LAYER/test_NAME.c with its own main. Its labels follow from what the file uses:
 #   kernel   It makes network namespaces. Without root it is skipped, as a whole or in part.
 #   timed    It has deadlines, because it uses sockets, processes or a clock. The others only compute.
+# The label `long` marks those that compute for minutes with the sanitizers. tests/run leaves them to --all.
 set(kernel_pattern "#include \"(netns|fence_|balance_)")
 set(timed_pattern "${kernel_pattern}|#include (<(uv|sys/socket|sys/wait)\\.h>|\"(io|daemon|client|web|notify|vipd))|clock_gettime")
 
@@ -19,6 +20,10 @@ foreach(source ${unit_tests})
     endif()
   endforeach()
 endforeach()
+
+set(long_tests test_plan_random test_snapshot)
+set_property(TEST ${long_tests} APPEND PROPERTY LABELS long)
+set_tests_properties(${long_tests} PROPERTIES COST 100)
 
 # Optimising the tests' own code would take far longer than running it.
 if(optimised)

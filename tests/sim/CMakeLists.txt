@@ -35,7 +35,7 @@ simulator(sim -O2 -g)
 
 # A few seeds of each mode below. Without --all, tests/run runs only these.
 foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival pair "long-leases;--faults;100" "reach;--faults;40"
-    auto stalls answers faulty "loss;20;--seconds;600")
+    auto stalls answers faulty "loss;20;--seconds;120")
   list(GET mode 0 name)
   add_test(NAME sim_sample_${name} COMMAND sim --${mode} --seeds 1..4)
   set_tests_properties(sim_sample_${name} PROPERTIES LABELS sample)
