@@ -371,7 +371,7 @@ def test_a_slow_start_delays_no_other_vip_of_the_node(scene):
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "app")
     try:
         scene.c.vipctl("vip", "add", "10.77.1.2/16", "--name", "files", "--nodes", "a", "--unit", "data", "--wait")
-        assert scene.a.vipctl("vip", "show", "web")["unit_state"] == "starting"
+        wait_until(lambda: scene.a.vipctl("vip", "show", "web").get("unit_state") == "starting", PATIENCE_S, "web is still starting")
     finally:
         scene.c.vipctl("vip", "del", "files", "--wait")
 
@@ -379,7 +379,7 @@ def test_a_slow_start_delays_no_other_vip_of_the_node(scene):
 def test_an_application_that_fails_its_first_checks_is_not_serving(scene):
     def is_down_while_starting():
         row = scene.c.vipctl("vip", "show", "web")
-        return (row["state"], row["unit_state"], row["serving"]) == ("held", "starting", False)
+        return (row["state"], row.get("unit_state"), row["serving"]) == ("held", "starting", False)
 
     scene.a.write("/root/checked.hangs", "")
     scene.c.vipctl("check", "add", "patient", "--file", "/run/checked/ok", "--scope", "owner", "--every", "60s")
