@@ -67,7 +67,7 @@ const struct changed_default CHANGED_DEFAULTS[] = {
     {"bgp.table", 6, true, runs_bird,
      "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
     {"flap-damping", 7, true, draws_vips_back,
-     "a VIP returns only twice to a node whose link or check flaps, and then stays where it works"},
+     "a VIP stays where it works until a node whose link or check flaps has been stable for 10 to 20 s"},
     {"min-lease", 7, true, has_automatic_timing,
      "a failover can take half as long, but a node's first stall of 30 ms can cause one; VIPs with units or "
      "providers get a lease of half a second"},

@@ -683,7 +683,7 @@ static const struct command table[] = {
         "                   auto, or after the node has been healthy for a time like 10m\n"
         "long-lease         how long an owner keeps its VIPs if a voter fails while\n"
         "                   another one is down, 1s..30m (default 3m); 0 = disabled\n"
-        "flap-damping       on: a VIP returns only twice to a flapping node; or off\n"
+        "flap-damping       on: a VIP returns to a flapping node only once it is stable; or off\n"
         "pair-voters        which of two nodes vote if there is no arbiter: both or one\n"
         "when-free          on: treat every new VIP as if it had --when-free; or off\n"
         "rebalance          never (default), or auto: move VIPs to spread them evenly\n"
