@@ -81,7 +81,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     pace_table_changed(core, now);
     /* V2: whatever an earlier run of this voter promised has run out by then, but see voter_assume_requested_promises() */
     time_ns earlier = RULE(V2_PROMISE) ? core->started + pace_get_longest_base_promise(core) : 0;
-    for (int i = 0; i < NODES_MAX; i++) {
+    for (int i = 0; i < core->nodes_end; i++) {
         uint64_t id = table->nodes[i].used ? table->nodes[i].id : 0;
         if (core->hearing[i].id != id) {
             memset(&core->hearing[i], 0, sizeof core->hearing[i]);

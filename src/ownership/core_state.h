@@ -228,6 +228,7 @@ struct core
         bool vips; /* The holder is to look at every VIP again. */
         bool defence; /* The holder is to defend the VIPs in agent.claimed. */
         bool heartbeat; /* A heartbeat is to be sent out of turn. */
+        bool ack; /* The next heartbeat is to be sent now, because it carries the ack for a short lease. */
         bool plan; /* The leader is to plan again. */
         bool settling; /* Something that can settle a move has changed. */
     } due;
@@ -614,6 +615,7 @@ struct core
         time_ns unhurried_at; /* the last one that did not request a short lease */
         time_ns rests_since; /* the first of those since then that say so; 0: the last did not */
         time_ns next_at; /* next heartbeat in turn */
+        time_ns slack; /* by how much that one may follow later than an interval after the last */
         time_ns last_at;
     } beat;
 

@@ -51,7 +51,9 @@ static time_ns next_beat(const struct core *core, time_ns now)
     time_ns interval = core_interval(core), acked = core->lease.supported, at = core->beat.next_at;
     time_ns rest = known_rest(core);
     int leader = table_node_by_id(core->table, core->lead.leader);
-    at = !rest && at > core->beat.last_at + interval ? core->beat.last_at + interval : at;
+    if (!rest) {
+        at = MIN(at, core->beat.last_at + interval + core->beat.slack);
+    }
     if (!core->agent.running || now >= core->lease.supported_until) { /* A node of a pair may go on without acks for days. */
         return at;
     }
@@ -73,6 +75,22 @@ static time_ns in_phase(const struct core *core, time_ns at)
     time_ns most = core_interval(core) / 4, aim = most / 2;
     time_ns late = core->phase > aim ? core->phase - aim : 0;
     return at - MIN(late, most);
+}
+
+/* A voter without VIPs whose heartbeat has carried the ack for a short lease waits a little longer with the next one, so that the other node is
+ * first again. The voter then needs neither a timer nor a separate ack. */
+static void schedule_next_heartbeat(struct core *core, time_ns now)
+{
+    time_ns interval = core_interval(core);
+
+    core->beat.last_at = now;
+    if (core->due.ack && !in_set(core->owners, core->slot)) {
+        core->beat.slack = interval / 4;
+        core->beat.next_at = now + interval + core->beat.slack;
+        return;
+    }
+    core->beat.slack = 0;
+    core->beat.next_at = in_phase(core, now + interval + known_rest(core));
 }
 
 /* The last entry of which others wait to hear that this node has done its part. */
@@ -126,7 +144,9 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     report_send(core, now, actions);
-    core_deadline(actions, now + core_interval(core)); /* also at rest: the clock may be slewed */
+    if (core->beat.slack == 0 && !core->due.ack) {
+        core_deadline(actions, now + core_interval(core)); /* also at rest: the clock may be slewed */
+    }
     struct heartbeat beat = {
         .from = core->self,
         .run = core->run,
@@ -173,7 +193,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (gap && core->beat.last_at + gap < at) {
         at = core->beat.last_at + gap;
     }
-    if (now < at && !freed) {
+    if (now < at && !freed && !core->due.ack) {
         core_deadline(actions, at);
         return;
     }
@@ -198,9 +218,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         core->beat.rested_at = now;
     }
     core->beat.told = beat;
-    core->due.heartbeat = false;
-    core->beat.last_at = now;
-    core->beat.next_at = in_phase(core, now + core_interval(core) + known_rest(core));
+    schedule_next_heartbeat(core, now);
+    core->due.heartbeat = core->due.ack = false;
     uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0);
     if (core->table->format >= HANDOVER_FORMAT) {
         to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */

@@ -143,17 +143,37 @@ static void take_back(struct core *core, int node, const struct heartbeat *heart
     }
 }
 
+/* Returns whether the answer is a plain ack for another voter, which a heartbeat of this node can carry. */
+static bool fits_into_heartbeat(const struct core *core, int node, const struct heartbeat *heartbeat)
+{
+    const struct answer *answer = &core->answer;
+    if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
+        return false; /* A late ack would leave the other node less time to ask the arbiter. */
+    }
+    if (!core->voted || !in_set(core->table->voters, node) || heartbeat->format < 3 || heartbeat->restarts) {
+        return false;
+    }
+    return answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 &&
+           answer->partial_node == 0 && answer->silence_ms == 0;
+}
+
 /* Between voters, each of which speaks to the other once an interval, an ack need not be a datagram of its own: it may go with the next heartbeat
  * of this node, as long as the other one can tell by its lease that none was lost. That halves what a node sends. */
 static bool may_wait(const struct core *core, int node, const struct heartbeat *heartbeat, time_ns lease)
 {
     time_ns interval = core_interval(core);
-    const struct answer *answer = &core->answer;
-    if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
-        return false; /* A late ack would leave the other node less time to ask the arbiter. */
+    return pace_get_granted_timeout(core, node) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
+}
+
+/* The ack for a short lease cannot wait. Returns whether this node sends its own heartbeat now, with that ack. It does so if the heartbeat is
+ * nearly due. A node without VIPs also does so in order to begin following the other node's heartbeats (beat.c). */
+static bool may_send_heartbeat_early(const struct core *core, int node, time_ns now)
+{
+    if (!pace_has_short_lease(core, node)) {
+        return false;
     }
-    return core->voted && answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
-           answer->partial_node == 0 && answer->silence_ms == 0 && !heartbeat->restarts && pace_get_granted_timeout(core, node) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
+    bool begins_to_follow = !in_set(core->owners, core->slot) && core->beat.slack == 0;
+    return begins_to_follow || now >= core->beat.last_at + 3 * core_interval(core) / 4;
 }
 
 void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
@@ -186,7 +206,9 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
         answer->long_lease_index = long_lease_promise(core, node, now);
     }
     core->voter.owed[node] = (struct ack){0};
-    if (may_wait(core, node, heartbeat, lease)) {
+    bool is_sent_early = may_send_heartbeat_early(core, node, now);
+    if (fits_into_heartbeat(core, node, heartbeat) && (is_sent_early || may_wait(core, node, heartbeat, lease))) {
+        core->due.ack |= is_sent_early;
         core->voter.owed[node] = (struct ack){.run = heartbeat->run, .seq = heartbeat->seq, .lease_us = answer->lease_us};
         core->voter.owed_since[node] = now;
         return;

@@ -269,6 +269,62 @@ static void test_an_unanswered_heartbeat_is_repeated_early(void **state)
     assert_int_equal(bed->now - sent, FAST_INTERVAL_MS / 4 * MS);
 }
 
+/* Lets node b send a heartbeat that requests a short lease. */
+static void receive_short_lease_heartbeat(struct bed *bed, unsigned after_ms)
+{
+    struct heartbeat beat = bed_beat(bed, 1);
+
+    beat.format = FORMAT_LAST;
+    beat.timeout_ms = 1;
+    bed->now += after_ms * MS;
+    bed_hear(bed, &beat);
+}
+
+static void assert_heartbeat_carries_ack(const struct bed *bed)
+{
+    const struct action *sent = bed_find(bed, ACT_HEARTBEAT);
+
+    assert_non_null(sent);
+    assert_int_equal(sent->heartbeat.ack.seq, bed->seq[1]);
+    assert_int_equal(bed_count(bed, ACT_ANSWER), 0);
+}
+
+static void test_a_heartbeat_that_is_nearly_due_carries_the_ack_for_a_short_lease(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 1000, BOTH_VOTERS);
+    receive_short_lease_heartbeat(bed, FAST_INTERVAL_MS - 2);
+    assert_heartbeat_carries_ack(bed);
+    /* This node owns a VIP, so its next heartbeat must not be late. */
+    assert_int_equal(bed->core->deadline - bed->now, FAST_INTERVAL_MS * MS);
+
+    receive_short_lease_heartbeat(bed, FAST_INTERVAL_MS / 4);
+    assert_int_equal(bed_count(bed, ACT_ANSWER), 1);
+    assert_int_equal(bed_count(bed, ACT_HEARTBEAT), 0);
+}
+
+static void test_a_voter_without_vips_follows_the_heartbeats_of_a_short_lease(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 1000, BOTH_VOTERS);
+    receive_short_lease_heartbeat(bed, 1);
+    assert_heartbeat_carries_ack(bed);
+    assert_int_equal(bed->core->deadline - bed->now, 5 * FAST_INTERVAL_MS / 4 * MS);
+
+    /* A repeated heartbeat must not cause heartbeats to all voters. */
+    receive_short_lease_heartbeat(bed, FAST_INTERVAL_MS / 4);
+    assert_int_equal(bed_count(bed, ACT_HEARTBEAT), 0);
+
+    /* If the other node falls silent, the voter returns to its own interval. */
+    run_until_next_heartbeat(bed);
+    ack(bed, 2, 0);
+    time_ns sent = bed->now;
+    run_until_next_heartbeat(bed);
+    assert_int_equal(bed->now - sent, FAST_INTERVAL_MS * MS);
+}
+
 static uint64_t get_promise_for_request_ms(struct bed *bed, uint32_t timeout_ms)
 {
     struct heartbeat beat = bed_beat(bed, 1);
@@ -354,7 +410,7 @@ static int set_up_three_voters(void **state)
     return 0;
 }
 
-static int set_up_owner(void **state)
+static int set_up_automatic_timing(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
@@ -363,11 +419,19 @@ static int set_up_owner(void **state)
     bed->table->timing = *timing_find_profile("fast");
     bed->table->settings.has_min_lease_of_timing = false;
     bed->table->settings.range = timing_range_default();
+    *state = bed;
+    return 0;
+}
+
+static int set_up_owner(void **state)
+{
+    set_up_automatic_timing(state);
+    struct bed *bed = *state;
+
     bed_move(bed, bed_vip(bed, 0), 0);
     bed_applied(bed);
     run_for(bed, 100, BOTH_VOTERS);
     bed_kernel(bed, 0, true);
-    *state = bed;
     return 0;
 }
 
@@ -400,6 +464,10 @@ int main(void)
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_an_unanswered_heartbeat_is_repeated_early, set_up_owner,
                                         tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_heartbeat_that_is_nearly_due_carries_the_ack_for_a_short_lease,
+                                        set_up_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_voter_without_vips_follows_the_heartbeats_of_a_short_lease,
+                                        set_up_automatic_timing, tear_down_core),
         cmocka_unit_test_setup_teardown(test_voters_grant_requests_only_within_the_bounds, set_up_owner,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_restart_needs_no_log_entry, set_up_owner, tear_down_core),
