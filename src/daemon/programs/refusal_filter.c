@@ -18,6 +18,7 @@ struct refusal_filter
     const struct context *context;
     void (*on_applied)(void *ud);
     void *ud;
+    bool is_empty;             /* `vips` has no VIP. */
     struct filtered_vips vips; /* those of the last job */
     int logged_err;
     struct filter_job update;
@@ -70,12 +71,23 @@ static void collect_addresses(struct filter_job *update, const struct table *tab
     }
 }
 
+static bool has_any_vip(const struct filtered_vips *vips)
+{
+    for (size_t i = 0; i < LENGTH(vips->all); i++) {
+        if (vips->all[i] != 0 || vips->paused[i] != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void refusal_filter_set_vips(struct refusal_filter *filter, const struct filtered_vips *vips)
 {
     if (refusal_filter_is_busy(filter) || memcmp(&filter->vips, vips, sizeof filter->vips) == 0) {
         return;
     }
     filter->vips = *vips;
+    filter->is_empty = !has_any_vip(vips);
     collect_addresses(&filter->update, filter->context->table, vips);
     filter->update.table.probed_port = filter->context->config->listen.port;
     worker_queue(filter->context->workers[WORKER_KERNEL], &filter->update.job);
@@ -86,6 +98,11 @@ bool refusal_filter_is_busy(const struct refusal_filter *filter)
     return job_is_pending(&filter->update.job);
 }
 
+bool refusal_filter_is_empty(const struct refusal_filter *filter)
+{
+    return filter->is_empty;
+}
+
 struct refusal_filter *refusal_filter_new(const struct context *context, void (*on_applied)(void *ud),
                                           void *ud)
 {
@@ -94,6 +111,7 @@ struct refusal_filter *refusal_filter_new(const struct context *context, void (*
     filter->context = context;
     filter->on_applied = on_applied;
     filter->ud = ud;
+    filter->is_empty = true;
     filter->update.job =
         (struct job){.work = update_table, .data = &filter->update, .done = on_table_updated, .ud = filter};
     return filter;

@@ -29,4 +29,7 @@ void refusal_filter_set_vips(struct refusal_filter *filter, const struct filtere
 /* Returns whether a change is on its way to the kernel. */
 bool refusal_filter_is_busy(const struct refusal_filter *filter);
 
+/* Returns whether the last change, if there was one, has left the filter without a VIP. */
+bool refusal_filter_is_empty(const struct refusal_filter *filter);
+
 #endif

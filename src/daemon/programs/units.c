@@ -684,7 +684,9 @@ static void report_unit_state_to_core(struct units *units, struct unit_list *lis
 void units_poll(struct units *units)
 {
     rebuild_units_if_table_changed(units);
-    if (!context_is_stopping(units->context)) {
+    /* This function runs at every wake-up, and the filter's sets are large. */
+    bool uses_filter = units->set.n_lists > 0 || !refusal_filter_is_empty(units->filter);
+    if (uses_filter && !context_is_stopping(units->context)) {
         update_refusal_filter(units);
     }
     if (units->set.n_lists == 0) {
