@@ -16,6 +16,7 @@ ROUND_S = 0.2  # for each figure
 ENTRY = b"x" * 256  # about what a change takes in the log
 MEMORY_KIB = 65536
 WRITES_MAX = 10000
+CHANGED_VIP = "changed"
 
 
 def floor_us(folder, seconds):
@@ -39,10 +40,20 @@ def through_library(node, names, seconds, *options):
 
 def through_vipctl(node, name, seconds):
     start, n = time.monotonic(), 0
-    while time.monotonic() < start + seconds:
+    while time.monotonic() < start + seconds or n % 2 == 1:  # An even number of changes leaves the VIP as it was.
         node.vipctl("vip", "set", name, "--probe", ("no", "yes")[n % 2])
         n += 1
     return n / (time.monotonic() - start)
+
+
+def start_on_tmpfs(cluster, vipd):
+    """Starts a cluster that has only CHANGED_VIP, and returns its leader."""
+    for node in cluster:
+        cluster.small_disk(node, MEMORY_KIB)
+        node.start(vipd=vipd)
+    leader = cluster.wait_formed().leader()
+    leader.vipctl("vip", "add", cluster.vip4(0), "--name", CHANGED_VIP, "--disabled")
+    return leader
 
 
 def measure(where, seconds):

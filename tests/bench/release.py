@@ -1,5 +1,6 @@
 """Compares the main figures with those of the last release. The same code measures both versions."""
 
+import contextlib
 import functools
 from statistics import median
 
@@ -13,6 +14,7 @@ from programs import TOP, clusters, side_by_side
 from releases import GIT, LAST_RELEASE  # isort: skip  # `programs` has put tests/e2e on the path.
 
 BUILD_S = 1800
+CHANGE_TURNS, CHANGE_TURN_S = 20, 0.05  # for each round
 IDLE_CPU, IDLE_MEMORY, HTTPS_CPU = "CPU at rest (% of a core)", "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
 
 
@@ -50,11 +52,6 @@ def measure_many_vips(rounds):
     return {f"1,000 VIPs: {what} (ms)": row[f"{what}_ms"] for what in ("add", "failover", "drain")}
 
 
-def measure_changes(_rounds):
-    row = commits.measure_rounds("memory", 1)
-    return {"One change, on tmpfs (µs)": row["one_us"], "One change with `vipctl`, on tmpfs (ms)": 1000 / row["vipctl_s"]}
-
-
 def measure_version(programs, measure_figures, rounds):
     """Makes the harness use the programs in that folder, and so must run in a process of its own."""
     clusters.VIPD, clusters.VIPCTL = programs / "vipd", programs / "vipctl"
@@ -62,23 +59,34 @@ def measure_version(programs, measure_figures, rounds):
     return [measure_figures(rounds)]
 
 
-def measure_in_turns(jobs, rounds):
-    """Returns the medians of each job's figures. The machine's speed changes within seconds, so the jobs alternate."""
-    turns = [[side_by_side([job])[0] for job in jobs] for _ in range(rounds)]
-    return [{what: median(row[what] for row in rows) for what in rows[0]} for rows in zip(*turns)]
+def measure_changes(versions, rounds):
+    """Returns the figures of each version. The machine's speed changes within seconds, so running clusters take many short turns."""
+    with contextlib.ExitStack() as stack:
+        leaders = [commits.start_on_tmpfs(stack.enter_context(clusters.Cluster(3)), programs / "vipd") for programs in versions]
+
+        def take_turn(programs, leader):
+            clusters.VIPCTL = programs / "vipctl"
+            _, library_us, _ = commits.through_library(leader, [commits.CHANGED_VIP], CHANGE_TURN_S)
+            return library_us, 1000 / commits.through_vipctl(leader, commits.CHANGED_VIP, CHANGE_TURN_S)
+
+        turns = [list(map(take_turn, versions, leaders)) for _ in range(rounds * CHANGE_TURNS)]
+    names = ("One change, on tmpfs (µs)", "One change with `vipctl`, on tmpfs (ms)")
+    return [dict(zip(names, map(median, zip(*figures)))) for figures in zip(*turns)]
+
+
+def list_rows(before, now):
+    return [{"what": what, "before": before[what], "now": now[what]} for what in now]
 
 
 def measure(baseline, rounds):
     """The versions run at the same time, so that the machine treats them alike, unless they would compete for the processors."""
     versions = [(baseline or build()).resolve(), clusters.BIN]
+
+    def list_jobs(measure_figures):
+        return [functools.partial(measure_version, programs, measure_figures, rounds) for programs in versions]
+
     rows = []
-    for measure_figures in (measure_rest, measure_outages, measure_https, measure_many_vips, measure_changes):
-        jobs = [functools.partial(measure_version, programs, measure_figures, rounds) for programs in versions]
-        if measure_figures in (measure_rest, measure_outages):
-            before, now = side_by_side(jobs)
-        elif measure_figures is measure_changes:
-            before, now = measure_in_turns(jobs, 2 * rounds)
-        else:
-            before, now = (side_by_side([job])[0] for job in jobs)
-        rows += [{"what": what, "before": before[what], "now": now[what]} for what in now]
-    return rows
+    for measure_figures in (measure_rest, measure_outages, measure_https):
+        rows += list_rows(*side_by_side(list_jobs(measure_figures)))
+    rows += list_rows(*(side_by_side([job])[0] for job in list_jobs(measure_many_vips)))
+    return rows + list_rows(*side_by_side([functools.partial(measure_changes, versions, rounds)]))

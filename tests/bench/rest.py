@@ -2,6 +2,7 @@
 
 The nodes speak over a network of their own (eth1), so that what they say to each other and what they announce to the
 clients (eth0) are counted apart. The VIPs are spread over all nodes. The figures are of the node that costs the most.
+Leading and owning a VIP both cost time, so a single VIP is always put on the leader.
 
 A virtual machine on a busy host takes up to ten times as long for the same work, for half a minute at a time, and nothing in
 it tells: so each node's share of the processor is that of its least look, and the median stands beside it."""
@@ -103,6 +104,8 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
             cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(vips)], "--no-probe",
                                  "--timeout", f"{BATCH_S - 20}s", timeout=BATCH_S)
         clusters.wait_until(lambda: held(cluster) == vips, SETTLE_S, "all held")
+        if vips == 1:
+            cluster.move(cluster.vip4(0), cluster.leader())
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
             clusters.wait_until(lambda: quiet(cluster, vips), quiet_s, "quiet")
         if timing == "auto":
