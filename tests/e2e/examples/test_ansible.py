@@ -150,3 +150,17 @@ def test_role_bootstraps_nothing_while_a_cluster_may_exist(tmp_path):
         assert {row["name"]: row["witness"] for row in b.vipctl("node list")} == {"w": True, "b": False, "c": False}
         assert os.access(c.path("/etc/vipd/hooks.d/announce"), os.X_OK)
         wait_until(lambda: machines.client_reaches(VIP), 30, "the VIP of the example's document replies")
+
+
+@pytest.mark.limit(900)
+@pytest.mark.skipif(not shutil.which("dnf"), reason="dnf is not installed")
+def test_role_installs_an_rpm_with_dnf():
+    with Machines(1) as machines:
+        (a,) = machines.machines
+        site = Site(machines)
+        options = ("-e", f"vipd_package={machines.build_rpm(site.folder / 'vipd.rpm')}")
+
+        site.play(*options)
+        assert a.shell("rpm --query --queryformat %{VERSION} vipd").stdout == "999"
+        wait_until(lambda: machines.client_reaches(VIP), 30, "the VIP of the example's document replies")
+        assert site.play(*options)[1] == 0

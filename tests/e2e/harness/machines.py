@@ -35,6 +35,25 @@ POSTINST = """#!/bin/sh -e
 getent passwd vipd >/dev/null || useradd --system --user-group vipd
 getent group vipd-admin >/dev/null || groupadd --system vipd-admin
 """
+# The package provides the shell of its script, because the machines' rpm knows none of Debian's files.
+SPEC = """%global __os_install_post %{{nil}}
+%global _binary_payload w0.ufdio
+Name: vipd
+Version: 999
+Release: 1
+Summary: the programs under test
+License: none
+AutoReqProv: no
+Provides: /bin/sh
+%description
+%install
+cp -a {root}/usr %{{buildroot}}/
+%post
+{postinst}
+%files
+/usr/bin/*
+/usr/sbin/*
+"""
 
 
 class Machine:
@@ -114,17 +133,32 @@ class Machines(Cluster):
             machine.power_off()
         super().close()
 
+    def _stage_programs(self):
+        """Returns a new folder in which the programs under test have their installed paths."""
+        root = self.folder / "package"
+        for program, folder in (("vipd", "sbin"), ("vipctl", "bin"), ("vipd-web", "bin")):
+            (root / "usr" / folder).mkdir(parents=True, exist_ok=True)
+            run("strip", "-o", root / "usr" / folder / program, BIN / program)
+        return root
+
     def build_package(self, path):
         """Writes a Debian package with the programs under test and their user. tests/vm tests the real package."""
-        root = self.folder / "package"
-        for folder in ("DEBIAN", "usr/sbin", "usr/bin"):
-            (root / folder).mkdir(parents=True)
-        for program, folder in (("vipd", "sbin"), ("vipctl", "bin"), ("vipd-web", "bin")):
-            run("strip", "-o", root / "usr" / folder / program, BIN / program)
+        root = self._stage_programs()
+        (root / "DEBIAN").mkdir()
         (root / "DEBIAN/control").write_text(CONTROL)
         (root / "DEBIAN/postinst").write_text(POSTINST)
         (root / "DEBIAN/postinst").chmod(0o755)
         run("dpkg-deb", "-Znone", "--build", root, path)
+        shutil.rmtree(root)
+        return path
+
+    def build_rpm(self, path):
+        """Writes an .rpm with the same contents as the package of build_package()."""
+        root = self._stage_programs()
+        (root / "vipd.spec").write_text(SPEC.format(root=root, postinst=POSTINST))
+        run("rpmbuild", "-bb", "--define", f"_topdir {root}/rpm", "--define", f"_dbpath {root}/database", root / "vipd.spec")
+        (built,) = root.glob("rpm/RPMS/*/vipd-999-*.rpm")
+        shutil.move(built, path)
         shutil.rmtree(root)
         return path
 

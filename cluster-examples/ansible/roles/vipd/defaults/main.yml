@@ -4,7 +4,7 @@ vipd_group: vipd
 # The cluster's name.
 vipd_cluster: prod
 
-# The Debian package, on the machine that runs Ansible. With "", vipd must be installed already.
+# The .deb or the .rpm, on the machine that runs Ansible. With "", vipd must be installed already.
 vipd_package: "{{ playbook_dir }}/vipd.deb"
 
 # The cluster configuration, which is a Jinja template. With "", the role leaves the configuration as it is.

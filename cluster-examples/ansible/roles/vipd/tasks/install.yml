@@ -1,17 +1,28 @@
-- name: Copy the package
-  ansible.builtin.copy:
-    src: "{{ vipd_package }}"
-    dest: /var/cache/vipd.deb
-    mode: "0644"
-  register: vipd_copied
-  diff: false
-  when: vipd_package != ""
-
-- name: Install the package
-  ansible.builtin.apt:
-    deb: /var/cache/vipd.deb
+- name: Copy and install the package
+  vars:
+    vipd_format: "{{ 'rpm' if vipd_package.endswith('.rpm') else 'deb' }}"
+    vipd_is_missing: "{{ ansible_check_mode and vipd_copied is changed }}" # A check run has not copied it.
   throttle: 1 # An upgrade restarts vipd, and the other nodes must keep their quorum meanwhile.
-  when: vipd_package != "" and not (ansible_check_mode and vipd_copied is changed)
+  when: vipd_package != ""
+  block:
+    - name: Copy the package
+      ansible.builtin.copy:
+        src: "{{ vipd_package }}"
+        dest: /var/cache/vipd.{{ vipd_format }}
+        mode: "0644"
+      register: vipd_copied
+      diff: false
+
+    - name: Install the package with apt
+      ansible.builtin.apt:
+        deb: /var/cache/vipd.deb
+      when: vipd_format == "deb" and not vipd_is_missing
+
+    - name: Install the package with dnf
+      ansible.builtin.dnf:
+        name: /var/cache/vipd.rpm
+        disable_gpg_check: true # src/packages/build does not sign the packages.
+      when: vipd_format == "rpm" and not vipd_is_missing
 
 - name: Copy the programs of checks and hooks
   ansible.builtin.copy:
