@@ -265,17 +265,34 @@ enum vip_state notice_get_vip_state(const struct api_view *view, int slot)
     return state;
 }
 
-static uint32_t count_unheld_vips(const struct api_view *view, const struct receiver *receiver)
+/* Returns whether the VIP was moved, or its owner fenced, by the log entry `index` or a later one. */
+static bool has_lost_owner_since(const struct table *table, const struct vip *vip, uint64_t index)
 {
-    uint32_t n_unheld = 0;
+    return vip->moved >= index || (vip->owner != SLOT_NONE && table->nodes[vip->owner].fence >= index);
+}
 
-    for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if (view->table->vips[slot].used && notice_get_vip_state(view, slot) == VIP_UNHELD &&
-            notice_filter_matches_vip(view->table, receiver, slot)) {
-            n_unheld++;
+struct unheld_vips
+{
+    uint32_t n;
+    bool has_new; /* One of them has lost its owner in the events that the receiver has not got yet. */
+};
+
+static struct unheld_vips find_unheld_vips(const struct api_view *view, const struct receiver *receiver,
+                                           uint64_t end)
+{
+    const struct table *table = view->table;
+    uint64_t first_unsent = notice_get_first_unsent_entry(table, receiver);
+    uint64_t since_index = first_unsent < end ? history_get_entry(table, first_unsent)->index : UINT64_MAX;
+    struct unheld_vips unheld = {0};
+
+    FOR_USED_VIPS(slot, vip, table) {
+        if (notice_get_vip_state(view, slot) == VIP_UNHELD &&
+            notice_filter_matches_vip(table, receiver, slot)) {
+            unheld.n++;
+            unheld.has_new |= has_lost_owner_since(table, vip, since_index);
         }
     }
-    return n_unheld;
+    return unheld;
 }
 
 /*
@@ -299,10 +316,11 @@ void notice_check_if_message_is_due(const struct api_view *view, const struct re
 
     /*
      * A notification is due, whatever the cause, when more VIPs lack a holder than at the last notification,
-     * and when all VIPs are held again.
+     * and when all VIPs are held again. The count alone misses a VIP that goes down while another recovers.
      */
-    ret->unheld = count_unheld_vips(view, receiver);
-    ret->any = ret->unheld > receiver->unheld || (ret->unheld == 0 && receiver->unheld > 0);
+    struct unheld_vips unheld = find_unheld_vips(view, receiver, end);
+    ret->unheld = unheld.n;
+    ret->any = unheld.has_new || unheld.n > receiver->unheld || (unheld.n == 0 && receiver->unheld > 0);
     notice_start_event_iterator(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver),
                                 end);
     while (notice_get_next_event(&walk, &event)) {

@@ -445,6 +445,37 @@ static void test_new_vip_raises_no_alarm_before_the_first_verdict(void **state)
     cluster_close(cluster);
 }
 
+static bool is_message_due(struct cluster *cluster, const struct receiver *receiver)
+{
+    const struct api_view view = cluster_view(cluster);
+    struct notice_due due;
+
+    notice_check_if_message_is_due(&view, receiver, cluster->table->n_history, &due);
+    return due.any;
+}
+
+/* The last message has counted one VIP, which has recovered since. The count therefore does not rise. */
+static void test_vip_that_goes_down_while_another_recovers_raises_an_alarm(void **state)
+{
+    struct cluster *cluster = cluster_open();
+    struct table *table = cluster->table;
+    struct receiver receiver = {.name = "ops", .severity = SEVERITY_CRITICAL, .unheld = 1};
+
+    cluster_add_vip(cluster, "web", "10.0.0.50/24", 1);
+    cluster_pass(cluster, 1000);
+    receiver.told = table->n_history;
+    cluster_entry(cluster,
+                  &(struct command){.type = COMMAND_FENCE, .fence = {.node = 1, .gen = table->nodes[1].gen}});
+    assert_int_equal(table->nodes[1].status, NODE_FENCED);
+    assert_true(is_message_due(cluster, &receiver));
+
+    /* A later event does not repeat the alarm. */
+    receiver.told = table->n_history;
+    append_history_entry(table, HISTORY_DRAIN, 2, "c");
+    assert_false(is_message_due(cluster, &receiver));
+    cluster_close(cluster);
+}
+
 static void test_title_of_a_test_message_names_unheld_vips(void **state)
 {
     struct cluster *cluster = cluster_open();
@@ -845,6 +876,7 @@ int main(void)
         cmocka_unit_test(test_line_breaks_in_names_are_removed_from_notifications),
         cmocka_unit_test(test_title_of_a_problem_leaves_out_recoveries),
         cmocka_unit_test(test_new_vip_raises_no_alarm_before_the_first_verdict),
+        cmocka_unit_test(test_vip_that_goes_down_while_another_recovers_raises_an_alarm),
         cmocka_unit_test(test_title_of_a_test_message_names_unheld_vips),
         cmocka_unit_test(test_mail_body_is_wrapped_at_78_columns),
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
