@@ -7,6 +7,7 @@ from sites.plan import WITNESS, State
 STEPS_MIN, STEPS_MAX = 2, 6
 CHECK_VERDICT_S = 8  # A default check has reached a new verdict by then.
 REMOVAL_S = 15
+ELECTION_S = 15
 
 
 class Step:
@@ -322,6 +323,11 @@ class Replace(Step):
         return True
 
 
+def have_one_leader(site):
+    leaders = {host.read_status().get("leader") for host in site.hosts.values()}
+    return len(leaders) == 1 and None not in leaders
+
+
 class Mend(Step):
     """Ends every story."""
 
@@ -339,6 +345,8 @@ class Mend(Step):
         for name in state.unplugged:
             site.hosts[name].set_cable("up")
         site.boot(sorted(state.off))
+        # A node that has missed a takeover may lead by itself until it meets the others, and would then discard these commands.
+        site.clock.wait(lambda: have_one_leader(site), ELECTION_S)
         for vip in {vip for vip, _ in state.broken if "unit" in vip.features}:
             site.console.try_vipctl("vip", "set", vip, "--unit", vip.unit)
         for name in state.drained:
