@@ -228,7 +228,8 @@ class Referee:
 
     def _list_saved_changes(self):
         """A person may take over on a node that lacks changes. The nodes that have them must then save them when they yield."""
-        files = [file for host in self.site.hosts.values() for file in host.path("/var/lib/vipd").glob("split-brain-*.yaml")]
+        folders = [host.path("/var/lib/vipd") for host in self.site.hosts.values()]
+        files = [file for folder in folders for name in ("split-brain", "superseded") for file in folder.glob(f"{name}-*.yaml")]
         return {name for file in files for name in re.findall(r"change-\d+", file.read_text())}
 
     def _check_end(self):
