@@ -31,13 +31,22 @@ static uint32_t find_backends_on_node(const struct table *table, const struct se
     return backends;
 }
 
+static bool are_backends_on_node(const struct service *service, uint32_t backends, const struct node *node)
+{
+    FOR_BITS(i, backends) {
+        if (!node_has_address(node, &service->backends[i].at.addr)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 const struct service *resting_find_dependent_service(const struct table *table, int node)
 {
     FOR_FIRST(service, table->services, table->services_end) {
         if (service->check.role) {
             continue;
         }
-        uint32_t on_node = find_backends_on_node(table, service, node);
         uint32_t working =
             service_get_non_draining_backends(service) & ~service_get_recorded_failures(service);
 
@@ -45,7 +54,8 @@ const struct service *resting_find_dependent_service(const struct table *table, 
             const struct vip *vip = &table->vips[*slot];
             uint32_t used = working & service_get_backends_of_family(service, vip->address.addr.family);
 
-            if (vip->settings.enabled && used != 0 && (used & ~on_node) == 0) {
+            if (vip->settings.enabled && used != 0 &&
+                are_backends_on_node(service, used, &table->nodes[node])) {
                 return service;
             }
         }

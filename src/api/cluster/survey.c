@@ -9,6 +9,7 @@
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "ownership/view/lost_vips.h"
+#include "table/resting.h"
 #include "wire/value.h"
 
 bool api_has_survey(const char *op)
@@ -78,7 +79,7 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
 }
 
 /* One node whose loss is not survived. */
-static struct value *loss_row(const struct api_call *call, int node, bool quorum)
+static struct value *loss_row(const struct api_call *call, int node, bool quorum, const struct service *service)
 {
     const struct api_survey *survey = call->view->survey;
     struct value *names = value_array(call->arena);
@@ -86,7 +87,11 @@ static struct value *loss_row(const struct api_call *call, int node, bool quorum
     for (uint32_t i = 0; i < survey->stranded[node] && i < API_SURVEY_NAMED; i++) {
         value_say(call->arena, names, "%s", call->table->vips[survey->named[node][i]].name);
     }
-    return value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[node].name, quorum, survey->stranded[node], names);
+    struct value *row = value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[node].name, quorum, survey->stranded[node], names);
+    if (service != NULL) {
+        value_fill(call->arena, row, "service %s", service->name);
+    }
+    return row;
 }
 
 /* survives: true, false, or null when it is not known; losses: {node, quorum, unheld, vips} of each that is not survived. */
@@ -105,8 +110,9 @@ void api_put_node_loss_analysis(const struct api_call *call, struct value *resul
             continue;
         }
         bool quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node);
-        if (!quorum || survey->stranded[node] > 0) {
-            value_push(call->arena, losses, loss_row(call, node, quorum));
+        const struct service *service = resting_find_dependent_service(call->table, node);
+        if (!quorum || survey->stranded[node] > 0 || service != NULL) {
+            value_push(call->arena, losses, loss_row(call, node, quorum, service));
         }
     }
     if (losses->n == 0 && api_is_first_trial_pending(call)) {

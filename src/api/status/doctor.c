@@ -565,6 +565,7 @@ static void find_redundancy(const struct api_call *call)
     uint64_t lost = 0, others = holders(table) | (table->voters & api_get_usable_nodes(call->view));
     bool quorum = true;
     const char *vip = NULL;
+    const char *service = NULL;
 
     api_put_node_loss_analysis(call, survey);
     if (value_get_bool(survey, "survives", true)) {
@@ -578,6 +579,13 @@ static void find_redundancy(const struct api_call *call)
         lost |= 1ull << table_node_by_name(table, value_get_string(loss, "node", ""));
         quorum &= value_get_bool(loss, "quorum", true);
         vip = vip != NULL ? vip : value_as_string(value_first(value_get(loss, "vips")), NULL);
+        service = value_get_string(loss, "service", service);
+    }
+    if (quorum && vip == NULL) {
+        api_add_finding(call, api_format(call, "a failure of %s would leave a service without a working backend", api_join_node_names(call, lost, NAMED)),
+                        &(struct finding){.check = "redundancy", .cause = PROBLEM_NO_REDUNDANCY, .ok = true,
+                                          .advice = api_format(call, "for details, run vipctl service show %s", service)});
+        return;
     }
     const char *effect = api_format(call, "%s%s", (others & ~lost) == 0 ? "no other node can fail without an outage" : api_format(call, "a failure of %s%s would cause an outage", __builtin_popcountll(lost) > 1 ? "any one of " : "", api_join_node_names(call, lost, NAMED)),
                                     quorum && vip != NULL ? api_format(call, ": no other node can hold %s", vip) : "");

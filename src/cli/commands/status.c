@@ -133,6 +133,10 @@ static void print_effect_of_node_failure(struct cli *cli, const struct vipd_valu
         say(cli, "the cluster loses its quorum and all VIPs go down\n");
         return;
     }
+    if (n_unheld == 0) {
+        say(cli, "service %s has no working backend\n", get_text(loss, "service"));
+        return;
+    }
     say(cli, "no node can hold %s%s\n", JOIN(listed_vips), is_list_truncated ? ", ..." : "");
     if (is_list_truncated) {
         say(cli, "  (%ju VIPs: vipctl plan --fail %s)\n", n_unheld, node);

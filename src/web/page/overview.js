@@ -150,9 +150,15 @@ function describeRedundancy({ survives, losses, pair }) {
     SIMILAR_SHOWN_MAX,
   );
   const condition = losses.length === 1 ? `If ${names} failed` : `If any one of ${names} failed`;
-  return losses.some((loss) => loss.quorum === false)
-    ? `${condition}, the cluster would lose its quorum and all VIPs would be down.`
-    : `${condition}, no node could hold ${formatNameList([...new Set(losses.flatMap((loss) => loss.vips))], SIMILAR_SHOWN_MAX)}.`;
+  if (losses.some((loss) => loss.quorum === false)) {
+    return `${condition}, the cluster would lose its quorum and all VIPs would be down.`;
+  }
+  const vips = [...new Set(losses.flatMap((loss) => loss.vips))];
+  if (vips.length === 0) {
+    const services = [...new Set(losses.map((loss) => loss.service))];
+    return `${condition}, ${formatNameList(services, SIMILAR_SHOWN_MAX)} would have no working backend.`;
+  }
+  return `${condition}, no node could hold ${formatNameList(vips, SIMILAR_SHOWN_MAX)}.`;
 }
 
 /* Returns the outages in the selected period, sorted by their start. */

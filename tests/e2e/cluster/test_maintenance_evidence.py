@@ -106,6 +106,20 @@ def add_service_on_nodes(cluster):
     cluster.any().vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h", "--wait")
 
 
+def test_node_with_the_last_working_backend_counts_against_redundancy(site, proxies):
+    add_service_on_nodes(site)
+    node = site.any()
+    node.vipctl("service", "set", "site", "--every", "200ms", "--time", "200ms")
+    wait_until(lambda: node.vipctl("status")["survives"], PATIENCE_S, "any one node can fail")
+    for name in "ac":
+        proxies[name].kill()
+
+    def list_losses():
+        return [(row["node"], row.get("service")) for row in node.vipctl("status")["losses"]]
+
+    wait_until(lambda: list_losses() == [("b", "site")], PATIENCE_S, "the service depends on b")
+
+
 def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, desk):
     add_service_on_nodes(site)
     leader = site.leader()
