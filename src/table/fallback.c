@@ -91,8 +91,13 @@ const char *fallback_describe_unit_failures(const struct table *table, const str
     struct buffer out = buffer_from_array(ret, size);
     const char *separator = "";
 
-    buffer_print(&out, "VIP %s stays on %s, because %s fails on ", vip->name, table->nodes[vip->owner].name,
+    buffer_print(&out, "VIP %s stays on %s, because %s", vip->name, table->nodes[vip->owner].name,
                  units_get_list(table, vip));
+    /* The table records a failed owner check as a failed unit, so either may be the reason. */
+    FOR_BITS(check, table_get_owner_checks(table, vip)) {
+        buffer_print(&out, " or the check %s", table->checks[check].spec.name);
+    }
+    buffer_append(&out, " fails on ");
     FOR_BITS(node, fallback_get_unit_failures(vip)) {
         buffer_print(&out, "%s%s", separator, table->nodes[node].name);
         separator = ", ";

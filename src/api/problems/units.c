@@ -157,15 +157,21 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
                                                    owner)});
     } else if (failed_elsewhere != 0) {
         const char *nodes = api_join_node_names(call, failed_elsewhere, NODES_MAX);
-        api_add_finding(
-            call, api_format(call, "a unit of VIP %s has failed on %s", vip->name, nodes),
-            &(struct finding){.check = CATEGORY,
-                              .cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
-                              .vip = vip->name,
-                              .effect = "the VIP moves there only if no other node can hold it",
-                              .advice =
-                                  "repair the unit first; journalctl -u vipd on that node shows the reason",
-                              .command = command});
+        uint64_t checks = table_get_owner_checks(call->table, vip);
+        const char *what = checks != 0 ? "a unit or an owner check" : "a unit";
+        const char *advice = "repair the unit first; journalctl -u vipd on that node shows the reason";
+
+        if (checks != 0) {
+            advice = api_format(call, "%s, and vipctl check show %s has that check's last output", advice,
+                                call->table->checks[__builtin_ctzll(checks)].spec.name);
+        }
+        api_add_finding(call, api_format(call, "%s of VIP %s has failed on %s", what, vip->name, nodes),
+                        &(struct finding){.check = CATEGORY,
+                                          .cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
+                                          .vip = vip->name,
+                                          .effect = "the VIP moves there only if no other node can hold it",
+                                          .advice = advice,
+                                          .command = command});
     }
 }
 

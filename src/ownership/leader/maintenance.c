@@ -640,6 +640,10 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     char why[192];
 
     if (core_settled(core, SLOT_NONE, node, now) || is_drained_except_for_roles(core, node, now)) {
+        /* The drain may be the first to send a VIP to a node whose turn is over. */
+        if (!m->force && has_command_broken_units(core->table, why)) {
+            return enter(core, at, STEP_FAILED, why, actions);
+        }
         if (find_awaited_service(core, node, now) != NULL && !is_late(core, MIN(CONNECTIONS_GRACE_MS, m->drain_ms), now, actions)) {
             return false;
         }

@@ -11,6 +11,7 @@
 #include "api/vip/serving.h"
 #include "api_cluster.h"
 #include "ownership/view/lost_vips.h"
+#include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/serving.h"
 #include "table/vip_texts.h"
@@ -277,6 +278,36 @@ static void test_maintenance_stops_if_the_last_return_fails(void **state)
     assert_int_equal(cluster->table->maintenance.state, MAINTENANCE_DONE);
 }
 
+/* Node c has had its turn without a VIP, so only the drain of b shows that the command has broken the unit.
+ */
+static void test_maintenance_stops_if_a_drain_finds_the_unit_broken_on_an_earlier_node(void **state)
+{
+    struct maintenance *maintenance = &cluster->table->maintenance;
+
+    web->settings.nodes |= 1u << NODE_A;
+    web->settings.prefers[0] = (struct prefer){.node = NODE_C, .weight = 100};
+    web->settings.n_prefers = 1;
+    cluster->starts_units[NODE_C] = true;
+    commit_maintenance_of_b(MAINTENANCE_BEGIN);
+    maintenance->steps[1] = (struct maintenance_step){.node = NODE_C, .state = STEP_DONE};
+    maintenance->n_steps = 2;
+    fail_units_on(NODE_C);
+    cluster_pass(cluster, 4000);
+    assert_int_equal(web->owner, NODE_A);
+    assert_int_equal(maintenance->steps[0].state, STEP_FAILED);
+}
+
+static void test_failure_of_a_move_names_the_owner_check(void **state)
+{
+    char why[192];
+
+    TEXT_COPY(cluster->table->checks[0].spec.name, "own");
+    cluster->table->owner_checks = 1;
+    web->settings.checks = 1;
+    assert_non_null(
+        strstr(fallback_describe_unit_failures(cluster->table, web, why, sizeof why), "check own"));
+}
+
 static void test_maintenance_stops_if_the_last_return_hangs(void **state)
 {
     cluster->starts_units[NODE_B] = true;
@@ -312,6 +343,9 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_group_tries_other_nodes_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_fails, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            test_maintenance_stops_if_a_drain_finds_the_unit_broken_on_an_earlier_node, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_failure_of_a_move_names_the_owner_check, setup, teardown),
         cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_hangs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_paused_maintenance_ends_after_the_last_return, setup, teardown),
     };
