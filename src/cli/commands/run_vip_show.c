@@ -30,7 +30,7 @@ int run_vip_list(struct cli *cli)
     }
     return cli_rows(cli, "vip.list", args, cli->n_given > 0 ? "no VIPs match" : "no VIPs; to add one, see vipctl vip add --help",
                     "NAME:name ADDRESS:address DEV:dev OWNER:owner STATE:state >SINCE:state_since_ms REASON:reason +NODES:nodes +GROUP:group +PREFER:prefer "
-                    "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHABLE:reached ?WHY:why", cell);
+                    "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHABLE:reached ?NOT-SERVING:serving_why ?WHY:why", cell);
 }
 
 static const char *field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)

@@ -37,6 +37,7 @@ def test_dead_application_pages_and_counts_as_an_outage(fault):
         wait_for_alert("firing")
         rows = {row["name"]: (row["state"], row["serving"]) for row in node.rows("vip", "list")}
         assert rows == {"web": ("held", False), "mail": ("held", True)}
+        assert "NOT-SERVING" in node.vipctl_raw("vip", "list").stdout
         assert node.vipctl("status")["problems"][0]["cause"] == "vip-not-serving"
         assert 'vipd_vip_serving{vip="web"} 0' in node.vipctl_raw("metrics").stdout
 
