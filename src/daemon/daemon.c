@@ -32,6 +32,7 @@ struct daemon
     struct drop_counters counters;
     uv_signal_t term, intr, again, hup;
     struct timer close_timer;
+    struct timer ready_timer; /* It runs while the service manager waits for the end of a restart. */
     unsigned hand_over_looks;
     bool has_just_joined; /* The event loop was stopped, so that the start can continue. */
     bool has_released_all; /* The daemon has closed, and leaves no VIP to a later process. */
@@ -434,11 +435,32 @@ static void on_table_replaced(void *ud, const struct table *table)
     core_replace_table(dispatcher_core(d->dispatcher), table);
 }
 
+#define READY_WAIT_MAX_MS 2000
+
+static void report_ready(void *ud)
+{
+    manager_ready();
+}
+
+/* A restart is complete only once the node acks heartbeats again. Until then, the restart of another voter could cost the quorum. */
+static void report_ready_when_started(struct daemon *d)
+{
+    if (manager_has_kept_any() && !d->context.caught_up) {
+        timer_start(&d->ready_timer, report_ready, READY_WAIT_MAX_MS);
+        return;
+    }
+    manager_ready();
+}
+
 static void on_caught_up(void *ud)
 {
     struct daemon *d = ud;
 
     d->context.caught_up = true;
+    if (timer_is_active(&d->ready_timer)) {
+        /* This iteration of the loop may still wait for the eBPF programs of services. */
+        timer_start(&d->ready_timer, report_ready, NEXT_TURN);
+    }
 }
 
 static void on_renamed(void *ud, const char *name)
@@ -485,6 +507,7 @@ static void create_modules(struct daemon *d, const struct config *config)
     d->dispatcher = dispatcher_new(&d->context, &d->modules);
     d->context.core = dispatcher_core(d->dispatcher);
     timer_init(&d->close_timer, &d->context, d);
+    timer_init(&d->ready_timer, &d->context, d);
     d->close_timer.runs_after_close = true;
 }
 
@@ -531,7 +554,7 @@ int daemon_run(const struct config *config)
     create_modules(d, config);
     if (!gives_up(d, open_parts(d))) {
         log_write(LOG_READY, "node=%s", config->node);
-        manager_ready();
+        report_ready_when_started(d);
     }
     run_event_loop(d);
     if (d->has_released_all) {

@@ -45,3 +45,8 @@ int manager_kept(const char *name)
     free(names);
     return found;
 }
+
+bool manager_has_kept_any(void)
+{
+    return sd_listen_fds(0) != 0; /* It fails if this process has closed one of them. */
+}

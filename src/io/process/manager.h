@@ -1,6 +1,8 @@
 #ifndef VIPD_IO_PROCESS_MANAGER_H
 #define VIPD_IO_PROCESS_MANAGER_H
 
+#include <stdbool.h>
+
 /* What the service manager is told (sd_notify(3)); each does nothing where no service manager asked ($NOTIFY_SOCKET),
  * and never fails in a way that would concern the caller. */
 
@@ -14,5 +16,7 @@ void manager_keep(const char *name, int fd);
 void manager_forget(const char *name);
 /* What it kept of an earlier run, or -1; the caller's. */
 int manager_kept(const char *name);
+/* Returns whether it has kept any descriptor. It does so across a restart, but not across a stop. */
+bool manager_has_kept_any(void);
 
 #endif
