@@ -30,6 +30,7 @@ struct hearing
     time_ns returned;  /* likewise, that it returns the promises (V4) */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
     /* These belong to delay.c: */
+    bool has_restarted; /* This node has seen more than one of its processes. */
     time_ns replied_to; /* the send time of this node's newest heartbeat to which it has replied */
     time_ns round_trip; /* of that heartbeat */
     uint32_t reported_silence_ms; /* from its last reply */

@@ -31,6 +31,8 @@
 #define FAILURE_MIN_NS (500 * MS)
 /* The third network failure within this time counts as a delay, to which `timing: auto` does adapt. */
 #define FAILURE_WINDOW_NS (10000 * MS)
+/* A daemon is starting while its heartbeats would fill less than this time. */
+#define STARTING_NS (2000 * MS)
 /* A voter reports a late heartbeat in its replies for this long, so that a lost reply does no harm. */
 #define SILENCE_REPORT_NS (1000 * MS)
 /*
@@ -145,6 +147,7 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     bool is_consecutive =
         previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
     bool was_listening = previous_at >= h->since && previous_at > core->delays.awake;
+    h->has_restarted |= previous_at != 0 && h->last.run != heartbeat->run;
     /* Replies stop while a voter restarts. That gap must not count as a network delay. */
     if ((h->last.run != heartbeat->run || heartbeat->restarts) && in_set(core->table->voters, node)) {
         core->delays.measured_from = now;
@@ -216,6 +219,15 @@ static time_ns get_send_time_with_majority_of_replies(const struct core *core)
     return lease_get_time_of_majority(core, replied_to);
 }
 
+/* A starting daemon may stand still while the kernel verifies its eBPF programs. That is no delay of the
+ * nodes that wait for its replies. */
+static bool is_voter_starting(const struct core *core, int voter)
+{
+    const struct hearing *hearing = &core->hearing[voter];
+
+    return hearing->has_restarted && hearing->last.seq < STARTING_NS / core_interval(core);
+}
+
 void delay_record_reply(struct core *core, int voter, uint64_t seq, time_ns kept, uint32_t silence_ms)
 {
     struct hearing *hearing = &core->hearing[voter];
@@ -236,7 +248,9 @@ void delay_record_reply(struct core *core, int voter, uint64_t seq, time_ns kept
         return;
     }
     core->delays.round_trip = hearing->round_trip;
-    if (core->caught_up && before > core->delays.measured_from) {
+    if (is_voter_starting(core, voter)) {
+        core->delays.measured_from = core->last_now;
+    } else if (core->caught_up && before > core->delays.measured_from) {
         record_network_delay(core, before, sent);
     }
     core->delays.lag = 0;

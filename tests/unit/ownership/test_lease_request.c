@@ -231,6 +231,24 @@ static void test_late_replies_count_only_if_a_majority_needs_them(void **state)
     assert_int_equal(core_get_limiting_delay(bed->core, 0).cause, DELAY_NETWORK);
 }
 
+/* Node c is off, so this node depends on b. The daemon of b restarts, and then stands still for a while. */
+static void test_the_stall_of_a_starting_voter_lengthens_no_other_lease(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_int_equal(get_promise_after(bed, 10000), SHORT_PROMISE_MS);
+    bed->seq[1] = 0;
+    for (int i = 0; i < 6; i++) {
+        struct heartbeat beat = bed_beat(bed, 1);
+
+        run_for(bed, i == 3 ? 400 : 1, 0);
+        ack(bed, 1, 0);
+        beat.run++;
+        bed_hear(bed, &beat);
+    }
+    assert_in_range(get_promise_after(bed, 200), SHORT_PROMISE_MS, FAST_PROMISE_MS);
+}
+
 static void test_a_single_network_outage_lengthens_no_lease(void **state)
 {
     struct bed *bed = *state;
@@ -458,6 +476,8 @@ int main(void)
                                         set_up_owner, tear_down_core),
         cmocka_unit_test_setup_teardown(test_late_replies_count_only_if_a_majority_needs_them, set_up_owner,
                                         tear_down_core),
+        cmocka_unit_test_setup_teardown(test_the_stall_of_a_starting_voter_lengthens_no_other_lease,
+                                        set_up_owner, tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_single_network_outage_lengthens_no_lease, set_up_owner,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_pause_that_only_the_voters_see_reaches_the_node, set_up_owner,
