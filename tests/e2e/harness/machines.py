@@ -21,7 +21,8 @@ for folder in etc usr var; do
 done
 mount -t tmpfs -o mode=755 tmpfs /run
 rm -rf /etc/vipd /var/lib/vipd /etc/keepalived /usr/local/bin/vipctl /usr/local/sbin/vipd
-mkdir -p /run/systemd/system /run/lock /usr/local/sbin
+mkdir -p /run/systemd/system /run/lock /usr/local/sbin /etc/rpm
+echo "%_dbpath /var/lib/rpm" >/etc/rpm/macros  # Debian's default is in /root, which is not private.
 ln -s {journal} /run/journal
 cp {systemctl} /usr/local/sbin/systemctl
 printf '#!/bin/sh\\nexec "$@"\\n' >/usr/local/sbin/sudo
