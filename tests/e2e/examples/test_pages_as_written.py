@@ -132,8 +132,9 @@ def test_readme_commands_work_in_their_order():
         wait_until(lambda: machines.client_reaches(VIP), 10, "the VIP replies")
 
         provide_what_the_examples_assume(machines)
-        introduction, table = (TOP / "docs/start/tasks.md").read_text().split("\n|", 1)
-        a.shell("useradd --user-group eva; USER=eva; " + re.search(r"`(sudo usermod [^`]*)`", introduction)[1])
+        access = get_section((TOP / "docs/operate/security.md").read_text(), "Give users access")
+        a.shell("useradd --user-group eva; USER=eva; " + re.search(r"`(sudo usermod [^`]*)`", access)[1])
+        table = (TOP / "docs/start/tasks.md").read_text().split("\n|", 1)[1]
         commands = re.findall(r"`(vipctl [^`]*)`", table)
         assert len(commands) >= 15
         for command in commands:
