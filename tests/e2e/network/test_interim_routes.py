@@ -74,7 +74,9 @@ def b(cluster):
     return cluster["b"]
 
 
+@pytest.mark.alone
 def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
+    """All namespaces share the rtnl lock. If other tests keep it from b for 7.5 s, the leader rightly fences b."""
     a, b, c = cluster
     add_vips(cluster, "c", "b")
     wait_until_holds_all(c)
@@ -85,7 +87,7 @@ def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
     wait_until(lambda: len(b.addresses() & set(cluster.bare)) > ADDRESSES_BEYOND_PATIENCE, WAIT_S, "b makes progress")
     cluster.slowness.unlink()
     wait_until_holds_all(b)
-    assert not cluster.list_fences("b")
+    assert [fence["silent_ms"] for fence in cluster.list_fences("b")] == []
 
 
 @pytest.mark.parametrize("fault", ["kill", "stop"])
