@@ -13,7 +13,7 @@ FAULTS = {
     "power": "Power loss",
     "leader too": "Power loss of the leader",
     "power, IPv6": "Power loss, IPv6",
-    "after a stall": "Power loss after a stall",
+    "after a stall": "Power loss after another node's stall",
     "killed": "Daemon killed",
     "stopped": "Daemon hangs",
     "partitioned": "Network partition",
