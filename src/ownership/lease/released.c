@@ -184,6 +184,13 @@ void released_fill_answer(const struct core *core, int to, struct answer *answer
     }
 }
 
+bool released_voter_needs_relay(const struct core *core, const struct heartbeat *heartbeat)
+{
+    bool holds_all = heartbeat->held >= core->table->changed && heartbeat->lacks.n == 0;
+
+    return !holds_all || (heartbeat->missing & core->parted) != 0;
+}
+
 uint64_t released_get_awaited_nodes(const struct core *core)
 {
     uint64_t nodes = 0;

@@ -26,6 +26,10 @@ void released_record_relayed(struct core *core, int voter, const struct answer *
 /* Adds the reports for which the node `to` is waiting to an answer for that node. */
 void released_fill_answer(const struct core *core, int to, struct answer *answer);
 
+/* Returns whether the voter that sent `heartbeat` needs relayed reports. Every node sends its own reports to
+ * all voters, so a voter needs them only while it waits for a VIP or does not hear a previous owner. */
+bool released_voter_needs_relay(const struct core *core, const struct heartbeat *heartbeat);
+
 /* Returns the set of nodes that have yet to release a VIP of this node. */
 uint64_t released_get_awaited_nodes(const struct core *core);
 

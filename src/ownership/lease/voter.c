@@ -153,8 +153,10 @@ static bool fits_into_heartbeat(const struct core *core, int node, const struct 
     if (!core->voted || !in_set(core->table->voters, node) || heartbeat->format < 3 || heartbeat->restarts) {
         return false;
     }
-    return answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 &&
-           answer->partial_node == 0 && answer->silence_ms == 0;
+    if ((answer->n_released > 0 || answer->partial_node != 0) && released_voter_needs_relay(core, heartbeat)) {
+        return false;
+    }
+    return answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->silence_ms == 0;
 }
 
 /* Between voters, each of which speaks to the other once an interval, an ack need not be a datagram of its own: it may go with the next heartbeat

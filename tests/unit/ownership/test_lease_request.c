@@ -343,6 +343,40 @@ static void test_a_voter_without_vips_follows_the_heartbeats_of_a_short_lease(vo
     assert_int_equal(bed->now - sent, FAST_INTERVAL_MS * MS);
 }
 
+/* Lets node b send a heartbeat one interval after its last. Returns whether the ack is a datagram of its own.
+ */
+static bool is_acked_separately(struct bed *bed, uint64_t held, uint64_t missing)
+{
+    struct heartbeat beat = bed_beat(bed, 1);
+
+    beat.format = FORMAT_LAST;
+    beat.timeout_ms = 1;
+    beat.held = held;
+    beat.missing = missing;
+    bed->now += FAST_INTERVAL_MS * MS;
+    bed_hear(bed, &beat);
+    return bed_count(bed, ACT_ANSWER) == 1;
+}
+
+static void test_a_finished_move_causes_no_separate_acks(void **state)
+{
+    struct bed *bed = *state;
+    int vip = bed_vip(bed, 0);
+
+    bed_move(bed, vip, 2);
+    bed_move(bed, vip, 1);
+    bed_applied(bed);
+    run_for(bed, 1000, BOTH_VOTERS);
+    bed_heard(bed, 2);
+    uint64_t moved = bed->table->vips[vip].moved;
+
+    assert_true(is_acked_separately(bed, moved - 1, 0));
+    assert_int_equal(bed->answer.n_released, 1);
+    assert_false(is_acked_separately(bed, moved, 0));
+    /* Node b does not hear the previous owner, so it depends on the relayed reports. */
+    assert_true(is_acked_separately(bed, moved, 1U << 2));
+}
+
 static uint64_t get_promise_for_request_ms(struct bed *bed, uint32_t timeout_ms)
 {
     struct heartbeat beat = bed_beat(bed, 1);
@@ -488,6 +522,8 @@ int main(void)
                                         set_up_owner, tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_voter_without_vips_follows_the_heartbeats_of_a_short_lease,
                                         set_up_automatic_timing, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_finished_move_causes_no_separate_acks, set_up_automatic_timing,
+                                        tear_down_core),
         cmocka_unit_test_setup_teardown(test_voters_grant_requests_only_within_the_bounds, set_up_owner,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_restart_needs_no_log_entry, set_up_owner, tear_down_core),
