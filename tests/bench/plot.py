@@ -3,7 +3,7 @@
 import math
 from html import escape
 
-WIDTH, PANEL, LEFT, RIGHT = 960, 420, 170, 50
+WIDTH, PANEL, LEFT, RIGHT = 1040, 420, 250, 50
 COLOURS = ["#1f6f8b", "#7fb7be", "#c8553d", "#f28f3b", "#6b705c", "#a5a58d", "#d4a373", "#6d597a", "#b56576"]
 NOT_PLOTTED = ["range", "one way"]  # The legend has no room for these variants.
 STYLE = """<style>

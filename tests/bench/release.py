@@ -15,7 +15,8 @@ from releases import GIT, LAST_RELEASE  # isort: skip  # `programs` has put test
 
 BUILD_S = 1800
 CHANGE_TURNS, CHANGE_TURN_S = 20, 0.05  # for each round
-IDLE_CPU, IDLE_MEMORY, HTTPS_CPU = "CPU at rest (% of a core)", "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
+IDLE_CPU, IDLE_TOTAL_CPU = "CPU at rest, busiest node (% of a core)", "CPU at rest, all nodes (% of a core)"
+IDLE_MEMORY, HTTPS_CPU = "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
 
 
 def build():
@@ -35,7 +36,7 @@ def measure_rest(rounds):
     """Uses the default settings. Release 0.6 sends fewer heartbeats after any delay, so it gets the timing that it has on a calm host."""
     timing = "fast" if " 0.6." in clusters.run(clusters.VIPD, "--version").stdout else "auto"
     row = rest.measure(3, 1, 2 * rounds * rest.LOOK_S, timing=timing)
-    return {IDLE_CPU: row["cpu_median_percent"], IDLE_MEMORY: row["memory_mb"]}
+    return {IDLE_CPU: row["cpu_median_percent"], IDLE_TOTAL_CPU: row["cpu_total_percent"], IDLE_MEMORY: row["memory_mb"]}
 
 
 def measure_outages(rounds):

@@ -2,7 +2,8 @@
 
 The nodes speak over a network of their own (eth1), so that what they say to each other and what they announce to the
 clients (eth0) are counted apart. The VIPs are spread over all nodes. The figures are of the node that costs the most.
-Leading and owning a VIP both cost time, so a single VIP is always put on the leader.
+Leading and owning a VIP both cost time, so a single VIP is always added on the leader. It is not moved there, because release 0.6
+sends more datagrams for good after a move.
 
 A virtual machine on a busy host takes up to ten times as long for the same work, for half a minute at a time, and nothing in
 it tells: so each node's share of the processor is that of its least look, and the median stands beside it."""
@@ -101,11 +102,11 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
         cluster.start().wait_formed(timeout=SETTLE_S)
         started = time.monotonic()
         if vips:
-            cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(vips)], "--no-probe",
+            preference = ["--prefer", cluster.leader().name] if vips == 1 else []
+            cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(vips)], *preference, "--no-probe",
                                  "--timeout", f"{BATCH_S - 20}s", timeout=BATCH_S)
         clusters.wait_until(lambda: held(cluster) == vips, SETTLE_S, "all held")
-        if vips == 1:
-            cluster.move(cluster.vip4(0), cluster.leader())
+        assert vips != 1 or cluster.wait_held(cluster.vip4(0)) == [cluster.leader()]
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
             clusters.wait_until(lambda: quiet(cluster, vips), quiet_s, "quiet")
         if timing == "auto":
@@ -117,5 +118,6 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
     looks = [[spent(*node)["cpu_percent"] for node in zip(before, after)] for before, after in itertools.pairwise(samples)]
     cpu = list(zip(*looks))  # of each node: where there are many, one of them is disturbed in every look
     case = {"timing": timing, "nodes": nodes, "vips": vips, "seconds": seconds}
+    medians = [statistics.median(of_node) for of_node in cpu]
     return case | most(samples[0], samples[-1]) | {
-        "cpu_percent": max(map(min, cpu)), "cpu_median_percent": max(map(statistics.median, cpu))}  # fmt: skip
+        "cpu_percent": max(map(min, cpu)), "cpu_median_percent": max(medians), "cpu_total_percent": sum(medians)}  # fmt: skip

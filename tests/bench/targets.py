@@ -18,7 +18,8 @@ def compare_outages(rows):
 def compare_releases(rows):
     ratios = {row["what"]: row["now"] / row["before"] for row in rows}
     return [
-        ("CPU at rest, to release 0.6", ratios[release.IDLE_CPU], 1.2),
+        ("CPU of the busiest node at rest, to release 0.6", ratios[release.IDLE_CPU], 1.2),
+        ("CPU of all nodes at rest, to release 0.6", ratios[release.IDLE_TOTAL_CPU], 1.2),
         ("Memory at rest, to release 0.6", ratios[release.IDLE_MEMORY], 1.2),
         ("CPU for one HTTPS check, to release 0.6", ratios[release.HTTPS_CPU], 0.1),
     ]
