@@ -73,6 +73,7 @@ struct receiver_state
     bool is_test;
     bool is_relay_due;         /* Other nodes get the message before this node tries again. */
     uint64_t foreign_since_ms; /* when this node first saw that a former leader had begun the message */
+    bool is_sender_idle;       /* That former leader has reported that it is not delivering the message. */
     uint32_t n_failures;
     uint64_t first_failure_ms;
     uint64_t next_attempt_ms;
@@ -405,7 +406,7 @@ static bool must_await_former_leader(struct receiver_state *state, uint64_t now_
     uint64_t sender = get_receiver(state)->sender;
     const struct node *node = context_find_node(context, sender);
 
-    if (sender == context->self) {
+    if (sender == context->self || state->is_sender_idle) {
         return false;
     }
     if (state->foreign_since_ms == 0) {
@@ -436,6 +437,7 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
     }
     if (receiver->end == 0) {
         state->foreign_since_ms = 0;
+        state->is_sender_idle = false;
         if (!gather_events(state, now_ms)) {
             return repeat_firing_alerts(state, now_ms);
         }
@@ -520,22 +522,43 @@ static void propose_delivery_updates(struct notifications *notifications, uint64
     }
 }
 
-/* Tells the current leader about the messages that this node has delivered since it lost the leadership. */
+/* Returns whether this node has begun the receiver's pending message, and runs no program for it. */
+static bool is_idle_sender(const struct receiver_state *state)
+{
+    const struct receiver *receiver = get_receiver(state);
+
+    return receiver->end != 0 && receiver->sender == state->notifications->context->self &&
+           state->child == NULL;
+}
+
+/* An older version would take any report with the key `name` for a delivery. */
+static const struct value *make_report(const struct receiver_state *state, struct value_arena *arena)
+{
+    const struct delivery_item *update = &state->update;
+    const struct receiver *receiver = get_receiver(state);
+
+    if (update->what == DELIVERY_DONE) {
+        return value_row(arena, "name %s, created %ju, end %ju, unheld %u", update->name, update->created,
+                         update->end, update->unheld);
+    }
+    return value_row(arena, "undelivered %s, created %ju, end %ju", receiver->name, receiver->created,
+                     receiver->end);
+}
+
+/* Tells the current leader what has become of the messages that this node began as the leader. */
 static void report_deliveries_to_leader(struct notifications *notifications, uint64_t now_ms)
 {
     FOR_ALL(state, notifications->receivers) {
-        const struct delivery_item *update = &state->update;
-        if (update->what != DELIVERY_DONE || is_update_applied_or_obsolete(state)) {
+        if (state->update.what != DELIVERY_DONE || is_update_applied_or_obsolete(state)) {
             state->update.what = DELIVERY_NONE;
-            continue;
         }
-        if (now_ms < state->proposed_ms + PROPOSE_INTERVAL_MS) {
+        bool has_news = state->update.what == DELIVERY_DONE || is_idle_sender(state);
+        if (!has_news || now_ms < state->proposed_ms + PROPOSE_INTERVAL_MS) {
             continue;
         }
         state->proposed_ms = now_ms;
         AUTO_ARENA(arena, REPORT_ARENA_BYTES);
-        const struct value *args = value_row(&arena, "name %s, created %ju, end %ju, unheld %u", update->name,
-                                             update->created, update->end, update->unheld);
+        const struct value *args = make_report(state, &arena);
         /* The report is repeated until the table has the update. */
         (void)forward_notify_leader(notifications->context, notifications->members, "notify.report", args,
                                     &arena);
@@ -546,7 +569,8 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
                                   const struct control_request *request)
 {
     const struct table *table = notifications->context->table;
-    int slot = table_receiver_by_name(table, value_get_string(request->args, "name", ""));
+    const char *undelivered = value_get_string(request->args, "undelivered", "");
+    int slot = table_receiver_by_name(table, value_get_string(request->args, "name", undelivered));
 
     if (quorum_alert_receive_report(notifications->quorum_alert, request->args) ||
         notification_relay_receive_report(notifications->relay, from, request->args)) {
@@ -563,6 +587,10 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
         return;
     }
     struct receiver_state *state = &notifications->receivers[slot];
+    if (undelivered[0] != '\0') {
+        state->is_sender_idle = true;
+        return;
+    }
     set_pending_delivery_update(state, DELIVERY_DONE);
     state->update.unheld = (uint32_t)MIN(value_get_uint(request->args, "unheld", 0), VIPS_MAX);
 }

@@ -4,6 +4,7 @@ import json
 import socketserver
 import ssl
 import threading
+import time
 
 import pytest
 
@@ -12,6 +13,7 @@ from desk import vipctl
 from inbox import SmtpHandler
 from receivers import ADDRESS, WAIT_S, WEB, run_inbox
 
+FORMER_LEADER_WAIT_S = 30
 DROP_WEBHOOK_TRAFFIC = "table inet mute { chain output { type filter hook output priority 0; tcp dport 8080 drop; }; }"
 
 
@@ -141,6 +143,24 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     told = [row for row in cluster.came("http", "VIP lark was added") if row["path"] == "/early"]
     assert len({json.loads(row["body"])["id"] for row in told}) == len(told) == 1
     leader.exec("nft", "delete", "table", "inet", "mute")
+
+
+def test_next_leader_does_not_wait_for_a_former_one_that_is_not_delivering(cluster):
+    """A former leader gets time to report a delivery. This one has begun the message, but has no attempt in progress."""
+    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), WAIT_S, "all nodes run")
+    leader = cluster.leader()
+    other = next(each for each in cluster if each is not leader)
+    leader.vipctl("notify", "add", "handed", "--webhook", f"{WEB}/handed", "--vip", "other-*", "--force")
+    leader.exec("ip", "route", "add", "unreachable", ADDRESS)
+    assert leader.vipctl_raw("notify", "test", "handed").returncode == FAILED
+
+    leader.vipctl("leader", "transfer", other.name, "--wait")
+
+    start = time.monotonic()
+    wait_until(lambda: cluster.came("http", "/handed"), WAIT_S, "the next leader sends the message")
+    assert time.monotonic() - start < FORMER_LEADER_WAIT_S / 2
+    leader.exec("ip", "route", "del", "unreachable", ADDRESS)
+    leader.vipctl("notify", "del", "handed")
 
 
 def test_notifications_survive_export_apply_and_rollback(cluster, tmp_path):
