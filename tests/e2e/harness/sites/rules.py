@@ -233,9 +233,11 @@ class Referee:
         return {name for file in files for name in re.findall(r"change-\d+", file.read_text())}
 
     def _check_end(self):
+        accepted = {"up", "drained"} if self.has_person_taken_over else {"up"}  # A takeover may have lost an undrain.
+
         def are_all_up():
             statuses = (host.read_status() for host in self.site.hosts.values())
-            return all(status.get("node_quorum") and all(row["status"] == "up" for row in status["nodes"]) for status in statuses)
+            return all(status.get("node_quorum") and all(row["status"] in accepted for row in status["nodes"]) for status in statuses)
 
         if self.clock.wait(are_all_up, RECOVERY_S):
             lost = self.acknowledged - {row["name"] for row in self.site.console.vipctl("vip", "list")}
