@@ -373,7 +373,7 @@ static int open_parts(struct daemon *d)
     }
     const char *lacking = openssl_find_missing_algorithm();
     if (lacking) {
-        log_write(LOG_FATAL, "what=\"this host's OpenSSL configuration does not provide %s\" advice=\"check 'openssl list -providers' and this host's openssl.cnf (docs/operate/operations.md)\"",
+        log_write(LOG_FATAL, "what=\"this host's OpenSSL configuration does not provide %s\" advice=\"check 'openssl list -providers' and this host's openssl.cnf (docs/start/platforms.md)\"",
                   lacking);
         return -ENOPROTOOPT;
     }

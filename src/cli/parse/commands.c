@@ -82,7 +82,7 @@ static const struct option_spec plan_options[] = {
 #define EVENT_FILTERS { "vip", 'v', "VIP", "show only events of this VIP" }, \
     { "node", 'N', "NODE", "show only events of this node, not those of its VIPs" }, \
     { "service", 0, "SERVICE", "show only events of this service, not those of its VIPs" }, \
-    { "since", 0, "TIME", "show only events since this time: 30m (ago), now, today, @UNIX-SECONDS, \"2026-01-31 12:30\" or 2026-01-31T12:30:00Z" },
+    { "since", 0, "TIME", "show only events since this time: 30m (ago), now, today, yesterday, @UNIX-SECONDS, \"2026-01-31 12:30\" or 2026-01-31T12:30:00Z" },
 
 static const struct option_spec history_options[] = {
     EVENT_FILTERS
@@ -275,7 +275,8 @@ static const struct command table[] = {
         "node list", "", OBSERVE, "List the nodes",
         "up        The node can hold VIPs.\n"
         "draining  Its VIPs are moving to other nodes, because of vipctl drain.\n"
-        "drained   It holds no VIPs, and gets none until vipctl undrain.\n"
+        "drained   It holds no VIPs. Until vipctl undrain, it gets one only if a planned\n"
+        "          move away from it is undone.\n"
         "fenced    Its heartbeats stopped, so its lease is not renewed and its VIPs fail\n"
         "          over. The host is not powered off: this is not STONITH.\n"
         "down      It is unreachable, or the cluster has not readmitted it yet.\n"
@@ -646,8 +647,8 @@ static const struct command table[] = {
     },
     {
         "bgp", "", MAINTAIN, "Show the nodes' BGP sessions with routers",
-        "A node can hold a VIP that has --bgp only while at least one of the node's routers accepts its\n"
-        "routes.",
+        "A node gets a VIP that has --bgp only while at least one of the node's routers accepts its\n"
+        "routes. An owner without such a router keeps the VIP only if no other node has one.",
         "  vipctl bgp\n", NULL, 0, 0, false, run_bgp,
     },
     {

@@ -594,7 +594,7 @@ static int join_cluster(struct join_client *client)
     if (missing_algorithm) {
         return print_error(
             ERROR_FAILED,
-            "check 'openssl list -providers' and this host's openssl.cnf (docs/operate/operations.md)",
+            "check 'openssl list -providers' and this host's openssl.cnf (docs/start/platforms.md)",
             "this host's OpenSSL configuration does not provide %s", missing_algorithm);
     }
     if (client->data_dir) {

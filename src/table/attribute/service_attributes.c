@@ -383,7 +383,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_TO] = {"to", .type = &BACKEND_LIST, LIST(n_backends), .expected = "backends, like 10.0.0.11:8443 or 10.0.0.12", .is_lenient = true,
         .value = "BACKEND,..", .help = "the backends, each as ADDRESS[:PORT][=WEIGHT] (default: the service's port, and weight 100)"},
     [SERVICE_BACKUP] = {"backup", .type = &BACKEND_LIST, .since = 6, .expected = "backends, like 10.0.0.13:8443 or 10.0.0.13", .is_lenient = true,
-        .value = "BACKEND,..", .help = "backends that are used only while all other backends are down; \"none\" clears the list"},
+        .value = "BACKEND,..", .help = "backends that are used only while all other backends are down or drained; \"none\" clears the list"},
     [SERVICE_MODE] = {"mode", 0, &ATTRIBUTE_WORD, FIELD(mode), .max = SERVICE_DNAT, .words = {"nat", "direct", "dnat"}, .is_lenient = true,
         .value = "MODE", .help = "nat (default): SNAT, which needs no setup on the backends; dnat: the backends see the client's address, and route their replies through a VIP of the same group; direct: direct server return (DSR), for which each backend must have the VIP configured"},
     [SERVICE_STICKY] = {"sticky", 0, &ATTRIBUTE_WORD, FIELD(sticky), .max = 1, .words = {"none", "client"}, .is_lenient = true,
