@@ -164,6 +164,9 @@ static bool fits_into_heartbeat(const struct core *core, int node, const struct 
 static bool may_wait(const struct core *core, int node, const struct heartbeat *heartbeat, time_ns lease)
 {
     time_ns interval = core_interval(core);
+    if (core->answer.n_released > 0 || core->answer.partial_node != 0) {
+        return false; /* A waiting ack shortens the lease, which lengthens the outage if that node's daemon dies. */
+    }
     return pace_get_granted_timeout(core, node) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
