@@ -108,6 +108,23 @@ static void test_an_ack_goes_with_the_next_heartbeat(void **state)
     assert_true(answered(bed, &beat, &acked));
 }
 
+static void test_an_ack_does_not_wait_after_a_move(void **state)
+{
+    struct bed *bed = *state;
+    int vip = bed_vip(bed, 0);
+    bool acked;
+
+    bed_move(bed, vip, 2);
+    bed_move(bed, vip, 1);
+    bed_applied(bed);
+    bed_heard(bed, 2);
+    struct heartbeat beat = bed_beat(bed, 1);
+    beat.format = FORMAT_LAST;
+    beat.lease_ms = 300;
+    beat.held = bed->table->changed;
+    assert_true(answered(bed, &beat, &acked));
+}
+
 static void test_a_kept_ack_counts_from_when_its_heartbeat_was_sent(void **state)
 {
     struct bed *bed = *state;
@@ -299,6 +316,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_an_ack_is_a_promise, setup, teardown),
         cmocka_unit_test_setup_teardown(test_old_heartbeats, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_ack_goes_with_the_next_heartbeat, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_ack_does_not_wait_after_a_move, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_kept_ack_counts_from_when_its_heartbeat_was_sent, setup, teardown),
         cmocka_unit_test_setup_teardown(test_strangers, setup, teardown),
         cmocka_unit_test_setup_teardown(test_refusals, setup, teardown),
