@@ -31,33 +31,50 @@ static uint32_t find_backends_on_node(const struct table *table, const struct se
     return backends;
 }
 
-static bool are_backends_on_node(const struct service *service, uint32_t backends, const struct node *node)
+static bool is_backend_on_nodes(const struct table *table, const struct backend *backend, uint64_t nodes)
+{
+    FOR_BITS(node, nodes) {
+        if (node_has_address(&table->nodes[node], &backend->at.addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool are_backends_on_nodes(const struct table *table, const struct service *service, uint32_t backends,
+                                  uint64_t nodes)
 {
     FOR_BITS(i, backends) {
-        if (!node_has_address(node, &service->backends[i].at.addr)) {
+        if (!is_backend_on_nodes(table, &service->backends[i], nodes)) {
             return false;
         }
     }
     return true;
 }
 
+bool resting_depends_on_nodes(const struct table *table, const struct service *service, uint64_t nodes)
+{
+    if (service->check.role) {
+        return false;
+    }
+    uint32_t working = service_get_non_draining_backends(service) & ~service_get_recorded_failures(service);
+
+    FOR_FIRST(slot, service->vips, service->n_vips) {
+        const struct vip *vip = &table->vips[*slot];
+        uint32_t used = working & service_get_backends_of_family(service, vip->address.addr.family);
+
+        if (vip->settings.enabled && used != 0 && are_backends_on_nodes(table, service, used, nodes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct service *resting_find_dependent_service(const struct table *table, int node)
 {
     FOR_FIRST(service, table->services, table->services_end) {
-        if (service->check.role) {
-            continue;
-        }
-        uint32_t working =
-            service_get_non_draining_backends(service) & ~service_get_recorded_failures(service);
-
-        FOR_FIRST(slot, service->vips, service->n_vips) {
-            const struct vip *vip = &table->vips[*slot];
-            uint32_t used = working & service_get_backends_of_family(service, vip->address.addr.family);
-
-            if (vip->settings.enabled && used != 0 &&
-                are_backends_on_node(service, used, &table->nodes[node])) {
-                return service;
-            }
+        if (resting_depends_on_nodes(table, service, 1ull << node)) {
+            return service;
         }
     }
     return NULL;

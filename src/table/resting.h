@@ -11,8 +11,11 @@ struct apply;
 /* Returns the bitmap of the service's backends that rest. */
 uint32_t resting_get_backends(const struct service *service);
 
-/* Returns a service that would have no working backend of some address family without `node`, or NULL. A
- * service with a role check does not count, because the maintenance's command moves the role. */
+/* Returns whether the service would have no working backend of some address family without the bit set
+ * `nodes`. A service with a role check never counts, because another backend may take the role. */
+bool resting_depends_on_nodes(const struct table *table, const struct service *service, uint64_t nodes);
+
+/* Returns a service that depends on `node` in that way, or NULL. */
 const struct service *resting_find_dependent_service(const struct table *table, int node);
 
 /* Lets the backends on `node` rest. */

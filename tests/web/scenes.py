@@ -112,7 +112,8 @@ class Scene:
         if path == "plan":
             moved = [vip for vip in self.vips if vip["owner"] in query.get("fail", [])]
             rows = [{"vip": vip["name"], "from": vip["owner"], "to": self.nodes[i % 3]["name"]} for i, vip in enumerate(moved)]
-            return {"moves": len(moved), "quorum": True, "voters": 3, "voters_left": 2, "rows": rows[:1000], "nowhere": []}
+            plan = {"moves": len(moved), "quorum": True, "voters": 3, "voters_left": 2, "rows": rows[:1000], "nowhere": []}
+            return plan | {"services": [{"name": "shop", "text": "12 connections would continue through web3"}]}
         return {"state": "none"} if path == "maintenance" else None
 
     def explain_vip(self, vip):

@@ -11,6 +11,7 @@
 #include "api/service/service_rows.h"
 #include "base/buffer.h"
 #include "placement/slots.h"
+#include "table/resting.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/service_text.h"
@@ -122,6 +123,7 @@ struct move_impact
     const char *new_owner;  /* the node to which one of the service's VIPs moves, or NULL */
     const char *unheld_vip; /* one of the service's VIPs that loses its owner, or NULL */
     uint32_t lost_backends; /* bit set of the backends that run on failed nodes */
+    bool is_left_without_backend;
 };
 
 static struct move_impact compute_move_impact_on_service(const struct table *table,
@@ -129,7 +131,9 @@ static struct move_impact compute_move_impact_on_service(const struct table *tab
                                                          const struct move *moves, uint32_t n_moves,
                                                          const uint64_t *unheld_vips, uint64_t failed_nodes)
 {
-    struct move_impact impact = {0};
+    struct move_impact impact = {
+        .is_left_without_backend = resting_depends_on_nodes(table, service, failed_nodes),
+    };
 
     FOR_FIRST(vip, service->vips, service->n_vips) {
         const struct move *move = find_move_of_vip(moves, n_moves, *vip);
@@ -185,6 +189,13 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
     uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
     unsigned percent =
         compute_remapped_connections_percent(service, used, service, used & ~impact->lost_backends);
+    if (impact->is_left_without_backend) {
+        add_service_effect_row(call, rows, slot, n_ended, percent,
+                               value_format(call->arena,
+                                            "no working backend would remain: %s to %s would end",
+                                            format_connection_count(call, n_ended), lost));
+        return;
+    }
     add_service_effect_row(call, rows, slot, n_ended, percent,
                            value_format(call->arena, "%s to %s would end, %s would continue%s%s",
                                         format_connection_count(call, n_ended), lost,

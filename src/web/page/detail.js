@@ -195,6 +195,9 @@ async function loadNodeDetails(name) {
                         : "",
                     )
                   : null,
+                (plan.quorum ? plan.services || [] : [])
+                  .slice(0, 8)
+                  .map((row) => createReasonItem("calm", `Service ${row.name}: `, row.text)),
               ),
         ],
   ];

@@ -119,6 +119,12 @@ def test_node_with_the_last_working_backend_counts_against_redundancy(site, prox
 
     wait_until(lambda: list_losses() == [("b", "site")], PATIENCE_S, "the service depends on b")
 
+    def predict(failed):
+        return node.vipctl("plan", "--fail", failed)["services"][0]["text"]
+
+    assert "no working backend" in predict("b")
+    assert "no working backend" not in predict("a")
+
 
 def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, desk):
     add_service_on_nodes(site)

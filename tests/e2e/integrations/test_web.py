@@ -393,7 +393,7 @@ def test_page_shows_events_of_an_hour_a_day_or_a_week(chrome):
             marks = chrome.execute_script("return [...document.querySelectorAll('#chart .change title')].map((mark) => mark.textContent)")
             assert len(marks) == moves and "VIP shop was changed" in marks[-1], marks
         chrome.execute_script("location.hash = 'node/web2'")
-        wait_element_shows(chrome, "#detail", "Status page of web2")
+        wait_element_shows(chrome, "#detail", "Status page of web2", "Service shop: 12 connections would continue")
         assert chrome.execute_script("return document.querySelector('#detail a[href^=http]').href") == url.replace("127.0.0.1", "10.1.0.2")
         assert_no_browser_errors(chrome)
 
