@@ -5,9 +5,13 @@
 
 #include "cli/cli.h"
 
+/* A witness is there to vote, so the table shows when it does not. */
 static const char *role_of(const struct vipd_value *row)
 {
-    return get_bool(row, "witness") ? "witness" : get_text(row, "role");
+    if (!get_bool(row, "witness")) {
+        return get_text(row, "role");
+    }
+    return has_text(row, "role", "voter") ? "witness" : "witness (no vote)";
 }
 
 /* While a cluster is upgraded: nodes that have said so run different versions. */
