@@ -56,8 +56,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_ADDRESS_CONFLICT] = "address-conflict",
     /** A health check is failing on at least one node. */
     [PROBLEM_CHECK_FAILING] = "check-failing",
-    /** A VIP requires a health check of its own address or its own unit, which cannot show that another node
-     * works. Or it requires a check with scope `owner`, and has no unit. */
+    /** A VIP depends on a health check that runs on every node and tests the VIP's own address or unit, which
+     * cannot show that another node works. Or it requires a check with scope `owner`, and has no unit. */
     [PROBLEM_CHECK_CIRCULAR] = "check-circular",
     /** No node passes a role check. */
     [PROBLEM_ROLE_MISSING] = "role-missing",
@@ -84,7 +84,7 @@ static const char *const CAUSES[] = {
     [PROBLEM_MAINTENANCE_INTERRUPTED] = "maintenance-interrupted",
     /** The nodes run different versions of vipd. */
     [PROBLEM_MIXED_VERSIONS] = "mixed-versions",
-    /** A setting has the [default of an earlier version](../operate/upgrading.md#defaults-that-have-changed).
+    /** A setting has the [default of an earlier version](../changelog.md#defaults-that-have-changed).
      * This is a note. */
     [PROBLEM_EARLIER_DEFAULT] = "earlier-default",
     /** No node can hold all the VIPs of a group. */

@@ -185,9 +185,9 @@ def rest_table(rows):
 
 
 def rest_summary_table(rows):
-    keys = ["timing", "nodes", "vips", "cpu_median_percent", "memory_mb"]
+    keys = ["timing", "nodes", "vips", "cpu_median_percent", "memory_mb", "kbytes_s"]
     body = [[r.get(key, 0) for key in keys] for r in rows]
-    return ["Timing", "Nodes", "VIPs", "CPU (% of a core)", "Memory (MB)"], body
+    return ["Timing", "Nodes", "VIPs", "CPU (% of a core)", "Memory (MB)", "Sent (kB/s)"], body
 
 
 def changes_table(rows):

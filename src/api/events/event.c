@@ -372,7 +372,8 @@ const char *api_get_event_cause(const struct table *table, const struct history 
     }
     if (entry->kind == HISTORY_FENCE) {
         /** The node was fenced because it shut down cleanly. */
-        /** The node was fenced because it stopped responding. */
+        /** The node was fenced because its heartbeats stopped, its disk hung, or it did not release or take a
+         * VIP in time. */
         return planned ? "shut-down" : "heartbeat-timeout";
     }
     if (entry->kind == HISTORY_LINKS && entry->reason == REASON_HEALTH) {

@@ -126,7 +126,7 @@ static const struct option_spec export_options[] = {
 #define DETACH { "detach", 0, NULL, "return once the maintenance has started; it continues in the background" }
 
 static const struct option_spec maintenance_options[] = {
-    { "nodes", 'N', "A,B", "maintain only these nodes, in this order (default: all nodes, sorted by name)" },
+    { "nodes", 'N', "A,B", "maintain only these nodes, in this order except for the leader and roles (default: all nodes, sorted by name)" },
     { "reboot", 0, NULL, "COMMAND reboots the host: forgive a lost connection, and wait until the host has booted again" },
     { "restart", 'R', NULL, "COMMAND restarts vipd: ignore its exit code, and wait until that restart has happened" },
     { "settle", 0, "TIME", "how long a node must stay healthy before it is undrained (default: 3s)" },
@@ -201,7 +201,7 @@ static const struct option_spec invite_options[] = {
 
 static const struct option_spec join_options[] = {
     { "address", 'a', "ADDRESS[:PORT]", "the address at which other nodes reach this node (default: detected automatically, port 7400)" },
-    { "witness", 0, NULL, "join as a witness, which votes but never holds a VIP" },
+    { "witness", 0, NULL, "join as a witness, which is there to vote and never holds a VIP" },
     { "replace", 0, NULL, "if this host was a node before, delete its old vipd files once the cluster has accepted the host" },
     HOST_OPTIONS,
 };
@@ -247,7 +247,7 @@ static const struct command table[] = {
         "held       A node has the address and answers for it.\n"
         "moving     One node is releasing the VIP, and another one is taking it.\n"
         "attaching  The cloud provider is routing the VIP to its new owner (--attach).\n"
-        "unheld     No node can hold the VIP. The last column shows why.\n"
+        "unheld     No node has the address. The last column shows why.\n"
         "disabled   The VIP was switched off with vip disable.",
         "  vipctl vip list\n  vipctl vip list --node a -o wide\n  vipctl vip list -o json\n", list_options, 0, 0,
         false, run_vip_list,
@@ -282,8 +282,8 @@ static const struct command table[] = {
         "down      It is unreachable, or the cluster has not readmitted it yet.\n"
         "voter     It counts for the quorum, which is a majority of the voters.\n"
         "standby   It does not vote, but replaces a voter that is lost.\n"
-        "spare     It does not vote, and never replaces a voter automatically.\n"
-        "witness   It votes, but never holds a VIP.\n"
+        "spare     It does not vote, because it is new, is down, or was demoted.\n"
+        "witness   It never holds a VIP. It is a voter, unless the table says \"no vote\".\n"
         "LEASE     With -o wide: how long it may hold VIPs without another heartbeat.",
         "  vipctl node list\n  vipctl node list -o json\n", NULL, 0, 0, false, run_node_list,
     },
@@ -293,7 +293,7 @@ static const struct command table[] = {
     },
     {
         "history", "", OBSERVE, "List past events, oldest first",
-        "The cluster keeps its latest 8192 events.",
+        "The cluster keeps at least its latest 8192 events.",
         "  vipctl history --since 1h\n  vipctl history --vip web -o json\n", history_options, 0, 0, false,
         run_history,
     },
@@ -321,8 +321,8 @@ static const struct command table[] = {
     {
         "vip set", "VIP", VIPS, "Change the attributes of a VIP",
         "Attributes that you do not give keep their values. The address cannot be changed. --hook replaces\n"
-        "all hooks of the VIP (see docs/configure/hooks.md). The command is refused (exit code 3) if no node could hold\n"
-        "the VIP after the change, unless you give --force.",
+        "all hooks of the VIP (see docs/configure/hooks.md). The command is refused (exit code 3) if no allowed node\n"
+        "would have an interface for the VIP, unless you give --force.",
         "  vipctl vip set web --nodes a,b\n  vipctl vip set web --prefer none --group front\n"
         "  vipctl vip set web --hook after-take=notify,timeout=5s,after-release=notify\n", set_options, 1, 1, true,
         run_vip_set,
@@ -388,16 +388,17 @@ static const struct command table[] = {
     {
         "node remove", "NODE", NODES, "Remove a node from the cluster",
         "The node is drained first. The command is refused (exit code 3) if a VIP would be left without a\n"
-        "node, or if the cluster would then survive fewer voter failures, unless you give --force. If a\n"
+        "node, or if the cluster would then survive fewer voter failures, unless you give --force. A VIP\n"
+        "whose --nodes names only this node must be changed first (exit code 7). If a\n"
         "host's disk was lost or wiped, remove the node and then add it again.",
         "  vipctl node remove c --wait\n", NULL, 1, 1, true, run_node_remove,
     },
     {
         "drain", "NODE", NODES, "Move all VIPs off a node for maintenance",
         "The node's VIPs move to other nodes, and if it is the leader, another node becomes the leader.\n"
-        "It gets no VIP until you run undrain. The command is refused (exit code 3) if one of the VIPs\n"
-        "has no other node that can hold it. With --force, that VIP stays on the node until another node can\n"
-        "hold it, and only then is the drain complete.",
+        "No VIP is placed there until you run undrain, but a move that fails is undone. The command is\n"
+        "refused (exit code 3) if one of the VIPs has no other node on which it works. With --force, that VIP\n"
+        "stays on the node, or moves to a node where it may not work; --dry-run shows which.",
         "  vipctl drain a --wait && reboot\n  vipctl drain a --dry-run\n", NULL, 1, 1, true, run_drain,
     },
     {
@@ -409,7 +410,8 @@ static const struct command table[] = {
         "If the quorum is lost, run this on a surviving node, and name all nodes that do not run. The survivor\n"
         "with the newest log becomes the only voter, and the VIPs come up. Changes that only the named nodes\n"
         "have stored are lost. First make sure that they are powered off. The command is refused (exit code\n"
-        "3) while one still answers in any way, even to ARP. On a terminal, it asks for confirmation. Later,\n"
+        "3) while one still answers in any way, even to ARP. If a host runs and its vipd stays stopped, give\n"
+        "--force. On a terminal, the command asks for confirmation. Later,\n"
         "start the nodes one at a time, where they reach the others; they rejoin automatically.\n"
         "With a quorum, the command stops the wait for the long lease of NODE to expire (see\n"
         "docs/repair/quorum.md).",
@@ -455,7 +457,8 @@ static const struct command table[] = {
     },
     {
         "service drain", "SERVICE BACKEND", SERVICES, "Stop sending new connections to a backend",
-        "Open connections continue. With --wait, the command prints how many remain, and returns when all\n"
+        "Open TCP connections continue, and UDP flows normally move to other backends.\n"
+        "With --wait, the command prints how many remain, and returns when all\n"
         "have closed. It is refused (exit code 3) for the last backend that accepts connections, unless you\n"
         "give --force.",
         "  vipctl service drain web 10.0.0.11 --wait --timeout 10m\n", NULL, 2, 2, true, run_service_drain,
@@ -469,8 +472,8 @@ static const struct command table[] = {
     {
         "check add", "NAME", CHECKS, "Add a health check",
         "To make a VIP depend on the check, use vip set --require. Every node that is allowed to hold such a\n"
-        "VIP runs the check. A node that fails the check releases these VIPs, and a node must pass the check\n"
-        "before it gets them. See docs/configure/health.md.",
+        "VIP runs the check. Unless the check has a weight, these VIPs move from a node that fails it\n"
+        "to a node that passes it. See docs/configure/health.md.",
         "  vipctl check add haproxy --http http://127.0.0.1:8404/healthz --every 1s\n"
         "  vipctl vip set web --require haproxy\n  vipctl check add router --ping gateway --scope node\n",
         check_options, 1, 1, true, run_check_add,
@@ -568,7 +571,7 @@ static const struct command table[] = {
         "The file is called a document; docs/reference/cluster-document.md describes its format. The command changes\n"
         "only what differs, and makes either all changes or none. It changes nothing if the document has an\n"
         "error (exit code 2, with line and column), if the change is unsafe, for example because no node\n"
-        "could hold a VIP (exit code 3, unless you give --force), or if the cluster is not at the revision\n"
+        "has an interface for a VIP (exit code 3, unless you give --force), or if the cluster is not at the revision\n"
         "given by --if-rev (exit code 7).",
         "  vipctl apply -f cluster.yaml --wait\n  vipctl apply -f cluster.yaml --if-rev 1234\n"
         "  vipctl apply -f cluster.yaml --dry-run\n",
@@ -598,7 +601,8 @@ static const struct command table[] = {
     {
         "maintenance run", "[OPTION]... -- COMMAND...", MAINTAIN, "Run a command for each node, one at a time",
         "vipctl first shows the plan. Then, for each node, it drains the node, runs COMMAND, waits until the\n"
-        "node is healthy, and undrains it. The leader comes last. A node that was already drained stays\n"
+        "node is healthy, and undrains it. The leader comes after the other nodes, and a node that passes a\n"
+        "role check comes last. A node that was already drained stays\n"
         "drained.\n"
         "COMMAND runs on this host as your user, with empty standard input. {node} and {address} in COMMAND\n"
         "are replaced by the node's name and address, which are also in the variables VIPD_NODE and\n"
@@ -667,8 +671,9 @@ static const struct command table[] = {
         "announce.interval  time between the announcements of a burst, 10ms..60s\n"
         "announce.refresh   how often a held VIP is announced again, 1s..24h; 0 = never\n"
         "announce.rate      maximum announcements per second and node; 0 = no limit\n"
-        "arbiter            decides which of two nodes takes over: none, gateway, a\n"
-        "                   program in hooks-dir, or auto (the gateway if it works)\n"
+        "arbiter            decides which of two nodes takes over: none, gateway, auto\n"
+        "                   (the gateway if it works), shared-folder, etcd, or a program\n"
+        "                   in hooks-dir\n"
         "bgp.as             the AS number of the nodes, for VIPs with --bgp; 0 = none\n"
         "bgp.hold           BGP hold time, 3s..1h; 0s = the default of 9s; changing it\n"
         "                   resets the sessions\n"
@@ -682,7 +687,7 @@ static const struct command table[] = {
         "bgp.table          the routing table for the routes of VIPs: separate or main\n"
         "failback           when a VIP returns to a preferred node: never (default),\n"
         "                   auto, or after the node has been healthy for a time like 10m\n"
-        "long-lease         how long an owner keeps its VIPs if a voter fails while\n"
+        "long-lease         how long a voter keeps its VIPs if a voter fails while\n"
         "                   another one is down, 1s..30m (default 3m); 0 = disabled\n"
         "flap-damping       on: a VIP returns to a flapping node only once that node is\n"
         "                   stable; or off\n"
@@ -698,8 +703,8 @@ static const struct command table[] = {
         "                   hosts and the network, or the profile fast, default or wan\n"
         "timing.fastest     the timing from which auto starts (default: fast)\n"
         "timing.slowest     the timing whose lease auto never exceeds (default: wan)\n"
-        "min-lease          auto: 60 ms with timing.fastest=fast, but 0.5 s for units and\n"
-        "                   providers; or timing: always the lease of timing.fastest\n"
+        "min-lease          auto: the shortest lease depends on the node and its VIPs;\n"
+        "                   or timing: it is always the lease of timing.fastest\n"
         "timing.interval    heartbeat interval; turns auto off. For it, and for\n"
         "                   timing.suspect, .promise, .margin and .election, see\n"
         "                   docs/reference/timing.md\n"
@@ -717,7 +722,7 @@ static const struct command table[] = {
     },
     {
         "invite", "", SETUP, "Create a join token for new hosts",
-        "Keep the token secret until it expires. It can be used only to join the cluster.",
+        "Keep the token secret until it expires. Anyone who has it can join the cluster, and then control it.",
         "  vipctl invite\n  vipctl invite --ttl 10m\n",
         invite_options, 0, 0, false, run_invite,
     },
