@@ -33,7 +33,7 @@ static const struct metric METRICS[] = {
         "1 if the node that the label names is reachable and not fenced."},
     /** It is 0 while there is no leader. */
     [METRIC_SURVIVES] = {"survives", "gauge", "",
-        "1 if any one node can fail without the loss of a VIP."},
+        "1 if any one node can fail without the loss of a VIP or of a service's last backend."},
     [METRIC_WARNINGS] = {"warnings", "gauge", "",
         "The number of problems that `vipctl status` reports."},
 

@@ -100,7 +100,8 @@ static const char *const CAUSES[] = {
     /** The heartbeats use an interface that carries no VIP, which is one more point of failure. This is a
      * note. */
     [PROBLEM_HEARTBEAT_NETWORK] = "heartbeat-network",
-    /** The failure of one node would take VIPs down. This is a note. */
+    /** The failure of one node would take VIPs down, or leave a service without a working backend. This is
+     * a note. */
     [PROBLEM_NO_REDUNDANCY] = "no-redundancy",
     /** A node is repeatedly delayed for longer than the timing allows. */
     [PROBLEM_TIMING_TOO_FAST] = "timing-too-fast",

@@ -638,8 +638,8 @@ const struct condition_type CONDITION_TYPES[] = {
     },
     [CONDITION_LAST_RESORT] = {
         .code = "last-resort",
-        /** VIEW_PLACEMENT: The node is chosen although a required check fails, because no other node can hold
-         * the VIP. */
+        /** VIEW_PLACEMENT: The owner keeps the VIP although a required check fails, because no other node can
+         * hold the VIP. */
         .in[VIEW_PLACEMENT] = {"a required check fails, but no other node can hold the VIP"},
     },
     [CONDITION_BACKENDS_FAIL] = {

@@ -107,7 +107,7 @@ static const struct option_spec diff_options[] = {
 static const struct option_spec apply_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
     IF_REV,
-    { "when-free", 0, NULL, "if a node still has a VIP's address (for example, from keepalived), wait until it is removed; if another host has the address, take it once that host stops replying" },
+    { "when-free", 0, NULL, "if a node still has a VIP's address (for example, from keepalived), wait up to a minute, or --timeout, until it is removed; if another host has the address, take it once that host stops replying" },
     { "state", 0, NULL, "also restore the pins, drains and node roles that export --state wrote" },
     { 0 },
 };
@@ -335,8 +335,8 @@ static const struct command table[] = {
     },
     {
         "vip move", "VIP...", VIPS, "Move VIPs to another node and pin them there",
-        "The VIP is pinned: it stays on the new node for as long as that node can hold it, or until you run\n"
-        "vip set --unpin.",
+        "The VIP is pinned: no preference or rebalancing moves it, until you run vip set --unpin. A fault or\n"
+        "a drain still moves it, and removes the pin.",
         "  vipctl vip move web --to b --wait\n  vipctl vip move web\n", move_options, 1, CLI_WORDS_MAX, true,
         run_vip_move,
     },
