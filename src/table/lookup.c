@@ -312,6 +312,24 @@ uint64_t table_checks_of(const struct table *table, const struct vip *vip)
     return checks & ~table_get_owner_checks(table, vip);
 }
 
+uint64_t table_get_checks_of_node(const struct table *table, int node)
+{
+    uint64_t checks = table->everywhere;
+
+    if (node == SLOT_NONE || table->nodes[node].witness) {
+        return 0;
+    }
+    if (table->checks_index == 0) {
+        return checks;
+    }
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip_is_there(vip) && (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node))) {
+            checks |= table_checks_of(table, vip);
+        }
+    }
+    return checks;
+}
+
 static uint64_t find_passing_nodes(const struct table *table, const struct vip *vip, uint64_t nodes, uint64_t ignored_checks)
 {
     nodes = track_filter_nodes_with_interfaces_up(table, vip, nodes);

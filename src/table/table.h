@@ -427,6 +427,9 @@ uint64_t table_get_owner_checks(const struct table *table, const struct vip *vip
 /* The checks that place the VIP: its own, its group's, and those that every VIP has, except for its owner checks. */
 uint64_t table_checks_of(const struct table *table, const struct vip *vip);
 
+/* Returns the checks that a node runs: those of every node, and those of the VIPs that it may own. `node` may be SLOT_NONE. */
+uint64_t table_get_checks_of_node(const struct table *table, int node);
+
 /* Of the nodes in `nodes`, those that the checks `required` of the VIP let be its owner: they pass each of them. What is
  * not known is no pass, except for the owner that it has: that one must fail. */
 uint64_t table_passing(const struct table *table, const struct vip *vip, uint64_t nodes);

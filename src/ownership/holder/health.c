@@ -5,33 +5,11 @@
  * proposes it; the planner, which reads nothing but the table, moves what required the check. Failure modes: a heartbeat
  * is lost (every later one says the same); a definition changes (its verdict is forgotten where it runs something else
  * now, and heartbeats about other definitions than the table's are not counted); the leader dies (the next one hears the same heartbeats); the daemon
- * restarts (nothing is known of the node until its checks have been run again: no pass, but no failure either). */
+ * restarts (the node passes no check until it has run it again, and the leader keeps its recorded failures until then). */
 
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
-
-/* The checks that are about this node, or about a VIP that it may own. */
-static uint64_t wanted(const struct core *core)
-{
-    const struct table *table = core->table;
-    uint64_t checks = table->everywhere;
-
-    if (core->slot == SLOT_NONE || table->nodes[core->slot].witness) {
-        return 0;
-    }
-    if (table->checks_index == 0) {
-        return checks;
-    }
-    for (int i = 0; i < table->vips_end; i++) {
-        const struct vip *vip = &table->vips[i];
-
-        if (vip_is_there(vip) && (vip->settings.nodes == 0 || in_set(vip->settings.nodes, core->slot))) {
-            checks |= table_checks_of(table, vip);
-        }
-    }
-    return checks;
-}
 
 bool core_runs_check(const struct core *core, int check)
 {
@@ -53,7 +31,7 @@ static void forget(struct core *core, int check)
 
 void health_table_changed(struct core *core)
 {
-    core->health.running = wanted(core);
+    core->health.running = table_get_checks_of_node(core->table, core->slot);
     for (int i = 0; i < CHECKS_MAX; i++) {
         const struct check *check = &core->table->checks[i];
         uint64_t changed = core_runs_check(core, i) ? check->changed : 0;

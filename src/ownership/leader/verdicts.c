@@ -17,6 +17,25 @@ static bool is_known(const struct core *core, int node, uint64_t passing, uint64
     return true;
 }
 
+/* Returns the recorded failures of a node for which it reports no result, as after a restart of its daemon. Only a
+ * pass ends such a failure. Role checks are left out, because failing them is no fault. */
+static uint64_t find_lasting_failures(const struct table *table, int node, uint64_t reported)
+{
+    uint64_t failures = 0;
+
+    FOR_BITS(i, ~reported) {
+        const struct check *check = &table->checks[i];
+
+        if (!check->spec.role && in_set(check->failing, node)) {
+            failures |= 1ull << i;
+        }
+    }
+    if (failures == 0) {
+        return 0;
+    }
+    return failures & table_get_checks_of_node(table, node);
+}
+
 bool health_lead(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->table->checks_index == 0) {
@@ -32,6 +51,10 @@ bool health_lead(struct core *core, time_ns now, struct actions *actions)
         if (!core->table->nodes[node].used || !h->heard || core_silent(core, node, now) ||
             checks != core->table->checks_index || (passing & failing) != 0 ||
             is_known(core, node, passing, failing)) {
+            continue;
+        }
+        failing |= find_lasting_failures(core->table, node, passing | failing);
+        if (is_known(core, node, passing, failing)) {
             continue;
         }
         struct command *command = leader_command(core, COMMAND_HEALTH);

@@ -408,6 +408,33 @@ def test_a_restarted_daemon_keeps_what_it_has(clean):
     assert pathlib.Path(leader.log).read_text().count("check=web-server") >= 1
 
 
+def test_a_restart_does_not_end_the_failure_of_a_check(clean):
+    leader = clean.leader()
+    node = clean.any(but=[leader.name])
+
+    def list_events():
+        rows = leader.rows("history")
+        return [row["kind"] for row in rows if row["subject"] == "kept" and row["kind"] in ("check-fails", "check-passes")]
+
+    add_http(clean, "kept")
+    leader.vipctl("vip", "add", clean.vip4(0), "--name", "web", "--require", "kept", "--wait")
+    clean.services[node.name].stop()
+    wait_results(clean, "kept", **{node.name: "fails"})
+    n_failures = pathlib.Path(node.log).read_text().count("check=kept")
+    node.restart("kill")
+    wait_until(lambda: pathlib.Path(node.log).read_text().count("check=kept") > n_failures, SOON, "the new daemon has a result")
+    clean.wait_formed()
+    assert list_events() == ["check-fails"]
+
+    clean.services[node.name].start()
+    wait_until(lambda: list_events() == ["check-fails", "check-passes"], SOON, "the recovery is recorded")
+
+    clean.services[node.name].stop()
+    wait_results(clean, "kept", **{node.name: "fails"})
+    leader.vipctl("vip", "set", "web", "--require", "none")
+    wait_until(lambda: results(clean, "kept").get(node.name) != "fails", SOON, "a check that does not run has no failure")
+
+
 def test_letters_stay_as_they_are(tmp_path):
     """What programs write, and names that people give, in every output; what steers a terminal is taken out."""
     said = 'blåbær "x" \\ 日本'
