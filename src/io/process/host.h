@@ -7,7 +7,8 @@
  * one after a boot or in a clone of the machine. 0: the kernel does not say. */
 uint64_t host_id(void);
 
-/* Returns a hash of the kernel's boot id, which changes only when the host boots. Returns 0 if the id cannot be read. */
+/* Returns a hash of the boot id, which changes only when the host boots. The variable VIPD_BOOT_ID, which vipd.service sets, takes
+ * precedence over the kernel's id. Returns 0 if the id cannot be read. */
 uint64_t host_get_boot_id(void);
 
 #endif
