@@ -163,7 +163,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_LISTEN_ADDRESS] = "listen-address",
     /** A configured interface is down or missing, or the node has too many interfaces. */
     [PROBLEM_INTERFACE_UNUSABLE] = "interface-unusable",
-    /** Another program added a VIP's address to an interface, and vipd removed it. */
+    /** Another program added a VIP's address to an interface, and vipd removed it. The node reports this
+     * for an hour, or until its vipd restarts. */
     [PROBLEM_ADDRESS_ADDED_EXTERNALLY] = "address-added-externally",
     /** The host has a routing rule for its own address, and vipd could not add [the same rule for a
      * VIP](configuration.md#routes-and-rules-that-vipd-adds). */

@@ -281,8 +281,8 @@ static void diagnose_host_network(const struct api_call *call)
         }
         api_add_finding(
             call,
-            api_format(call, "another program put %s of node %s; vipd has removed the address%s",
-                       daemon->intruder, daemon->node, api_format_since_time(call, daemon->intruder_ms)),
+            api_format(call, "another program put %s of node %s at %s; vipd has removed the address",
+                       daemon->intruder, daemon->node, CLOCK_TEXT(daemon->intruder_ms, "%T")),
             &(struct finding){
                 .check = "intruder",
                 .cause = PROBLEM_ADDRESS_ADDED_EXTERNALLY,
