@@ -33,15 +33,14 @@ static const struct metric METRICS[] = {
         "1 if the node that the label names is reachable and not fenced."},
     /** It is 0 while there is no leader. */
     [METRIC_SURVIVES] = {"survives", "gauge", "",
-        "1 if any one node can fail without the loss of a VIP or of a service's last backend."},
+        "1 if any one node can lose power without the loss of a VIP or of a service's last backend."},
     [METRIC_WARNINGS] = {"warnings", "gauge", "",
         "The number of problems that `vipctl status` reports."},
 
     /* Table: VIPs */
     [METRIC_VIP_HELD] = {"vip_held", "gauge", "vip",
         "1 on the node that holds the VIP, and 0 on the other nodes."},
-    /** The same nodes report it as `vipd_vip_reached`. See [Held, but not
-     * serving](../configure/health.md#held-but-not-serving). */
+    /** See [Held, but not serving](../configure/health.md#held-but-not-serving). */
     [METRIC_VIP_SERVING] = {"vip_serving", "gauge", "vip",
         "0 while the VIP is not held, or is held but not serving, and otherwise 1."},
     /** It exists only for held VIPs with units. See [Run a systemd unit on the node that holds a

@@ -59,7 +59,7 @@ static const struct option_spec move_options[] = {
 static struct option_spec service_options[ATTRIBUTES_MAX];
 static struct option_spec service_set_options[ATTRIBUTES_MAX] = {
     { "add", 0, "BACKEND,..", "add backends, written as for --to; for an existing backend, set its weight" },
-    { "remove", 0, "BACKEND,..", "remove these backends; their open connections continue" },
+    { "remove", 0, "BACKEND,..", "remove these backends; their open TCP connections continue" },
     { "name", 'n', "NAME", "the new name of the service" },
 };
 
@@ -273,8 +273,8 @@ static const struct command table[] = {
     },
     {
         "node list", "", OBSERVE, "List the nodes",
-        "up        The node can hold VIPs.\n"
-        "draining  Its VIPs are moving to other nodes, because of vipctl drain.\n"
+        "up        The node is running and is not drained.\n"
+        "draining  Its VIPs are moving to other nodes.\n"
         "drained   It holds no VIPs. Until vipctl undrain, it gets one only if a planned\n"
         "          move away from it is undone.\n"
         "fenced    Its heartbeats stopped, so its lease is not renewed and its VIPs fail\n"
@@ -609,7 +609,7 @@ static const struct command table[] = {
         "VIPD_ADDRESS. With --reboot, COMMAND may also end with 255 or by a signal, and the host must boot\n"
         "again. With --restart, any exit code is accepted, and vipd must restart on the node.\n"
         "The maintenance stops at the first node that fails, and that node stays drained. It is refused (exit\n"
-        "code 3) if a node is down, if a VIP would be left without a node, or if the quorum would be lost,\n"
+        "code 3) if one of its nodes is down, if a VIP would be left without a node, or if the quorum would be lost,\n"
         "unless you give --force. The maintenance continues if the leader fails or this terminal closes. If\n"
         "this host fails, it pauses until you run maintenance resume on any node. Ctrl-C pauses it too.",
         "  vipctl maintenance run -- ssh {address} sudo apt-get -y upgrade\n"
@@ -652,7 +652,8 @@ static const struct command table[] = {
     {
         "bgp", "", MAINTAIN, "Show the nodes' BGP sessions with routers",
         "A node gets a VIP that has --bgp only while at least one of the node's routers accepts its\n"
-        "routes. An owner without such a router keeps the VIP only if no other node has one.",
+        "routes. An owner without such a router keeps the VIP only if no other node has one.\n"
+        "This does not apply to a node with daemon: own, whose sessions vipd cannot see.",
         "  vipctl bgp\n", NULL, 0, 0, false, run_bgp,
     },
     {
@@ -695,7 +696,7 @@ static const struct command table[] = {
         "when-free          on: treat every new VIP as if it had --when-free; or off\n"
         "rebalance          never (default), or auto: move VIPs to spread them evenly\n"
         "hold-down.after    a node that fails more often than this in a row is held down:\n"
-        "                   it gets no VIPs for a while\n"
+        "                   VIPs do not return to it for a while\n"
         "hold-down.window   time without a failure after which that count is reset\n"
         "hold-down.first    length of the first hold-down; each further one is doubled\n"
         "hold-down.max      maximum length of a hold-down; 0 disables hold-downs\n"

@@ -400,7 +400,8 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_HTTPS] = {"https", .type = &CHECK_METHOD, .since = 6, .expected = "a path, like /healthz", .is_lenient = true,
         .value = "PATH", .help = "health check: an HTTPS GET of PATH returns a 2xx or 3xx status"},
     [SERVICE_CONNECT] = {"tcp", .type = &CHECK_METHOD, .expected = "true", .is_lenient = true,
-        .value = "", .help = "health check: the backend accepts a TCP connection (the default, except for UDP services)"},
+        .value = "", .help = "health check: the backend accepts a TCP connection (the default, except for UDP services and those "
+             "with only wide port ranges)"},
     [SERVICE_EXEC] = {"exec", .type = &CHECK_METHOD, .expected = "the name of a program in the nodes' checks-dir", .is_lenient = true,
         .value = "NAME", .help = "health check: this program in the node's checks-dir exits with 0; the variable VIPD_BACKEND names the backend"},
     [SERVICE_PROBE_PORT] = {"port", 0, &ATTRIBUTE_NUMBER, FIELD(check.port), .max = 65535, .expected = "a port from 1 to 65535, or 0 for the backend's port", .is_lenient = true,
