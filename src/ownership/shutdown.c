@@ -1,5 +1,5 @@
-/* Decides when a daemon that is shutting down may exit: after it has given away its VIPs, its leadership
- * and, if necessary, its vote. */
+/* Decides when a daemon that is shutting down may exit: after the table has recorded its stop, and it has
+ * given away its VIPs, its leadership and, if necessary, its vote. */
 
 #include "ownership/core_private.h"
 #include "ownership/holder/release.h"
@@ -37,6 +37,12 @@ void shutdown_step(struct core *core, time_ns now, struct actions *actions)
     if (quorum && now < vote_deadline && departure_is_pending(core, core->slot, now)) {
         core->shutdown.idle_since = now;
         core_deadline(actions, vote_deadline);
+        return;
+    }
+    /* If the table lacked the stop, the leader would report it as a failure. */
+    time_ns record_deadline = MIN(core->shutdown.by, vote_deadline);
+    if (quorum && now < record_deadline && !departure_is_own_stop_recorded(core)) {
+        core_deadline(actions, record_deadline);
         return;
     }
     /* `released` is told twice, so that one lost datagram costs the new owner nothing */

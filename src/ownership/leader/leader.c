@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ownership/leader/leader_private.h"
+#include "ownership/standing/departure.h"
 
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
 static void has_led(struct core *core)
@@ -91,12 +92,15 @@ void leader_proposed(struct core *core, const struct event *event)
     core->lead.own = core->lead.barrier ? core->table->applied : NEVER;
 }
 
-/* A leader that is drained or leaves hands the leadership over, once it has nothing left to move for itself. */
+/* Hands over the leadership of a node that is drained or shutting down. A drained leader first moves its VIPs.
+ * A leader that shuts down first commits its stop, because Raft accepts no entry during a transfer. */
 static void hand_over(struct core *core, time_ns now, struct actions *actions)
 {
-    const struct node *self = core->slot == SLOT_NONE ? NULL : &core->table->nodes[core->slot];
-    bool leaves = self && self->leaving && self->leaving_run == core->run; /* else an earlier run did */
-    if (!self || !(self->draining || leaves || core->shutdown.has_begun)) {
+    if (core->slot == SLOT_NONE) {
+        return;
+    }
+    bool is_due = core->shutdown.has_begun ? departure_is_own_stop_recorded(core) : core->table->nodes[core->slot].draining;
+    if (!is_due) {
         return;
     }
     if (!core->shutdown.has_begun) {

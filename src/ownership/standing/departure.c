@@ -28,6 +28,15 @@ static bool is_node_shutting_down(const struct core *core, int node)
     return member->leaving && member->leaving_run == core->hearing[node].last.run;
 }
 
+bool departure_is_own_stop_recorded(const struct core *core)
+{
+    if (core->slot == SLOT_NONE) {
+        return false;
+    }
+    const struct node *self = &core->table->nodes[core->slot];
+    return self->leaving && self->leaving_run == core->run;
+}
+
 /* A drained node of a pair keeps its vote, so that it can take over. The other node does not depend on it,
  * unlike the nodes of a cluster that has one or two voters and no takeover terms. */
 static bool does_drain_move_vote(const struct core *core)

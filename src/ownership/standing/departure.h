@@ -22,6 +22,10 @@ struct departure_step
     int node; /* the slot of the node to promote or demote */
 };
 
+/* Returns whether the table says that this process is shutting down. The stop of an earlier process on this
+ * node does not count. */
+bool departure_is_own_stop_recorded(const struct core *core);
+
 /* Returns the next promotion or demotion that is needed to keep a majority without a stopping or drained
  * voter. The result is DEPARTURE_NO_CHANGE if there is none to make now. */
 struct departure_step departure_get_next_step(const struct core *core, time_ns now);

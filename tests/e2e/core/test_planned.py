@@ -40,6 +40,19 @@ def test_sigterm_gives_the_vips_away_first(scene):
     back(scene, owner)
 
 
+def test_stop_of_a_leader_without_vips_is_recorded_as_planned():
+    """Without the event `leave`, the next leader reports the stop as a failure, and refuses a new address for the node."""
+    with Cluster(3, profile="wan") as cluster:
+        cluster.start().wait_formed()
+        for _ in range(4):
+            leader = cluster.leader()
+            assert leader.terminate() == 0
+            kinds = [row["kind"] for row in cluster.any().vipctl("history") if row["subject"] == leader.name]
+            assert [kind for kind in kinds if kind in ("leave", "return")][-1:] == ["leave"]
+            leader.start()
+            cluster.wait_formed()
+
+
 def test_each_node_is_restarted_in_turn(scene):
     for node in scene.cluster:
         assert node.terminate() == 0

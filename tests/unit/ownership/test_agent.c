@@ -498,6 +498,7 @@ static void test_the_end_waits_for_what_it_owns(void **state)
     bed_at(bed, 300);
     assert_null(bed_find(bed, ACT_EXIT));
     bed_acked(bed, 1);
+    bed_commit(bed, &(struct command){.type = COMMAND_LEAVE, .leave = {.node = 0, .id = 1, .run = BED_RUN}});
     bed_move(bed, vip, 1);
     bed_applied(bed);
     assert_null(bed_find(bed, ACT_EXIT)); /* `released` is told twice */
