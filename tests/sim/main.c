@@ -110,6 +110,7 @@ static void report_violation(uint64_t seed, const struct options *options, enum 
     if (!shortened) {
         return;
     }
+    (void)fflush(stdout); /* The shortening can outlast a test's time limit. */
     shorten(seed, options, kind);
     shorter = schedule;
     (void)run_seed(seed, options, &shorter, true, &stats);

@@ -282,12 +282,15 @@ static void on_report(struct sim_node *node, const struct input *input)
     }
 }
 
+/* Handles a notification of the kernel. It may be older than an addition that is under way, which counts as
+ * present (N3), as it does in the daemon's netlink_has(). */
 static void on_address(struct sim_node *node, int address)
 {
     struct event event = {.type = EV_KERNEL};
 
     event.kernel.addr = address_of(address);
-    event.kernel.present = node->kernel.addresses[address].present;
+    event.kernel.late = node->flying[address] != 0 && RULE(N3_SERIAL);
+    event.kernel.present = node->kernel.addresses[address].present || event.kernel.late;
     if (!event.kernel.present || table_vip_by_addr(node->table, &event.kernel.addr) != SLOT_NONE) {
         node_event(node, &event);
     }
