@@ -142,6 +142,23 @@ static void notice_stall(struct core *core, time_ns now)
     delay_record_loop_lag(core, now > due ? now - due : 0);
 }
 
+/* Logs the beginning and the end of a node's silence. Only a heartbeat ends it, although a stall of this node
+ * restarts the timeout. */
+static void log_silence(struct core *core, int node, time_ns now, struct actions *actions)
+{
+    struct hearing *hearing = &core->hearing[node];
+
+    if (hearing->missed && hearing->missed_at == 0) {
+        hearing->missed_at = now;
+        if (hearing->heard != 0) {
+            core_log(actions, LOG_MISSING, node, SLOT_NONE, 0);
+        }
+    } else if (hearing->missed_at != 0 && hearing->heard >= hearing->missed_at) {
+        hearing->missed_at = 0;
+        core_log(actions, LOG_HEARD, node, SLOT_NONE, 0);
+    }
+}
+
 static void missing_changed(struct core *core, time_ns now, struct actions *actions)
 {
     uint64_t missing = 0;
@@ -152,16 +169,15 @@ static void missing_changed(struct core *core, time_ns now, struct actions *acti
         struct hearing *h = &core->hearing[i];
         if (!core->voted) { /* nobody speaks to a node that does not vote */
             h->missed = false;
+            h->missed_at = 0;
             continue;
         }
         bool missed = core_silent(core, i, now);
         if (missed != h->missed) {
             h->missed = missed;
-            if (h->heard || !missed) {
-                core_log(actions, missed ? LOG_MISSING : LOG_HEARD, i, SLOT_NONE, 0);
-            }
             core->due.plan = true;
         }
+        log_silence(core, i, now, actions);
         time_ns from = MAX(h->heard, h->since);
         if (missed) {
             missing |= 1ull << i;

@@ -26,6 +26,7 @@ struct hearing
     time_ns heard;     /* when the last newer heartbeat arrived; 0 = never */
     time_ns since;     /* silence counts from here at the earliest: this node was not listening before */
     bool missed;       /* not heard for `suspect` */
+    time_ns missed_at; /* when its current silence was first noticed, or 0; a stall of this node does not end it */
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */

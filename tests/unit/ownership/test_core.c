@@ -103,6 +103,26 @@ static void test_a_stall_is_nobodys_silence(void **state)
     assert_int_equal(bed->core->beat.missing, 6);
 }
 
+static void test_stall_does_not_log_a_silent_node_as_reachable(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_heard(bed, 1);
+    bed_at(bed, 410);
+    assert_true(bed_said(bed, LOG_MISSING));
+    bed->now = bed->start + 3000 * MS;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    assert_false(bed_said(bed, LOG_HEARD));
+    bed_at(bed, 3401);
+    assert_true(core_silent(bed->core, 1, bed->now));
+    assert_false(bed_said(bed, LOG_MISSING));
+
+    bed->now = bed->start + 6000 * MS;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    bed_heard(bed, 1);
+    assert_true(bed_said(bed, LOG_HEARD));
+}
+
 /* Results come by the hundred: until the last one nothing is decided, and the timer is due at once. */
 static void test_results_in_a_row(void **state)
 {
@@ -244,6 +264,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_deadlines_are_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(test_silence, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_stall_is_nobodys_silence, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_stall_does_not_log_a_silent_node_as_reachable, setup, teardown),
         cmocka_unit_test_setup_teardown(test_results_in_a_row, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_reused_slot, setup, teardown),
         cmocka_unit_test(test_runout),
