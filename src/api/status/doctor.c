@@ -556,6 +556,20 @@ static struct value *find_drain_that_withholds_votes(const struct api_call *call
     return NULL;
 }
 
+/* Returns how the cluster gets three voters: by its own members if it has enough, or else by a new node. */
+static const char *get_advice_for_too_few_voters(const struct table *table)
+{
+    int n_candidates = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        n_candidates += node->wish != WISH_SPARE && !node->removing;
+    }
+    if (n_candidates >= 3) {
+        return "the cluster returns to three voters when three nodes are up; see vipctl node list";
+    }
+    return "a cluster needs three voters to survive the loss of one; to add a node, run vipctl invite";
+}
+
 /* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */
 static void find_redundancy(const struct api_call *call)
 {
@@ -613,7 +627,7 @@ static void find_redundancy(const struct api_call *call)
                         .cause = PROBLEM_NO_REDUNDANCY,
                         .ok = true,
                         .advice = quorum ? api_format(call, "for details, run vipctl plan --fail %s", api_join_node_names(call, lost & -lost, 1))
-                              : "a cluster needs three voters to survive the loss of one; to add a node, run vipctl invite",
+                                         : get_advice_for_too_few_voters(table),
                     });
 }
 

@@ -110,6 +110,8 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
             assert get_voters(last) == {last.name}
             cluster.wait_fenced(second, last)
             assert cluster.wait_served(witness, vip) is last
+            advice = " ".join(last.vipctl_raw("doctor").stdout.split())
+            assert "no other node can fail" in advice and "vipctl invite" not in advice, advice
 
             cluster.start(first.name, second.name).wait_formed()
             wait_until(lambda: len(get_voters(last)) == 3, WAIT_S, "all three vote again")
