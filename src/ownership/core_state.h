@@ -522,7 +522,8 @@ struct core
             uint32_t n;
             time_ns last;
         } flaps[NODES_MAX];
-        time_ns transfer_at; /* not before */
+        time_ns transfer_at;       /* the earliest time for a transfer of the leadership, in any term */
+        time_ns transfer_retry_at; /* the earliest time for another attempt in this term, or 0 */
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
         time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
         time_ns departure_since; /* since when a voter's departure has needed a change of the voters, or 0 */

@@ -42,7 +42,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
     if (won) {
         core->lead.barrier = 0;
         core->lead.own = NEVER;
-        core->lead.try_at = core->lead.roster_at = 0;
+        core->lead.try_at = core->lead.roster_at = core->lead.transfer_retry_at = 0;
         core->lead.configuring = false;
         core->lead.no_spare_voter_since = 0;
         core->lead.departure_since = 0;
@@ -111,15 +111,9 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
             }
         }
     }
-    if (now < core->lead.transfer_at) {
-        core_deadline(actions, core->lead.transfer_at);
-        return;
-    }
     int best = SLOT_NONE;
     for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *n = &core->table->nodes[i];
-        if (i == core->slot || !in_set(core->table->voters, i) || core_silent(core, i, now) || n->draining ||
-            n->leaving || !core->hearing[i].heard || core_peer_misses_majority(core, i)) {
+        if (!transfer_can_take_leadership(core, i, now)) {
             continue;
         }
         if (best == SLOT_NONE || core->hearing[i].last.last_index > core->hearing[best].last.last_index) {
@@ -127,8 +121,7 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
         }
     }
     if (best != SLOT_NONE) {
-        core->lead.transfer_at = now + core_suspect(core);
-        core_act(actions, ACT_TRANSFER, core->table->nodes[best].id);
+        (void)transfer_try(core, best, now, actions);
     }
 }
 
@@ -137,18 +130,17 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
  * clock measures nothing: it could never clear anybody. */
 static void hand_on(struct core *core, time_ns now, struct actions *actions)
 {
-    if (now >= core->lead.transfer_at) {
-        for (int i = 1; i < NODES_MAX; i++) {
-            int heir = (core->lead.heir + i) % NODES_MAX;
-            if (in_set(core->table->voters, heir) && heir != core->slot) {
-                core->lead.heir = heir;
-                core_act(actions, ACT_TRANSFER, core->table->nodes[heir].id);
-                break;
-            }
+    core_deadline(actions, now + core_suspect(core));
+    for (int i = 1; i <= NODES_MAX; i++) {
+        int heir = (core->lead.heir + i) % NODES_MAX;
+        if (!in_set(core->table->voters, heir) || heir == core->slot) {
+            continue;
         }
-        core->lead.transfer_at = now + core_suspect(core);
+        if (transfer_try(core, heir, now, actions)) {
+            core->lead.heir = heir;
+        }
+        return;
     }
-    core_deadline(actions, core->lead.transfer_at);
 }
 
 /* Runs the leader's tasks in the order of their priority, until one makes a decision. Returns whether one did. */

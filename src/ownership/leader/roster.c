@@ -184,8 +184,7 @@ static bool all_have_applied(const struct core *core)
 static int heir(const struct core *core, time_ns now)
 {
     for (int v = 0; v < NODES_MAX; v++) {
-        if (is_voter(core, v) && v != core->slot && core_hears_node(core, v, now) &&
-            weakness(core, v, now) < WEAK_ABSENT && !core->table->nodes[v].draining && !core->table->nodes[v].leaving) {
+        if (transfer_can_take_leadership(core, v, now) && weakness(core, v, now) < WEAK_ABSENT) {
             return v;
         }
     }
@@ -219,11 +218,10 @@ static bool demote(struct core *core, int node, time_ns now, struct actions *act
         return true;
     }
     int to = heir(core, now);
-    if (to == SLOT_NONE) {
+    if (to == SLOT_NONE || !transfer_try(core, to, now, actions)) {
         return false;
     }
-    core->lead.roster_at = core->lead.transfer_at = now + core_suspect(core);
-    core_act(actions, ACT_TRANSFER, core->table->nodes[to].id);
+    core->lead.roster_at = now + core_suspect(core);
     return true;
 }
 
