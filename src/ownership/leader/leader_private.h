@@ -137,7 +137,7 @@ bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *act
 
 /* Returns whether the node is another voter that could take the leadership now, and would keep it. */
 bool transfer_can_take_leadership(const struct core *core, int node, time_ns now);
-/* Begins to transfer the leadership to the node, unless the last attempt is too recent. Returns whether it began. */
+/* Begins a transfer to the node, unless the last attempt is too recent. Returns whether it began. */
 bool transfer_try(struct core *core, int node, time_ns now, struct actions *actions);
 
 /* ---------------------------------------------------------------- upgrade.c */
