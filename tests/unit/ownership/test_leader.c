@@ -182,9 +182,9 @@ static void test_a_deaf_leader_hands_on(void **state)
     bed_at(bed, 401);
     assert_int_equal(bed_count(bed, ACT_PROPOSE), 0);
     uint64_t first = bed_find(bed, ACT_TRANSFER)->to;
-    bed_at(bed, 500);
-    assert_null(bed_find(bed, ACT_TRANSFER));
     bed_at(bed, 801);
+    assert_null(bed_find(bed, ACT_TRANSFER)); /* Raft would refuse it, because the first attempt is still under way. */
+    bed_at(bed, 1601);
     uint64_t second = bed_find(bed, ACT_TRANSFER)->to;
     assert_true(first != second && first != 1 && second != 1);
     assert_int_equal(bed_count(bed, ACT_PROPOSE), 0);
@@ -285,13 +285,13 @@ static void test_a_drained_leader_hands_over(void **state)
     bed_drain(bed, 1, true);
     bed_applied(bed);
     assert_int_equal(bed_find(bed, ACT_TRANSFER)->to, 3); /* b is drained, too */
-    pass(bed, 50, 350, 6, 0);
+    pass(bed, 50, 1150, 6, 0);
     assert_null(bed_find(bed, ACT_TRANSFER));
     /* not to one that says that it is deaf */
     beat = bed_beat(bed, 2);
     beat.missing = 3;
     bed_hear(bed, &beat);
-    bed_at(bed, 401);
+    bed_at(bed, 1201);
     assert_null(bed_find(bed, ACT_TRANSFER));
     bed_heard(bed, 2);
     assert_int_equal(bed_find(bed, ACT_TRANSFER)->to, 3);
