@@ -122,7 +122,7 @@ def test_check_named_after_its_server_does_not_find_itself(tmp_path, command, is
     def run_check():
         return subprocess.run([tmp_path / "made/checks.d" / name], env={**os.environ, "VIPD_NODE": "a"}).returncode
 
-    assert run_check() == 1
+    assert run_check() in (1, 2)  # grep exits with 2 if any process ends while it reads /proc.
     server = subprocess.Popen([shutil.copy(shutil.which("sleep"), tmp_path / name), "600"])
     try:
         assert run_check() == 0
