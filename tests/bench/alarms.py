@@ -43,7 +43,6 @@ class H(h.SimpleHTTPRequestHandler):
     def log_message(self, *words): pass
 h.ThreadingHTTPServer(("127.0.0.1", 8080), H).serve_forever()"""
 VIPS = 12
-FORM_S = 60
 HALF_INTERVAL_MS = 50  # of the timing `default`
 LOGGED_MS = 25  # how long its loop worked without a pause: each longer time
 DAY_S = 24 * 3600
@@ -114,9 +113,9 @@ def counted(cluster):
 
 
 def settle(cluster):
-    cluster.leader(timeout=FORM_S)
-    cluster.wait_formed(timeout=FORM_S)
-    clusters.wait_until(lambda: cluster.any().vipctl("status")["vips"]["held"] == VIPS, FORM_S, "all held")
+    cluster.leader()
+    cluster.wait_formed()
+    clusters.wait_until(lambda: cluster.any().vipctl("status")["vips"]["held"] == VIPS, "all held")
 
 
 def live_through(troubles, minutes, profiles=PROFILES):
@@ -125,7 +124,7 @@ def live_through(troubles, minutes, profiles=PROFILES):
     with contextlib.ExitStack() as stack:
         all_of_them = [stack.enter_context(clusters.Cluster(3, profile=profile)) for profile in profiles]
         for cluster in all_of_them:
-            cluster.start().wait_formed(timeout=FORM_S)
+            cluster.start().wait_formed()
             cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(VIPS)], "--wait")
         if "auto" in profiles:
             time.sleep(CALM_S)  # The trouble must meet the shortest lease.
@@ -216,7 +215,7 @@ def needless(cluster):
 def at_work(minutes, profile="default"):
     with clusters.Cluster(3, profile=profile) as cluster, contextlib.ExitStack() as servers:
         scripts(cluster)
-        cluster.start().wait_formed(timeout=FORM_S)
+        cluster.start().wait_formed()
         for node in cluster:
             servers.enter_context(beside("ip", "netns", "exec", node.netns, "/usr/bin/python3", "-c", SERVER))
         node = cluster.any()

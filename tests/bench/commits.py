@@ -58,7 +58,7 @@ def start_on_tmpfs(cluster, vipd):
 
 def measure(where, seconds):
     """`where`: "disk" or "memory"."""
-    with clusters.Cluster(3) as cluster:
+    with clusters.Cluster(3, profile="default") as cluster:
         for node in cluster:
             if where == "memory":
                 cluster.small_disk(node, MEMORY_KIB)

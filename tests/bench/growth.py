@@ -8,14 +8,14 @@ import time
 from statistics import median
 
 from programs import clusters
-from scale import BATCH_S, SETTLE_S, Sweep, told
+from scale import BATCH_S, Sweep, told
 
 SIZES = {4: (500, 5000), 6: (300, 3000)}
 ANNOUNCEMENTS_S = 4  # After this time, the previous move's announcements are over.
 
 
 def wait_until_held(cluster, count):
-    clusters.wait_until(lambda: cluster["c"].vipctl("status")["vips"]["held"] == count, SETTLE_S, "all VIPs are held")
+    clusters.wait_until(lambda: cluster["c"].vipctl("status")["vips"]["held"] == count, "all VIPs are held")
 
 
 def cut_power(node):
@@ -34,12 +34,12 @@ def measure_failover(cluster, sweep, vips):
     held_ms = (time.monotonic() - start) * 1000
     owner.carry(True)
     owner.cont()
-    cluster.wait_formed(timeout=SETTLE_S)
+    cluster.wait_formed()
     return answer_ms, held_ms
 
 
 def measure_size(family, count, rounds):
-    with clusters.Cluster(3) as cluster:
+    with clusters.Cluster(3, profile="default") as cluster:
         vips = [(cluster.vip4 if family == 4 else cluster.vip6)(number) for number in range(count)]
         cluster.start().wait_formed()
         told(cluster["c"], "drain", "b")

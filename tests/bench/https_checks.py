@@ -30,7 +30,7 @@ def measure_checks(node, ca, seconds):
     for i in range(N_CHECKS):
         node.vipctl("check", "add", f"c{i}", "--http", "https://127.0.0.1:8443/", "--ca", ca, "--scope", "node", "--rise", "1",
                     "--time", "2s")  # fmt: skip
-    clusters.wait_until(lambda: all(row["nodes"]["a"] == "passes" for row in node.vipctl("check", "list")), 60, "the checks pass")
+    clusters.wait_until(lambda: all(row["nodes"]["a"] == "passes" for row in node.vipctl("check", "list")), "the checks pass")
     runs, cpu_ms = count_runs(node), read_cpu_ms(node.pid)
     time.sleep(seconds)
     cpu_ms, runs = read_cpu_ms(node.pid) - cpu_ms, count_runs(node) - runs

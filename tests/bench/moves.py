@@ -5,7 +5,6 @@ from statistics import median
 
 from programs import clusters
 
-DEADLINE_S = 40
 MANY_VIPS = 1000
 PINGS = 20  # number of pings that the old owner must answer before a move, and the new owner after it
 
@@ -20,15 +19,15 @@ def measure_move(cluster, vips, *command):
     nodes answered."""
 
     def wait_until_owners_answer_pings():
-        found = [node.name for node in cluster.wait_held(*vips, timeout=DEADLINE_S)]
-        clusters.wait_until(lambda: all(node_answered_last_pings(witness, *pair) for pair in zip(vips, found)), DEADLINE_S,
+        found = [node.name for node in cluster.wait_held(*vips)]
+        clusters.wait_until(lambda: all(node_answered_last_pings(witness, *pair) for pair in zip(vips, found)),
                             "the owners answer")
         return found
 
     with cluster.witness(*vips, ping_ms=1) as witness:
         before, since = wait_until_owners_answer_pings(), time.monotonic_ns() - PINGS * 1000000
         cluster.any().vipctl(*command, "--wait")
-        clusters.wait_until(lambda: wait_until_owners_answer_pings() != before, DEADLINE_S, f"{command} moves a VIP")
+        clusters.wait_until(lambda: wait_until_owners_answer_pings() != before, f"{command} moves a VIP")
         found = max(witness.of(vip).lost_pings(since) for vip in vips), witness.double_ms()
     cluster.witnesses.remove(witness)
     return found
@@ -36,7 +35,7 @@ def measure_move(cluster, vips, *command):
 
 def measure_drains_of_many_vips(rounds):
     """Drains a node that has MANY_VIPS. They move in batches, so the client pings the first, the middle and the last one."""
-    with clusters.Cluster(3) as cluster:
+    with clusters.Cluster(3, profile="default") as cluster:
         vipctl = cluster.start().wait_formed().any().vipctl
         vips = [cluster.vip4(number) for number in range(MANY_VIPS)]
         source, target = "a", "b"
@@ -60,7 +59,7 @@ def measure(rounds):
             home = cluster.nodes[number % 3].name
             found["vip move"].append(measure_move(cluster, [one], "vip", "move", one))
             vipctl("vip", "set", one, "--unpin", "--prefer", home, "--failback", "auto")
-            clusters.wait_until(lambda home=home: cluster.owner(one) is cluster[home], DEADLINE_S, "it is on the node that it prefers")
+            clusters.wait_until(lambda home=home: cluster.owner(one) is cluster[home], "it is on the node that it prefers")
             found["drain"].append(measure_move(cluster, [one], "drain", home))
             found["failback"].append(measure_move(cluster, [one], "undrain", home))
             vipctl("vip", "set", one, "--prefer", "")

@@ -76,7 +76,7 @@ class Vipd(System):
         for node, promise_ms in read_promises_ms(self.cluster).items():
             if promise_ms > FAST_PROMISE_MS:
                 node.kill()
-                self.cluster.start().wait_formed(timeout=DEADLINE_S).wait_held(self.vip, timeout=DEADLINE_S)
+                self.cluster.start().wait_formed().wait_held(self.vip)
         self.started = time.monotonic()
 
     def stall_other_follower(self, owner):
@@ -126,7 +126,7 @@ class Vipd(System):
             self.victim.kill()  # A daemon that continued would take the fault for a stall, and ask for a longer lease.
         self.cluster.heal()
         self.victim.carry(True)
-        self.cluster.start().wait_formed(timeout=DEADLINE_S).wait_held(self.vip, timeout=DEADLINE_S)
+        self.cluster.start().wait_formed().wait_held(self.vip)
         self.started = time.monotonic()
 
     def close(self):
@@ -141,7 +141,7 @@ class Keepalived(System):
     def __init__(self, advert_s, nodes=NODES):
         shown = "its defaults" if advert_s is None else f"advert_int {advert_s:g}"
         self.name, self.interval_s = f"keepalived, {shown}", advert_s or rival.ADVERT_DEFAULT_S
-        self.cluster = clusters.Cluster(nodes)
+        self.cluster = clusters.Cluster(nodes, profile="default")
         self.vip, self.vip6 = self.cluster.vip4(0), self.cluster.vip6(0)
         self.all = [rival.Keepalived(node, self.vip, priority, advert_s, self.vip6) for node, priority in zip(self.cluster, PRIORITIES)]
         for one in self.all:
@@ -153,7 +153,7 @@ class Keepalived(System):
         def has_both_alone():
             return all(node.has(vip) == (node is first) for node in self.cluster for vip in (self.vip, self.vip6))
 
-        clusters.wait_until(has_both_alone, DEADLINE_S, "only the first one has the addresses", every=0.05)
+        clusters.wait_until(has_both_alone, "only the first one has the addresses", every=0.05)
         # After a split brain, the client may still send to the other node.
         clusters.ip("-n", self.cluster.client, "neigh", "flush", "dev", "eth0")
         return first
@@ -212,10 +212,10 @@ def one_round(system, fault):
     vip = system.vip6 if fault == "power, IPv6" else system.vip
     with system.cluster.witness(vip, ping_ms=PROBE_MS) as witness:
         time.sleep(random.uniform(0, system.interval_s))  # The outage depends on the time since the last heartbeat.
-        clusters.wait_until(lambda: alone(witness, vip, owner), DEADLINE_S, "the owner alone answers", every=0.05)
+        clusters.wait_until(lambda: alone(witness, vip, owner), "the owner alone answers", every=0.05)
         since = time.monotonic_ns()
         system.strike(fault, owner)
-        clusters.wait_until(lambda: taken_over(witness, vip, owner, since), DEADLINE_S, "another answers", every=0.05)
+        clusters.wait_until(lambda: taken_over(witness, vip, owner, since), "another answers", every=0.05)
         time.sleep(AFTER_S)
         outage = measure_handover_ms(witness.of(vip).pings, owner, since)
         twice = witness.double_ms()

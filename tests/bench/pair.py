@@ -40,7 +40,7 @@ class VipdPair(outage.System):
 
     def __init__(self, arbiter):
         self.name = f"vipd, {arbiter}"
-        self.cluster = Pair(arbiter)
+        self.cluster = Pair(arbiter, profile="default")
         limit_arp(self.cluster)
         self.cluster.form()
         self.cluster.any().vipctl("settings", "set", "hold-down.first=0s", "hold-down.max=0s")

@@ -63,7 +63,8 @@ def measure_version(programs, measure_figures, rounds):
 def measure_changes(versions, rounds):
     """Returns the figures of each version. The machine's speed changes within seconds, so running clusters take many short turns."""
     with contextlib.ExitStack() as stack:
-        leaders = [commits.start_on_tmpfs(stack.enter_context(clusters.Cluster(3)), programs / "vipd") for programs in versions]
+        leaders = [commits.start_on_tmpfs(stack.enter_context(clusters.Cluster(3, profile="default")), programs / "vipd")
+                   for programs in versions]
 
         def take_turn(programs, leader):
             clusters.VIPCTL = programs / "vipctl"

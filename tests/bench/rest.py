@@ -105,10 +105,10 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
             preference = ["--prefer", cluster.leader().name] if vips == 1 else []
             cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(vips)], *preference, "--no-probe",
                                  "--timeout", f"{BATCH_S - 20}s", timeout=BATCH_S)
-        clusters.wait_until(lambda: held(cluster) == vips, SETTLE_S, "all held")
+        clusters.wait_until(lambda: held(cluster) == vips, "all held", timeout=SETTLE_S)
         assert vips != 1 or cluster.wait_held(cluster.vip4(0)) == [cluster.leader()]
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
-            clusters.wait_until(lambda: quiet(cluster, vips), quiet_s, "quiet")
+            clusters.wait_until(lambda: quiet(cluster, vips), "quiet", timeout=max(quiet_s, clusters.PATIENCE_S))
         if timing == "auto":
             sleep_until(started + CALM_S)
         samples = [[sample(node) for node in cluster]]

@@ -69,7 +69,7 @@ class Fabric(clusters.Cluster):
 
     def __init__(self):
         self.programs = []
-        super().__init__(len(RACKS))
+        super().__init__(len(RACKS), profile="default")
 
     def _build(self):
         routers = {name: f"{self.prefix}-{name}" for name in (*ROUTERS, "spine")}
@@ -105,7 +105,7 @@ class Fabric(clusters.Cluster):
             own = text.replace("ROUTER-AS", f"6500{number}").replace("SPINE", f"10.0.{number}.0").replace("RACK", f"10.1.{number}.0/24")
             self._start_router(name, routers[name], own)
         self._make_key()
-        clusters.wait_until(lambda: all(self.client_reaches(node.ip4) for node in self.nodes), DEADLINE_S, "ways to the racks", every=0.2)
+        clusters.wait_until(lambda: all(self.client_reaches(node.ip4) for node in self.nodes), "ways to the racks", every=0.2)
 
     def _connect_to_rack(self, name, netns, rack, address):
         lines = [f"link add p-{name} type veth peer name eth0 netns {netns}", f"link set p-{name} master rack{rack} up"]
@@ -127,7 +127,7 @@ class Fabric(clusters.Cluster):
             self._start_program(netns, FRR / daemon, "-u", "frr", "-g", "frr", "-f", folder / f"{daemon}.conf", "-i",
                                 folder / f"{daemon}.pid",
                                 "-z", folder / "zserv.api", "--vty_socket", folder)  # fmt: skip
-            clusters.wait_until((folder / f"{daemon}.vty").exists, DEADLINE_S, f"{daemon} of {name}")
+            clusters.wait_until((folder / f"{daemon}.vty").exists, f"{daemon} of {name}")
 
     def start_bird(self, node, config):
         self._start_program(node.netns, "bird", "-f", "-c", config, "-s", config.with_suffix(".ctl"))
@@ -204,16 +204,16 @@ class Vipd:
         any_node.vipctl("settings", "set", f"bgp.as={AS}", f"bgp.hold={HOLD_S}s", "hold-down.first=0s", "hold-down.max=0s")
         for node in self.cluster:
             config = node.data / "bgp" / "bird.conf"
-            clusters.wait_until(config.exists, DEADLINE_S, "the file for BIRD")
+            clusters.wait_until(config.exists, "the file for BIRD")
             self.cluster.start_bird(node, config)
-        clusters.wait_until(self.all_bgp_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
+        clusters.wait_until(self.all_bgp_sessions_are_up, "the sessions", every=0.2)
         any_node.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
 
     def all_bgp_sessions_are_up(self):
         return [row["state"] for row in self.cluster.any().vipctl("bgp")["rows"]] == ["up"] * len(RACKS)
 
     def owner(self):
-        return self.cluster.wait_held("web", timeout=DEADLINE_S)[0]
+        return self.cluster.wait_held("web")[0]
 
     def inject_fault(self, fault, owner):
         if fault == "power":
@@ -233,11 +233,11 @@ class Vipd:
             node.carry(True)
             if node.running and node.state() == "T":
                 node.cont()
-        self.cluster.start().leader(timeout=DEADLINE_S)
+        self.cluster.start().leader()
         for node in self.cluster:
             self.cluster.any().vipctl("undrain", node.name)
-        self.cluster.wait_formed(timeout=DEADLINE_S)
-        clusters.wait_until(self.all_bgp_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
+        self.cluster.wait_formed()
+        clusters.wait_until(self.all_bgp_sessions_are_up, "the sessions", every=0.2)
 
     def close(self):
         self.cluster.close()
@@ -265,7 +265,7 @@ class Keepalived:
 
     def owner(self):
         first = self.all[0].node
-        clusters.wait_until(lambda: first.has(VIP), DEADLINE_S, "the first one has the address")
+        clusters.wait_until(lambda: first.has(VIP), "the first one has the address")
         return first
 
     def inject_fault(self, fault, _owner):
@@ -301,7 +301,7 @@ def measure_failover_after_fault(system, fault):
     owner = system.owner()
     client = Client(system.cluster)
     try:
-        clusters.wait_until(lambda: client.is_loss_free(by=owner.name), DEADLINE_S, "the owner alone answers", every=0.05)
+        clusters.wait_until(lambda: client.is_loss_free(by=owner.name), "the owner alone answers", every=0.05)
         struck = time.monotonic()
         system.inject_fault(fault, owner)
         while time.monotonic() < struck + WATCH_S and not (time.monotonic() > struck + 2 * LOSS_FREE_S and client.is_loss_free()):
@@ -355,10 +355,10 @@ def measure_many_vips(rounds):
         timing = cluster.any().vipctl("settings")["timing"]
         lease_ms = timing["promise_ms"] - timing["margin_ms"] - timing["interval_ms"]  # The lease ends no sooner than this.
         for _ in range(rounds):
-            clusters.wait_until(lambda: count_spine_routes_to_rack(cluster, 1) == MANY_VIPS, DEADLINE_S, "all routes to a", every=0.2)
+            clusters.wait_until(lambda: count_spine_routes_to_rack(cluster, 1) == MANY_VIPS, "all routes to a", every=0.2)
             struck = time.monotonic()
             cluster["a"].carry(False)
-            clusters.wait_until(lambda: count_spine_routes_to_rack(cluster, 2) == MANY_VIPS, DEADLINE_S, "all routes to b", every=0.05)
+            clusters.wait_until(lambda: count_spine_routes_to_rack(cluster, 2) == MANY_VIPS, "all routes to b", every=0.05)
             took_ms.append(1000 * (time.monotonic() - struck) - lease_ms)
             print(f"  {MANY_VIPS} VIPs: {took_ms[-1]:.0f} ms after the lease's end", flush=True)
             system.heal()

@@ -16,7 +16,6 @@ from programs import clusters, program, run_in, start_in
 LEASE_MS = 500  # of the default timing
 AIM = 1.5  # times the floor, plus a lease
 BATCH_S = 120  # for one command
-SETTLE_S = 120
 
 
 class Sweep:
@@ -91,21 +90,21 @@ def product_round(cluster, sweep, vips):
     add = sweep.time(lambda: told(c, "vip", "add", *vips, "--nodes", "a,b", "--prefer", "a=100", "--timeout", f"{BATCH_S - 20}s"))
     fail = sweep.time(lambda: a.carry(False), away_from=a)
     a.carry(True)
-    cluster.wait_formed(timeout=SETTLE_S)
+    cluster.wait_formed()
     settle_on(c, b, len(vips))
     drain = sweep.time(lambda: told(c, "drain", "b"), away_from=b)
     c.vipctl("undrain", "b")
     c.vipctl_raw("vip", "del", *[vip.split("/")[0] for vip in vips], "--wait", timeout=BATCH_S)
-    clusters.wait_until(lambda: not holds(a) and not holds(b), SETTLE_S, "everything is gone")
+    clusters.wait_until(lambda: not holds(a) and not holds(b), "everything is gone")
     return {"add_ms": add[2], "failover_ms": fail[2], "drain_ms": drain[2]}
 
 
 def settle_on(asked, node, count):
     """Whatever has moved since: all of them are on the node, and the other one is a place to go to."""
     asked.vipctl_raw("drain", "a", timeout=BATCH_S)
-    clusters.wait_until(lambda: len(holds(node)) == count, SETTLE_S, f"{node.name} holds everything")
+    clusters.wait_until(lambda: len(holds(node)) == count, f"{node.name} holds everything")
     asked.vipctl("undrain", "a")
-    clusters.wait_until(lambda: asked.vipctl("status")["vips"]["held"] == count, SETTLE_S, "all held")
+    clusters.wait_until(lambda: asked.vipctl("status")["vips"]["held"] == count, "all held")
 
 
 def holds(node):
@@ -128,7 +127,7 @@ def several(one_round, rounds, end):
 def measure(count, rounds, seconds=float("inf")):
     """In about so many seconds, or one round."""
     start = time.monotonic()
-    with clusters.Cluster(3) as cluster:
+    with clusters.Cluster(3, profile="default") as cluster:
         vips = [cluster.vip4(i) for i in range(count)]
         addresses = [vip.split("/")[0] for vip in vips]
         sweep = Sweep(cluster, addresses)

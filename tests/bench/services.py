@@ -82,7 +82,7 @@ class ServiceBench:
     def __init__(self):
         self.running = []
         self.hosts = {}  # maps each backend's address to its network namespace
-        self.cluster = clusters.Cluster(3)
+        self.cluster = clusters.Cluster(3, profile="default")
         try:
             self._build()
         except BaseException:
@@ -116,7 +116,7 @@ class ServiceBench:
             a.vipctl("service", "add", way, "--vip", "films" if direct else "web", "--port", str(self.ways[way][1]), "--to", backends,
                      "--mode", "direct" if direct else "nat", "--wait")  # fmt: skip
         self._add_dnat_services()
-        clusters.wait_until(self._all_backends_are_up, 20, "backends that pass their checks", every=0.2)
+        clusters.wait_until(self._all_backends_are_up, "backends that pass their checks", every=0.2)
 
     def _add_dnat_services(self):
         a, shop = self.cluster["a"], self.cluster.vip4(2).split("/")[0]
@@ -318,7 +318,7 @@ def measure_restart_ms(node, open_flows):
     node.terminate()
     began = time.monotonic_ns()
     node.start()
-    table = clusters.wait_until(lambda: find_flow_map_id(node), 20, "a table of flows")
+    table = clusters.wait_until(lambda: find_flow_map_id(node), "a table of flows")
     known, at = wait_for_bpf_map_entry_count(table, open_flows * 99 // 100)
     assert at, f"the node has received only {known} of {open_flows} flows"
     return (at - began) / 1e6

@@ -21,7 +21,7 @@ def measure_fault(system, fault):
     """Returns the milliseconds of split brain, and whether two nodes still answered when the fault ended."""
     owner, vip = system.ready(fault), system.vip
     with system.cluster.witness(vip) as observer:
-        clusters.wait_until(lambda: outage.alone(observer, vip, owner), DEADLINE_S, "the owner alone answers", every=0.05)
+        clusters.wait_until(lambda: outage.alone(observer, vip, owner), "the owner alone answers", every=0.05)
         earlier_ms = observer.double_ms()  # The split brain of the previous fault may have lasted into this round.
         start_ns = time.monotonic_ns()
         system.strike(fault, owner)

@@ -39,7 +39,7 @@ for _ in range(1024):
 def wait_seconds(seconds):
     """Waits for a fixed time that is part of the trial."""
     until = time.monotonic() + seconds
-    clusters.wait_until(lambda: time.monotonic() > until, seconds + 1, "the time has passed")
+    clusters.wait_until(lambda: time.monotonic() > until, "the time has passed", timeout=seconds + clusters.PATIENCE_S)
 
 
 class Client:
@@ -52,10 +52,10 @@ class Client:
         self.since = time.monotonic_ns()
 
     def wait_until_only_this_node_answers(self, node):
-        clusters.wait_until(lambda: outage.alone(self.witness, self.vip, node), DEADLINE_S, f"{node.name} alone answers", every=0.05)
+        clusters.wait_until(lambda: outage.alone(self.witness, self.vip, node), f"{node.name} alone answers", every=0.05)
 
     def wait_until_another_node_answers(self):
-        clusters.wait_until(lambda: outage.taken_over(self.witness, self.vip, self.owner, self.since), DEADLINE_S, "another node answers",
+        clusters.wait_until(lambda: outage.taken_over(self.witness, self.vip, self.owner, self.since), "another node answers",
                             every=0.05)  # fmt: skip
         wait_seconds(0.3)
 

@@ -23,19 +23,19 @@ def fabric():
         made.start().wait_formed()
         made.any().vipctl("settings", "set", f"bgp.as={AS}", "bgp.hold=6s")
         made.start_birds()
-        wait_until(lambda: [row["state"] for row in made["a"].vipctl("bgp")["rows"]] == ["up"] * 6, 60, "all sessions")
+        wait_until(lambda: [row["state"] for row in made["a"].vipctl("bgp")["rows"]] == ["up"] * 6, "all sessions")
         yield made
 
 
 def test_clients_behind_the_router_reach_a_bgp_vip(fabric):
     fabric["a"].vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
-    wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), "the client gets answers")
 
 
 def test_node_can_have_its_own_bgp_peers(fabric):
     """Node c also has its own AS number, password and routing table, and must work like the other nodes."""
     fabric["a"].vipctl("vip", "move", "web", "--to", "c", "--wait")
-    wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), "the client gets answers")
     assert VIP in fabric["c"].exec("ip", "route", "show", "table", "118").stdout
     assert VIP not in fabric["c"].exec("ip", "route").stdout
     assert {row["as"] for row in fabric["a"].vipctl("bgp")["rows"] if row["node"] == "c"} == {65101}
@@ -54,9 +54,9 @@ def test_old_owner_does_not_forward_packets_for_a_moved_vip(fabric):
     assert has_blackhole_route(before)
     to = next(node.name for node in fabric if node.name != before)
     fabric["a"].vipctl("vip", "move", "web", "--to", to, "--wait")
-    wait_until(lambda: has_blackhole_route(to), 30, "the new owner has the route")
-    wait_until(lambda: "iif eth0 lookup 2013265921" in fabric[to].exec("ip", "rule").stdout, 30, "the new owner has the rule")
-    wait_until(lambda: not has_blackhole_route(before), 30, "it is gone")
+    wait_until(lambda: has_blackhole_route(to), "the new owner has the route")
+    wait_until(lambda: "iif eth0 lookup 2013265921" in fabric[to].exec("ip", "rule").stdout, "the new owner has the rule")
+    wait_until(lambda: not has_blackhole_route(before), "it is gone")
 
 
 def test_bgp_settings_and_vips_survive_export_and_apply(fabric):
@@ -65,7 +65,7 @@ def test_bgp_settings_and_vips_survive_export_and_apply(fabric):
     fabric["a"].vipctl("vip", "del", "web", "--wait")
     (fabric.folder / "cluster.yaml").write_text(text)
     fabric["a"].vipctl("apply", "-f", str(fabric.folder / "cluster.yaml"), "--wait")
-    wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), "the client gets answers")
 
 
 def measure_ping_gap_ms(fabric, address, change):
@@ -74,10 +74,10 @@ def measure_ping_gap_ms(fabric, address, change):
     with open(log, "w", encoding="utf-8") as out:
         ping = spawn(["ip", "netns", "exec", fabric.far, "ping", "-n", "-D", "-i", "0.01", address], stdout=out)
     try:
-        wait_until(lambda: len(parse_ping_times(log)) > 50, 30, "the client gets answers")
+        wait_until(lambda: len(parse_ping_times(log)) > 50, "the client gets answers")
         change()
         seen = len(parse_ping_times(log))
-        wait_until(lambda: len(parse_ping_times(log)) > seen + 100, 30, "the client gets answers again")
+        wait_until(lambda: len(parse_ping_times(log)) > seen + 100, "the client gets answers again")
     finally:
         ping.kill()
         ping.wait()
@@ -96,7 +96,7 @@ def wait_new_owner(fabric, name, before):
         now = (fabric.vip(name) or {}).get("owner")
         return now if now != before else None
 
-    return wait_until(get_new_owner, 30, f"{name} has moved")
+    return wait_until(get_new_owner, f"{name} has moved")
 
 
 @pytest.mark.parametrize("address,name", [(VIP, "web"), (VIP6, "six")])
@@ -132,7 +132,7 @@ def test_new_owner_attracts_traffic_while_the_old_daemon_hangs(fabric, say):
         fabric[owner].cont()
     say(f"{gap:.0f} ms")
     fabric.wait_formed()
-    wait_until(lambda: routes_select_long_as_path(fabric, VIP) == [True], 30,
+    wait_until(lambda: routes_select_long_as_path(fabric, VIP) == [True],
                "the path is long again: the next failure needs a shorter one")
 
 
@@ -143,7 +143,7 @@ def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
     assert node.process.wait(30) == 0
     node.start()
     fabric.wait_formed()
-    wait_until(lambda: {row["state"] for row in node.vipctl("bgp")["rows"]} == {"up"}, 30, "it knows its sessions")
+    wait_until(lambda: {row["state"] for row in node.vipctl("bgp")["rows"]} == {"up"}, "it knows its sessions")
     assert fabric.vip("web")["moved"] == before["moved"]
 
 
@@ -164,14 +164,14 @@ def reconfigure_router(fabric, config):
         yield
     finally:
         load_router_config(ROUTER)
-        wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
+        wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, "all sessions")
 
 
 def place_vip_unpinned(fabric, name, node):
-    wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
+    wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, "all sessions")
     fabric["a"].vipctl("vip", "move", name, "--to", node, "--wait")
     fabric["a"].vipctl("vip", "set", name, "--unpin")
-    wait_until(lambda: fabric.vip(name)["reached"], 30, f"the router answers {name}")
+    wait_until(lambda: fabric.vip(name)["reached"], f"the router answers {name}")
 
 
 @pytest.mark.parametrize("address,name,node", [(VIP, "web", "10.77.0.2"), (VIP6, "six", "fd77::2")])
@@ -180,29 +180,29 @@ def test_vip_leaves_a_node_whose_route_the_router_rejects(fabric, address, name,
     stays up."""
     place_vip_unpinned(fabric, name, "b")
     with reconfigure_router(fabric, ROUTER.replace("import all", f"import where from != {node}")):
-        wait_until(lambda: fabric.vip(name)["reached"] is False, 30, "the VIP is not reached")
+        wait_until(lambda: fabric.vip(name)["reached"] is False, "the VIP is not reached")
         wait_new_owner(fabric, name, "b")
-        wait_until(lambda: fabric.answers_ping(address), 30, "the client gets answers")
+        wait_until(lambda: fabric.answers_ping(address), "the client gets answers")
         for command in ("status", "doctor"):
             assert ("b", name) in [(row["node"], row["vip"]) for row in list_findings(fabric["a"], "bgp-route-refused", command)]
         assert get_placement_causes(fabric["a"], name)["b"] == "vip-unreachable"
     fabric.kill_bird(fabric["b"].netns)
-    wait_until(lambda: list_findings(fabric["a"], "bird-not-running", "doctor"), 30, "the session has ended")
+    wait_until(lambda: list_findings(fabric["a"], "bird-not-running", "doctor"), "the session has ended")
     fabric.start_birds()
-    wait_until(lambda: fabric["a"].vipctl_raw("doctor").returncode == 0, 30, "a new session ends it")
+    wait_until(lambda: fabric["a"].vipctl_raw("doctor").returncode == 0, "a new session ends it")
 
 
 def test_route_that_the_router_rejects_is_reported(fabric):
     place_vip_unpinned(fabric, "web", "a")
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "a")
     with reconfigure_router(fabric, ROUTER.replace("import all", f"import where net != {VIP}/32")):
-        wait_until(lambda: fabric.vip("web")["reached"] is False, 30, "the VIP is not reached")
+        wait_until(lambda: fabric.vip("web")["reached"] is False, "the VIP is not reached")
         row = fabric.vip("web")
         assert row["cause"] == "unreachable-route-refused"
         for command in (("status",), ("doctor",), ("explain", "vip", "web")):
             assert row["why"] in run_vipctl_unwrapped(fabric, *command)
         assert fabric.vip("six")["reached"]
-    wait_until(lambda: fabric.vip("web")["reached"], 30, "the VIP is reached again")
+    wait_until(lambda: fabric.vip("web")["reached"], "the VIP is reached again")
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "all")
 
 
@@ -210,7 +210,7 @@ def test_router_that_ignores_pings_leaves_reachability_unknown(fabric):
     place_vip_unpinned(fabric, "web", "a")
     run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=1")
     try:
-        wait_until(lambda: fabric.vip("web")["reached"] is None, 30, "it is not known whether the VIP is reached")
+        wait_until(lambda: fabric.vip("web")["reached"] is None, "it is not known whether the VIP is reached")
         assert fabric.vip("web")["owner"] == "a" and fabric["a"].vipctl_raw("doctor").returncode == 0
     finally:
         run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=0")
@@ -220,9 +220,9 @@ def test_wrong_as_number_is_reported(fabric):
     place_vip_unpinned(fabric, "web", "c")
     with reconfigure_router(fabric, ROUTER.replace("10.77.0.3 as 65101", "10.77.0.3 as 65102")):
         wait_new_owner(fabric, "web", "c")
-        wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
+        wait_until(lambda: fabric.answers_ping(VIP), "the client gets answers")
         for command in (("status",), ("doctor",), ("explain", "node", "c"), ("explain", "vip", "web")):
-            wait_until(lambda typed=command: re.search(r"router 10.77.0.250: .*Bad peer AS", run_vipctl_unwrapped(fabric, *typed)), 30,
+            wait_until(lambda typed=command: re.search(r"router 10.77.0.250: .*Bad peer AS", run_vipctl_unwrapped(fabric, *typed)),
                        str(command))
 
 
@@ -243,7 +243,7 @@ def test_briefly_unresponsive_bird_does_not_move_the_vip(fabric):
     bird, until = fabric.birds[fabric["b"].netns], time.monotonic() + 1.2  # This pause covers two of vipd's queries to BIRD.
     bird.send_signal(signal.SIGSTOP)
     try:
-        wait_until(lambda: time.monotonic() > until, 30, "the time is over")
+        wait_until(lambda: time.monotonic() > until, "the time is over")
     finally:
         bird.send_signal(signal.SIGCONT)
     assert fabric.vip("web")["owner"] == "b"
@@ -255,7 +255,7 @@ def test_bgp_vip_in_the_subnet_of_another_node_is_reported(fabric):
     fabric["b"].exec("ip", "addr", "add", "10.9.0.2/24", "dev", "eth0")
     try:
         for command in (("status",), ("doctor",), ("explain", "vip", "web")):
-            wait_until(lambda typed=command: "VIP web is in the subnet of node b" in run_vipctl_unwrapped(fabric, *typed), 30,
+            wait_until(lambda typed=command: "VIP web is in the subnet of node b" in run_vipctl_unwrapped(fabric, *typed),
                        f"{command} names it")
     finally:
         fabric["b"].exec("ip", "addr", "del", "10.9.0.2/24", "dev", "eth0")
@@ -272,7 +272,7 @@ def test_vips_stay_where_they_are_while_the_only_router_reboots(fabric):
         rows = fabric["a"].vipctl("bgp")["rows"]
         return {row["state"] for row in rows} == {"down"} and rows
 
-    assert all(row["why"] for row in wait_until(get_rows_if_all_down, 30, "all sessions are down"))
+    assert all(row["why"] for row in wait_until(get_rows_if_all_down, "all sessions are down"))
     for command in ("status", "doctor"):
         said = run_vipctl_unwrapped(fabric, command)
         assert "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said
@@ -281,11 +281,11 @@ def test_vips_stay_where_they_are_while_the_only_router_reboots(fabric):
     # The router accepts node c first, and the owners only after the cluster knows of that session.
     (fabric.folder / "router.conf").write_text(ROUTER.replace("as 65100;", "as 65100; disabled;"))
     fabric.start_bird(fabric.client, fabric.folder / "router.conf", fabric.folder / "router.ctl")
-    wait_until(lambda: "up" in {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]}, 60, "node c has a session")
+    wait_until(lambda: "up" in {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]}, "node c has a session")
     (fabric.folder / "router.conf").write_text(ROUTER)
     assert "Reconfigur" in run("birdc", "-s", fabric.folder / "router.ctl", "configure").stdout
-    wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
-    wait_until(lambda: fabric.answers_ping(VIP), 60, "the client gets answers")
+    wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, "all sessions")
+    wait_until(lambda: fabric.answers_ping(VIP), "the client gets answers")
     assert [fabric.vip(name)["moved"] for name in ("web", "six")] == before
 
 
@@ -295,5 +295,5 @@ def test_each_gateway_of_the_default_route_becomes_a_bgp_peer():
         ip_batch(["route add default nexthop via 10.77.0.250 nexthop via 10.77.0.251"], node.netns)
         alone.start().wait_formed()
         node.vipctl("settings", "set", f"bgp.as={AS}")
-        wait_until(lambda: len(node.vipctl("bgp")["rows"]) == 2, 30, "it has two routers")
+        wait_until(lambda: len(node.vipctl("bgp")["rows"]) == 2, "it has two routers")
         assert all(router in node.vipctl_raw("bgp").stdout for router in ("10.77.0.250", "10.77.0.251"))

@@ -69,28 +69,28 @@ def test_start_removes_the_routes_that_a_crashed_daemon_left(network):
     add_vip_on(network, VIP, "web", "a")
     add_vip_on(network, VIP6, "six", "a")
     network["a"].kill()
-    network.wait_held("web", "six", but=["a"], timeout=60)
+    network.wait_held("web", "six", but=["a"])
     for address in (VIP, VIP6):
-        wait_until(lambda asked=address: list_path_lengths(network, asked) == [6, 11], 30, "the old route is there, and has lost")
+        wait_until(lambda asked=address: list_path_lengths(network, asked) == [6, 11], "the old route is there, and has lost")
     network.wait_answers(VIP, VIP6)
     network["a"].start()
-    wait_until(lambda: not list_announced(network["a"]), 30, "the routes are gone")
+    wait_until(lambda: not list_announced(network["a"]), "the routes are gone")
     for address in (VIP, VIP6):
-        wait_until(lambda asked=address: list_path_lengths(network, asked) == [11], 30, "the router has only the owner's route")
+        wait_until(lambda asked=address: list_path_lengths(network, asked) == [11], "the router has only the owner's route")
 
 
 def test_routes_and_port_of_the_hosts_own_bird_are_left_alone(network):
     a = network["a"]
     host_bird = network.start_other_bird(a.netns, "host-bird", HOST_BIRD)
     try:
-        wait_until(lambda: "proto bird" in a.exec("ip", "route").stdout, 30, "the host's BIRD has installed its route")
-        wait_until(lambda: f"pid={host_bird.pid}," in a.exec("ss", "-ltnp", "sport = :179").stdout, 30, "the host's BIRD has port 179")
+        wait_until(lambda: "proto bird" in a.exec("ip", "route").stdout, "the host's BIRD has installed its route")
+        wait_until(lambda: f"pid={host_bird.pid}," in a.exec("ss", "-ltnp", "sport = :179").stdout, "the host's BIRD has port 179")
 
         # BIRD deletes routes in a scan of the kernel's table, and a new BIRD learns the VIP by such a scan.
         add_vip_on(network, VIP, "web", "a")
         network.any().vipctl("vip", "set", "web", "--nodes", "a")
         network.kill_bird(a.netns)
-        wait_until(lambda: not list_path_lengths(network, VIP), 30, "the route is withdrawn")
+        wait_until(lambda: not list_path_lengths(network, VIP), "the route is withdrawn")
         network.start_birds()
         network.wait_answers(VIP)
         assert "192.168.77.0/24 via 10.77.0.2 dev eth0 proto bird" in a.exec("ip", "route").stdout
@@ -112,12 +112,12 @@ def test_node_that_was_redirected_reaches_the_vip_after_a_move(network, address)
     if address == VIP6:  # An IPv6 redirect comes from a link-local gateway, and leads to a link-local next hop.
         ip_batch([f"route add fd99::/64 via {get_link_local_address(network.client)} dev eth0"], c.netns)
         ip_batch([f"route add {VIP6} via {next_hop} dev eth0 metric 1"], network.client)
-    wait_until(is_redirected, 30, "the router has redirected c")
+    wait_until(is_redirected, "the router has redirected c")
     if address == VIP6:
         ip_batch([f"route del {VIP6} metric 1"], network.client)
     network.any().vipctl("vip", "move", "web", "--to", "b", "--wait")
-    wait_until(lambda: c.exec("ping", "-c", "1", "-W", "1", address, check=False).returncode == 0, 30, "c gets answers")
-    wait_until(lambda: has_logged(c, "bgp-redirect"), 30, "the log names the redirect")
+    wait_until(lambda: c.exec("ping", "-c", "1", "-W", "1", address, check=False).returncode == 0, "c gets answers")
+    wait_until(lambda: has_logged(c, "bgp-redirect"), "the log names the redirect")
 
 
 def test_router_gets_more_routes_than_other_objects_may_number(network):
@@ -126,8 +126,8 @@ def test_router_gets_more_routes_than_other_objects_may_number(network):
     vips = "".join(f"  v{i}: {{address: 10.9.{i // 200}.{i % 200 + 1}/32, bgp: true, nodes: [a]}}\n" for i in range(n))
     (network.folder / "many.yaml").write_text("vips:\n" + vips)
     network.any().vipctl("apply", "-f", network.folder / "many.yaml", "--wait", timeout=120)
-    wait_until(lambda: f"\n{n} of {n} routes" in network.ask_router("show", "route", "count"), 60, "the router has all", every=0.2)
-    wait_until(lambda: [row["vips"] for row in network.get_sessions("a")] == [n, 0], 30, "BIRD's count is reported")
+    wait_until(lambda: f"\n{n} of {n} routes" in network.ask_router("show", "route", "count"), "the router has all", every=0.2)
+    wait_until(lambda: [row["vips"] for row in network.get_sessions("a")] == [n, 0], "BIRD's count is reported")
     assert len(network["a"].exec("ip", "rule").stdout.splitlines()) == 4
 
 
@@ -136,13 +136,13 @@ def test_node_in_repair_does_not_use_up_the_shorter_path(network):
     network.wait_fenced(network["c"], network["a"])
     add_vip_on(network, VIP, "web", "a")
     network.any().vipctl("vip", "move", "web", "--to", "b", "--wait")
-    wait_until(lambda: list_path_lengths(network, VIP) == [11], 30, "the path is the longest")
+    wait_until(lambda: list_path_lengths(network, VIP) == [11], "the path is the longest")
 
 
 def test_only_the_owner_announces_an_every_node_vip_without_a_service(network):
     add_vip_on(network, VIP, "web", "a", "--every-node")
     network.any().vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201", "--mode", "direct")
-    wait_until(lambda: len(list_path_lengths(network, VIP)) == 3, 30, "all nodes announce it")
+    wait_until(lambda: len(list_path_lengths(network, VIP)) == 3, "all nodes announce it")
 
     # A restart takes the route over, so the router sees no withdrawal.
     before = re.findall(r"Import withdraws: +(\d+)", network.ask_router("show", "protocols", "all"))
@@ -150,7 +150,7 @@ def test_only_the_owner_announces_an_every_node_vip_without_a_service(network):
     assert re.findall(r"Import withdraws: +(\d+)", network.ask_router("show", "protocols", "all")) == before
 
     network.any().vipctl("service", "del", "echo")
-    wait_until(lambda: [node.name for node in network if list_announced(node)] == ["a"], 30, "only the owner announces it")
+    wait_until(lambda: [node.name for node in network if list_announced(node)] == ["a"], "only the owner announces it")
 
 
 def test_vip_stays_while_the_default_route_is_gone_for_a_moment(network):
@@ -173,7 +173,7 @@ def test_restart_from_a_snapshot_keeps_the_vips_of_a_node_with_named_routers(net
     moved = network.vip("web")["moved"]
     restart_daemon(network, c)
     network.any().vipctl("vip", "add", VIP6, "--bgp", "--nodes", "c", "--wait")
-    wait_until(lambda: [row["vips"] for row in network.get_sessions("c")] == [1, 1], 30, "the new daemon has asked BIRD")
+    wait_until(lambda: [row["vips"] for row in network.get_sessions("c")] == [1, 1], "the new daemon has asked BIRD")
     assert network.vip("web")["moved"] == moved
 
 
@@ -189,16 +189,16 @@ def test_communities_of_the_cluster_and_of_a_vip_reach_the_router(network):
     add_vip_on(network, VIP, "web", "a", "--community", "65000:7,no-export")
     add_vip_on(network, VIP6, "six", "b")
     everywhere = {"65000,1", "4200000000, 2, 3"}
-    wait_until(lambda: get_communities(VIP) == everywhere | {"65000,7", "65535,65281"}, 30, "the VIP has all four")
-    wait_until(lambda: get_communities(VIP6) == everywhere, 30, "the other node's BIRD has reloaded too")
+    wait_until(lambda: get_communities(VIP) == everywhere | {"65000,7", "65535,65281"}, "the VIP has all four")
+    wait_until(lambda: get_communities(VIP6) == everywhere, "the other node's BIRD has reloaded too")
 
     (network.folder / "exported.yaml").write_text(a.vipctl_raw("export").stdout)
     a.vipctl("settings", "set", "bgp.communities=none")
     a.vipctl("vip", "set", "web", "--community", "none")
     a.vipctl("vip", "set", "six", "--community", "65000:9")
-    wait_until(lambda: (get_communities(VIP), get_communities(VIP6)) == (set(), {"65000,9"}), 30, "they have changed")
+    wait_until(lambda: (get_communities(VIP), get_communities(VIP6)) == (set(), {"65000,9"}), "they have changed")
     a.vipctl("apply", "-f", network.folder / "exported.yaml")
-    wait_until(lambda: get_communities(VIP6) == everywhere and len(get_communities(VIP)) == 4, 30, "the document restores them")
+    wait_until(lambda: get_communities(VIP6) == everywhere and len(get_communities(VIP)) == 4, "the document restores them")
     assert [row["since_ms"] for row in network.get_sessions()] == since
     a.vipctl("settings", "set", "bgp.communities=none")
     for wrong in ("65536:1", "1", "1:2:3:4", "1:2);accept"):
@@ -210,10 +210,10 @@ def test_file_that_bird_rejects_is_reported_until_it_is_corrected(network):
     extra = network.folder / "extra.conf"
     extra.write_text("no such option;\n")
     network.any().vipctl("settings", "set", "bgp.communities=1:1")
-    wait_until(lambda: "extra.conf:1" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names the line")
+    wait_until(lambda: "extra.conf:1" in run_vipctl_unwrapped(network, "doctor"), "doctor names the line")
     assert network.get_sessions("c")[0]["cause"] == "bird-config-rejected"
     extra.write_text('description "from the included file";\n')
-    wait_until(lambda: network["a"].vipctl_raw("doctor").returncode == 0, 30, "doctor is content")
+    wait_until(lambda: network["a"].vipctl_raw("doctor").returncode == 0, "doctor is content")
     assert "from the included file" in run("birdc", "-s", network["c"].data / "bgp" / "bird.ctl", "show", "protocols", "all").stdout
     network.any().vipctl("settings", "set", "bgp.communities=none")
 
@@ -227,15 +227,15 @@ def test_write_of_birds_file_that_hangs_delays_no_vip_and_is_repeated_after_its_
             os.mkfifo(fifo)  # Opening it for writing waits for a reader.
         return fifo.is_fifo()
 
-    wait_until(make_fifo, 30, "the write for the settings of an earlier test has ended")
+    wait_until(make_fifo, "the write for the settings of an earlier test has ended")
     try:
         a.vipctl("settings", "set", "bgp.communities=4711:4712")
-        wait_until(lambda: "4712" in (network["b"].data / "bgp" / "bird.conf").read_text(), 30, "the nodes write their files")
+        wait_until(lambda: "4712" in (network["b"].data / "bgp" / "bird.conf").read_text(), "the nodes write their files")
         a.vipctl("vip", "add", network.vip4(0), "--nodes", "a", "--wait")
     finally:
         moved = fifo.rename(a.folder / "fifo")  # The daemon's own rename() will fail.
         reader = os.open(moved, os.O_RDONLY | os.O_NONBLOCK)
-    wait_until(lambda: "4712" in config.read_text(), 30, "the write is repeated")
+    wait_until(lambda: "4712" in config.read_text(), "the write is repeated")
     os.close(reader)
     a.vipctl("settings", "set", "bgp.communities=none")
 
@@ -261,18 +261,18 @@ def test_search_for_the_bfd_port_does_not_read_all_udp_sockets(network):
         before = count_read_bytes()
         a.vipctl("settings", "set", "bgp.bfd=on")
         try:
-            wait_until(lambda: "protocol bfd" in (a.data / "bgp" / "bird.conf").read_text(), 30, "BFD is configured")
+            wait_until(lambda: "protocol bfd" in (a.data / "bgp" / "bird.conf").read_text(), "BFD is configured")
             assert count_read_bytes() - before < n_sockets * line_bytes
         finally:
             a.vipctl("settings", "set", "bgp.bfd=off")
-    wait_until(lambda: "protocol bfd" not in (a.data / "bgp" / "bird.conf").read_text(), 30, "the file changes no more")
+    wait_until(lambda: "protocol bfd" not in (a.data / "bgp" / "bird.conf").read_text(), "the file changes no more")
 
 
 def test_routes_that_bird_does_not_announce_are_reported(network):
     add_vip_on(network, VIP, "web", "a")
     network.any().vipctl("vip", "set", "web", "--nodes", "a")
     birdc = ("birdc", "-s", network["a"].data / "bgp" / "bird.ctl")
-    wait_until(lambda: 'vipd_bgp_routes{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, 30, "one route")
+    wait_until(lambda: 'vipd_bgp_routes{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, "one route")
     assert 'vipd_bgp_session_up{neighbor="fd77::c",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout
 
     def is_reported():
@@ -280,9 +280,9 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
         return "0 of 1" in str(list_findings(network["a"], "bird-routes-missing", "doctor"))
 
     try:
-        wait_until(is_reported, 30, "doctor names it")
+        wait_until(is_reported, "doctor names it")
         assert network.get_sessions("a")[0]["vips"] == 0 and network.get_sessions("a")[0]["cause"] == "bird-routes-missing"
-        wait_until(lambda: 'faulty{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, 30, "the metric")
+        wait_until(lambda: 'faulty{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, "the metric")
     finally:
         run(*birdc, "enable", "vips4")
 
@@ -290,23 +290,23 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
 def test_bfd_that_the_router_does_not_answer_is_reported(network):
     network.any().vipctl("settings", "set", "bgp.bfd=on")
     try:
-        wait_until(lambda: "10.77.0.250" in str(list_findings(network["a"], "bfd-down", "doctor")), 30, "doctor names it")
+        wait_until(lambda: "10.77.0.250" in str(list_findings(network["a"], "bfd-down", "doctor")), "doctor names it")
         assert "bfd-down" in {row.get("cause") for row in network.get_sessions()}
         assert " neighbor 10.77.0.1 bfd\n" in network["a"].vipctl_raw("bgp", "router").stdout
         network.restart_router(PLAIN_ROUTER.replace(f"as {AS};", f"as {AS}; bfd on;") + "protocol bfd { }\n")
-        wait_until(lambda: {row.get("bfd") for row in network.get_sessions()} == {"up"}, 60, "BFD is up")
+        wait_until(lambda: {row.get("bfd") for row in network.get_sessions()} == {"up"}, "BFD is up")
 
         # BIRD 3.1 can crash if the protocol and the sessions' option leave its file together.
         started = time.monotonic()
         network.any().vipctl("settings", "set", "bgp.bfd=off")
         config = network["a"].data / "bgp" / "bird.conf"
-        wait_until(lambda: "protocol bfd" not in config.read_text(), 30, "the file has no BFD")
+        wait_until(lambda: "protocol bfd" not in config.read_text(), "the file has no BFD")
         assert time.monotonic() - started > 1.5
     finally:
         network.any().vipctl("settings", "set", "bgp.bfd=off")
         network.restart_router(PLAIN_ROUTER)
         # The table lists the old sessions as up until the nodes notice their end.
-        wait_until(lambda: network.ask_router("show", "protocols").count("Established") == 6, 60, "the router has new sessions")
+        wait_until(lambda: network.ask_router("show", "protocols").count("Established") == 6, "the router has new sessions")
 
 
 def test_bfd_port_of_the_hosts_own_daemon_is_left_alone(network):
@@ -315,14 +315,14 @@ def test_bfd_port_of_the_hosts_own_daemon_is_left_alone(network):
     def count_bfd_sockets():
         return len(a.exec("ss", "-Hlun4", "sport = :3784").stdout.splitlines())
 
-    wait_until(lambda: count_bfd_sockets() == 0, 30, "vipd's BIRD runs no BFD")
+    wait_until(lambda: count_bfd_sockets() == 0, "vipd's BIRD runs no BFD")
     host_bird = network.start_other_bird(a.netns, "host-bfd", "router id 10.77.0.1;\nprotocol device { }\nprotocol bfd { }\n")
     try:
-        wait_until(lambda: count_bfd_sockets() == 1, 30, "the host's BIRD has the port")
+        wait_until(lambda: count_bfd_sockets() == 1, "the host's BIRD has the port")
         a.vipctl("settings", "set", "bgp.bfd=on")
-        wait_until(lambda: network.get_sessions("a")[0].get("cause") == "bfd-port-in-use", 30, "that is reported")
+        wait_until(lambda: network.get_sessions("a")[0].get("cause") == "bfd-port-in-use", "that is reported")
         assert count_bfd_sockets() == 1
-        wait_until(lambda: [row.get("bfd") for row in network.get_sessions("b")] == ["down", "down"], 30, "b tries BFD")
+        wait_until(lambda: [row.get("bfd") for row in network.get_sessions("b")] == ["down", "down"], "b tries BFD")
     finally:
         a.vipctl("settings", "set", "bgp.bfd=off")
         host_bird.terminate()
@@ -333,7 +333,7 @@ def test_change_of_the_hold_time_warns_and_moves_no_vip(network):
     add_vip_on(network, VIP, "web", "a")
     moved = network.vip("web")["moved"]
     assert "resets all BGP sessions" in network["b"].vipctl_raw("settings", "set", "bgp.hold=57s").stderr
-    wait_until(lambda: len(re.findall(r"Hold timer: +\S+/57\n", network.ask_router("show", "protocols", "all"))) == 6, 60, "new sessions")
+    wait_until(lambda: len(re.findall(r"Hold timer: +\S+/57\n", network.ask_router("show", "protocols", "all"))) == 6, "new sessions")
     network.wait_sessions_up(6)
     network.wait_answers(VIP)
     assert network.vip("web")["moved"] == moved
@@ -342,6 +342,6 @@ def test_change_of_the_hold_time_warns_and_moves_no_vip(network):
 
 def test_sessions_end_when_the_as_number_is_removed(network):
     network.any().vipctl("settings", "set", "bgp.as=0")
-    wait_until(lambda: "Established" not in network.ask_router("show", "protocols"), 30, "the router has no session")
+    wait_until(lambda: "Established" not in network.ask_router("show", "protocols"), "the router has no session")
     network.any().vipctl("settings", "set", f"bgp.as={AS}")
     network.wait_sessions_up(6)

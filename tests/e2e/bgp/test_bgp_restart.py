@@ -6,7 +6,7 @@ import shutil
 import pytest
 from bgp_fabric import AS, VIP
 from bgp_routers import Network
-from cluster import CALM, PATIENCE_S, TOP, wait_until
+from cluster import CALM, TOP, wait_until
 from systemd_hosts import SystemdHost
 
 pytestmark = [pytest.mark.weight(2), pytest.mark.limit(300)]
@@ -23,9 +23,9 @@ def boot_network():
         host.power_on()
         host.wait_booted()
         b.start()
-        wait_until(lambda: b.vipctl_raw("settings", "set", f"bgp.as={AS}", "bgp.hold=60s").returncode == 0, PATIENCE_S, "a cluster")
+        wait_until(lambda: b.vipctl_raw("settings", "set", f"bgp.as={AS}", "bgp.hold=60s").returncode == 0, "a cluster")
         for config in (host.path("/var/lib/vipd/bgp/bird.conf"), b.data / "bgp/bird.conf"):
-            wait_until(config.exists, PATIENCE_S, "vipd has written BIRD's file")
+            wait_until(config.exists, "vipd has written BIRD's file")
         host.systemctl("start", "vipd-bgp")
         network.start_bird(b.netns, b.data / "bgp/bird.conf", b.data / "bgp/bird.ctl")
         network.wait_sessions_up(4)
@@ -44,13 +44,13 @@ def test_restart_of_bird_moves_the_vip_only_if_no_session_returns():
             return all(row["state"] == "up" and row["since_ms"] > began_ms for row in network.get_sessions("a"))
 
         host.systemctl("restart", "vipd-bgp")
-        wait_until(has_new_sessions, PATIENCE_S, "a has new sessions", every=0.1)
+        wait_until(has_new_sessions, "a has new sessions", every=0.1)
         network.wait_answers(VIP)
         assert network.vip("web")["moved"] == moved
 
         host.node.exec("nft", "-f", "-", input=DROP_BGP)
         host.systemctl("restart", "vipd-bgp")
-        wait_until(lambda: network["b"].has(VIP), PATIENCE_S, "the VIP has moved")
+        wait_until(lambda: network["b"].has(VIP), "the VIP has moved")
         network.wait_answers(VIP)
 
         host.systemctl("stop", "vipd-bgp")

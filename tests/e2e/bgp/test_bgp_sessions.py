@@ -10,7 +10,7 @@ from cluster import CALM, TOP, ip_batch, run, wait_until
 
 def paste_router_lines(network, kind, *prefixes):
     """Replaces the router by one that has only vipctl's lines. Returns the Frr, if `kind` is "frr"."""
-    wait_until(lambda: len({row["node"] for row in network.get_sessions() if "address" in row}) == len(network.nodes), 30, "the routers")
+    wait_until(lambda: len({row["node"] for row in network.get_sessions() if "address" in row}) == len(network.nodes), "the routers")
     for_frr, for_bird = get_router_lines(network["a"], *prefixes)
     if kind == "bird":
         network.restart_router(BIRD_BASE + for_bird)
@@ -69,7 +69,7 @@ def test_internal_session_prefers_the_newer_owner(kind):
         add_vips(network, VIP)
         owner = network.owner(VIP)
         owner.kill()
-        network.wait_held(VIP, but=[owner.name], timeout=60)
+        network.wait_held(VIP, but=[owner.name])
         network.wait_answers(VIP)
         shown = frr.vtysh("-c", f"show bgp ipv4 {VIP}/32").stdout if frr else network.ask_router("show", "route", "all")
         assert sorted(re.findall(r"local_?pref:? (\d+)", shown)) == ["100", "110"]
@@ -115,7 +115,7 @@ def test_ipv6_gateway_without_a_session_is_no_problem_while_no_vip_needs_it():
         network.wait_sessions_up(1)
         add_vips(network, VIP)
         ip_batch(["route add default via fe80::1 dev eth0"], a.netns)
-        wait_until(lambda: [row["needed"] for row in network.get_sessions()] == [True, False], 30, "the gateway is listed")
+        wait_until(lambda: [row["needed"] for row in network.get_sessions()] == [True, False], "the gateway is listed")
         assert "BGP" not in a.vipctl_raw("status").stdout + a.vipctl_raw("doctor").stdout
         a.vipctl("vip", "add", VIP6, "--bgp", "--force")
         assert "no BGP session with router fe80::1" in " ".join(a.vipctl_raw("doctor").stdout.split())
@@ -132,7 +132,6 @@ def test_advice_names_the_password_and_ibgp_as_reasons_for_a_missing_session():
         for name, word in (("a", "password"), ("b", "iBGP")):
             wait_until(
                 lambda at=name, wanted=word: any(wanted in row.get("advice", "") for row in network.get_sessions(at)[:1]),
-                30,
                 f"the advice for {name} names {word}",
             )
 
@@ -146,7 +145,7 @@ def test_echo_false_prevents_the_false_alarm_of_a_router_that_ignores_vips():
         for name, address in (("a", VIP), ("b", "10.9.0.51")):
             network.any().vipctl("vip", "add", address, "--name", f"on-{name}", "--bgp", "--nodes", name, "--wait")
             network.wait_answers(address)
-        wait_until(lambda: network.vip("on-b")["reached"] is False, 30, "b, which got its VIP later, raises the alarm")
+        wait_until(lambda: network.vip("on-b")["reached"] is False, "b, which got its VIP later, raises the alarm")
         assert network.vip("on-a")["reached"] is not False
 
 
@@ -154,7 +153,7 @@ def test_each_node_prints_the_lines_for_its_own_router():
     with SilentNetwork(2, profile=CALM) as network:
         network["b"].extra["bgp"] = "{neighbors: [10.77.0.199]}"
         network.start_with_bgp()
-        wait_until(lambda: len(network.get_sessions()) == 3, 30, "both nodes have reported their routers")
+        wait_until(lambda: len(network.get_sessions()) == 3, "both nodes have reported their routers")
         printed = [re.findall(r"For router (\S+)\.", node.vipctl_raw("bgp", "router").stdout) for node in network]
         assert printed == [["10.77.0.250", "fd77::c"], ["10.77.0.199"]]
 
@@ -165,7 +164,7 @@ def test_vip_stays_during_a_graceful_restart_of_its_router():
         network["a"].extra["bgp"] = "{neighbors: [10.77.0.250]}"
         network["b"].extra["bgp"] = "{neighbors: [10.77.0.199]}"
         network.start_with_bgp()
-        wait_until(lambda: len(network.get_sessions()) == 2, 30, "both nodes have reported their routers")
+        wait_until(lambda: len(network.get_sessions()) == 2, "both nodes have reported their routers")
         network.start_other_bird(network.watcher, "second", BIRD_BASE + get_router_lines(network["b"])[1])
         network.kill_bird(network.client)
         frr = network.start_frr(network.client, "router")
@@ -179,7 +178,7 @@ def test_vip_stays_during_a_graceful_restart_of_its_router():
         moved = network.vip("web")["moved"]
 
         frr.kill("bgpd")
-        wait_until(lambda: "graceful restart" in network.get_sessions("a")[0].get("why", ""), 30, "the restart is reported")
+        wait_until(lambda: "graceful restart" in network.get_sessions("a")[0].get("why", ""), "the restart is reported")
         network.wait_answers(VIP)
         frr.start("bgpd")
         frr.paste(lines)
@@ -189,7 +188,7 @@ def test_vip_stays_during_a_graceful_restart_of_its_router():
 
         # The router does not keep the routes of a node whose BIRD has died.
         network.kill_bird(network["a"].netns)
-        wait_until(lambda: VIP not in run("ip", "-n", network.client, "route").stdout, 30, "the route is gone")
+        wait_until(lambda: VIP not in run("ip", "-n", network.client, "route").stdout, "the route is gone")
 
 
 def read_manual_example(language):
@@ -206,11 +205,11 @@ def test_hosts_own_bird_and_frr_announce_the_vips_as_the_manual_says():
         network.start_other_bird(network["a"].netns, "host-bird", host_bird)
         network.start_frr(network["b"].netns, "host-frr").paste(read_manual_example("frr"))
         network.start().wait_formed()
-        wait_until(lambda: [row["state"] for row in network.get_sessions()] == ["unknown"] * 4, 30, "both nodes have reported")
+        wait_until(lambda: [row["state"] for row in network.get_sessions()] == ["unknown"] * 4, "both nodes have reported")
         network.any().vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
         for node in (*network.nodes, network["a"]):
             network.move("web", node)
-            wait_until(lambda at=node: f"via {at.ip4} " in run("ip", "-n", network.client, "route", "show", VIP).stdout, 60, "the route")
+            wait_until(lambda at=node: f"via {at.ip4} " in run("ip", "-n", network.client, "route", "show", VIP).stdout, "the route")
             network.wait_answers(VIP)
             assert list_announced(node) == [VIP] and VIP in node.exec("ip", "route", "show", "proto", "120").stdout
         assert not any((node.data / "bgp").exists() for node in network)

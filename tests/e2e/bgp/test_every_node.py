@@ -78,16 +78,16 @@ def fabric():
         a = made.any()
         a.vipctl("settings", "set", f"bgp.as={AS}")
         made.start_birds()
-        wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
+        wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, "all sessions")
         a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--every-node", "--wait")
         a.vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201,10.77.0.202", "--mode", "direct", "--wait")
-        wait_until(lambda: made.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways")
+        wait_until(lambda: made.list_next_hops() == {"a", "b", "c"}, "the router has three ways")
         yield made
 
 
 @pytest.fixture
 def clients(fabric):
-    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 60, "the router has three ways")
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, "the router has three ways")
     made = Clients(fabric)
     made.assert_all_echo()
     yield made
@@ -102,10 +102,10 @@ def pick_owner_and_other_node(fabric):
 def test_no_connection_breaks_when_a_node_is_drained(fabric, clients):
     for name in pick_owner_and_other_node(fabric):
         fabric.any(but=[name]).vipctl("drain", name, "--wait")
-        wait_until(lambda gone=name: fabric.list_next_hops() == {"a", "b", "c"} - {gone}, 30, "the router has two ways")
+        wait_until(lambda gone=name: fabric.list_next_hops() == {"a", "b", "c"} - {gone}, "the router has two ways")
         clients.assert_all_echo()
         fabric.any().vipctl("undrain", name, "--wait")
-        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways again")
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, "the router has three ways again")
         clients.assert_all_echo()
 
 
@@ -116,12 +116,12 @@ def test_no_connection_breaks_when_a_daemon_hangs(fabric, clients, which):
     name = pick_owner_and_other_node(fabric)[which]
     fabric[name].stop()
     try:
-        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {name}, 30, "the router has two ways")
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {name}, "the router has two ways")
         clients.assert_all_echo()
     finally:
         fabric[name].cont()
     fabric.wait_formed()
-    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways again")
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, "the router has three ways again")
     clients.assert_all_echo()
 
 
@@ -136,7 +136,7 @@ def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients, _
     a.vipctl("service", "drain", "echo", "10.77.0.201")
     try:
         a.vipctl("drain", other, "--wait")
-        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {other}, 30, "the router has two ways")
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {other}, "the router has two ways")
         clients.assert_all_echo()
     finally:
         a.vipctl("undrain", other, "--wait")
@@ -151,7 +151,7 @@ def test_owner_answers_traffic_that_matches_no_service(fabric):
             one.settimeout(3)
             return one.connect_ex((VIP, 9))
 
-    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 60, "the router has three ways")
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, "the router has three ways")
     assert {kernel.inside(fabric.far, connect_to_closed_port) for _ in range(30)} == {errno.ECONNREFUSED}
     assert fabric.answers_ping(VIP)
 
@@ -159,7 +159,7 @@ def test_owner_answers_traffic_that_matches_no_service(fabric):
 def test_status_lists_the_nodes_that_announce_the_vip(fabric):
     a = fabric.any()
     owner = fabric.vip("web")["owner"]
-    wait_until(lambda: {row["vips"] for row in a.vipctl("bgp")["rows"] if ":" not in row["neighbor"]} == {1}, 30, "BIRD's counts arrive")
+    wait_until(lambda: {row["vips"] for row in a.vipctl("bgp")["rows"] if ":" not in row["neighbor"]} == {1}, "BIRD's counts arrive")
     for command in (("status",), ("explain", "vip", "web")):
         said = " ".join(a.vipctl_raw(*command).stdout.split())
         assert re.search(r"announce.*\ba, b and c\b", said), said

@@ -215,7 +215,7 @@ def test_delete_check_is_a_synonym(cluster):
 def test_previews_accept_an_address_that_a_node_still_has(cluster):
     a, document = cluster["a"], cluster.folder / "switch.yaml"
     ip("-n", a.netns, "addr", "add", "10.77.1.30/16", "dev", "eth0")
-    wait_until(lambda: "10.77.1.30" in str(a.vipctl("node", "show", "a")["links"]), 20, "the cluster knows the address")
+    wait_until(lambda: "10.77.1.30" in str(a.vipctl("node", "show", "a")["links"]), "the cluster knows the address")
     document.write_text(DOCUMENT.replace("services:", "  new: {address: 10.77.1.30/16}\nservices:"))
     for words in (["diff"], ["apply", "--when-free", "--dry-run"]):
         answer = a.vipctl(*words, "-f", document)
@@ -229,7 +229,7 @@ def test_previews_accept_an_address_that_a_node_still_has(cluster):
 def test_checks_are_not_blamed_for_a_vip_without_an_interface(cluster):
     a = cluster["a"]
     a.vipctl("vip", "add", "198.51.100.1/24", "--name", "far", "--require", "alive", "--force")
-    wait_until(lambda: set(a.vipctl("check", "show", "alive")["nodes"].values()) == {"passes"}, 20, "all nodes pass")
+    wait_until(lambda: set(a.vipctl("check", "show", "alive")["nodes"].values()) == {"passes"}, "all nodes pass")
     cause = a.vipctl("vip", "show", "far")["cause"]
     a.vipctl("vip", "del", "far", "--wait")
     assert cause == "no-eligible-node"

@@ -115,7 +115,7 @@ def test_states_have_their_names(ready):
     node.vipctl("vip", "disable", "web", "--wait")
     assert ready.vip("web")["state"] == "disabled" and ready.vip("web")["owner"] is None
     node.vipctl("vip", "add", "10.99.0.1/24", "--name", "nowhere", "--force")
-    row = wait_until(lambda: ready.vip("nowhere")["state"] == "unheld" and ready.vip("nowhere"), 10, "unheld")
+    row = wait_until(lambda: ready.vip("nowhere")["state"] == "unheld" and ready.vip("nowhere"), "unheld")
     assert row["why"] and "nowhere" in str(node.vipctl("status")["unheld"])
     node.vipctl("drain", "c", "--wait")
     assert node.vipctl("node", "show", "c")["status"] == "drained"
@@ -221,7 +221,7 @@ def test_a_change_says_whether_it_changed_anything(ready):
     for node in (ready.leader(), next(node for node in ready if node is not ready.leader())):
         before = ready.leader()
         assert node.vipctl("leader", "transfer")["changed"] is True
-        wait_until(lambda b=before: ready.leader() is not b, 10, "another leader")
+        wait_until(lambda b=before: ready.leader() is not b, "another leader")
     assert a.vipctl("leader", "transfer", ready.leader().name)["changed"] is False
 
 
@@ -254,7 +254,7 @@ def test_a_narrow_terminal_breaks_no_word(ready):
     a, name = ready["a"], "customer-portal-of-production"
     a.vipctl("vip", "add", "10.99.0.1/24", "--name", name, "--force")
     a.vipctl("vip", "add", "10.99.0.2/24", "--name", "x", "--force")
-    wait_until(lambda: ready.vip("x")["state"] == "unheld", 10, "unheld")
+    wait_until(lambda: ready.vip("x")["state"] == "unheld", "unheld")
     for columns in (7, 60, 80, 100, 120, 200):
         for command in ("vip list", "status", "history --vip x", "events --vip x"):
             shown = on_terminal(a, columns, *command.split())
@@ -370,7 +370,7 @@ def test_a_plan_tells_of_the_voters(ready):
     a = ready["a"]
     assert "quorum" not in a.vipctl_raw("plan").stdout
     a.vipctl("drain", "c", "--wait")
-    wait_until(lambda: a.vipctl("plan")["moves"] == 0, PATIENCE_S, "what tests before this one left is evened out")
+    wait_until(lambda: a.vipctl("plan")["moves"] == 0, "what tests before this one left is evened out")
     plan = a.vipctl("plan", "--fail", "c")
     assert (plan["moves"], plan["quorum"], plan["voters"], plan["voters_left"]) == (0, True, 3, 2)
     assert "the cluster would keep its quorum (2 of 3 voters left)\n" in a.vipctl_raw("plan", "--fail", "c").stdout
@@ -509,11 +509,11 @@ def test_without_a_majority(ready):
     """The last one: it takes the cluster apart."""
     a = ready["a"]
     ready["b"].kill()
-    wait_until(lambda: [loss["quorum"] for loss in a.vipctl("status")["losses"] or []] == [False, False], 20, "losses")
-    fenced = wait_until(lambda: [r for r in a.vipctl("history", "--node", "b") if r["kind"] == "fence"], 20, "the fence")[-1]
+    wait_until(lambda: [loss["quorum"] for loss in a.vipctl("status")["losses"] or []] == [False, False], "losses")
+    fenced = wait_until(lambda: [r for r in a.vipctl("history", "--node", "b") if r["kind"] == "fence"], "the fence")[-1]
     assert fenced["silent_ms"] >= 2000 or ready.profile != CALM
     ready["c"].kill()
-    wait_until(lambda: not a.vipctl("status")["quorum"], 20, "no quorum")
+    wait_until(lambda: not a.vipctl("status")["quorum"], "no quorum")
     assert a.vipctl_raw("vip", "disable", "web").returncode == NO_QUORUM
     assert a.vipctl_raw("maintenance", "run", "--", "true").returncode == NO_QUORUM
     status = a.vipctl("status")

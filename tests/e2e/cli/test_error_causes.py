@@ -100,7 +100,7 @@ def test_a_waiting_maintenance_has_a_cause(cluster):
     node = cluster.any()
     node.vipctl_raw("maintenance", "run", "--nodes", "b", "--force", "--restart", "--detach", "--yes", "--", "true")
     try:
-        wait_until(lambda: node.vipctl("maintenance", "status").get("waits"), 30, "the maintenance waits")
+        wait_until(lambda: node.vipctl("maintenance", "status").get("waits"), "the maintenance waits")
         assert node.vipctl("maintenance", "status")["waits_cause"] == "not-restarted"
     finally:
         node.vipctl_raw("maintenance", "abort")
@@ -125,7 +125,7 @@ def test_a_stopped_maintenance_has_a_cause(cluster):
     node = cluster.any()
     node.vipctl_raw("maintenance", "run", "--nodes", "c", "--force", "-o", "json", "--", "false")
     try:
-        wait_until(lambda: node.vipctl("maintenance", "status")["state"] == "stopped", 30, "the maintenance stops")
+        wait_until(lambda: node.vipctl("maintenance", "status")["state"] == "stopped", "the maintenance stops")
         assert node.vipctl("maintenance", "status")["cause"] == "command-failed"
     finally:
         node.vipctl_raw("maintenance", "abort")
@@ -159,5 +159,5 @@ def test_restarted_member_without_quorum_reports_no_quorum():
         for node in cluster:
             node.kill()
         cluster["a"].start()
-        wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, 30, "the daemon replies")
+        wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, "the daemon replies")
         assert_error(cluster["a"].vipctl_raw("drain", "b", "--timeout", "1s", "-o", "json"), "no-quorum", 4)

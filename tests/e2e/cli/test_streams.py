@@ -41,6 +41,6 @@ def test_unwritable_output_keeps_the_exit_codes_of_read_only_commands(node):
 def test_daemon_with_closed_streams_releases_its_vips_on_exit(node):
     """libuv aborts a program that closes a connection whose descriptor is 0, 1 or 2."""
     node.vipctl("vip", "add", "10.77.1.2/16", "--wait")
-    wait_until(lambda: node.has("10.77.1.2"), 10, "held")
+    wait_until(lambda: node.has("10.77.1.2"), "held")
     assert node.terminate() == 0
     assert not node.has("10.77.1.2")

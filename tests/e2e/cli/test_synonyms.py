@@ -199,7 +199,7 @@ def test_yaml_output_matches_json_output(cluster):
         return [(row.get("name"), list(row)) for row in ([read] if isinstance(read, dict) else read)]
 
     for line in READ_COMMANDS:  # The state may change between the two commands, so the comparison is retried.
-        wait_until(lambda at=line: load_names_and_keys(at, "yaml", yaml.safe_load) == load_names_and_keys(at, "json", json.loads), 10,
+        wait_until(lambda at=line: load_names_and_keys(at, "yaml", yaml.safe_load) == load_names_and_keys(at, "json", json.loads),
                    f"the same of {line}")
     a.vipctl("vip", "del", "off", "--wait")
 
@@ -238,8 +238,8 @@ def test_backup_restores_pins_and_drains_in_a_new_cluster(cluster, tmp_path):
             assert done.returncode == TIMED_OUT, done
             return "lost" in done.stderr
 
-        wait_until(apply_reports_the_unheld_vip, 10, "all the others are real")
+        wait_until(apply_reports_the_unheld_vip, "all the others are real")
         was, now = [{row["name"]: (row["address"], row.get("pinned")) for row in of.rows("vip", "list")} for of in (a, node)]
         assert now == was and now["web"][1] == "b"
-        wait_until(lambda: "drained" in [row["status"] for row in node.rows("node", "list") if row["name"] == "c"], 10, "c is drained")
+        wait_until(lambda: "drained" in [row["status"] for row in node.rows("node", "list") if row["name"] == "c"], "c is drained")
         assert [at["state"] == "draining" for at in node.vipctl("service", "show", "dns")["backends"]] == [False, True]

@@ -64,11 +64,11 @@ def test_paused_leader_returns_no_stale_reads(fast_cluster, seconds):
     other = next(node for node in fast_cluster if node is not old)
     old.stop()
     try:
-        wait_until(lambda: any(row["leader"] and row["name"] != old.name for row in other.rows("node", "list")), 10, "another leader")
+        wait_until(lambda: any(row["leader"] and row["name"] != old.name for row in other.rows("node", "list")), "another leader")
         weight = round(seconds * 10)
         other.vipctl("vip", "set", "web", "--prefer", f"{other.name}={weight}")
         waiting = [start_vipctl(old, "vip", words, "-o", "json", "--timeout", "60s") for words in ["list"] * 4 + ["show web"] * 8]
-        wait_until(lambda: time.monotonic() >= since + seconds and all(map(is_waiting_for_reply, waiting)), 10, "clients that wait")
+        wait_until(lambda: time.monotonic() >= since + seconds and all(map(is_waiting_for_reply, waiting)), "clients that wait")
     finally:
         old.cont()
     for client in waiting:
@@ -118,10 +118,10 @@ def test_leader_keeps_leading_after_all_nodes_pause_together(cluster):
         for node in others:
             node.stop()
         client = start_vipctl(leader, "vip", "list", "-o", "json")
-        wait_until(lambda: (is_waiting_for_reply(client) and has_read_all_requests(leader)) or client.poll() is not None, 10,
+        wait_until(lambda: (is_waiting_for_reply(client) and has_read_all_requests(leader)) or client.poll() is not None,
                    "a client that waits")
         leader.stop()
-        wait_until(lambda: is_waiting_for_reply(client) or client.poll() is not None, 10, "a client that has a reply exits")
+        wait_until(lambda: is_waiting_for_reply(client) or client.poll() is not None, "a client that has a reply exits")
         if client.poll() is None:
             return client
         for node in cluster:  # The test was too slow to stop the leader in time, so it tries again.
@@ -129,8 +129,8 @@ def test_leader_keeps_leading_after_all_nodes_pause_together(cluster):
         return None
 
     try:
-        client, since = wait_until(stop_nodes_during_request, 30, "a question on its way"), time.monotonic()
-        wait_until(lambda: time.monotonic() > since + PAUSE_S, 10, "it has waited for too long")
+        client, since = wait_until(stop_nodes_during_request, "a question on its way"), time.monotonic()
+        wait_until(lambda: time.monotonic() > since + PAUSE_S, "it has waited for too long")
     finally:
         for node in (leader, *others):
             node.cont()
@@ -169,7 +169,7 @@ def test_retried_apply_returns_its_original_result(cluster, tmp_path):
     deaf.exec("nft", "-f", "-", input=DROP_AFTER_LARGE_MESSAGE)
     try:
         client = start_vipctl(deaf, "apply", "-f", str(path), "--if-rev", str(revision), "--wait", "--timeout", "10m", "-o", "json")
-        done = wait_until(lambda: (now := other.vipctl("export")["revision"]) != revision and now, 10, "the apply")
+        done = wait_until(lambda: (now := other.vipctl("export")["revision"]) != revision and now, "the apply")
         for number in range(300):
             other.vipctl_raw("vip", "set", "web", "--prefer", f"{other.name}={number % 9 + 1}")
         assert deaf.exec("nft", "list", "set", "inet", "deafened", "by").stdout.count("eth0") == 1
@@ -195,7 +195,7 @@ def test_outcome_of_a_change_is_reported_or_marked_unknown(cluster):
     other.stop()  # This prevents the election of another leader, however slow the client is.
     try:
         client = start_vipctl(asked, "vip", "set", "web", "--prefer", f"{asked.name}=4", "-o", "json")
-        wait_until(lambda: is_waiting_for_reply(client) and has_read_all_requests(asked), 10, "a client that waits")
+        wait_until(lambda: is_waiting_for_reply(client) and has_read_all_requests(asked), "a client that waits")
         asked.kill()
         other.cont()
         out, err = client.communicate(timeout=60)
@@ -225,7 +225,7 @@ def test_follower_reports_why_a_change_has_not_taken_effect(cluster, tmp_path):
             return "lost: no node can hold it" in done.stderr
 
         for _ in range(2):  # Repeating the command must give the same reason.
-            wait_until(reason_is_reported, 30, f"the reason, of {' '.join(words)}")
+            wait_until(reason_is_reported, f"the reason, of {' '.join(words)}")
     asked.vipctl("vip", "del", "lost")
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from cluster import CALM, Cluster, ip_batch, run, wait_until
 from empty_hosts import Hosts, build_setup_command
-from pairs import GATEWAY, WAIT_S, Pair
+from pairs import GATEWAY, Pair
 
 DROP_ARP_REQUESTS = """
 add table netdev lossy
@@ -21,7 +21,7 @@ def add_default_routes(cluster, gateway=GATEWAY):
 
 
 def wait_for_pair_key(node, key):
-    return wait_until(lambda: node.vipctl("status").get("pair", {}).get(key), WAIT_S, f"status has pair.{key}", every=0.1)
+    return wait_until(lambda: node.vipctl("status").get("pair", {}).get(key), f"status has pair.{key}", every=0.1)
 
 
 def list_findings(node):
@@ -29,11 +29,11 @@ def list_findings(node):
 
 
 def wait_for_cause(node, cause):
-    wait_until(lambda: any(row.get("cause") == cause for row in list_findings(node)), WAIT_S, f"doctor reports {cause}", every=0.1)
+    wait_until(lambda: any(row.get("cause") == cause for row in list_findings(node)), f"doctor reports {cause}", every=0.1)
 
 
 def wait_for_redundancy(node, survives):
-    wait_until(lambda: node.vipctl("status")["survives"] is survives, WAIT_S, f"survives is {survives}", every=0.1)
+    wait_until(lambda: node.vipctl("status")["survives"] is survives, f"survives is {survives}", every=0.1)
 
 
 def apply_text(node, text):
@@ -52,7 +52,7 @@ def test_a_new_pair_fails_over_with_default_settings(gateway):
         owner = cluster.add_vip(vip)
         survivor = b if owner is a else a
         Pair.power_off(owner)
-        wait_until(lambda: survivor.has(vip), WAIT_S, "the other node takes over")
+        wait_until(lambda: survivor.has(vip), "the other node takes over")
         Pair.power_on(owner)
         cluster.wait_formed()
         assert wait_for_pair_key(survivor, "gateway") == gateway
@@ -76,7 +76,7 @@ def test_only_a_document_that_names_the_arbiter_ends_auto():
         assert a.vipctl("settings")["arbiter"] == "auto"
 
         apply_text(a, "settings: {arbiter: none}")
-        wait_until(lambda: a.vipctl("status").get("pair") == {"arbiter": ""}, WAIT_S, "the pair has no arbiter, and tries none")
+        wait_until(lambda: a.vipctl("status").get("pair") == {"arbiter": ""}, "the pair has no arbiter, and tries none")
         apply_text(a, "settings: {announce: {count: 8}}")
         assert "arbiter: none" in a.vipctl_raw("export").stdout
         apply_text(a, exported)
@@ -142,7 +142,7 @@ def test_trials_repeat_the_claim_of_one_spare_lock():
         pair.install_program("own", f'#!/bin/sh\n[ "$VIPD_TRIAL" ] && echo "$VIPD_NUMBER,$VIPD_NODE_ID,$VIPD_PEER" >>{runs}\nexit 1\n')
         a.vipctl("settings", "set", "arbiter=own")
         wait_for_cause(a, "arbiter-unusable")
-        wait_until(lambda: len(runs.read_text().split()) > 2, WAIT_S, "a node tries again")
+        wait_until(lambda: len(runs.read_text().split()) > 2, "a node tries again")
         assert set(runs.read_text().split()) == {"0,0,"}
 
 

@@ -43,6 +43,6 @@ def test_a_cluster_is_restored_on_new_hosts(say, tmp_path):
         a.vipctl("apply", "-f", file, "--dry-run")
         a.vipctl("apply", "-f", file, "--state", "--wait")
         held = {"web": "held", "db": "held"}  # With automatic timing, a stall can move a VIP at any moment.
-        wait_until(lambda: {row["name"]: row["state"] for row in a.rows("vip", "list")} == held, 30, "both VIPs are held")
-        wait_until(lambda: strip_export_metadata(export_state(a)) == strip_export_metadata(saved), 30, "the new cluster is as the old one")
+        wait_until(lambda: {row["name"]: row["state"] for row in a.rows("vip", "list")} == held, "both VIPs are held")
+        wait_until(lambda: strip_export_metadata(export_state(a)) == strip_export_metadata(saved), "the new cluster is as the old one")
     say("init, join and apply bring it back, with the node that was drained")

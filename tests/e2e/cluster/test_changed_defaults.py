@@ -78,9 +78,9 @@ def test_pair_keeps_its_voter_and_its_failover(old_vipd):
             ("settings set pair-voters=both", "settings set pair-voters=one"),
         ):
             a.vipctl(*change.split())
-            wait_until(lambda: "pair" in a.vipctl("status"), 30, f"both nodes vote after {change}")
+            wait_until(lambda: "pair" in a.vipctl("status"), f"both nodes vote after {change}")
             a.vipctl(*undo.split())
-            wait_until(lambda: list_voters(a) == ["a"], 30, f"one node votes after {undo}")
+            wait_until(lambda: list_voters(a) == ["a"], f"one node votes after {undo}")
 
 
 def test_pair_that_had_two_voters_keeps_both(old_vipd):
@@ -88,7 +88,7 @@ def test_pair_that_had_two_voters_keeps_both(old_vipd):
         a, b = [node.start(vipd=old_vipd) for node in cluster]
         cluster.wait_formed()
         finish_upgrade(b, a)
-        wait_until(lambda: "pair" in a.vipctl("status"), 30, "the two voters form a pair")
+        wait_until(lambda: "pair" in a.vipctl("status"), "the two voters form a pair")
         assert get_settings(a) == {**EARLIER, "pair_voters": "both"}
         assert a.vipctl("settings")["arbiter"] == ""
 
@@ -157,7 +157,7 @@ class StrictNetwork(Network):
     def move_and_wait_for_route(self, node):
         self.move("web", node)
         assert VIP in node.exec("ip", "route", "show", "table", "main", "proto", "120").stdout
-        wait_until(lambda: re.findall(r"via (\S+)", self.ask_router("show", "route")) == [node.ip4], 30, "the router has the route")
+        wait_until(lambda: re.findall(r"via (\S+)", self.ask_router("show", "route")) == [node.ip4], "the router has the route")
         self.wait_answers(VIP)
 
 
@@ -191,7 +191,7 @@ def test_routers_see_no_change_until_the_settings_are_changed(old_vipd):
         a.vipctl("settings", "set", *list_suggestions(a))
         assert get_settings(a) == CURRENT
         for node in network:
-            wait_until(lambda: ":7479 " in node.exec("ss", "-Htln").stdout, 30, f"BIRD on {node.name} has the new port")
-            wait_until(lambda: VIP not in node.exec("ip", "route").stdout, 30, f"the main table of {node.name} lacks the VIP")
-        wait_until(lambda: network.list_path_lengths() == [11], 30, "the router has the long AS path")
+            wait_until(lambda: ":7479 " in node.exec("ss", "-Htln").stdout, f"BIRD on {node.name} has the new port")
+            wait_until(lambda: VIP not in node.exec("ip", "route").stdout, f"the main table of {node.name} lacks the VIP")
+        wait_until(lambda: network.list_path_lengths() == [11], "the router has the long AS path")
         network.wait_answers(VIP)

@@ -1,6 +1,6 @@
 """Tests that hanging checks of backends do not keep other programs from running."""
 
-from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, Cluster, wait_until
 
 N_SERVICES = 9
 N_BACKENDS = 32
@@ -32,21 +32,21 @@ def test_hanging_backends_leave_room_for_other_checks():
 
         for number in range(N_SERVICES):
             add_service(number, "hangs")
-        wait_until(lambda: count_started() >= BACKEND_PROGRAMS_MAX, PATIENCE_S, "the programs hang")
+        wait_until(lambda: count_started() >= BACKEND_PROGRAMS_MAX, "the programs hang")
 
         node.vipctl("check", "add", "app", "--exec", "passes", "--scope", "node", *once)
-        wait_until(lambda: node.vipctl("check", "list")[0]["nodes"]["a"] != "unknown", PATIENCE_S, "the node's check has run")
+        wait_until(lambda: node.vipctl("check", "list")[0]["nodes"]["a"] != "unknown", "the node's check has run")
         assert node.vipctl("check", "list")[0]["nodes"]["a"] == "passes"
 
         def have_all_passed():
             return all(backend["state"] == "up" for backend in node.vipctl("service", "show", f"s{N_SERVICES}")["backends"])
 
         add_service(N_SERVICES, "passes")
-        wait_until(have_all_passed, PATIENCE_S, "the backends of another service are checked")
+        wait_until(have_all_passed, "the backends of another service are checked")
         assert count_started() <= BACKEND_PROGRAMS_MAX + N_SERVICES
 
         for number in range(3):
             node.vipctl("service", "del", f"s{number}")
         last = f"s{N_SERVICES - 1}"
-        wait_until(lambda: started.read_text().split().count(last) == N_BACKENDS, PATIENCE_S, "the waiting runs start")
+        wait_until(lambda: started.read_text().split().count(last) == N_BACKENDS, "the waiting runs start")
         assert node.terminate() == 0

@@ -171,10 +171,10 @@ def test_long_listing_is_complete_while_the_leader_changes(tmp_path):
                 leader.vipctl("leader", "transfer")
             else:
                 leader.kill()
-                wait_until(lambda gone=leader: cluster.leader(at=kept) is not gone, 20, "another leader")
+                wait_until(lambda gone=leader: cluster.leader(at=kept) is not gone, "another leader")
                 leader.start()
             cluster.wait_formed()
-            wait_until(lambda n=so_far: len(lists) >= n + 4, 60, "lists of before and after")
+            wait_until(lambda n=so_far: len(lists) >= n + 4, "lists of before and after")
         over.set()
         for client in clients:
             client.join()

@@ -40,17 +40,17 @@ def test_a_leader_whose_disk_hangs_is_replaced(cluster, say):
     with cluster.witness(*vips) as witness:
         cluster.freeze(old.data)
         others[0].vipctl("vip", "add", cluster.vip4(9), "--wait", "--timeout", "60s")  # a write for the disk to hang in
-        leader = wait_until(lambda: next((n for n in [cluster.leader(at=others[0])] if n is not old), None), 20, "another leads")
+        leader = wait_until(lambda: next((n for n in [cluster.leader(at=others[0])] if n is not old), None), "another leads")
         say(f"{old.name} led, {leader.name} leads")
-        wait_until(lambda: "disk has not responded" in str(others[0].vipctl("status")["warnings"]), 20, "the new leader warns of it")
+        wait_until(lambda: "disk has not responded" in str(others[0].vipctl("status")["warnings"]), "the new leader warns of it")
         assert old.vipctl_raw("doctor").returncode == 1
         # after ten seconds what it has goes elsewhere
-        new = cluster.wait_held(*vips, but=[old.name], timeout=60)
+        new = cluster.wait_held(*vips, but=[old.name])
         say(f"{mine} went from {old.name} to {new[vips.index(mine)].name}")
-        wait_until(lambda: not old.has(mine), 10, "its address is gone")
+        wait_until(lambda: not old.has(mine), "its address is gone")
         cluster.thaw(old.data)
         cluster.wait_formed()
-        wait_until(lambda: not warnings(others[0]), 20, "nothing to warn of")
+        wait_until(lambda: not warnings(others[0]), "nothing to warn of")
         witness.assert_single()
 
 
@@ -70,11 +70,11 @@ def test_a_disk_that_hangs_costs_no_vip_its_only_place():
             made["a"].vipctl("vip", "add", made.vip4(1), "--nodes", "a,b", "--wait")
             dead_s = 12  # 4 promises of this profile
             late = wait_until(lambda: [w for w in made["a"].vipctl("status")["warnings"] if "disk has not responded" in w
-                                       and float(w.split()[-2]) > dead_s + 2], 60, "it is dead")
+                                       and float(w.split()[-2]) > dead_s + 2], "it is dead")
             assert late[0].startswith(f"node {node.name}")
             assert made.owner(vip, at=made["a"]) is node and node.has(vip)
             made.thaw(node.data)
-            wait_until(lambda: not warnings(made["a"]), 20, "nothing to warn of")
+            wait_until(lambda: not warnings(made["a"]), "nothing to warn of")
             witness.assert_single()
 
 
@@ -97,7 +97,7 @@ def test_the_leadership_goes_to_a_node_once_its_disk_answers():
                 old.vipctl("vip", "add", made.vip4(number))
             made.thaw(heir.data)
             assert asked.code() == DONE, asked.text
-        wait_until(lambda: made.leader() is heir, 10, f"{heir.name} leads")
+        wait_until(lambda: made.leader() is heir, f"{heir.name} leads")
 
 
 def test_a_program_that_a_disk_keeps_does_not_keep_the_daemon():
@@ -117,7 +117,7 @@ def test_a_program_that_a_disk_keeps_does_not_keep_the_daemon():
         made.start().wait_formed()
         made.freeze(disk)
         node.vipctl("check", "add", "writes", "--exec", "writes", "--scope", "node", "--weight", "1")
-        wait_until(lambda: "the previous run has not finished yet" in node.log_text(), 30, "it hangs")
+        wait_until(lambda: "the previous run has not finished yet" in node.log_text(), "it hangs")
         assert node.terminate() == 0
 
 
@@ -154,12 +154,12 @@ def test_a_full_disk_is_named():
             while True:
                 file.write(bytes(1 << 12))
         words = "the disk is almost full: 0 MB are left"
-        wait_until(lambda: words in str(a.vipctl("status")["warnings"]), 30, "the others warn of it")
+        wait_until(lambda: words in str(a.vipctl("status")["warnings"]), "the others warn of it")
         assert words in full.vipctl_raw("doctor").stdout
         a.vipctl("vip", "add", *(made.vip4(number) for number in range(200)), "--nodes", "b", "--wait")
         assert full.running
         late.start()
-        wait_until(lambda: not late.running, 30, "it ends")
+        wait_until(lambda: not late.running, "it ends")
         assert "No space left on device" in late.log_text() and "Input/output error" not in late.log_text(), late.log_text()
 
         def larger():
@@ -170,9 +170,9 @@ def test_a_full_disk_is_named():
             return not full.running
 
         numbers = itertools.count()
-        wait_until(larger, 60, "the table needs more room than there is")
+        wait_until(larger, "the table needs more room than there is")
         ended = full.log_text()
         assert "No space left on device" in ended and "Input/output error" not in ended, ended[-500:]
         full.start()
-        wait_until(lambda: not full.running, 30, "it cannot start")
+        wait_until(lambda: not full.running, "it cannot start")
         assert "disk is full" in full.log_text()[len(ended):]

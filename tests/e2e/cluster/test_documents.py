@@ -17,7 +17,7 @@ def cluster():
     with Cluster(4, profile="wan") as cluster:  # a lease of 2.9 s, which a busy machine does not interrupt
         cluster["d"].extra["witness"] = "true"
         cluster.start().wait_formed()
-        wait_until(lambda: any(row["witness"] for row in cluster["a"].rows("node", "list")), 20, "d says what it is")
+        wait_until(lambda: any(row["witness"] for row in cluster["a"].rows("node", "list")), "d says what it is")
         yield cluster
 
 
@@ -78,7 +78,7 @@ def test_apply_diff_export(cluster, document):
     told = node.rows("history", "--vip", "front")
     assert told[0]["kind"] == "vip-add" and {row["subject"] for row in told} == {"web-v4", "front"}
     assert "VIP front (formerly web-v4): name changed" in node.vipctl_raw("events", "--vip", "front").stdout.replace("group, ", "")
-    wait_until(lambda: not any(other.has("fd77::50") for other in cluster), 10, "what is deleted is on no interface")
+    wait_until(lambda: not any(other.has("fd77::50") for other in cluster), "what is deleted is on no interface")
 
 
 def test_the_history_of_two_that_swap_names(cluster, document):
@@ -140,17 +140,17 @@ def test_failback(cluster, document):
     text = "settings: {{failback: {}}}\nvips:\n  back: {{address: 10.77.1.90/16, prefer: {{a: 100}}}}\n"
     node = cluster["b"]
     node.vipctl("apply", "-f", document(text.format("never")), "--force")
-    wait_until(lambda: (cluster.owner("back", at=node) or node).name == "a", 30, "where it is preferred")
+    wait_until(lambda: (cluster.owner("back", at=node) or node).name == "a", "where it is preferred")
     cluster["a"].kill()
-    wait_until(lambda: (cluster.vip("back", at=node) or {}).get("owner") in ("b", "c"), 30, "elsewhere")
+    wait_until(lambda: (cluster.vip("back", at=node) or {}).get("owner") in ("b", "c"), "elsewhere")
     cluster["a"].start()
-    wait_until(lambda: any(r["name"] == "a" and r["status"] == "up" for r in node.rows("node", "list")), 30, "a is back")
+    wait_until(lambda: any(r["name"] == "a" and r["status"] == "up" for r in node.rows("node", "list")), "a is back")
     assert node.vipctl("vip", "show", "back")["owner"] != "a"
     assert node.vipctl("diff", "-f", document(text.format("after 1s")))["changes"][0]["attributes"] == [
         {"key": "failback", "from": "never", "to": "after 1s"}
     ]
     node.vipctl("apply", "-f", document(text.format("after 1s")))
-    wait_until(lambda: (cluster.owner("back", at=node) or node).name == "a", 30, "back where it is preferred")
+    wait_until(lambda: (cluster.owner("back", at=node) or node).name == "a", "back where it is preferred")
     assert node.vipctl("vip", "show", "back")["reason"] == "prefer"
 
 
@@ -200,11 +200,11 @@ def test_checks_of_a_document(cluster, document):
         assert {"key": "require", "from": None, "to": "[web]"} in row["attributes"]
     node.vipctl("apply", "-f", document(CHECKED), "--force")
     assert sum(row["kind"] == "apply" for row in node.rows("history")) == entries + 1
-    wait_until(lambda: set(node.vipctl("check", "show", "web")["nodes"].values()) == {"fails"}, 20, "it fails everywhere")
-    wait_until(lambda: cluster.vip("checked")["state"] == "unheld", 20, "so nobody is given it")
+    wait_until(lambda: set(node.vipctl("check", "show", "web")["nodes"].values()) == {"fails"}, "it fails everywhere")
+    wait_until(lambda: cluster.vip("checked")["state"] == "unheld", "so nobody is given it")
     try:
         PASSES.touch()
-        wait_until(lambda: cluster.owner("checked"), 20, "it passes")
+        wait_until(lambda: cluster.owner("checked"), "it passes")
         # what is so already is so; a change by hand is a difference, and goes back with a rollback
         assert not node.vipctl("diff", "-f", document(CHECKED))["differs"]
         exported = node.vipctl_raw("export").stdout
@@ -247,12 +247,12 @@ def test_failback_of_its_own(cluster, document):
     names = ["eager", "lazy", "left", "right"]
     node.vipctl("apply", "-f", document(OWN), "--force")
     for name in names:
-        wait_until(lambda: (cluster.owner(name, at=node) or node).name == "a", 30, f"{name} is where it is preferred")
+        wait_until(lambda: (cluster.owner(name, at=node) or node).name == "a", f"{name} is where it is preferred")
     cluster["a"].kill()
     for name in names:
-        wait_until(lambda: (cluster.vip(name, at=node) or {}).get("owner") in ("b", "c"), 30, f"{name} is elsewhere")
+        wait_until(lambda: (cluster.vip(name, at=node) or {}).get("owner") in ("b", "c"), f"{name} is elsewhere")
     cluster["a"].start()
-    wait_until(lambda: (cluster.owner("eager", at=node) or node).name == "a", 30, "it is back")
+    wait_until(lambda: (cluster.owner("eager", at=node) or node).name == "a", "it is back")
     assert node.vipctl("vip", "show", "eager")["reason"] == "prefer"
     assert all(node.vipctl("vip", "show", name)["owner"] != "a" for name in names[1:])
     told = {name: node.vipctl("explain", "vip", name)["failback"] for name in names}
@@ -262,7 +262,7 @@ def test_failback_of_its_own(cluster, document):
     assert "Failback: never (the VIP's own setting)" in node.vipctl_raw("explain", "vip", "lazy").stdout
     assert "failback    never" in node.vipctl_raw("vip", "show", "lazy").stdout
     node.vipctl("vip", "set", "lazy", "--failback", "default", "--wait")
-    wait_until(lambda: (cluster.owner("lazy", at=node) or node).name == "a", 30, "it goes back, too")
+    wait_until(lambda: (cluster.owner("lazy", at=node) or node).name == "a", "it goes back, too")
     assert node.vipctl("diff", "-f", document(OWN))["changes"][0]["attributes"] == [
         {"key": "failback", "from": None, "to": "never"}
     ]
@@ -471,7 +471,7 @@ class Watch:
             ["ip", "netns", "exec", node.netns, "/usr/bin/python3", HARNESS / "netwatch.py"],
             stdin=subprocess.PIPE, stdout=self.out,
         )  # fmt: skip
-        wait_until(lambda: self.path.read_text().startswith("ready"), 20, "netwatch.py is ready")
+        wait_until(lambda: self.path.read_text().startswith("ready"), "netwatch.py is ready")
 
     def seen(self, address):
         return [m for m in map(json.loads, self.path.read_text().splitlines()[1:]) if m["address"] == address]
@@ -493,12 +493,12 @@ def changes_beside(cluster, document, watches, first):
         # it comes, goes, changes its name and its node; with another address each time, as the last one may not be released yet
         busy = f"  busy{turn}: {{address: 10.77.{2 + turn // 200}.{turn % 200 + 1}/16, nodes: [{'abc'[turn % 3]}], probe: false}}\n"
         path = document(f"vips:\n{CALM}{busy}")
-        wait_until(lambda: node.vipctl_raw("apply", "-f", path).returncode == DONE, 20, f"turn {turn}")
+        wait_until(lambda: node.vipctl_raw("apply", "-f", path).returncode == DONE, f"turn {turn}")
         assert node.vipctl("apply", "-f", path)["changed"] is False
     took = time.monotonic() - begun
     last = f"10.77.{2 + turn // 200}.{turn % 200 + 1}"
     cluster.wait_held(last)
-    wait_until(lambda: any(watch.seen(last) for watch in watches), 10, "the watches see at all")
+    wait_until(lambda: any(watch.seen(last) for watch in watches), "the watches see at all")
     seen = [m for address in ("10.77.1.80", "fd77::80") for m in watches[0].seen(address) if begun <= m["t"] <= begun + took]
     return took, seen, [m for watch in watches[1:] for address in ("10.77.1.80", "fd77::80") for m in watch.seen(address)]
 

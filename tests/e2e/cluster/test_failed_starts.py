@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster import CALM, FAILED, PATIENCE_S, wait_until
+from cluster import CALM, FAILED, wait_until
 from systemd_hosts import systemd_hosts
 
 
@@ -16,9 +16,9 @@ def assert_start_fails_for_good(host, status, words):
         return words in answer["error"]
 
     host.run("systemctl", "start", "vipd", check=False)
-    wait_until(lambda: host.systemctl("show", "-PActiveState", "vipd") == "failed", PATIENCE_S, "systemd gives up", every=0.1)
+    wait_until(lambda: host.systemctl("show", "-PActiveState", "vipd") == "failed", "systemd gives up", every=0.1)
     assert host.systemctl("show", "-PExecMainStatus", "vipd") == str(status)
-    wait_until(doctor_names_the_reason, PATIENCE_S, f"doctor says '{words}'", every=0.1)
+    wait_until(doctor_names_the_reason, f"doctor says '{words}'", every=0.1)
 
 
 @pytest.mark.weight(2)

@@ -13,7 +13,7 @@ def test_a_node_far_behind_gets_a_snapshot():
         leader = cluster.leader()
         away, other = [node for node in cluster if node is not leader]
         away.kill()
-        wait_until(lambda: cluster.owner(vip, at=other) not in (None, away), 15, "a life without it")
+        wait_until(lambda: cluster.owner(vip, at=other) not in (None, away), "a life without it")
         applied = column(away, "SELECT max(idx) FROM log")
         compact(other, leader, applied)
         away.start()

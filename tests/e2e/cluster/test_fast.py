@@ -22,12 +22,12 @@ def test_take_over(shape, say):
                 if victim_of == "both":
                     for vip in vips:
                         cluster.move(vip, leader)
-                wait_until(lambda: all(witness.answering(vip) and witness.of(vip).pings for vip in vips), 10, "both answer")
+                wait_until(lambda: all(witness.answering(vip) and witness.of(vip).pings for vip in vips), "both answer")
                 since = min(witness.of(vip).pings[-1][0] for vip in vips)
                 victim.kill()
                 for vip in vips:
                     cluster.wait_served(witness, vip, but=[victim.name])
-                    wait_until(lambda v=vip, n=since: witness.of(v).pings[-1][0] > n, 10, "the client has an answer, too")
+                    wait_until(lambda v=vip, n=since: witness.of(v).pings[-1][0] > n, "the client has an answer, too")
                 say(
                     f"{victim_of} killed: "
                     + ", ".join(f"{witness.of(v).ping_outage_ms(since=since):.0f} ms" for v in vips)
@@ -45,11 +45,11 @@ def test_the_network_of_the_cluster_alone_fails(say):
         cluster.add_vip(vip)
         with cluster.witness(vip) as witness:
             # by then, for 120 ms of a machine that stands still are enough for a move
-            owner = wait_until(lambda: next((n for n in cluster if witness.answering(vip) == [n.name]), None), 10, "an answer")
+            owner = wait_until(lambda: next((n for n in cluster if witness.answering(vip) == [n.name]), None), "an answer")
             owner.link("down", "eth1")
             cluster.wait_served(witness, vip, but=[owner.name])
-            wait_until(lambda: not owner.has(vip), 5, "the address is gone")
-            wait_until(lambda n=len(witness.of(vip).pings): len(witness.of(vip).pings) > n + 1, 10, "the client has answers, too")
+            wait_until(lambda: not owner.has(vip), "the address is gone")
+            wait_until(lambda n=len(witness.of(vip).pings): len(witness.of(vip).pings) > n + 1, "the client has answers, too")
             say(f"outage {witness.of(vip).ping_outage_ms():.0f} ms")
             owner.link("up", "eth1")
             cluster.wait_formed()

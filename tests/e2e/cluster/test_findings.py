@@ -37,11 +37,11 @@ def test_seed_7_round_16_one_transfer_is_one():
         cluster.start().wait_formed()
         for _ in range(4):
             leader = cluster.leader()
-            wait_until(lambda n=leader: "this node is now the leader" in n.log_text(), 10, "its log says so")
+            wait_until(lambda n=leader: "this node is now the leader" in n.log_text(), "its log says so")
             before = elections(cluster)
             follower = next(node for node in cluster if node is not leader)
             follower.vipctl("leader", "transfer")
-            wait_until(lambda n=before, l=leader: elections(cluster) > n and cluster.leader() is not l, 10, "another leader")
+            wait_until(lambda n=before, l=leader: elections(cluster) > n and cluster.leader() is not l, "another leader")
             cluster.wait_formed()
             assert len(elections(cluster) - before) == 1
 
@@ -53,10 +53,10 @@ def test_seed_9_round_55_no_quorum_means_undone(cluster):
         leader = cluster.leader()
         node = next(node for node in cluster if node is not leader)
         cluster.isolate(node.name)
-        wait_until(lambda n=node: "no quorum" in n.vipctl_raw("status").stdout or not n.vipctl("status")["quorum"], 10, "alone")
+        wait_until(lambda n=node: "no quorum" in n.vipctl_raw("status").stdout or not n.vipctl("status")["quorum"], "alone")
         start = time.monotonic()
         asked = begin(node, "vip", "add", cluster.vip4(number), "--timeout", "2s")
-        wait_until(lambda t=start + 2 - left_s: time.monotonic() >= t, 5)
+        wait_until(lambda t=start + 2 - left_s: time.monotonic() >= t)
         cluster.heal()
         codes.append(asked.wait(PATIENCE_S))
         cluster.wait_formed()
@@ -73,10 +73,10 @@ def refused_from_the_old_table(cluster, cut, back):
         vip, leader = cluster.vip4(number), cluster.leader()
         others = [node for node in cluster if node is not leader]
         cut(leader)
-        wait_until(lambda o=others[0], l=leader: cluster.leader(at=o) is not l, 15, "a new leader")
+        wait_until(lambda o=others[0], l=leader: cluster.leader(at=o) is not l, "a new leader")
         others[0].vipctl("vip", "add", vip)
         waiting = begin(leader, "vip", "del", vip.split("/")[0], "--timeout", f"{PATIENCE_S // 2}s")
-        wait_until(lambda p=waiting: pathlib.Path(f"/proc/{p.pid}/stat").read_text().split()[2] in "SZ", 5, "it waits")
+        wait_until(lambda p=waiting: pathlib.Path(f"/proc/{p.pid}/stat").read_text().split()[2] in "SZ", "it waits")
         back(leader)
         code = waiting.wait(PATIENCE_S)
         assert code == DONE, f"{code}, try {number}"
@@ -125,7 +125,7 @@ def test_seed_26_round_49_a_node_that_ends_takes_nothing_up():
         with cluster.witness(*vips) as witness:
             many = [cluster.vip4(number) for number in range(250, 1250)]
             bulks = itertools.cycle((["add", *many, "--disabled"], ["del", *many]))
-            wait_until(lambda: other.vipctl_raw("vip", *next(bulks)) and not small.running, 60, "the full disk ends the node")
+            wait_until(lambda: other.vipctl_raw("vip", *next(bulks)) and not small.running, "the full disk ends the node")
             assert not small.addresses() & bare
             cluster.wait_held(*vips, but=[small.name])
             witness.assert_single()
@@ -146,7 +146,7 @@ def asked_of_a_leader_that_dies(cluster, first, *doomed):
     before = waits_in(leader, asked)
     many = [cluster.vip4(first + number) for number in range(100)]
     waiting = begin(asked, "vip", "add", *many, "--disabled", "--timeout", "20s" if len(doomed) == 1 else "5s")
-    wait_until(lambda: waits_in(leader, asked) > before + 1000, 5, "the request is with the leader")
+    wait_until(lambda: waits_in(leader, asked) > before + 1000, "the request is with the leader")
     for who in doomed:  # none of them may help to elect a leader while another one is still exiting
         who(leader, third).stop()
     for who in doomed:

@@ -54,6 +54,6 @@ def test_nodes_keep_their_vips_after_a_clean_shutdown_of_all():
             assert node.process.wait(PATIENCE_S) == 0
         cluster.start().wait_formed()
         cluster.wait_held(*vips)
-        wait_until(lambda: all(row["status"] == "up" for row in cluster.any().rows("node", "list")), 20, "nobody leaves")
+        wait_until(lambda: all(row["status"] == "up" for row in cluster.any().rows("node", "list")), "nobody leaves")
         for node in cluster:
             assert "reason=drain" not in node.log_text().rpartition("--- start")[2]

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, wait_until
+from cluster import CALM, wait_until
 from hook_scripts import events, notes, script, wait_events, with_hooks
 
 TAKE_AND_RELEASE = "after-take=note,after-release=note"
@@ -37,7 +37,7 @@ def has_stored_release(node, name):
 def crash_owner(cluster, name):
     """Kills the daemon of node a after it has taken the VIP, and waits until another node holds the VIP."""
     wait_events(cluster, "a", name, ["after-take"])
-    wait_until(lambda: has_stored_release(cluster["a"], name), PATIENCE_S, "the take is on the disk")
+    wait_until(lambda: has_stored_release(cluster["a"], name), "the take is on the disk")
     cluster["a"].kill()
     cluster.wait_held(name, but=["a"])
 
@@ -51,7 +51,7 @@ def test_a_crashed_daemon_runs_after_release_at_its_next_start_and_only_then(clu
     assert release["here"] == 0
     assert release["json"]["reason"] == "again"
     assert (release["json"]["address"], release["json"]["length"], release["json"]["dev"]) == ("10.77.1.1", 16, "eth0")
-    wait_until(lambda: not has_stored_release(cluster["a"], "crashed"), PATIENCE_S, "the record is deleted")
+    wait_until(lambda: not has_stored_release(cluster["a"], "crashed"), "the record is deleted")
 
 
 def test_after_release_runs_without_a_majority_and_for_a_deleted_vip(cluster):
@@ -72,7 +72,7 @@ def test_an_orderly_stop_leaves_no_release_to_run_again(cluster):
     wait_events(cluster, "a", "stopped", ["after-take"])
     cluster["a"].terminate()
     cluster["a"].start()
-    wait_until(lambda: events(cluster, "a", "stopped")[-1] == "after-take", PATIENCE_S, "a has taken the VIP again")
+    wait_until(lambda: events(cluster, "a", "stopped")[-1] == "after-take", "a has taken the VIP again")
     assert events(cluster, "a", "stopped") == ["after-take", "after-release", "after-take"]
 
 
@@ -84,7 +84,7 @@ def test_a_release_hook_that_a_stop_cuts_short_runs_at_the_next_start(cluster):
     cluster["a"].terminate()
     ready.touch()
     cluster["a"].start()
-    wait_until(lambda: "after-release" in events(cluster, "a", "cut"), PATIENCE_S, "the hook runs")
+    wait_until(lambda: "after-release" in events(cluster, "a", "cut"), "the hook runs")
 
 
 def test_before_release_may_take_longer_than_a_lease(cluster):
@@ -100,7 +100,7 @@ def test_before_release_may_take_longer_than_a_lease(cluster):
         while time.monotonic() < until:
             assert cluster["a"].has(address)
             time.sleep(0.1)
-        wait_until(lambda: witness.answering(address) == ["a"], PATIENCE_S, "a still answers")
+        wait_until(lambda: witness.answering(address) == ["a"], "a still answers")
         assert not cluster["b"].has(address)
         go_on.touch()
         assert cluster.wait_served(witness, address, but=["a"]).name == "b"

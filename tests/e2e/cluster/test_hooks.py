@@ -5,7 +5,7 @@ import os
 import pytest
 
 from cluster import CALM, FAILED, wait_until
-from hook_scripts import SOON, events, notes, script, wait_events, with_hooks
+from hook_scripts import events, notes, script, wait_events, with_hooks
 
 BURST = 400
 
@@ -61,7 +61,7 @@ def test_a_crash_has_no_before_release(clean):
     clean.wait_held("two")
     wait_events(clean, "a", "two", ["before-take", "after-take"])
     clean["a"].kill()
-    owner = clean.wait_held("two", but=["a"], timeout=SOON)[0].name
+    owner = clean.wait_held("two", but=["a"])[0].name
     wait_events(clean, owner, "two", ["before-take", "after-take"])
     taken = notes(clean, owner, "two")[1]["json"]
     assert taken["reason"] == "crash" and taken["from"] == "a"
@@ -101,14 +101,14 @@ def test_those_that_go_wrong_hold_up_nothing(clean, say):
         shown = lambda: clean["b"].vipctl_raw("vip", "show", "four").stdout  # noqa: E731
         wanted = "timed out and was killed: about to hang" if why is None else why or "done in"
         told = lambda: "".join(shown().partition(f"after-take: {program}")[2].splitlines()[:1])  # noqa: E731
-        wait_until(lambda: wanted in told(), SOON, f"{program}: {wanted}", every=0.1)
+        wait_until(lambda: wanted in told(), f"{program}: {wanted}", every=0.1)
         if why != "":
             rows = [row for row in clean["b"].vipctl("doctor", code=FAILED)["rows"] if row["check"] == "hooks" and not row["ok"]]
             assert rows, program
         node.vipctl("vip", "del", "four", "--wait")
     assert since(clean) == before  # nobody was fenced
     for pid in (clean.notes / "forked").read_text().split():
-        wait_until(lambda p=pid: not os.path.exists(f"/proc/{p}"), SOON, "what a hook left behind is gone")
+        wait_until(lambda p=pid: not os.path.exists(f"/proc/{p}"), "what a hook left behind is gone")
 
 
 def test_before_take_is_waited_for_beside_the_release(clean):
@@ -131,7 +131,7 @@ def test_a_slow_before_take_hides_nothing(clean):
     node.vipctl("vip", "add", clean.vip4(10), "--name", "quick", "--nodes", "a", "--wait")
     for name in "abc":
         wait_until(lambda n=name: {row["name"]: row["state"] for row in clean[n].rows("vip", "list")} == {"slow": "moving", "quick": "held"},
-                   SOON, f"{name} knows which of the two is held")  # fmt: skip
+                   f"{name} knows which of the two is held")  # fmt: skip
     assert since(clean) == before  # nobody was fenced
 
 
@@ -145,7 +145,7 @@ def test_others_do_not_pay_for_a_slow_before_release(clean, say):
         clean.any().vipctl("drain", "a", "--wait")
         assert "a" not in [node.name for node in clean.wait_held(*vips)]
         for address in vips.values():
-            wait_until(lambda a=address: witness.answering(a), SOON, f"{address} answers")
+            wait_until(lambda a=address: witness.answering(a), f"{address} answers")
         outages = {name: witness.of(address).outage_ms() for name, address in vips.items()}
     clean.any().vipctl("undrain", "a", "--wait")
     say(f"outages beside a hook of a second: {outages}")
@@ -196,7 +196,7 @@ def test_a_burst_is_bounded(say):
             most = max(most, children())
             return done() == BURST
 
-        wait_until(all_done, 120, "all hooks", every=0.005)
+        wait_until(all_done, "all hooks", every=0.005)
         assert 1 < most <= 16 + 1  # one looks whether the program can be run, for doctor
         assert since(cluster) == before
         late = [line for line in node.log_text().splitlines() if "late_ms=" in line]

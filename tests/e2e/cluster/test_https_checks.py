@@ -14,7 +14,6 @@ from witness import spawn
 
 SERVER = HARNESS / "backends.py"
 BACKEND = "10.77.0.201"
-WAIT_S = 30
 QUICK = ["--every", "2s", "--time", "2s", "--fall", "1", "--rise", "1"]
 
 
@@ -52,7 +51,7 @@ def wait_for_last_run(node, name, words):
     def has_said():
         return any(line.startswith("here") and words in line for line in node.vipctl_raw("check", "show", name).stdout.splitlines())
 
-    wait_until(has_said, WAIT_S, f"check {name} says {words}", every=0.1)
+    wait_until(has_said, f"check {name} says {words}", every=0.1)
 
 
 @pytest.mark.parametrize(("options", "words"), [
@@ -216,7 +215,7 @@ def test_backend_is_checked_by_https(cluster, mode, tmp_path):
             (backend,) = node.vipctl("service", "show", "api")["backends"]
             return backend["state"] == state and words in (backend["why"] or "")
 
-        wait_until(is_so, WAIT_S, f"the backend is {state}: {words}", every=0.1)
+        wait_until(is_so, f"the backend is {state}: {words}", every=0.1)
 
     node.vipctl("service", "add", "api", "--vip", "web", "--port", "8443", "--to", BACKEND, "--mode", mode,
                 "--https", "/", "--ca", "ours.pem", *QUICK)  # fmt: skip

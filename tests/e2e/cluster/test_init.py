@@ -61,7 +61,7 @@ def test_init_invite_and_join_make_a_cluster(say):
         doctor = c.vipctl_raw("doctor")
         if doctor.returncode != DONE:  # It must pass immediately after the join, unless a stall of the machine has cost a lease.
             assert any("lease-lost" in log.read_text() for log in hosts.folder.rglob("*.log")), doctor.stdout
-            wait_until(lambda: all(row["status"] == "up" for row in b.rows("node", "list")), 30, "every node is up again")
+            wait_until(lambda: all(row["status"] == "up" for row in b.rows("node", "list")), "every node is up again")
         assert [row["role"] for row in b.rows("node", "list")] == ["voter"] * 3
         b.vipctl("vip", "add", hosts.vip4(0), "--wait")
         say("three commands, three voters, a VIP")
@@ -80,7 +80,7 @@ def test_init_invite_and_join_make_a_cluster(say):
 
         hosts.isolate("d")
         with subprocess.Popen(build_setup_command(d, "join", token), stderr=subprocess.PIPE, text=True) as late:
-            wait_until(lambda: appears_in_process_list(f"--join\0{d.name}"), 10, "vipd asks")
+            wait_until(lambda: appears_in_process_list(f"--join\0{d.name}"), "vipd asks")
             assert not appears_in_process_list(token)
             refusal = late.communicate()[1]
         assert late.returncode == FAILED and "no answer" in refusal and "firewall" in refusal
@@ -100,7 +100,7 @@ def test_init_invite_and_join_make_a_cluster(say):
         assert f"-c {d.config}" in done.stdout and "witness: true" in d.config.read_text()
         assert {row["name"]: row["status"] for row in a.rows("node", "list")}["d"] == "down"
         d.start()
-        wait_until(lambda: {row["name"]: row["status"] for row in a.rows("node", "list")}["d"] == "up", 30, "d is up")
+        wait_until(lambda: {row["name"]: row["status"] for row in a.rows("node", "list")}["d"] == "up", "d is up")
         say("with the start by hand, and the invitation of another member")
 
         assert not any(token in path.read_text(errors="replace") for path in hosts.folder.rglob("*.log"))

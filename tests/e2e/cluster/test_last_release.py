@@ -28,9 +28,9 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
                 a.vipctl("leader", "transfer", leader, "--wait")
             for node in (b, a, b):
                 cluster.move(vip, node)
-                wait_until(lambda: witness.answering(vip) == [node.name], 10, f"{node.name} answers")
+                wait_until(lambda: witness.answering(vip) == [node.name], f"{node.name} answers")
             b.kill()
-            wait_until(lambda: witness.answering(vip) in (["a"], ["c"]), 10, "another node answers")
+            wait_until(lambda: witness.answering(vip) in (["a"], ["c"]), "another node answers")
             b.start()
             cluster.wait_formed()
             finish_upgrade(c)

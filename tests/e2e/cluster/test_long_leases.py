@@ -2,8 +2,6 @@
 
 from cluster import CALM, FAILED, UNSAFE, Cluster, wait_until
 
-WAIT_S = 30
-
 
 def get_status_text(node):
     return " ".join(node.vipctl_raw("status").stdout.split())
@@ -27,7 +25,7 @@ def lose_one_voter(cluster, long_lease):
     cluster.add_vip(vip)
     cluster.move(vip, a)
     power_off(c)
-    wait_until(lambda: a.vipctl("status")["long_leases"], WAIT_S, "a has a long lease", every=0.1)
+    wait_until(lambda: a.vipctl("status")["long_leases"], "a has a long lease", every=0.1)
     return vip
 
 
@@ -38,8 +36,8 @@ def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
         with cluster.witness(vip) as witness:
             cluster.wait_served(witness, vip)
             power_off(b)
-            wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), WAIT_S, "a says so", every=0.1)
-            wait_until(lambda: witness.answering(vip) == ["a"], WAIT_S, "a answers")
+            wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), "a says so", every=0.1)
+            wait_until(lambda: witness.answering(vip) == ["a"], "a answers")
             power_on(b)
             cluster.wait_formed()
             witness.assert_single()
@@ -51,7 +49,7 @@ def test_a_long_lease_ends():
         a, b, _ = cluster
         vip = lose_one_voter(cluster, "4s")
         power_off(b)
-        wait_until(lambda: not a.has(vip), WAIT_S, "a releases the VIP")
+        wait_until(lambda: not a.has(vip), "a releases the VIP")
 
 
 def test_failover_is_fast_again_when_the_voter_is_back():
@@ -60,7 +58,7 @@ def test_failover_is_fast_again_when_the_voter_is_back():
         vip = lose_one_voter(cluster, "3m")
         power_on(c)
         cluster.wait_formed()
-        wait_until(lambda: not a.vipctl("status")["long_leases"], WAIT_S, "the long leases are withdrawn", every=0.1)
+        wait_until(lambda: not a.vipctl("status")["long_leases"], "the long leases are withdrawn", every=0.1)
         power_off(a)
         cluster.wait_held(vip, but=["a"])
 
@@ -72,8 +70,8 @@ def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
         with cluster.witness(vip) as witness:
             cluster.isolate("a")
             power_on(c)
-            wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, WAIT_S, "b names the way out", every=0.1)
-            wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), WAIT_S, "a has no quorum", every=0.1)
+            wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, "b names the way out", every=0.1)
+            wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), "a has no quorum", every=0.1)
             assert not b.has(vip) and not c.has(vip) and a.has(vip)
             (problem,) = [row for row in b.vipctl("doctor", code=FAILED)["rows"] if row["cause"] == "long-lease-wait"]
             assert not problem["ok"] and problem["vip"] == cluster.vip(vip, at=b)["name"]

@@ -26,7 +26,7 @@ def wait_for_advice(node, command):
     def list_commands():
         return [problem.get("command", "").split("  #")[0] for problem in node.vipctl("status")["problems"]]
 
-    wait_until(lambda: command in list_commands(), WAIT_S, f"status advises {command}", every=0.1)
+    wait_until(lambda: command in list_commands(), f"status advises {command}", every=0.1)
 
 
 def get_addresses(node):
@@ -55,7 +55,7 @@ def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
         a, b, c = cluster.start().wait_formed()
         vip, lost = cluster.vip4(0), cluster.vip4(1)
         cluster.add_vip(vip, "--prefer", "b")
-        wait_until(lambda: b.has(vip), WAIT_S, "b has stored the VIP")
+        wait_until(lambda: b.has(vip), "b has stored the VIP")
         power_off(b, vip)
         cluster.wait_formed().add_vip(lost)
         for node in (a, c):
@@ -77,7 +77,7 @@ def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
                 cluster.wait_formed()
                 (saved,) = node.data.glob("superseded-*.yaml")
                 assert lost in saved.read_text() and get_addresses(node) == {vip}
-                wait_until(lambda: f"fsync by worker: {saved.resolve()}" in node.log_text(), WAIT_S, "a worker syncs the file")
+                wait_until(lambda: f"fsync by worker: {saved.resolve()}" in node.log_text(), "a worker syncs the file")
             witness.assert_never_on_two()
 
 
@@ -115,7 +115,7 @@ def test_a_takeover_by_hand_wins_against_an_arbiters():
         pair.add_vip(vip)
         pair.move(vip, b)
         power_off(b, vip)
-        wait_until(lambda: a.has(vip), WAIT_S, "a takes over")
+        wait_until(lambda: a.has(vip), "a takes over")
         power_off(a, vip)
         pair.power_on(b)
         wait_for_advice(b, "vipctl takeover a")
@@ -139,10 +139,10 @@ def test_a_node_that_boots_without_a_quorum_sends_a_critical_notification():
         pair.power_off(a)
         b.kill()
         b.start()
-        (message,) = wait_until(read_messages, 2 * WAIT_S, "b sends a message", every=0.2)
+        (message,) = wait_until(read_messages, "b sends a message", every=0.2)
         assert (message["severity"], message["status"]) == ("critical", "firing") and "vipctl takeover a" in message["text"]
         b.vipctl("takeover", "a")
-        wait_until(lambda: [each["status"] for each in read_messages()] == ["firing", "resolved"], WAIT_S, "b reports the end")
+        wait_until(lambda: [each["status"] for each in read_messages()] == ["firing", "resolved"], "b reports the end")
 
 
 @pytest.mark.parametrize("keeps_running", [False, pytest.param(True, marks=pytest.mark.release)])
@@ -155,12 +155,12 @@ def test_a_node_that_missed_its_demotion_advises_a_takeover_and_notifies(keeps_r
         vip = cluster.vip4(0)
         read_known = add_receiver(cluster, a, "known")
         cluster.add_vip(vip, "--prefer", "a")
-        wait_until(lambda: a.has(vip), WAIT_S, "a has stored the VIP")
+        wait_until(lambda: a.has(vip), "a has stored the VIP")
         if keeps_running:
             cluster.isolate("a")
         else:
             power_off(a, vip)
-        cluster.wait_held(vip, but=["a"], timeout=2 * WAIT_S)
+        cluster.wait_held(vip, but=["a"])
         read_unknown = add_receiver(cluster, b, "unknown")
         assert c.terminate() == 0  # This makes b the only voter.
         power_off(b, vip)
@@ -170,9 +170,9 @@ def test_a_node_that_missed_its_demotion_advises_a_takeover_and_notifies(keeps_r
             Pair.power_on(a)
         c.start()
 
-        wait_until(lambda: read_known() and read_unknown(), 2 * WAIT_S, "both receivers are alerted", every=0.2)
+        wait_until(lambda: read_known() and read_unknown(), "both receivers are alerted", every=0.2)
         assert len(read_known()) == 1
         wait_for_advice(a, "vipctl takeover b")
         assert get_addresses(a) == {vip}
         a.vipctl("takeover", "b", "--timeout", "30s")
-        cluster.wait_held(vip, but=["b"], timeout=WAIT_S)
+        cluster.wait_held(vip, but=["b"])

@@ -34,7 +34,7 @@ def test_a_rolling_restart(scene, desk, say):
             assert f"{name} is running the maintenance command" in asked.vipctl_raw("status").stdout
             node.restart()
             desk.let_go(name)
-            wait_until(lambda n=name: not (desk.folder / f"asks.{n}").exists() and n in desk.ran, 30, f"{name} left")
+            wait_until(lambda n=name: not (desk.folder / f"asks.{n}").exists() and n in desk.ran, f"{name} left")
         assert run.code() == DONE, run.text
     assert desk.ran[-1] == first.name
     for name in desk.ran:
@@ -122,7 +122,7 @@ def test_ctrl_c_pauses(scene, desk):
     node = scene.cluster.leader()
     with vipctl(node, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
-        wait_until(lambda: f"{name}: command started" in run.text, 30, "vipctl follows the maintenance")
+        wait_until(lambda: f"{name}: command started" in run.text, "vipctl follows the maintenance")
         run.process.send_signal(signal.SIGINT)
         assert run.code() == FAILED
     assert f"the command on {name} keeps running" in run.text and "vipctl maintenance resume" in run.text
@@ -137,7 +137,7 @@ def test_ctrl_c_pauses(scene, desk):
     with vipctl(other(scene, node.name), "maintenance", "resume") as run:
         for _ in range(2):
             desk.let_go(desk.asks())
-            wait_until(lambda: not list(desk.folder.glob("go.*")), 30, "it goes on")
+            wait_until(lambda: not list(desk.folder.glob("go.*")), "it goes on")
         assert run.code() == DONE, run.text
 
 
@@ -148,7 +148,7 @@ def test_ctrl_c_without_a_leader(scene, desk):
         name = desk.asks()
         for one in others:
             one.stop()
-        wait_until(lambda: node.vipctl_raw("leader").returncode == NO_QUORUM, 30, "no leader")
+        wait_until(lambda: node.vipctl_raw("leader").returncode == NO_QUORUM, "no leader")
         run.process.send_signal(signal.SIGINT)
         assert run.code() == NO_QUORUM and "pause as soon as the cluster responds" in run.text, run.text
         desk.let_go(name)
@@ -156,7 +156,7 @@ def test_ctrl_c_without_a_leader(scene, desk):
             one.cont()
         row = wait_state(node, "paused")
         assert row["held"], row
-    wait_until(lambda: states(show(node))[name] == "done", 60, "the node whose command had begun is in service")
+    wait_until(lambda: states(show(node))[name] == "done", "the node whose command had begun is in service")
     assert desk.ran == [name]
 
 
@@ -207,7 +207,7 @@ def test_other_clusters():
         cluster["c"].extra = {"witness": "true"}
         cluster.start()
         a = cluster["a"]
-        wait_until(lambda: [row["status"] for row in a.rows("node", "list")] == ["up"] * 3, 60, "three nodes up")
+        wait_until(lambda: [row["status"] for row in a.rows("node", "list")] == ["up"] * 3, "three nodes up")
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
         done = a.vipctl_raw("maintenance", "run", *SETTLE, "--", "true")
@@ -287,11 +287,11 @@ def test_in_the_background(scene, desk):
     assert begun.returncode == DONE and "in the background" in begun.stdout
     first = desk.asks()
     with vipctl(other(scene, first), "maintenance", "status", "--watch") as watch:
-        wait_until(lambda: watch.text, 30, "vipctl follows the maintenance")
+        wait_until(lambda: watch.text, "vipctl follows the maintenance")
         explained = node.vipctl_raw("explain", "node", first).stdout
         assert "it is under maintenance; see vipctl maintenance status" in explained
         desk.let_go(first)
-        wait_until(lambda: first in desk.ran, 30, f"{first} left")
+        wait_until(lambda: first in desk.ran, f"{first} left")
         desk.let_go(desk.asks())
         assert watch.code() == DONE
         assert f"{first}: command finished" in watch.text and "done: 2 nodes in" in watch.text

@@ -60,7 +60,7 @@ def proxies(site):
             stack.callback(process.wait)
             stack.callback(process.kill)
             processes[node.name] = process
-        wait_until(lambda: all(is_served(site, node.ip4) for node in site), 30, "HAProxy answers on every node")
+        wait_until(lambda: all(is_served(site, node.ip4) for node in site), "HAProxy answers on every node")
         yield processes
 
 
@@ -68,7 +68,7 @@ def add_passing_check(cluster, *options):
     """Adds a check, and waits until it passes on all nodes."""
     node = cluster.any()
     node.vipctl("check", "add", "site", "--scope", "node", *options)
-    wait_until(lambda: set(node.vipctl("check", "show", "site")["nodes"].values()) == {"passes"}, 30, "the check passes everywhere")
+    wait_until(lambda: set(node.vipctl("check", "show", "site")["nodes"].values()) == {"passes"}, "the check passes everywhere")
 
 
 def wait_for_cause(node, name, cause):
@@ -80,7 +80,7 @@ def wait_for_cause(node, name, cause):
         assert states(row)[name] not in ("done", "failed"), row
         return row.get("waits_cause") == cause
 
-    wait_until(has_cause, 30, f"the maintenance waits with the cause {cause}", every=0.1)
+    wait_until(has_cause, f"the maintenance waits with the cause {cause}", every=0.1)
 
 
 @pytest.mark.parametrize("options", [(), ("--every", "1h")], ids=["default", "hourly"])
@@ -93,7 +93,7 @@ def test_command_that_breaks_haproxy_stops_at_the_first_node(site, proxies, desk
         proxies[name].kill()
         proxies[name].wait()
         desk.let_go(name)
-        wait_until(lambda: states(show(leader))[name] in ("done", "failed"), 30, "the node's turn ends", every=0.1)
+        wait_until(lambda: states(show(leader))[name] in ("done", "failed"), "the node's turn ends", every=0.1)
         assert sorted(states(show(leader)).values()) == ["failed", "waiting", "waiting"]
         assert maintenance.code() == FAILED
     assert show(leader)["cause"] == "return-failed"
@@ -110,14 +110,14 @@ def test_node_with_the_last_working_backend_counts_against_redundancy(site, prox
     add_service_on_nodes(site)
     node = site.any()
     node.vipctl("service", "set", "site", "--every", "200ms", "--time", "200ms")
-    wait_until(lambda: node.vipctl("status")["survives"], PATIENCE_S, "any one node can fail")
+    wait_until(lambda: node.vipctl("status")["survives"], "any one node can fail")
     for name in "ac":
         proxies[name].kill()
 
     def list_losses():
         return [(row["node"], row.get("service")) for row in node.vipctl("status")["losses"]]
 
-    wait_until(lambda: list_losses() == [("b", "site")], PATIENCE_S, "the service depends on b")
+    wait_until(lambda: list_losses() == [("b", "site")], "the service depends on b")
 
     def predict(failed):
         return node.vipctl("plan", "--fail", failed)["services"][0]["text"]
@@ -140,7 +140,7 @@ def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, 
         def is_backend_down():
             return "down" in [row["state"] for row in leader.vipctl("service", "show", "site")["backends"]]
 
-        wait_until(is_backend_down, PATIENCE_S, "the backend has failed its check")
+        wait_until(is_backend_down, "the backend has failed its check")
         wait_for_cause(leader, name, "backend-pending")
         leader.vipctl("maintenance", "abort")
 
@@ -194,7 +194,7 @@ def test_run_that_began_before_the_end_of_the_command_is_no_evidence(site, desk)
         name = desk.asks()
         folder = site[name].folder
         (folder / "hold").touch()
-        wait_until((folder / "held").exists, 30, "a successful run is in progress")
+        wait_until((folder / "held").exists, "a successful run is in progress")
         (folder / "broken").touch()
         desk.let_go(name)
         wait_for_cause(leader, name, "check-pending")
@@ -211,7 +211,7 @@ def test_reboot_option_needs_a_new_boot_id(site, desk):
         desk.asks()
         node.terminate()
         start_on_same_boot(node)
-        wait_until(lambda: node.rows("node", "list") and status_of(node, node.name) == "drained", 30, "the daemon is back")
+        wait_until(lambda: node.rows("node", "list") and status_of(node, node.name) == "drained", "the daemon is back")
         desk.let_go(node.name, 255)
         wait_for_cause(leader, node.name, "not-rebooted")
         node.kill()

@@ -31,7 +31,7 @@ def test_failed_command_stops_the_maintenance_until_it_is_resumed(scene, desk):
     with vipctl(other(scene, name), "maintenance", "resume", "--done") as run:
         for _ in range(2):
             desk.let_go(desk.asks())
-            wait_until(lambda: not list(desk.folder.glob("go.*")), 30, "it goes on")
+            wait_until(lambda: not list(desk.folder.glob("go.*")), "it goes on")
         assert run.code() == DONE, run.text
     assert len(desk.ran) == 3
     assert set(states(show(node)).values()) == {"done"}
@@ -64,12 +64,12 @@ def test_node_that_does_not_return_stops_the_maintenance(scene, desk):
     scene.cluster.wait_held(*scene.vips)
     node.start()
     # On a busy machine, the restart alone may take the whole return timeout of four seconds.
-    wait_until(lambda: status_of(leader, name) == "drained", 30, "it is back")
+    wait_until(lambda: status_of(leader, name) == "drained", "it is back")
     # The resumed maintenance waits for the node again, but does not repeat its command.
     with vipctl(leader, "maintenance", "resume") as run:
         for _ in range(2):
             desk.let_go(desk.asks())
-            wait_until(lambda: not list(desk.folder.glob("go.*")), 30, "it goes on")
+            wait_until(lambda: not list(desk.folder.glob("go.*")), "it goes on")
         assert run.code() == DONE, run.text
     assert sorted(desk.ran) == ["a", "b", "c"]
 
@@ -82,7 +82,7 @@ def test_restart_option_waits_for_the_daemon_to_restart(scene, desk):
     with vipctl(leader, "maintenance", "run", *SETTLE, "--restart", "--nodes", name, "--", desk.command) as run:
         desk.asks()
         desk.let_go(name, 255)
-        waited = wait_until(lambda: show(leader).get("waits_cause"), 30, "it is waited for")
+        waited = wait_until(lambda: show(leader).get("waits_cause"), "it is waited for")
         assert waited == "not-restarted"
         assert status_of(leader, name) == "drained"
         scene.cluster[name].restart("kill")
@@ -103,7 +103,7 @@ def test_maintenance_continues_when_the_foreground_vipctl_is_killed(scene, desk)
         run.process.wait()
         for _ in range(3):
             desk.let_go(name)
-            wait_until(lambda n=name: n in desk.ran, 30, f"{name} left")
+            wait_until(lambda n=name: n in desk.ran, f"{name} left")
             name = desk.asks() if len(desk.ran) < 3 else None
         row = wait_state(node, "done")
     assert set(states(row).values()) == {"done"}
@@ -122,14 +122,14 @@ def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
         assert run.code() == FAILED
         assert "vipctl maintenance resume --retry" in run.text
     desk.let_go(name)  # The orphaned command exits, but no process reports that to the cluster.
-    wait_until(lambda: name in desk.ran, 30, "the orphan ends")
+    wait_until(lambda: name in desk.ran, "the orphan ends")
     at = other(scene, leader.name)
     refused = at.vipctl("maintenance", "resume", code=UNSAFE)
     assert refused["cause"] == "command-result-unknown" and "--retry" in refused["hint"]
     with vipctl(at, "maintenance", "resume", "--retry") as run:
         for _ in range(3):
             desk.let_go(desk.asks())
-            wait_until(lambda: not list(desk.folder.glob("go.*")), 30, "it goes on")
+            wait_until(lambda: not list(desk.folder.glob("go.*")), "it goes on")
         assert run.code() == DONE, run.text
     assert sorted(desk.ran) == sorted(["a", "b", "c", name])
 
@@ -142,12 +142,12 @@ def test_node_is_undrained_without_vipctl_once_its_command_has_ended(scene, desk
         name = desk.asks()
         runner = run.wait_runner_pid()
         desk.let_go(name)
-        wait_until(lambda: show(leader).get("step") == "returning", 30, "its command has ended")
+        wait_until(lambda: show(leader).get("step") == "returning", "its command has ended")
         os.kill(runner, signal.SIGKILL)
         run.process.kill()
         run.process.wait()
-        wait_until(lambda: states(show(leader))[name] == "done", 30, f"{name} is done")
-        wait_until(lambda: status_of(leader, name) == "up", 30, f"{name} is up")
+        wait_until(lambda: states(show(leader))[name] == "done", f"{name} is done")
+        wait_until(lambda: status_of(leader, name) == "up", f"{name} is up")
     leader.vipctl("maintenance", "abort")
 
 
@@ -157,7 +157,7 @@ def test_maintenance_survives_the_death_of_the_leader(scene, desk):
     with vipctl(at, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
         leader.kill()
-        wait_until(lambda: scene.cluster.leader(at=at) is not leader, 30, "a new leader")
+        wait_until(lambda: scene.cluster.leader(at=at) is not leader, "a new leader")
         scene.cluster.wait_fenced(leader, at)
         leader.start()
         back(scene, leader)
@@ -166,7 +166,7 @@ def test_maintenance_survives_the_death_of_the_leader(scene, desk):
         while left:
             desk.let_go(name)
             left -= 1
-            wait_until(lambda n=name: n in desk.ran, 30, f"{name} left")
+            wait_until(lambda n=name: n in desk.ran, f"{name} left")
             name = desk.asks() if left else None
         assert run.code() == DONE, run.text
     assert sorted(desk.ran) == ["a", "b", "c"]
@@ -182,7 +182,7 @@ def test_maintenance_survives_the_death_of_the_node_under_maintenance(scene, des
         assert desk.asks() == at.name
         at.kill()
         desk.let_go(at.name)
-        wait_until(lambda: at.name in desk.ran, 30, "the command ends")
+        wait_until(lambda: at.name in desk.ran, "the command ends")
         scene.cluster.wait_fenced(at, leader)
         assert show(leader)["step"] == "running"  # The runner could not report the command's exit yet.
         at.start()

@@ -32,8 +32,8 @@ def join(cluster, name, at=None):
     node.extra["join"] = json.dumps([f.endpoint for f in cluster.founders if f.running])
     node.write_config()
     node.start()
-    wait_until(lambda: (row(cluster, name) or {}).get("status") == "up", 60, f"{name} up")
-    wait_until(lambda: cluster.can_hold(name), 30, f"{name} with its links")
+    wait_until(lambda: (row(cluster, name) or {}).get("status") == "up", f"{name} up")
+    wait_until(lambda: cluster.can_hold(name), f"{name} with its links")
 
 
 def wipe(node):
@@ -63,17 +63,17 @@ def test_nodes_come_and_go_under_load(say):
             say("a fourth and a fifth node are up")
 
             cluster.any().vipctl("settings", "set", "voters.count=5")
-            wait_until(lambda: len(voters(cluster)) == 5, 60, "five voters")
+            wait_until(lambda: len(voters(cluster)) == 5, "five voters")
             cluster.any().vipctl("settings", "set", "voters.count=3", "voters.replace=3s")
-            wait_until(lambda: len(voters(cluster)) == 3, 60, "three voters")
-            wait_until(lambda: events(cluster, "no-voter") >= 2, 10, "the next entry has put it into the history")
+            wait_until(lambda: len(voters(cluster)) == 3, "three voters")
+            wait_until(lambda: events(cluster, "no-voter") >= 2, "the next entry has put it into the history")
             assert [events(cluster, kind) for kind in ("voter", "no-voter", "node-add")] == [2, 2, 2]
             say("five voters, and three again")
 
             dead = cluster[next(v for v in voters(cluster) if v != "a")]
             dead.kill()
-            cluster.wait_held(*vips, but=[dead.name], timeout=60)
-            wait_until(lambda: len(voters(cluster)) == 3 and dead.name not in voters(cluster), 90, "the lost voter replaced")
+            cluster.wait_held(*vips, but=[dead.name])
+            wait_until(lambda: len(voters(cluster)) == 3 and dead.name not in voters(cluster), "the lost voter replaced")
             say(f"{dead.name} was replaced")
 
             wipe(dead)
@@ -86,14 +86,14 @@ def test_nodes_come_and_go_under_load(say):
 
             leaver = cluster.wait_held(vips[0])[0]
             cluster.any(but=[leaver.name]).vipctl("node", "remove", leaver.name, "--wait", "--timeout", "90s")
-            wait_until(lambda: not leaver.running, 60, "the removed node ends by itself")
+            wait_until(lambda: not leaver.running, "the removed node ends by itself")
             assert "no longer a member" in leaver.log_text() or "gone" in leaver.log_text()
             assert not any(leaver.has(vip) for vip in vips)
-            cluster.wait_held(*vips, but=[leaver.name], timeout=60)
+            cluster.wait_held(*vips, but=[leaver.name])
             leaver.start()  # its old directory is of no use
-            wait_until(lambda: not leaver.running, 60, "a removed node that comes back is turned away")
+            wait_until(lambda: not leaver.running, "a removed node that comes back is turned away")
             assert leaver.process.returncode == UNWANTED  # the unit does not start it again
-            wait_until(lambda: len(voters(cluster)) == 3, 60, "three voters still")
+            wait_until(lambda: len(voters(cluster)) == 3, "three voters still")
             witness.stop()
             witness.assert_single()
 
@@ -120,13 +120,13 @@ def test_what_is_unsafe_is_refused_and_a_node_moves(say):
         c.start()
         told = "c listens at 10.77.0.77:7400, but the cluster expects it at "
         for node in (a, c):
-            wait_until(lambda node=node: told in str(node.vipctl_raw("doctor", "-o", "json").stdout), 30, f"{node.name} tells the cause")
+            wait_until(lambda node=node: told in str(node.vipctl_raw("doctor", "-o", "json").stdout), f"{node.name} tells the cause")
         assert "firewall" not in c.vipctl_raw("doctor").stdout
         c.terminate()
         cluster.wait_fenced(c, a)
         a.vipctl("node", "set", "c", "--address", "10.77.0.77:7400")
         c.start()
-        wait_until(lambda: (row(cluster, "c") or {}).get("status") == "up", 60, "c up at its new address")
+        wait_until(lambda: (row(cluster, "c") or {}).get("status") == "up", "c up at its new address")
         assert row(cluster, "c")["address"] == "10.77.0.77:7400"
         cluster.any().vipctl("node", "set", "c", "--address", "10.77.0.77:7400", "--wait")
         say("c has moved")
@@ -134,7 +134,7 @@ def test_what_is_unsafe_is_refused_and_a_node_moves(say):
         c.terminate()
         wipe(c)
         c.start()
-        wait_until(lambda: not c.running, 60, "the emptied node ends")
+        wait_until(lambda: not c.running, "the emptied node ends")
         assert "was emptied or replaced" in c.log_text()
 
 
@@ -146,11 +146,11 @@ def test_a_node_that_cannot_join_says_why():
         d.extra["join"] = json.dumps([a.endpoint])
         d.write_config()
         d.start()
-        wait_until(lambda: "node d was not added to the cluster: run vipctl node add" in d.log_text(), 30, "a reason in its log")
+        wait_until(lambda: "node d was not added to the cluster: run vipctl node add" in d.log_text(), "a reason in its log")
         said = d.vipctl_raw("status")
         assert said.returncode == NO_QUORUM and "has not joined yet" in said.stderr, said
         a.vipctl("node", "add", "d", "10.77.0.99:7400")
-        wait_until(lambda: f"connect to it at {d.endpoint}" in d.vipctl_raw("status", "-o", "json").stdout, 30, "where it waits")
+        wait_until(lambda: f"connect to it at {d.endpoint}" in d.vipctl_raw("status", "-o", "json").stdout, "where it waits")
         a.vipctl("node", "set", "d", "--address", d.endpoint, "--wait")
         assert "a different node was expected" not in a.log_text() + d.log_text()
         assert d.vipctl("node", "remove", "d", "--wait")["settled"]
@@ -189,7 +189,7 @@ def test_founders_that_lost_their_disks_found_no_second_cluster():
             told = [control.ask(node.control, "doctor") or {"rows": []} for node in emptied]
             return all(any(row["text"].endswith("this node is waiting for a") for row in one["rows"]) for one in told)
 
-        wait_until(have_met, 5, "the two have met, and wait for the third one")
+        wait_until(have_met, "the two have met, and wait for the third one")
         a.cont()
         for node in emptied:
             assert node.process.wait(60) == UNWANTED
@@ -222,7 +222,7 @@ def test_an_old_copy_of_its_own_directory_is_refused():
         while older not in cluster.leader().log_text():  # the first one that refuses it ends it, which may be a follower
             assert node.start().process.wait(60) == UNWANTED
         wait_until(lambda: any(text.startswith(begins) and text.endswith(told) for text in cluster.any().vipctl("status")["warnings"]),
-                   30, "the others tell why it is down")  # fmt: skip
+                   "the others tell why it is down")  # fmt: skip
         shutil.rmtree(node.data)
         current.rename(node.data)  # as it was: welcome
         node.start()
@@ -247,8 +247,8 @@ def test_a_copy_that_is_started_beside_a_node_is_refused():
         copy.start()
         duplicate = "duplicate of node a, which is already running"
         for by in ("b", "c"):
-            wait_until(lambda by=by: f"{duplicate} at {a.ip4}" in cluster[by].log_text(), 30, f"{by} refuses the copy")
-        wait_until(lambda: f"the peer refuses this node: {duplicate}" in copy.log_text(), 30, "the copy is told")
+            wait_until(lambda by=by: f"{duplicate} at {a.ip4}" in cluster[by].log_text(), f"{by} refuses the copy")
+        wait_until(lambda: f"the peer refuses this node: {duplicate}" in copy.log_text(), "the copy is told")
         copy.terminate()
         assert a.running and a.has(vip)
         assert "lease-lost" not in a.log_text() and "refused" not in a.log_text(), a.log_text()
@@ -267,12 +267,12 @@ def test_a_copy_with_the_same_address_holds_nothing():
         cluster.add_vip(vip, "--prefer", f"{node.name}=100")
         ip("-n", copy.netns, "addr", "flush", "dev", "eth0", "scope", "global")
         with cluster.witness(vip) as witness:
-            wait_until(lambda: witness.answering(vip) == [node.name], 30, f"{node.name} answers")
+            wait_until(lambda: witness.answering(vip) == [node.name], f"{node.name} answers")
             clone(node, copy)
             copy.config.write_text(node.config.read_text().replace(str(node.folder), str(copy.folder)))
             ip("-n", copy.netns, "addr", "add", f"{node.ip4}/16", "dev", "eth0")
             copy.start()
-            wait_until(lambda: f"duplicate of node {node.name}" in copy.log_text(), 30, "the copy is refused")
+            wait_until(lambda: f"duplicate of node {node.name}" in copy.log_text(), "the copy is refused")
             copy.process.kill()  # it may have ended itself: it is older than the node
             copy.process.wait(30)
             ip("-n", copy.netns, "link", "set", "eth0", "down")
@@ -290,12 +290,12 @@ def test_voters_of_different_age_elect_each_other(say):
         cluster.start("a", "b", "c").wait_formed()
         join(cluster, "d")
         cluster.any(but=["c", "d"]).vipctl("node", "remove", "c", "--force")
-        wait_until(lambda: row(cluster, "c", but=["c"]) is None, 60, "c is removed")
-        wait_until(lambda: voters(cluster, but=["c"]) == ["a", "b", "d"], 60, "d votes instead of c")
+        wait_until(lambda: row(cluster, "c", but=["c"]) is None, "c is removed")
+        wait_until(lambda: voters(cluster, but=["c"]) == ["a", "b", "d"], "d votes instead of c")
         for name in "abd":
             cluster[name].kill()
         cluster.start("a", "d")
-        wait_until(lambda: any(r["leader"] for r in cluster["a"].rows("node", "list")), 60, "a leader of the two")
+        wait_until(lambda: any(r["leader"] for r in cluster["a"].rows("node", "list")), "a leader of the two")
         cluster.add_vip(cluster.vip4(0))
         say("a founder and a node that was added later elect each other when nobody else is there")
 
@@ -318,7 +318,7 @@ def test_a_majority_is_lost_for_good(say):
         with cluster.witness(*(vip.split("/")[0] for vip in vips)) as witness:
             b.kill()
             c.kill()
-            wait_until(lambda: not any(a.has(vip) for vip in vips), 30, "a alone holds nothing")
+            wait_until(lambda: not any(a.has(vip) for vip in vips), "a alone holds nothing")
             a.terminate()
             shown = recover(a)
             assert shown.returncode == 3 and "--yes b,c" in shown.stdout and "must be off" in shown.stdout, shown
@@ -326,28 +326,28 @@ def test_a_majority_is_lost_for_good(say):
             assert recover(a, "--yes", "b").returncode == 2
             assert recover(a, "--yes", "b,c,d").returncode == 2
             b.start()
-            wait_until(lambda: "ready" in b.log_text().rsplit("--- start", 1)[1], 30, "b listens")
+            wait_until(lambda: "ready" in b.log_text().rsplit("--- start", 1)[1], "b listens")
             alive = recover(a, "--yes", "b,c")
             assert alive.returncode == 3 and "node b is still running" in alive.stderr, alive
             b.kill()
             done = recover(a, "--yes", "b,c")
             assert done.returncode == 0, done
             a.start()
-            cluster.wait_held(*vips, timeout=60)
+            cluster.wait_held(*vips)
             assert [r["name"] for r in a.rows("node", "list")] == ["a"]
             assert any(r["kind"] == "recover" for r in a.rows("history"))
             say("a holds everything, alone")
 
             for old in (b, c):  # against all advice; both at once would be the old cluster's majority
                 old.start()
-                wait_until(lambda node=old: not node.running, 60, "a member of the old cluster is turned away")
+                wait_until(lambda node=old: not node.running, "a member of the old cluster is turned away")
                 assert "no longer a member" in old.log_text()
                 wipe(old)
             cluster.founders = [a]
             join(cluster, "b", at=a)
             join(cluster, "c", at=a)
-            wait_until(lambda: len(voters(cluster)) == 3, 60, "three voters")
-            cluster.wait_held(*vips, timeout=60)
+            wait_until(lambda: len(voters(cluster)) == 3, "three voters")
+            cluster.wait_held(*vips)
             say("three nodes again")
             witness.stop()
             witness.assert_single()
@@ -367,11 +367,11 @@ def test_seed_26_round_56_what_another_life_left_stays_behind_the_fence(say):
         b.make_eternal(*vips)
         with cluster.witness(last) as witness:
             b.kill()
-            cluster.wait_held(last, but=["b"], timeout=60)
+            cluster.wait_held(last, but=["b"])
             cluster.any(but=["b"]).vipctl("node", "remove", "b", "--force", "--wait", "--timeout", "60s")
             wipe(b)
             assert b.has(last)
             join(cluster, "b")
-            wait_until(lambda: not b.has(last), 30, "what was left is gone")
+            wait_until(lambda: not b.has(last), "what was left is gone")
             say(f"{len([line for line in b.log_text().splitlines() if 'leftover' in line])} lines of leftovers")
             witness.assert_single()

@@ -7,8 +7,6 @@ import pytest
 import kernel
 from cluster import CALM, CONFLICT, NOT_FOUND, UNSAFE, Cluster, wait_until
 
-WAIT_S = 15
-
 
 @pytest.fixture(scope="module")
 def cluster():
@@ -17,7 +15,7 @@ def cluster():
             node.extra["log"] = "debug"
         cluster.start()
         cluster.wait_formed()
-        wait_until(lambda: cluster.any().vipctl("version").get("format", 0) >= 2, WAIT_S, "the newest format")
+        wait_until(lambda: cluster.any().vipctl("version").get("format", 0) >= 2, "the newest format")
         yield cluster
 
 
@@ -70,7 +68,7 @@ def test_maintenance_returns_vips_to_their_previous_owners(cluster):
     a, was = cluster["a"], get_owners(cluster)
     before = {row["name"]: row["moved"] for row in a.rows("vip", "list")}
     a.vipctl("maintenance", "run", "--yes", "--settle", "100ms", "--", "true")
-    wait_until(lambda: get_owners(cluster) == was, WAIT_S, "all VIPs are where they were")
+    wait_until(lambda: get_owners(cluster) == was, "all VIPs are where they were")
     for name, index in before.items():
         moves = [row for row in a.rows("history", "--vip", name) if row["kind"] == "move" and row["index"] > index]
         assert len(moves) <= 2, [(row["index"], row["from"], row["to"], row["reason"]) for row in moves]
@@ -82,11 +80,11 @@ def test_vip_leaves_a_node_whose_tracked_interface_loses_carrier(cluster):
         node.exec("ip", "link", "add", "uplink", "type", "veth", "peer", "name", "switch")
         node.exec("ip", "link", "set", "switch", "up")
         node.exec("ip", "link", "set", "uplink", "up")
-        wait_until(lambda n=node: kernel.links(n.netns)["uplink"].carrier, WAIT_S, "it has a carrier")
+        wait_until(lambda n=node: kernel.links(n.netns)["uplink"].carrier, "it has a carrier")
     a.vipctl("vip", "set", "v2", "--track", "uplink", "--wait")
     assert get_owners(cluster)["v2"] == owner and a.vipctl("vip", "show", "v2")["track"] == ["uplink"]
     cluster[owner].exec("ip", "link", "set", "switch", "down")  # This removes the carrier, while the interface stays administratively up.
-    wait_until(lambda: get_owners(cluster)["v2"] != owner, WAIT_S, "it leaves")
+    wait_until(lambda: get_owners(cluster)["v2"] != owner, "it leaves")
     because = {row["node"]: row["because"] for row in a.vipctl("explain", "vip", "v2")["nodes"]}
     assert "uplink" in because[owner]
 
@@ -101,7 +99,7 @@ def test_vip_tracking_an_unknown_interface_is_accepted_with_a_warning(cluster):
         rows = a.vipctl("explain", "vip", "v10")["nodes"]
         return all(row["cause"] == "tracked-interface-down" and "eth00" in row["because"] for row in rows)
 
-    wait_until(is_named_for_every_node, WAIT_S, "every node has reported that the interface is missing")
+    wait_until(is_named_for_every_node, "every node has reported that the interface is missing")
     shown = a.vipctl("vip", "show", "v10")
     assert shown["cause"] == "tracked-interface-down" and "eth00" in shown["why"]
     assert not a.vipctl_raw("vip", "set", "v10", "--track", "eth0", "--wait").stderr
@@ -122,16 +120,16 @@ def test_routes_of_a_vip_move_with_the_vip(cluster):
     owner = cluster[get_owners(cluster)["v3"]]
     assert "via 10.77.0.251" in get_outbound_route(owner) and f"src {address} " in get_outbound_route(owner)
     owner.exec("ip", "route", "del", "default", "via", "10.77.0.251")
-    wait_until(lambda: "via 10.77.0.251" in get_outbound_route(owner), WAIT_S, "it is put back")
+    wait_until(lambda: "via 10.77.0.251" in get_outbound_route(owner), "it is put back")
     a.vipctl("vip", "move", "v3", "--wait")
-    wait_until(lambda: "via 10.77.0.250" in get_outbound_route(owner) and address not in get_outbound_route(owner), WAIT_S, "it has gone")
+    wait_until(lambda: "via 10.77.0.250" in get_outbound_route(owner) and address not in get_outbound_route(owner), "it has gone")
     owner = cluster[get_owners(cluster)["v3"]]
-    wait_until(lambda: "via 10.77.0.251" in get_outbound_route(owner), WAIT_S, "it is where the VIP is")
+    wait_until(lambda: "via 10.77.0.251" in get_outbound_route(owner), "it is where the VIP is")
     a.vipctl("vip", "set", "v3", "--route", "none")
-    wait_until(lambda: "via 10.77.0.250" in get_outbound_route(owner) and f"src {address} " in get_outbound_route(owner), WAIT_S,
+    wait_until(lambda: "via 10.77.0.250" in get_outbound_route(owner) and f"src {address} " in get_outbound_route(owner),
                "the host's gateway, from the VIP")
     a.vipctl("vip", "set", "v3", "--source", "no")
-    wait_until(lambda: address not in get_outbound_route(owner), WAIT_S, "the host speaks by itself")
+    wait_until(lambda: address not in get_outbound_route(owner), "the host speaks by itself")
     owner.exec(*"ip route replace default nexthop via 10.77.0.250 dev eth0 nexthop via 10.77.0.252 dev eth0".split())
     a.vipctl("vip", "set", "v3", "--source", "yes", "--wait")
     own = owner.exec("ip", "route", "show", "proto", "119").stdout
@@ -173,17 +171,17 @@ def test_rules_and_table_routes_of_a_vip_move_with_the_vip(cluster):
     owner = cluster[get_owners(cluster)["v4"]]
     parts = ("fwmark 0x7 lookup 100 proto 119", f"from {address} lookup 100 proto 119",
              "nexthop via 10.77.0.252 dev eth0 weight 2", "blackhole 198.51.100.0/24")
-    wait_until(lambda: all(part in list_rules_and_routes(owner) for part in parts), WAIT_S, "all are set")
+    wait_until(lambda: all(part in list_rules_and_routes(owner) for part in parts), "all are set")
     owner.exec("ip", "rule", "del", "fwmark", "7")
     owner.exec("ip", "route", "del", "blackhole", "198.51.100.0/24", "table", "100")
-    wait_until(lambda: all(part in list_rules_and_routes(owner) for part in parts), WAIT_S, "they are put back")
+    wait_until(lambda: all(part in list_rules_and_routes(owner) for part in parts), "they are put back")
     a.vipctl("vip", "move", "v4", "--wait")
-    wait_until(lambda: list_rules_and_routes(owner) == before, WAIT_S, "they have gone, and the host's own are there")
+    wait_until(lambda: list_rules_and_routes(owner) == before, "they have gone, and the host's own are there")
     owner = cluster[get_owners(cluster)["v4"]]
-    wait_until(lambda: all(part in list_rules_and_routes(owner) for part in parts), WAIT_S, "they are where the VIP is")
+    wait_until(lambda: all(part in list_rules_and_routes(owner) for part in parts), "they are where the VIP is")
     assert "from 10." in a.vipctl_raw("export").stdout
     a.vipctl("vip", "set", "v4", "--rule", "none", "--route", "none")
-    wait_until(lambda: list_rules_and_routes(owner) == before, WAIT_S, "nothing is left")
+    wait_until(lambda: list_rules_and_routes(owner) == before, "nothing is left")
 
 
 def test_move_with_from_option_requires_vip_to_be_on_that_node(cluster):
@@ -194,7 +192,7 @@ def test_move_with_from_option_requires_vip_to_be_on_that_node(cluster):
     assert get_owners(cluster)["v1"] == at
     a.vipctl("vip", "set", "v1", "--group", "pair")
     a.vipctl("vip", "set", "v6", "--group", "pair")
-    wait_until(lambda: get_owners(cluster)["v6"] == get_owners(cluster)["v1"], WAIT_S, "the pair together")
+    wait_until(lambda: get_owners(cluster)["v6"] == get_owners(cluster)["v1"], "the pair together")
     at = get_owners(cluster)["v1"]
     away = next(name for name in "abc" if name != at)
     a.vipctl("vip", "move", "v1", "v6", "--from", at, "--to", away, "--wait")  # Moving the first VIP also moves the other VIP of its group.
@@ -212,7 +210,7 @@ def test_group_moves_only_to_a_node_that_can_hold_all_its_vips(cluster):
     a, names = cluster["a"], ("v1", "v6")
     for name in names:
         a.vipctl("vip", "set", name, "--group", "pair")
-    at = wait_until(lambda: len({get_owners(cluster)[name] for name in names}) == 1 and get_owners(cluster)["v1"], WAIT_S,
+    at = wait_until(lambda: len({get_owners(cluster)[name] for name in names}) == 1 and get_owners(cluster)["v1"],
                     "the pair together")
     free, barred = [name for name in "abc" if name != at]
     a.vipctl("vip", "set", "v6", "--nodes", f"{at},{free}")
@@ -236,10 +234,10 @@ def test_renamed_node_refuses_to_restart_under_its_old_name(cluster):
     refused = c.vipctl_raw("node", "set", "c", "--name", "a")
     assert refused.returncode == 7
     cluster["a"].vipctl("node", "set", "c", "--name", "db2")
-    wait_until(lambda: c.vipctl("status")["node"] == "db2", WAIT_S, "it knows its name")
+    wait_until(lambda: c.vipctl("status")["node"] == "db2", "it knows its name")
     c.terminate()
     c.start()  # The node's configuration file still has its old name, c.
-    wait_until(lambda: not c.running, WAIT_S, "it ends")
+    wait_until(lambda: not c.running, "it ends")
     assert c.process.returncode == 2 and "db2" in c.log_text()
 
 
@@ -247,7 +245,7 @@ def test_pinning_and_unpinning_are_reported(cluster):
     """`vip move --to` pins the VIP to that node. The command's output, `explain` and the history report
     the pin, how to remove it, and its removal."""
     node = cluster.any()
-    wait_until(lambda: node.vipctl("version").get("format", 0) >= 3, WAIT_S, "a format that tells it")
+    wait_until(lambda: node.vipctl("version").get("format", 0) >= 3, "a format that tells it")
     node.vipctl("vip", "add", cluster.vip4(90), "--name", "pinned", "--wait")
     owner = cluster.owner("pinned").name
     assert f"already on {owner}, and pinned" in node.vipctl_raw("vip", "move", "pinned", "--to", owner).stdout

@@ -11,7 +11,7 @@ ROLL_CALL_S = 2
 
 
 def take_over(node, peer):
-    wait_until(lambda: node.vipctl_raw("takeover", peer.name).returncode == DONE, WAIT_S, f"{node.name} takes over", every=0.1)
+    wait_until(lambda: node.vipctl_raw("takeover", peer.name).returncode == DONE, f"{node.name} takes over", every=0.1)
 
 
 def let_both_take_over(pair):
@@ -33,7 +33,7 @@ def let_both_take_over(pair):
 
 def assert_takes_no_vip(node, vip):
     """Watches for longer than the only voter's wait, because the absence of a change is what is tested."""
-    wait_until(lambda: node.rows("vip", "list"), WAIT_S, f"{node.name} has applied its log")
+    wait_until(lambda: node.rows("vip", "list"), f"{node.name} has applied its log")
     time.sleep(ROLL_CALL_S + 1)
     assert node.running and not node.has(vip)
 

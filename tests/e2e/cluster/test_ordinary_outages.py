@@ -38,7 +38,7 @@ class Site:
 
     def plug(self, names):
         self._set_ports(names, "up")
-        wait_until(lambda: all(self.cluster[name].forwards() for name in names), WAIT_S, "the switch forwards")
+        wait_until(lambda: all(self.cluster[name].forwards() for name in names), "the switch forwards")
 
     def cut_power(self, names):
         running = [self.cluster[name] for name in names if self.cluster[name].running]
@@ -166,7 +166,7 @@ def follow_advice(site, expected):
         return len(commands) < len(expected) and find_advice(node)
 
     site.wait()
-    while (command := wait_until(look, WAIT_S, f"service or advice after {commands}", every=0.2)) != "served":
+    while (command := wait_until(look, f"service or advice after {commands}", every=0.2)) != "served":
         done = node.vipctl_raw(*command.split())
         if done.returncode == UNSAFE and "add --force" in " ".join(node.vipctl_raw("status").stdout.split()):
             commands.append(command)  # The named host still answers.
@@ -181,14 +181,14 @@ def play(site, story, expected, say):
     cluster = site.cluster
     cluster.add_vip(cluster.vip4(0))
     cluster.move(site.vip, cluster["a"])
-    wait_until(lambda: all(cluster.vip(site.vip, at=node)["owner"] == "a" for node in cluster), WAIT_S, "all know the owner")
+    wait_until(lambda: all(cluster.vip(site.vip, at=node)["owner"] == "a" for node in cluster), "all know the owner")
     with cluster.witness(site.vip, period_ms=10) as witness:
         cluster.wait_served(witness, site.vip)
         for step in story.split(";"):
             verb, *arguments = step.split()
             getattr(site, verb)(*arguments)
         commands = follow_advice(site, expected)
-        wait_until(lambda: witness.answering(site.vip), WAIT_S, "the observer gets a reply")
+        wait_until(lambda: witness.answering(site.vip), "the observer gets a reply")
         say(f"{commands}, longest outage {witness.of(site.vip).outage_ms():.0f} ms")
         witness.assert_single()
     assert commands == expected

@@ -9,7 +9,7 @@ import pytest
 
 import kernel
 from cluster import CALM, ip_batch, run, wait_until
-from pairs import GATEWAY, WAIT_S, Pair
+from pairs import GATEWAY, Pair
 
 PROMISE_S = 3  # of the timing CALM
 GATEWAY6 = "fe80::77"
@@ -42,7 +42,7 @@ def test_requests_for_the_gateway_prevent_a_takeover(gateway):
         a, b = pair
         if gateway == GATEWAY6:
             # Unlike a network card, a veth interface also receives the groups that the host has not joined.
-            wait_until(lambda: GATEWAY6_GROUP in b.exec("ip", "maddr", "show", "dev", "eth0").stdout, WAIT_S, "b joins", every=0.1)
+            wait_until(lambda: GATEWAY6_GROUP in b.exec("ip", "maddr", "show", "dev", "eth0").stdout, "b joins", every=0.1)
         request = f"ip6 daddr {GATEWAY6_GROUP}" if gateway == GATEWAY6 else f"arp daddr ip {GATEWAY}"
         filter_frames(pair.bridge, "p-a", f"{request} accept", "drop")
         time.sleep(PROMISE_S + 2)  # The absence of a change is what is tested.
@@ -65,7 +65,7 @@ def test_the_gateways_own_requests_extend_no_lease(gateway):
             return b.has(vip)
 
         filter_frames(pair.bridge, "p-a", "drop")
-        wait_until(ask_until_b_holds, WAIT_S, "b takes over")
+        wait_until(ask_until_b_holds, "b takes over")
         assert not a.has(vip)
 
 
@@ -79,7 +79,7 @@ def test_failover_behind_a_switch_that_limits_arp():
         pair.move(vip, a)
         filter_frames(pair.bridge, "p-b", "ether type arp limit rate over 15/second burst 15 packets drop")
         pair.power_off(a)
-        wait_until(lambda: b.has(vip), WAIT_S, "b takes over")
+        wait_until(lambda: b.has(vip), "b takes over")
 
 
 def read_arp_times(capture):
@@ -112,7 +112,7 @@ def test_a_takeover_sends_at_most_15_arp_frames_a_second(n_vips, rate, say):
             capture.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
             pair.power_off(a)
             capture.bind(("p-b", ETH_P_ALL))
-            wait_until(lambda: all(b.has(vip) for vip in vips), WAIT_S, "b takes over")
+            wait_until(lambda: all(b.has(vip) for vip in vips), "b takes over")
             time.sleep(3)  # This is the time in which announcements are counted.
             times = read_arp_times(capture)
     peak = max(sum(begin <= at < begin + 1 for at in times) for begin in times)

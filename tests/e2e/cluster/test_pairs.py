@@ -5,7 +5,7 @@ import time
 import pytest
 
 from cluster import CALM, DONE, NOT_FOUND, UNSAFE, Cluster, wait_until
-from pairs import ARBITERS, GATEWAY, WAIT_S, Pair
+from pairs import ARBITERS, GATEWAY, Pair
 
 UNSTARTED = "10.77.0.241:7400"
 LEASES_S = 2  # four leases of the timing `default`
@@ -25,7 +25,7 @@ def get_problem_texts(node):
 
 
 def wait_for_status(node, words):
-    wait_until(lambda: words in get_problem_texts(node), WAIT_S, f"status says '{words}'", every=0.1)
+    wait_until(lambda: words in get_problem_texts(node), f"status says '{words}'", every=0.1)
 
 
 def add_vip_on(pair, number, node):
@@ -38,7 +38,7 @@ def add_vip_on(pair, number, node):
 def assert_stays_answered(witness, vip, names, seconds=LEASES_S):
     """Watches for a time that is longer than a lease, because the absence of a change is what is tested."""
     time.sleep(seconds)
-    wait_until(lambda: witness.answering(vip) == names, 5, f"{names} answer for {vip}")
+    wait_until(lambda: witness.answering(vip) == names, f"{names} answer for {vip}")
 
 
 # ---------------------------------------------------------------- Without an arbiter
@@ -55,7 +55,7 @@ def test_a_node_keeps_its_vips_while_the_other_one_is_down():
             wait_for_status(survivor, "This node keeps its VIPs")
             assert f"vipctl takeover {failed.name}" in get_problem_texts(survivor)
             assert "holds no VIP" not in get_problem_texts(survivor)
-            wait_until(lambda: witness.answering(vip) == [survivor.name], WAIT_S, "the survivor answers without a quorum")
+            wait_until(lambda: witness.answering(vip) == [survivor.name], "the survivor answers without a quorum")
             pair.power_on(failed)
             pair.wait_paired()
             witness.assert_single()
@@ -70,9 +70,9 @@ def test_the_survivor_serves_again_after_a_pause():
             pair.wait_served(witness, vip)
             pair.power_off(b)
             a.stop()
-            wait_until(lambda: witness.answering(vip) == [] and not a.has(vip), WAIT_S, "the address expires")
+            wait_until(lambda: witness.answering(vip) == [] and not a.has(vip), "the address expires")
             a.cont()
-            wait_until(lambda: witness.answering(vip) == ["a"], WAIT_S, "a answers again")
+            wait_until(lambda: witness.answering(vip) == ["a"], "a answers again")
 
 
 def test_a_paused_node_learns_of_a_forced_takeover_before_it_serves():
@@ -82,10 +82,10 @@ def test_a_paused_node_learns_of_a_forced_takeover_before_it_serves():
         with pair.witness(vip) as witness:
             a.stop()
             wait_for_status(b, "has no quorum")
-            wait_until(lambda: not a.has(vip), WAIT_S, "the address expires")
+            wait_until(lambda: not a.has(vip), "the address expires")
             done = b.vipctl_raw("takeover", "a", "--force")
             assert done.returncode == DONE and done.stderr.startswith("warning:")
-            wait_until(lambda: witness.answering(vip) == ["b"], WAIT_S, "b answers")
+            wait_until(lambda: witness.answering(vip) == ["b"], "b answers")
             a.cont()
             pair.wait_paired()
             witness.assert_never_on_two()
@@ -175,12 +175,12 @@ def test_a_third_node_ends_the_terms():
     with Cluster(3, founders=2) as cluster:
         a, _, c = cluster
         cluster.start("a", "b").wait_formed()
-        wait_until(lambda: "pair" in a.vipctl("status"), WAIT_S, "terms are in force")
+        wait_until(lambda: "pair" in a.vipctl("status"), "terms are in force")
         a.vipctl("node", "add", "c", c.endpoint)
         c.extra["join"] = f'["{a.endpoint}"]'
         c.write_config()
         c.start()
-        wait_until(lambda: len(get_voters(a)) == 3, WAIT_S, "three voters")
+        wait_until(lambda: len(get_voters(a)) == 3, "three voters")
         assert "pair" not in a.vipctl("status")
 
 
@@ -193,7 +193,7 @@ def test_each_node_takes_over_when_the_other_one_loses_power(arbiter, say):
         pair.form()
         vip = pair.vip4(0)
         pair.add_vip(vip)
-        wait_until(lambda: pair["a"].vipctl("status")["survives"] is True, WAIT_S, "status says survived")
+        wait_until(lambda: pair["a"].vipctl("status")["survives"] is True, "status says survived")
         with pair.witness(vip) as witness:
             for number in (1, 2):
                 owner = pair.wait_served(witness, vip)
@@ -215,7 +215,7 @@ def test_a_drained_node_takes_over_although_a_third_node_was_added():
         a.vipctl("node", "add", "c", UNSTARTED)
         a.vipctl("drain", "b", "--wait")
         pair.power_off(a)
-        wait_until(lambda: get_voters(b) == {"b"}, WAIT_S, "b takes over", every=0.1)
+        wait_until(lambda: get_voters(b) == {"b"}, "b takes over", every=0.1)
         wait_for_status(b, "vipctl undrain b")
         b.vipctl("undrain", "b")
         assert pair.wait_held(vip) == [b]
@@ -226,7 +226,7 @@ def test_a_pair_forms_again_although_a_third_node_has_never_started():
         a, b = pair.form()
         a.vipctl("node", "add", "c", UNSTARTED)
         b.terminate()
-        wait_until(lambda: get_voters(a) == {"a"}, WAIT_S, "a is the only voter")
+        wait_until(lambda: get_voters(a) == {"a"}, "a is the only voter")
         b.start()
         pair.wait_paired()
 
@@ -237,7 +237,7 @@ def test_the_owner_keeps_its_vip_when_the_other_node_loses_power(arbiter):
         a, b = pair.form()
         vip = add_vip_on(pair, 0, a)
         pair.power_off(b)
-        wait_until(lambda: "takeover" in get_event_kinds(a), WAIT_S, "a takes over", every=0.1)
+        wait_until(lambda: "takeover" in get_event_kinds(a), "a takes over", every=0.1)
         assert pair.wait_held(vip) == [a]
         assert "lease-lost" not in a.log_text()
 
@@ -275,7 +275,7 @@ def test_a_restarted_node_goes_on_alone_only_if_its_table_is_current():
             pair.power_on(a)
             wait_for_status(a, "the arbiter shared-folder refuses the takeover")
             assert a.vipctl_raw("takeover", "b").returncode == UNSAFE
-            wait_until(lambda: witness.answering(vip) == [], WAIT_S, "nobody answers")
+            wait_until(lambda: witness.answering(vip) == [], "nobody answers")
 
             pair.power_on(b)
             pair.wait_paired()
@@ -294,7 +294,7 @@ def test_a_node_that_has_lost_the_gateway_waits_for_the_other_one():
             pair.power_off(b)
             a.carry(True)
             wait_for_status(a, "so b may have taken over")
-            wait_until(lambda: not a.has(vip), WAIT_S, "a has released the VIP")
+            wait_until(lambda: not a.has(vip), "a has released the VIP")
             witness.assert_single()
 
 
@@ -313,7 +313,7 @@ def test_an_arbiter_without_an_answer_means_no(program, words):
         if program is not None:
             pair.install_program("broken", f"#!/bin/sh\n{program}\n")
         else:
-            wait_until(lambda: a.vipctl("status")["survives"] is False, WAIT_S, "status says not survived")
+            wait_until(lambda: a.vipctl("status")["survives"] is False, "status says not survived")
         vip = add_vip_on(pair, 0, a)
         pair.power_off(a)
         wait_for_status(b, words)
@@ -333,7 +333,7 @@ def test_the_leader_takes_over_when_a_failed_arbiter_returns():
         marker = pair.shared_folder / "vipd-arbiter"
         marker.unlink()
         pair.power_off(pair.other(leader))
-        wait_until(lambda: not leader.has(vip), WAIT_S, "the lease ends")
+        wait_until(lambda: not leader.has(vip), "the lease ends")
         marker.touch()
         assert pair.wait_held(vip) == [leader]
 
@@ -357,8 +357,8 @@ def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
         b.vipctl("settings", "set", "arbiter=none")  # a would still query the folder.
         b.restart("kill")
         (pair.shared_folder / "vipd-arbiter").touch()
-        wait_until(lambda: any("trial" not in path.name for path in pair.shared_folder.glob("*-[0-9]*")), WAIT_S, "b claims the lock")
-        wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
+        wait_until(lambda: any("trial" not in path.name for path in pair.shared_folder.glob("*-[0-9]*")), "b claims the lock")
+        wait_until(lambda: not owes_claim(b), "doctor reports no owed claim", every=0.1)
 
         pair.block(["a"], ["b"])
         pair.power_on(a)
@@ -372,7 +372,7 @@ def test_a_takeover_that_names_a_third_node_is_recorded_too():
         take_over_without_arbiter(pair, "c")
         assert owes_claim(b)
         (pair.shared_folder / "vipd-arbiter").touch()
-        wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
+        wait_until(lambda: not owes_claim(b), "doctor reports no owed claim", every=0.1)
 
 
 def test_doctor_reports_an_owed_claim_until_the_other_node_is_back():
@@ -381,10 +381,10 @@ def test_doctor_reports_an_owed_claim_until_the_other_node_is_back():
         take_over_without_arbiter(pair)
         assert owes_claim(b)
         b.restart()
-        wait_until(lambda: owes_claim(b), WAIT_S, "doctor reports the owed claim", every=0.1)
+        wait_until(lambda: owes_claim(b), "doctor reports the owed claim", every=0.1)
         pair.power_on(a)
         pair.wait_paired()
-        wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
+        wait_until(lambda: not owes_claim(b), "doctor reports no owed claim", every=0.1)
 
 
 def test_the_gateway_arbiter_needs_a_common_gateway():
@@ -411,7 +411,7 @@ def test_an_owner_without_a_link_leaves_the_lock_to_the_other_node():
         vip = add_vip_on(pair, 0, a)
         pair.wait_paired()
         a.link("down")
-        wait_until(lambda: b.has(vip), WAIT_S, "b takes over")
+        wait_until(lambda: b.has(vip), "b takes over")
 
 
 # ---------------------------------------------------------------- A wrong word
@@ -429,7 +429,7 @@ def test_after_a_split_brain_one_node_yields_and_saves_its_changes():
             node.vipctl("vip", "add", vip)
 
         pair.heal()
-        wait_until(lambda: not b.running, WAIT_S, "b ends")
+        wait_until(lambda: not b.running, "b ends")
         assert b.process.returncode == 1
         (saved,) = b.data.glob("split-brain-*.yaml")
         assert of_b.split("/")[0] in saved.read_text()

@@ -6,7 +6,6 @@ import pytest
 
 from cluster import DONE, UNSAFE, Cluster, wait_until
 
-WAIT_S = 30
 PROFILE = "wan"  # A failover with this timing takes over a second, so the tests can tell a planned move from it.
 PLANNED_MOVE_MAX_MS = 800
 DISK_KIB = 256 * 1024
@@ -35,7 +34,7 @@ def start_pair(cluster, founders):
     else:
         cluster.start()
     cluster.wait_formed()
-    wait_until(lambda: get_voters(a) == {"a", "b"}, WAIT_S, "both nodes vote")
+    wait_until(lambda: get_voters(a) == {"a", "b"}, "both nodes vote")
     return a, b
 
 
@@ -64,7 +63,7 @@ def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains):
                 going.start()
                 staying.vipctl("undrain", going.name)
                 cluster.wait_formed()
-                wait_until(lambda: get_voters(a) == {"a", "b"}, WAIT_S, "both nodes vote again")
+                wait_until(lambda: get_voters(a) == {"a", "b"}, "both nodes vote again")
             assert_only_planned_moves(cluster, witness, vip)
 
 
@@ -114,7 +113,7 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
             assert "no other node can fail" in advice and "vipctl invite" not in advice, advice
 
             cluster.start(first.name, second.name).wait_formed()
-            wait_until(lambda: len(get_voters(last)) == 3, WAIT_S, "all three vote again")
+            wait_until(lambda: len(get_voters(last)) == 3, "all three vote again")
             cluster.wait_served(witness, vip)
             assert_only_planned_moves([last], witness, vip)
 
@@ -129,7 +128,7 @@ def test_node_that_starts_before_the_last_voter_names_it():
 
         a.start()
         lacks = re.compile("it reaches 0 of 1 voters")
-        wait_until(lambda: lacks.search(" ".join(a.vipctl_raw("status").stdout.split())), WAIT_S, "a says what it lacks")
+        wait_until(lambda: lacks.search(" ".join(a.vipctl_raw("status").stdout.split())), "a says what it lacks")
         said = " ".join(a.vipctl_raw("status").stdout.split())
         assert "If b is down" in said or "unreachable: b" in said, said
 

@@ -29,11 +29,11 @@ def watched(cluster):
     cluster.start().wait_formed()
     vips = [cluster.vip4(number) for number in range(3)]
     cluster.any().vipctl("rebalance", "--wait")
-    wait_until(lambda: len(set(cluster.wait_held(*vips))) == 3, 15, "an even spread: nothing moves by itself from here on")
+    wait_until(lambda: len(set(cluster.wait_held(*vips))) == 3, "an even spread: nothing moves by itself from here on")
     with cluster.witness(*vips) as witness:
         cluster.eye, cluster.vips = witness, vips
         for vip in vips:
-            wait_until(lambda v=vip: witness.answering(v), 5, "answers")
+            wait_until(lambda v=vip: witness.answering(v), "answers")
         yield cluster
         witness.assert_single()
 
@@ -270,11 +270,11 @@ def test_a_node_of_another_cluster_is_not_let_in(watched):
     try:
         node.write_config(cluster="stranger")
         node.start()
-        wait_until(lambda: any("refused" in each.log_text()[before:] for each, before in told), 10, "a refusal in a log")
+        wait_until(lambda: any("refused" in each.log_text()[before:] for each, before in told), "a refusal in a log")
         rows = a.rows("node", "list")
         assert next(row for row in rows if row["name"] == "c")["status"] != "up"
         why = "a different cluster name"
-        wait_until(lambda: any(why in line for line in a.vipctl("status")["warnings"]), 30, "status tells why")
+        wait_until(lambda: any(why in line for line in a.vipctl("status")["warnings"]), "status tells why")
         assert not any(node.has(vip) for vip in watched.vips)
     finally:
         if node.running:
@@ -333,10 +333,10 @@ def test_a_full_disk_takes_the_node_out(say):
                 why = re.search(r"disk|space|data", small.log_text())  # it may be out for a moment because the machine stood still
                 return why and rows and rows[small.name]["status"] not in ("up", "draining")
 
-            wait_until(out, 60, "the node with the full disk is out")
+            wait_until(out, "the node with the full disk is out")
             cluster.wait_held(*vips, but=[small.name])
             bare = {vip.split("/")[0] for vip in vips}
-            wait_until(lambda: not small.addresses() & bare, 10, "its VIPs are released")
+            wait_until(lambda: not small.addresses() & bare, "its VIPs are released")
             say("ended by itself" if not small.running else "runs on, outside")
             filler.unlink()
             if small.running:
@@ -363,7 +363,7 @@ def test_disks_that_are_full_everywhere():
             cluster.any().vipctl("vip", "del", *many)
             return all((node.data / "vipd.db").stat().st_mtime_ns > before for node, before in zip(cluster, begun, strict=True))
 
-        wait_until(written, 60, "each has written to its database")
+        wait_until(written, "each has written to its database")
         for how in ("kill", "terminate"):
             for node in cluster:
                 node.restart(how)

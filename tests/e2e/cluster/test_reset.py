@@ -26,7 +26,7 @@ def reset(node, *options, code=DONE):
 def kill_daemon(hosts, node):
     for pid in hosts.find_daemon_pids(node.folder):
         os.kill(pid, signal.SIGKILL)
-    wait_until(lambda: reset_is_possible(node), WAIT_S, "vipd has ended")
+    wait_until(lambda: reset_is_possible(node), "vipd has ended")
 
 
 def reset_is_possible(node):
@@ -58,7 +58,7 @@ def test_removed_node_joins_again_in_one_step():
         assert "vipctl node remove c --wait" in refusal["hint"] and "vipctl invite" in refusal["hint"]
         assert read_node_files(c) == files
 
-        wait_until(lambda: a.vipctl_raw("node", "remove", "c", "--force", "--wait").returncode == DONE, WAIT_S, "c is removed")
+        wait_until(lambda: a.vipctl_raw("node", "remove", "c", "--force", "--wait").returncode == DONE, "c is removed")
         joined = hosts.run_setup(c, "join", a.vipctl("invite")["token"], "--replace")
         assert (joined["nodes"], joined["voters"]) == (3, 3)
         assert len(c.rows("vip", "list")) == 1
@@ -73,7 +73,7 @@ def test_hosts_of_a_lost_majority_join_the_recovered_node():
             kill_daemon(hosts, node)
         assert "--replace" in a.exec(VIPD, "-c", a.config, "--recover", "--yes", "b,c").stdout
         a.start()
-        wait_until(lambda: a.vipctl_raw("invite").returncode == DONE, WAIT_S, "a leads")
+        wait_until(lambda: a.vipctl_raw("invite").returncode == DONE, "a leads")
         token = a.vipctl("invite")["token"]
         hosts.run_setup(b, "join", token, "--replace")
         assert hosts.run_setup(c, "join", token, "--replace")["voters"] == 3

@@ -53,7 +53,7 @@ def test_daemon_runs_without_permission_to_lock_memory():
         node.start(before=("prlimit", "--memlock=65536", "setpriv", f"--bounding-set={without}", f"--inh-caps={without}"))
         cluster.wait_formed()
         assert cluster.add_vip(cluster.vip4(0)) is node
-        wait_until(lambda: " memory-unlocked: " in node.log_text(), 10, "the log says so")
+        wait_until(lambda: " memory-unlocked: " in node.log_text(), "the log says so")
 
 
 @pytest.mark.skipif(run("prlimit", "--memlock=unlimited", "true", check=False).returncode != 0,
@@ -72,5 +72,5 @@ def test_data_memory_is_locked_and_returned_to_the_kernel_after_use():
         assert sum_resident_kib() < 32 << 10  # Unused parts of the large arrays take no memory.
         node.vipctl("vip", "add", *(cluster.vip4(number) for number in range(2000)), "--disabled")
         peak_kib = sum_resident_kib()
-        wait_until(lambda: sum_resident_kib() < peak_kib - 256, 30, "the memory of the request is returned")
-        wait_until(lambda: all("lo" in fields["VmFlags"] for fields in list_anonymous_mappings()), 10, "all data is locked")
+        wait_until(lambda: sum_resident_kib() < peak_kib - 256, "the memory of the request is returned")
+        wait_until(lambda: all("lo" in fields["VmFlags"] for fields in list_anonymous_mappings()), "all data is locked")

@@ -3,7 +3,7 @@
 import time
 
 from cluster import Cluster, wait_until
-from restarts import LONG_LEASE, WAIT_S, client_can_ping, restart_without_acks
+from restarts import LONG_LEASE, client_can_ping, restart_without_acks
 
 FENCE_REPLACED_S = 5  # This is half of LONG_LEASE, at whose end the earlier fence closes by itself.
 
@@ -18,7 +18,7 @@ def assert_fence_closes_early(cluster, address):
         assert not (is_open and is_overdue), "the earlier fence is still in force"
         return not is_open
 
-    wait_until(is_closed, WAIT_S, "the fence closes", every=0.1)
+    wait_until(is_closed, "the fence closes", every=0.1)
 
 
 def test_vip_replies_under_the_earlier_lease_until_the_new_daemon_has_its_own():
@@ -64,7 +64,7 @@ def test_new_daemon_replaces_the_earlier_fence_before_it_releases_a_vip():
         assert client_can_ping(cluster, kept)
 
         leader.vipctl("vip", "del", deleted)
-        wait_until(lambda: deleted not in owner.exec("ip", "-brief", "address").stdout, WAIT_S, "the address is removed")
+        wait_until(lambda: deleted not in owner.exec("ip", "-brief", "address").stdout, "the address is removed")
         assert_fence_closes_early(cluster, kept)
 
 

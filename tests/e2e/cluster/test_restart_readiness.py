@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, wait_until
+from cluster import CALM, wait_until
 from sites.rules import HAS_TCX
 from systemd_hosts import systemd_hosts
 
@@ -25,7 +25,7 @@ def test_restart_waits_for_the_other_voters_but_not_for_ever():
             host.power_on()
         for host in hosts.values():
             host.wait_booted()
-        wait_until(lambda: a.run("vipctl", "doctor", check=False).returncode == 0, PATIENCE_S, "the cluster is healthy")
+        wait_until(lambda: a.run("vipctl", "doctor", check=False).returncode == 0, "the cluster is healthy")
         for host in hosts.values():
             host.systemctl("restart", "vipd")
 

@@ -5,8 +5,6 @@ import pytest
 from cluster import CALM, DONE, FAILED, UNSAFE, Cluster, wait_until
 from service_probes import read_metric, serve_folder
 
-WAIT_S = 30
-
 
 @pytest.fixture(scope="module")
 def running():
@@ -43,8 +41,8 @@ def list_check_problems(node):
 
 def wait_until_healthy(cluster, holder):
     results = {node.name: "passes" if node.name == holder else "fails" for node in cluster}
-    wait_until(lambda: cluster["a"].vipctl("check", "show", "primary")["nodes"] == results, WAIT_S, f"only {holder} passes", every=0.1)
-    wait_until(lambda: cluster.owner("db") is cluster[holder], WAIT_S, f"{holder} holds the VIP")
+    wait_until(lambda: cluster["a"].vipctl("check", "show", "primary")["nodes"] == results, f"only {holder} passes", every=0.1)
+    wait_until(lambda: cluster.owner("db") is cluster[holder], f"{holder} holds the VIP")
 
 
 def list_events(node, since=0):
@@ -52,15 +50,15 @@ def list_events(node, since=0):
 
 
 def wait_for_event(node, kind, since):
-    return wait_until(lambda: [row for row in list_events(node, since) if row["kind"] == kind], WAIT_S, kind, every=0.1)[0]
+    return wait_until(lambda: [row for row in list_events(node, since) if row["kind"] == kind], kind, every=0.1)[0]
 
 
 def test_one_passing_node_is_healthy(cluster):
     assert list_check_problems(cluster["b"]) == []
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"], WAIT_S, "the loss of any node is survived")
-    wait_until(lambda: cluster["b"].vipctl_raw("doctor").returncode == DONE, WAIT_S, "doctor finds no problem")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"], "the loss of any node is survived")
+    wait_until(lambda: cluster["b"].vipctl_raw("doctor").returncode == DONE, "doctor finds no problem")
     for node in cluster:
-        wait_until(lambda n=node: read_metric(n, 'vipd_check_role_holders{check="primary"}') == 1, WAIT_S, "one holder")
+        wait_until(lambda n=node: read_metric(n, 'vipd_check_role_holders{check="primary"}') == 1, "one holder")
         assert read_metric(node, 'vipd_check_up{check="primary"}') == 1
     assert "check-fails" not in {row["kind"] for row in list_events(cluster["a"])}
     refused = cluster["a"].vipctl_raw("drain", "a")
@@ -74,9 +72,9 @@ def test_node_that_denies_the_role_loses_it_without_waiting_for_fall(cluster):
     node.vipctl("check", "add", "plain", *options)
     node.vipctl("vip", "add", "10.77.1.2/16", "--name", "other", "--require", "patient,plain", "--force")
     try:
-        wait_until(lambda: cluster.owner("other") is node, WAIT_S, "a passes both checks")
+        wait_until(lambda: cluster.owner("other") is node, "a passes both checks")
         give_role(cluster, "b")
-        wait_until(lambda: node.vipctl("check", "show", "patient")["nodes"]["a"] == "fails", WAIT_S, "a has lost the role", every=0.1)
+        wait_until(lambda: node.vipctl("check", "show", "patient")["nodes"]["a"] == "fails", "a has lost the role", every=0.1)
         assert node.vipctl("check", "show", "plain")["nodes"]["a"] == "passes"
     finally:
         node.vipctl("vip", "del", "other", "--wait")
@@ -87,7 +85,7 @@ def test_node_that_denies_the_role_loses_it_without_waiting_for_fall(cluster):
 def test_loss_is_not_survived_if_no_other_node_could_hold_the_vip(cluster):
     node = cluster["a"]
     node.vipctl("vip", "set", "db", "--nodes", "a")
-    wait_until(lambda: node.vipctl("status")["survives"] is False, WAIT_S, "the loss of a is not survived")
+    wait_until(lambda: node.vipctl("status")["survives"] is False, "the loss of a is not survived")
     assert node.vipctl_raw("maintenance", "run", "--yes", "--", "true").returncode == UNSAFE
     node.vipctl("vip", "set", "db", "--nodes", "all")
 

@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from cluster import PATIENCE_S, wait_until
+from cluster import wait_until
 from pairs import ARBITERS
 from seeds import RUN_SEED
 from sites import story
@@ -66,7 +66,7 @@ def plant_second_holder(site, vip):
     host = site.hosts["w"]
     host.systemctl("stop", "vipd")
     host.node.exec("ip", "address", "add", f"{vip.address}/32", "dev", "eth0")
-    wait_until(site.observers[-1].double_ms, PATIENCE_S, "two nodes answer", every=0.3)
+    wait_until(site.observers[-1].double_ms, "two nodes answer", every=0.3)
     host.node.exec("ip", "address", "del", f"{vip.address}/32", "dev", "eth0")
     host.systemctl("start", "vipd")
 
@@ -119,7 +119,7 @@ def test_a_lost_lease_excuses_a_move_only_in_a_measured_stall(does_machine_stall
             if does_machine_stall:
                 site.stall_meter.send_signal(signal.SIGSTOP)
             site.hosts["a"].systemctl("kill", "--signal=STOP", "vipd")
-            wait_until(lambda: site.find_holder(web) == "b", PATIENCE_S, "the VIP fails over", every=0.3)
+            wait_until(lambda: site.find_holder(web) == "b", "the VIP fails over", every=0.3)
             site.hosts["a"].systemctl("kill", "--signal=CONT", "vipd")
             site.stall_meter.send_signal(signal.SIGCONT)
 

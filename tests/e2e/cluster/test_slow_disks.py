@@ -25,7 +25,7 @@ def count_node_fencings(node):
 
 
 def get_applied_index(node):
-    return wait_until(lambda: control.ask(node.control, "daemon", {}), 30, f"{node.name} answers")["index"]
+    return wait_until(lambda: control.ask(node.control, "daemon", {}), f"{node.name} answers")["index"]
 
 
 def read_metric(node, name):
@@ -73,7 +73,7 @@ def test_a_move_to_a_node_with_a_slow_disk_has_no_outage(say):
             assert cluster.wait_served(witness, vip) is old
             disks[new].set(sync_ms=LONG_SYNC_MS)
             old.vipctl("vip", "move", "web", "--to", new.name)
-            wait_until(lambda: witness.answering(vip) == [new.name], 30, "the new owner answers")
+            wait_until(lambda: witness.answering(vip) == [new.name], "the new owner answers")
             outage_ms = witness.of(vip).ping_outage_ms()
             say(f"outage {outage_ms:.0f} ms, with syncs of {LONG_SYNC_MS} ms")
             witness.assert_single()
@@ -91,7 +91,7 @@ def test_storing_the_member_list_does_not_block_the_event_loop():
             disk.set(sync_ms=2000)
         cluster["a"].vipctl("node", "add", "d", "10.77.0.4:7400")
         index = max(get_applied_index(node) for node in cluster)
-        wait_until(lambda: all(get_applied_index(node) >= index for node in cluster), 30, "all nodes have applied the entry")
+        wait_until(lambda: all(get_applied_index(node) >= index for node in cluster), "all nodes have applied the entry")
         for disk in disks.values():
             disk.set()
         cluster.wait_formed()
@@ -103,22 +103,22 @@ def test_idle_cluster_reports_slow_and_unwritable_disks():
         disks = start_with_disks(cluster)
         a, slow, broken = cluster
         cluster.add_vip(cluster.vip4(0))
-        wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived")
+        wait_until(lambda: a.vipctl("status")["survives"], "the loss of a node is survived")
         assert a.vipctl("status")["slow_disks"] == []
         syncs = read_metric(slow, "disk_sync_seconds_count")
         disks[slow].set(sync_ms=200)
         disks[broken].set(error=errno.EROFS)
 
         problem = f"node {broken.name} cannot write to its disk: {os.strerror(errno.EROFS)}"
-        wait_until(lambda: problem in a.vipctl("status")["warnings"], 60, "the disk that cannot be written is reported")
-        assert wait_until(lambda: a.vipctl("status")["losses"], 10, "the losses are known")[0]["quorum"] is False
+        wait_until(lambda: problem in a.vipctl("status")["warnings"], "the disk that cannot be written is reported")
+        assert wait_until(lambda: a.vipctl("status")["losses"], "the losses are known")[0]["quorum"] is False
         assert read_metric(broken, "disk_writable") == 0
 
-        (row,) = wait_until(lambda: a.vipctl("status")["slow_disks"], 60, "the slow disk is reported")
+        (row,) = wait_until(lambda: a.vipctl("status")["slow_disks"], "the slow disk is reported")
         assert row["node"] == slow.name and row["sync_ms"] >= 200
         assert re.search(rf"Slow disks: a sync takes \d+ ms on {slow.name}\n", a.vipctl_raw("status").stdout)
         assert read_metric(slow, "disk_sync_seconds_count") > syncs
 
         disks[broken].set()
-        wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived again")
+        wait_until(lambda: a.vipctl("status")["survives"], "the loss of a node is survived again")
         assert broken.running

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, Cluster, wait_until
 
 
 def pull_cable(cluster):
@@ -31,9 +31,9 @@ def test_a_plain_vip_moves_while_the_hook_of_another_one_runs(make_vips_leave):
         (hooks / "hang").touch()
 
         make_vips_leave(cluster)
-        cluster.wait_held("web", but=["a"], timeout=30)
+        cluster.wait_held("web", but=["a"])
         assert b.has(web) or c.has(web)
         assert not b.has(db) and not c.has(db)
 
         (hooks / "hang").unlink()
-        wait_until(lambda: b.has(db) or c.has(db), PATIENCE_S, "db follows")
+        wait_until(lambda: b.has(db) or c.has(db), "db follows")

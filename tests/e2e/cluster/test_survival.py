@@ -29,14 +29,14 @@ def wait_unsurvivable_losses(node, wanted):
         status = node.vipctl("status")
         return status["survives"] is (not wanted) and {loss["node"] for loss in status["losses"]} == set(wanted)
 
-    wait_until(unsurvivable_losses_match, WAIT_S, f"the losses are {wanted}")
+    wait_until(unsurvivable_losses_match, f"the losses are {wanted}")
 
 
 def wait_problem(asked, cause, node):
     def is_listed():
         return (cause, node.name) in [(row["cause"], row.get("node")) for row in asked.vipctl("status")["problems"]]
 
-    wait_until(is_listed, WAIT_S, f"{node.name} has the problem {cause}")
+    wait_until(is_listed, f"{node.name} has the problem {cause}")
 
 
 def drop_incoming_packets(node, *matches):
@@ -96,9 +96,9 @@ def test_nodes_without_the_packet_fence_vote_but_hold_no_vips():
             start_with_rejected_program(c, FENCE)
             status = wait_warning(a, "node c: cannot load the packet fence", VERIFIER_LINE)
             assert not any("interface" in text for text in status["warnings"]), status["warnings"]
-            wait_until(lambda: all(witness.answering(vip) == ["a"] for vip in vips), WAIT_S, "a answers for all VIPs")
+            wait_until(lambda: all(witness.answering(vip) == ["a"] for vip in vips), "a answers for all VIPs")
             witness.assert_single()
-        wait_until(lambda: not any(node.has(vip) for node in (b, c) for vip in vips), WAIT_S, "b and c have no VIP")
+        wait_until(lambda: not any(node.has(vip) for node in (b, c) for vip in vips), "b and c have no VIP")
         assert b.vipctl("status")["fence"] == "none" and VERIFIER_LINE in b.log_text()
         wait_unsurvivable_losses(a, ["a"])
         assert a.vipctl("explain", "node", "b")["cause"] == "no-packet-fence"
@@ -118,7 +118,7 @@ def test_the_only_node_for_a_vip_does_not_hold_it_without_a_packet_fence():
         b.kill()
         start_with_rejected_program(b, FENCE)
         wait_warning(a, "VIP web is not held by any node", "its owner b cannot load the packet fence")
-        wait_until(lambda: not b.has(vip), WAIT_S, "the address that the killed daemon left is gone")
+        wait_until(lambda: not b.has(vip), "the address that the killed daemon left is gone")
 
 
 def test_a_host_without_a_packet_fence_does_not_become_a_member():
@@ -136,7 +136,7 @@ def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
         stack.enter_context(run_vip_with_service(cluster, owner="b"))
         wait_warning(a, "node b: services do not work", VERIFIER_LINE)
         (owner,) = cluster.wait_held("web", but=["b"])
-        wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
+        wait_until(lambda: service_accepts_connections(cluster), "a client is served")
         assert ("b", "cannot-forward-services") in [(row.get("from"), row.get("cause")) for row in a.vipctl("history", "--vip", "web")]
         reasons = {row["node"]: row["cause"] for row in a.vipctl("explain", "vip", "web")["nodes"]}
         assert reasons["b"] == "cannot-forward-services"
@@ -144,7 +144,7 @@ def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
         owner.kill()
         other = c if owner is a else a
         assert cluster.wait_held("web", but=[owner.name]) == [other]
-        wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
+        wait_until(lambda: service_accepts_connections(cluster), "a client is served")
 
         start_with_rejected_program(owner, SERVICES)
         wait_unsurvivable_losses(other, [other.name])
@@ -163,8 +163,8 @@ def test_a_maintenance_stops_at_the_first_node_whose_kernel_rejects_an_ebpf_prog
         stack.callback(run.process.kill)
         name = desk.asks()
         restart_with_rejected_program(cluster[name], rejected)
-        wait_until(lambda: cluster[name].rows("node", "list"), WAIT_S, f"{name} runs again")
+        wait_until(lambda: cluster[name].rows("node", "list"), f"{name} runs again")
         desk.let_go(name)
         assert run.code() == FAILED and VERIFIER_LINE in run.text, run.text
         assert desk.ran == [name]
-        wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
+        wait_until(lambda: service_accepts_connections(cluster), "a client is served")

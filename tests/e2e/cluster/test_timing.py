@@ -42,7 +42,7 @@ def test_timing_change_moves_no_vip_and_fences_no_node(cluster, tmp_path):
         assert node.vipctl("settings")["timing"]["suspect_ms"] == 1300
         node.vipctl("rollback", str(diff["revision"]))
         assert node.vipctl("settings")["timing"]["suspect_ms"] == 2500
-        wait_until(lambda: is_timing_change_complete(cluster), 20, "the change is over")
+        wait_until(lambda: is_timing_change_complete(cluster), "the change is over")
         witness.assert_single()
     events = node.vipctl("history")
     assert [row["subject"] for row in events if row["kind"] == "timing"][0] == "interval 200ms, suspect 2500ms, promise 3000ms"
@@ -55,14 +55,14 @@ def test_timing_change_waits_for_a_paused_owner(cluster):
     with cluster.witness(cluster.vip4(1)) as witness:
         owner.stop()
         change = ("settings", "set", "timing=default")
-        wait_until(lambda: others[0].vipctl_raw(*change).returncode == DONE, 20, "the timing is changed")
+        wait_until(lambda: others[0].vipctl_raw(*change).returncode == DONE, "the timing is changed")
         cluster.wait_held("web", but=(owner.name,))
         changing = lambda: others[0].vipctl("settings").get("timing_change", {})  # noqa: E731
-        change = wait_until(lambda: (now := changing()).get("awaits") == [owner.name] and now, 20, "it waits for the owner alone")
+        change = wait_until(lambda: (now := changing()).get("awaits") == [owner.name] and now, "it waits for the owner alone")
         assert f"node {owner.name}" in change["why"], change
         assert f"node {owner.name}" in others[0].vipctl_raw("settings").stdout
         owner.cont()
-        wait_until(lambda: is_timing_change_complete(cluster), 40, "the change is over")
+        wait_until(lambda: is_timing_change_complete(cluster), "the change is over")
         witness.assert_single()
     assert owner.vipctl("settings")["timing"]["profile"] == "default"
 
@@ -96,7 +96,7 @@ def test_an_owner_in_a_new_cluster_gets_a_short_lease_unless_it_is_delayed():
             status = json.loads(node.vipctl_raw("status", "-o", "json").stdout)
             return status.get("failover_ms") == 60 or "limited_by" in status.get("timing", {})
 
-        wait_until(is_short_or_explained, 30, "the owner has chosen its lease")
+        wait_until(is_short_or_explained, "the owner has chosen its lease")
 
 
 def get_promises_ms(node):
@@ -119,12 +119,12 @@ def test_a_pause_lengthens_the_lease_of_that_node_alone(cluster, tmp_path):
     node.vipctl("settings", "set", "timing=auto", "timing.fastest=default")
     assert node.vipctl("settings")["timing"]["fastest"] == "default"
     # doctor reads the node's own copy of the cluster state, which may lag behind the leader's.
-    wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
-    wait_until(lambda: late.vipctl_raw("doctor").stdout.count("timing is auto"), 10, "b has applied the setting")
+    wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, "doctor says so")
+    wait_until(lambda: late.vipctl_raw("doctor").stdout.count("timing is auto"), "b has applied the setting")
     with cluster.witness(cluster.vip4(1)) as witness:
         pause(late, 1.8)
         cluster.wait_formed()
-        wait_until(lambda: node.vipctl("settings")["timing"].get("limited_by") == "b", 20, "a single pause is remembered")
+        wait_until(lambda: node.vipctl("settings")["timing"].get("limited_by") == "b", "a single pause is remembered")
         promises = get_promises_ms(node)
         assert promises["b"] > 2500 > max(promises["a"], promises["c"]), promises
         assert '"slows-timing"' in node.vipctl_raw("explain", "node", "b", "-o", "json").stdout

@@ -53,7 +53,7 @@ def formats(node):
 def lead(cluster, name):
     if cluster.leader().name != name:
         cluster.any().vipctl("leader", "transfer", name, "--wait")
-    wait_until(lambda: cluster.leader().name == name, 20, f"{name} leads")
+    wait_until(lambda: cluster.leader().name == name, f"{name} leads")
     cluster.wait_formed()
 
 
@@ -78,7 +78,7 @@ def test_two_versions_in_every_role(newer, say):
         cluster.wait_formed()
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
-        wait_until(lambda: formats(old) == (LAST, {"a": OURS, "b": OURS, "c": THEIRS}), 20, "all have said what they read")
+        wait_until(lambda: formats(old) == (LAST, {"a": OURS, "b": OURS, "c": THEIRS}), "all have said what they read")
         for number, leader in enumerate((old, third, new), 1):
             lead(cluster, leader.name)
             more = cluster.vip4(number)
@@ -111,7 +111,7 @@ def test_two_versions_in_every_role(newer, say):
         assert shown[0].split()[-1] == "VERSION" and [line.split()[-1] for line in shown[1:]] == [VERSION, VERSION, newer.version]
         replace(new, VIPD)  # nothing has gone over yet: back is as good as forth
         cluster.wait_formed()
-        wait_until(lambda: formats(old) == (LAST, {"a": OURS, "b": OURS, "c": OURS}), 30, "all of one version again")
+        wait_until(lambda: formats(old) == (LAST, {"a": OURS, "b": OURS, "c": OURS}), "all of one version again")
         assert "VERSION" not in old.vipctl_raw("node", "list").stdout
 
 
@@ -145,13 +145,13 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         vips = [cluster.vip4(number) for number in range(3)]
         for vip in vips:
             cluster.add_vip(vip)
-        wait_until(lambda: len({node.name for node in cluster.wait_held(*vips)}) == 3, 30, "one VIP a node")
+        wait_until(lambda: len({node.name for node in cluster.wait_held(*vips)}) == 3, "one VIP a node")
         owners = cluster.wait_held(*vips)
         moved = [cluster.vip(vip)["since_ms"] for vip in vips]
         losses = []
         with cluster.witness(*vips, period_ms=10, ping_ms=10) as witness:
             for vip in vips:
-                wait_until(lambda v=vip: witness.answering(v), 10, "answers")
+                wait_until(lambda v=vip: witness.answering(v), "answers")
             for node in [*(n for n in cluster.founders if n is not cluster.leader()), cluster.leader()]:
                 assert newer.mark(node, "too early").returncode != DONE
                 begin = time.monotonic_ns()
@@ -161,10 +161,10 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
                 losses.append((node, [(owner, witness.of(vip).lost_pings(begin)) for vip, owner in zip(vips, owners)]))
             witness.assert_single()
         assert [cluster.vip(vip)["since_ms"] for vip in vips] == moved
-        wait_until(lambda: formats(cluster["a"])[0] == LAST + 1, 30, "the cluster has gone over")
+        wait_until(lambda: formats(cluster["a"])[0] == LAST + 1, "the cluster has gone over")
         for node in cluster.founders:
             assert newer.mark(node, f"by {node.name}").returncode == DONE
-            wait_until(lambda n=node: {newer.marked(other) for other in cluster.founders} == {f"by {n.name}"}, 10, "marked on all")
+            wait_until(lambda n=node: {newer.marked(other) for other in cluster.founders} == {f"by {n.name}"}, "marked on all")
         assert "different versions" not in json.dumps(cluster["a"].vipctl("status")["warnings"])
         assert [row["subject"] for row in cluster["a"].rows("history") if row["kind"] == "format"] == [str(LAST + 1)]
         say("pings lost of each node's VIP while one was restarted: " + "; ".join(f"{n.name}: " + " ".join(f"{o.name} {lost}" for o, lost in pings) for n, pings in losses))
@@ -177,10 +177,10 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         assert "a data format that this version cannot read" in said, said
         assert f"version={VERSION} format={LAST + 1} reads=1..{LAST}" in said, said
         assert "install the version that vipctl version shows on the other nodes" in said
-        cluster.wait_held(*vips, timeout=60)
+        cluster.wait_held(*vips)
         back.start(vipd=newer.vipd)
         cluster.wait_formed()
-        wait_until(lambda: newer.marked(back) == "by c", 10, "it has applied its log")
+        wait_until(lambda: newer.marked(back) == "by c", "it has applied its log")
 
         late = cluster["d"]  # nor does one join that is too old; that keeps nobody back, and is told what to install
         cluster["a"].vipctl("node", "add", "d", late.endpoint)
@@ -191,7 +191,7 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         assert f"version={VERSION} format={LAST + 1} reads=1..{LAST}" in said, said
         assert "install the version that vipctl version shows on the other nodes" in said, said
         late.start(vipd=newer.vipd)
-        wait_until(lambda: {row["name"]: row["status"] for row in cluster["a"].rows("node", "list")}["d"] == "up", 60, "it is up")
+        wait_until(lambda: {row["name"]: row["status"] for row in cluster["a"].rows("node", "list")}["d"] == "up", "it is up")
 
 
 @pytest.mark.slow
@@ -220,15 +220,15 @@ def test_held_addresses_are_converted_after_the_upgrade_without_a_gap(newer):
         with cluster.witness(lan, period_ms=50, ping_ms=10) as witness:
             last_restart = time.monotonic()
             replace(cluster["c"], newer.vipd)
-            wait_until(lambda: formats(owner)[0] == LAST + 1, 30, "the cluster has switched to the new format")
+            wait_until(lambda: formats(owner)[0] == LAST + 1, "the cluster has switched to the new format")
             cluster.wait_formed()
             upgraded_ns = time.monotonic_ns()
             own = f"{owner.ip4}/16"
-            wait_until(lambda: list_addresses(owner, "eth0") != [own], 60, "a VIP has global scope", every=0.2)
+            wait_until(lambda: list_addresses(owner, "eth0") != [own], "a VIP has global scope", every=0.2)
             assert time.monotonic() - last_restart >= CONVERSION_DELAY_S
             wait_addresses(owner, "eth0", [own, f"{lan}/32", f"{wan}/24"])
             converted_ns = time.monotonic_ns()
-            wait_until(lambda: any(asked > converted_ns for asked, _ in witness.of(lan).ping_seqs), 10, "a later ping is answered")
+            wait_until(lambda: any(asked > converted_ns for asked, _ in witness.of(lan).ping_seqs), "a later ping is answered")
             assert witness.of(lan).lost_pings(upgraded_ns) == 0
 
         assert f"{wan6}/128" in list_addresses(owner, "eth0", "-6")  # Another prefix length would cost an outage.
@@ -246,7 +246,7 @@ def test_an_entry_that_is_too_new_stops_the_node(newer):
         cluster.wait_formed()
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
-        wait_until(lambda: formats(node)[0] == LAST + 1, 30, "it has gone over, alone")
+        wait_until(lambda: formats(node)[0] == LAST + 1, "it has gone over, alone")
         assert newer.mark(node, "kept").returncode == DONE
         node.kill()  # its VIP is left behind, as by a crash
         refused = node.start() and end_of(node)

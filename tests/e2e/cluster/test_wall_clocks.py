@@ -55,9 +55,9 @@ def test_wall_clock_jump_does_not_expire_a_pending_notification(cluster):
     leader.vipctl("notify", "add", "ops", "--webhook", "http://10.77.0.250:81/")
     tries = lambda: leader.vipctl("notify", "show", "ops").get("tries", 0)  # noqa: E731
     with vipctl(leader, "notify", "test", "ops"):
-        wait_until(lambda: tries() > 0, 20, "it could not be sent")
+        wait_until(lambda: tries() > 0, "it could not be sent")
     before = tries()
     for clock in cluster.clocks.values():
         clock.set(30 * DAY_S)
-    wait_until(lambda: tries() > before or leader.vipctl("notify", "show", "ops")["lost"], 30, "another try")
+    wait_until(lambda: tries() > before or leader.vipctl("notify", "show", "ops")["lost"], "another try")
     assert leader.vipctl("notify", "show", "ops")["lost"] == 0

@@ -56,8 +56,8 @@ def test_a_vip_lives_and_ends(fresh, which):
         assert VIP_KEYS <= set(row)
         assert (row["name"], row["state"], row["owner"]) == ("web", "held", holders[0])
         assert row["address"].split("/")[0] == bare and row["dev"] in ("eth0", None, "") and row["reason"] == "new"
-    wait_until(lambda: fresh.eye.answering(bare) == holders, 5, "the owner answers")
-    wait_until(lambda: any(node == holders[0] for _, node in fresh.eye.of(bare).announces), 5, "it announced itself")
+    wait_until(lambda: fresh.eye.answering(bare) == holders, "the owner answers")
+    wait_until(lambda: any(node == holders[0] for _, node in fresh.eye.of(bare).announces), "it announced itself")
     fresh["b"].vipctl("vip", "show", "web")
     fresh["c"].vipctl("vip", "show", bare)
     fresh["b"].vipctl("vip", "disable", "web", "--wait")
@@ -75,13 +75,13 @@ def test_moves(fresh, say):
     address = fresh.vip4(1)
     fresh.eye.watch(address)
     owner = fresh.add_vip(address, "--name", "web")
-    wait_until(lambda: fresh.eye.answering(address) and fresh.eye.of(address).pings, 5, "answers")
+    wait_until(lambda: fresh.eye.answering(address) and fresh.eye.of(address).pings, "answers")
     for target in [node for node in fresh if node is not owner] + [owner]:
         target.vipctl("vip", "move", "web", "--to", target.name, "--wait")
         assert target.has(address)
         assert [node.name for node in fresh if node.has(address)] == [target.name]
         assert fresh.vip("web")["reason"] == "manual"
-        wait_until(lambda t=target: fresh.eye.answering(address, within_ms=50) == [t.name], 5, f"{target.name} answers")
+        wait_until(lambda t=target: fresh.eye.answering(address, within_ms=50) == [t.name], f"{target.name} answers")
     fresh["a"].vipctl("vip", "move", "web", "--wait")
     assert not owner.has(address)
     fresh.eye.assert_never_on_two()
@@ -93,7 +93,7 @@ def test_any_node_serves(fresh):
     for number, node in enumerate(fresh):
         node.vipctl("vip", "add", fresh.vip4(10 + number), "--name", f"v{number}", "--wait")
         for other in fresh:
-            wait_until(lambda o=other: f"v{number}" in {row["name"] for row in o.rows("vip", "list")}, 5, "everywhere")
+            wait_until(lambda o=other: f"v{number}" in {row["name"] for row in o.rows("vip", "list")}, "everywhere")
 
 
 def test_they_are_spread(fresh):
@@ -178,7 +178,7 @@ def test_the_leadership_is_transferred(fresh):
     assert fresh.any().vipctl("leader", "transfer", target.name, "--dry-run")["changed"] is False
     assert fresh.leader() is before and before.log_text().count("leader:") == term
     assert target.vipctl("leader", "transfer", target.name)["changed"] is True, "though it finds itself the leader then"
-    wait_until(lambda: fresh.leader() is target, 10, f"{target.name} leads")
+    wait_until(lambda: fresh.leader() is target, f"{target.name} leads")
 
 
 def test_check_validates_and_exits(cluster, tmp_path):
@@ -204,14 +204,14 @@ def test_two_clusters_on_one_link_of_names():
         address = alone.vip4(0)
         with alone.witness(address) as witness:
             assert alone.add_vip(address).name == "a"
-            wait_until(lambda: witness.answering(address) == ["a"], 5, "it answers")
+            wait_until(lambda: witness.answering(address) == ["a"], "it answers")
             witness.assert_single()
 
 
 def test_before_the_founding_it_says_whom_it_waits_for():
     with Cluster(3) as cluster:
         cluster.start("a")
-        wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, 10, "the first one answers")
+        wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, "the first one answers")
         status = cluster["a"].vipctl("status")
         assert status["cluster"] == cluster.name and not status["quorum"] and status["nodes"] == []
         assert any("2 of its 3 voters" in text and text.endswith("waiting for b, c") for text in status["warnings"])
@@ -221,6 +221,6 @@ def test_before_the_founding_it_says_whom_it_waits_for():
             done = cluster["a"].vipctl_raw(*command.split())
             assert done.returncode == NO_QUORUM and "waiting for b, c" in done.stderr and not done.stdout, done
         cluster.start("b")
-        wait_until(lambda: cluster["a"].vipctl("status")["quorum"], 20, "two of three are enough")
+        wait_until(lambda: cluster["a"].vipctl("status")["quorum"], "two of three are enough")
         assert not any("has not been created" in text for text in cluster["a"].vipctl("status")["warnings"])
         cluster.start().wait_formed()

@@ -11,7 +11,6 @@ import witness as witnesses
 from cluster import CALM, CONFLICT, DONE, NOT_FOUND, UNSAFE, USAGE, Cluster, wait_until
 
 PORT = 8404
-SOON = 30  # seconds; a check that runs each half second decides in two, on an idle machine
 
 
 class Service:
@@ -25,7 +24,7 @@ class Service:
             ["ip", "netns", "exec", self.node.netns, sys.executable, "-m", "http.server", "--bind", "127.0.0.1", str(PORT)],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=self.node.folder, first=True,
         )  # fmt: skip
-        wait_until(lambda: self.node.exec("ss", "-Htln", f"sport = :{PORT}").stdout, SOON, "the server listens")
+        wait_until(lambda: self.node.exec("ss", "-Htln", f"sport = :{PORT}").stdout, "the server listens")
 
     def stop(self):
         if self.process is not None:
@@ -69,7 +68,7 @@ def results(cluster, name):
 
 
 def wait_results(cluster, name, **wanted):
-    wait_until(lambda: all(results(cluster, name)[node] == result for node, result in wanted.items()), SOON,
+    wait_until(lambda: all(results(cluster, name)[node] == result for node, result in wanted.items()),
                f"{name}: {wanted}", every=0.1)  # fmt: skip
 
 
@@ -105,10 +104,10 @@ def test_the_vip_follows_the_service(clean):
         owner = clean.wait_held("web")[0]
         left = {node.name for node in clean} - {owner.name}
         clean.services[owner.name].stop()
-        second = clean.wait_held("web", but=[owner.name], timeout=SOON)[0]
+        second = clean.wait_held("web", but=[owner.name])[0]
         assert second.name in left and clean.vip("web")["reason"] == "health"
         assert clean.vip("plain")["owner"] == bystander.name  # it requires nothing
-        wait_until(lambda: eye.answering(vip, within_ms=100) == [second.name], SOON, "the second answers")
+        wait_until(lambda: eye.answering(vip, within_ms=100) == [second.name], "the second answers")
         explained = clean.any().vipctl("explain", "vip", "web")["nodes"]
         because = {row["node"]: row["because"] for row in explained}
         assert because[owner.name] == "a required check fails: web-server"
@@ -117,7 +116,7 @@ def test_the_vip_follows_the_service(clean):
         for service in clean.services.values():
             service.stop()
         wait_results(clean, "web-server", a="fails", b="fails", c="fails")
-        held = wait_until(lambda: clean.owner("web"), SOON, "held where it was last")
+        held = wait_until(lambda: clean.owner("web"), "held where it was last")
         row = clean.vip("web")
         assert row["failing"] == ["web-server"] and row["owner"] == held.name
         warnings = clean.any().vipctl("status")["warnings"]
@@ -126,7 +125,7 @@ def test_the_vip_follows_the_service(clean):
 
         back = next(node for node in clean if node is not held)
         clean.services[back.name].start()
-        wait_until(lambda: clean.owner("web") is back, SOON, f"web at {back.name}, which alone passes")
+        wait_until(lambda: clean.owner("web") is back, f"web at {back.name}, which alone passes")
         eye.assert_never_on_two()
     history = clean.any().vipctl("history")
     kinds = {(row["kind"], row["subject"]) for row in history}
@@ -141,11 +140,11 @@ def test_released_when_all_fail(clean):
     wait_results(clean, "web-server", a="passes", b="passes", c="passes")
     for service in clean.services.values():
         service.stop()
-    wait_until(lambda: clean.vip("web")["state"] == "unheld", SOON, "released")
-    wait_until(lambda: not any(node.has(clean.vip4(0)) for node in clean), SOON, "no interface has it")
+    wait_until(lambda: clean.vip("web")["state"] == "unheld", "released")
+    wait_until(lambda: not any(node.has(clean.vip4(0)) for node in clean), "no interface has it")
     assert "passes its checks" in clean.vip("web")["why"]
     clean.services["c"].start()
-    wait_until(lambda: clean.owner("web") is clean["c"], SOON, "held again by c")
+    wait_until(lambda: clean.owner("web") is clean["c"], "held again by c")
 
 
 def test_kinds(clean, tmp_path):
@@ -166,11 +165,11 @@ def test_kinds(clean, tmp_path):
         wait_results(clean, "ping", a="passes", b="passes", c="passes")
         wait_results(clean, "file", a="fails", b="fails", c="fails")
         wait_results(clean, "router", a="fails", b="passes", c="fails")
-        wait_until(lambda: clean.vip("all")["state"] == "unheld", SOON, "nobody can hold it")
+        wait_until(lambda: clean.vip("all")["state"] == "unheld", "nobody can hold it")
         assert "move" not in {row["kind"] for row in node.vipctl("history", "--vip", "all")}  # nor was anybody given it before
         assert "no default route" in own(clean["a"], "router")
         ready.touch()
-        wait_until(lambda: clean.owner("all") is clean["b"], SOON, "held by b, which alone passes all")
+        wait_until(lambda: clean.owner("all") is clean["b"], "held by b, which alone passes all")
     finally:
         clean["b"].exec("ip", "route", "del", "default")
 
@@ -187,19 +186,19 @@ def test_exec(clean, tmp_path):
     add_exec(clean, "primary", "--time", "1s")
     clean.any().vipctl("vip", "add", clean.vip4(0), "--name", "db", "--require", "primary", "--wait")
     assert clean.owner("db").name == "b"
-    wait_until(lambda: "I am b" in own(clean["b"], "primary"), SOON, "its output")
+    wait_until(lambda: "I am b" in own(clean["b"], "primary"), "its output")
     (tmp_path / "b").unlink()
     (tmp_path / "c").touch()
-    wait_until(lambda: clean.owner("db") is clean["c"], SOON, "it follows")
+    wait_until(lambda: clean.owner("db") is clean["c"], "it follows")
 
     for name in ("hang", "flood", "open", "missing"):
         add_exec(clean, name, "--time", "500ms", "--scope", "node", "--weight", "10")
         wait_results(clean, name, a="fails", b="fails", c="fails")
     for name, words in [("hang", "timed out and was killed"), ("flood", "more than 65536 bytes"),
                         ("open", "writable by users other than root"), ("missing", "No such file")]:  # fmt: skip
-        wait_until(lambda n=name, w=words: w in own(clean["a"], n), SOON, f"{name}: {words}")
+        wait_until(lambda n=name, w=words: w in own(clean["a"], n), f"{name}: {words}")
     clean.any().vipctl("check", "del", "hang")
-    wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids.read_text().split()), SOON,
+    wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids.read_text().split()),
                "nothing is left of those that hung")  # fmt: skip
     assert clean.owner("db") is clean["c"]  # a weight takes no VIP away
 
@@ -215,16 +214,16 @@ def test_exec_that_forks_away(clean, tmp_path):
         for name in ("leaves", "forks-away"):
             add_exec(clean, name, "--time", "900ms", "--scope", "node", "--weight", "10")
             wait_results(clean, name, a="passes", b="passes", c="passes")
-        wait_until(lambda: "well" in own(clean["a"], "leaves"), SOON, "what it said")
-        wait_until(lambda: "gone" in own(clean["a"], "forks-away"), SOON, "what the other said")
+        wait_until(lambda: "well" in own(clean["a"], "leaves"), "what it said")
+        wait_until(lambda: "gone" in own(clean["a"], "forks-away"), "what the other said")
         # run after run, and still at most one of each at a time
-        wait_until(lambda: len(pids.read_text().split()) >= 9, SOON, "three runs a node")
+        wait_until(lambda: len(pids.read_text().split()) >= 9, "three runs a node")
         clean.any().vipctl("check", "del", "leaves")
         clean.any().vipctl("check", "del", "forks-away")
-        wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids.read_text().split()), SOON,
+        wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids.read_text().split()),
                    "nothing is left in its group")  # fmt: skip
         for node in clean:
-            wait_until(lambda n=node: n.vipctl_raw("doctor").returncode == DONE, SOON, "nothing is wrong")
+            wait_until(lambda n=node: n.vipctl_raw("doctor").returncode == DONE, "nothing is wrong")
             open_files = len(os.listdir(f"/proc/{node.pid}/fd"))
             assert open_files < 200, open_files  # no run has left a pipe behind
     finally:
@@ -248,8 +247,8 @@ def test_scope_node(clean, tmp_path):
     node.vipctl("vip", "add", clean.vip4(1), "--name", "new", "--prefer", "a=100", "--wait")
     assert clean.owner("old").name == "a" and clean.owner("new").name == "a"
     (tmp_path / "a").unlink()
-    wait_until(lambda: clean.owner("old") is clean["b"], SOON, "the old one leaves a")
-    wait_until(lambda: clean.owner("new") in (clean["b"], clean["c"]), SOON, "the new one, too")
+    wait_until(lambda: clean.owner("old") is clean["b"], "the old one leaves a")
+    wait_until(lambda: clean.owner("new") in (clean["b"], clean["c"]), "the new one, too")
     assert {clean.vip(name)["reason"] for name in ("old", "new")} == {"health"}
     assert "require" not in clean.vip("old")  # it did not have to say so
     told = node.vipctl("explain", "node", "a")["checks"]
@@ -274,7 +273,7 @@ def test_weighted(clean, tmp_path):
     assert weights == {"a": 40, "b": 50, "c": 0}
     node.vipctl("vip", "add", clean.vip4(1), "--name", "second", *args)
     assert clean.owner("second").name == "b"  # 100 - 60 is less than 50
-    wait_until(lambda: clean.owner("first") is clean["b"], SOON, "what was there before goes there, too")
+    wait_until(lambda: clean.owner("first") is clean["b"], "what was there before goes there, too")
     assert clean.vip("first")["reason"] == "health"
     node.vipctl("check", "set", "fit", "--weight", "40", "--fall", "3")
     assert results(clean, "fit") == {"a": "fails", "b": "passes", "c": "passes"}  # it looks at the same as before
@@ -422,17 +421,17 @@ def test_a_restart_does_not_end_the_failure_of_a_check(clean):
     wait_results(clean, "kept", **{node.name: "fails"})
     n_failures = pathlib.Path(node.log).read_text().count("check=kept")
     node.restart("kill")
-    wait_until(lambda: pathlib.Path(node.log).read_text().count("check=kept") > n_failures, SOON, "the new daemon has a result")
+    wait_until(lambda: pathlib.Path(node.log).read_text().count("check=kept") > n_failures, "the new daemon has a result")
     clean.wait_formed()
     assert list_events() == ["check-fails"]
 
     clean.services[node.name].start()
-    wait_until(lambda: list_events() == ["check-fails", "check-passes"], SOON, "the recovery is recorded")
+    wait_until(lambda: list_events() == ["check-fails", "check-passes"], "the recovery is recorded")
 
     clean.services[node.name].stop()
     wait_results(clean, "kept", **{node.name: "fails"})
     leader.vipctl("vip", "set", "web", "--require", "none")
-    wait_until(lambda: results(clean, "kept").get(node.name) != "fails", SOON, "a check that does not run has no failure")
+    wait_until(lambda: results(clean, "kept").get(node.name) != "fails", "a check that does not run has no failure")
 
 
 def test_letters_stay_as_they_are(tmp_path):
@@ -452,8 +451,8 @@ def test_letters_stay_as_they_are(tmp_path):
                         f"vips:\n  web: {{address: {cluster.vip4(0)}, require: [tells, file]}}\n"
                         f"  other: {{address: {cluster.vip4(1)}, hooks: {{after-take: {{run: tells, timeout: 60s}}}}}}\n")  # fmt: skip
         a.vipctl("apply", "-f", str(path), "--force")
-        wait_until(lambda: said in own(a, "tells") and said in a.vipctl_raw("vip", "show", "other").stdout, SOON, "what the program said")
-        wait_until(lambda: a.log_text().count("why=\"exit 1: " + said.replace("\\", "\\\\").replace('"', '\\"')) >= 2, SOON, "the log")
+        wait_until(lambda: said in own(a, "tells") and said in a.vipctl_raw("vip", "show", "other").stdout, "what the program said")
+        wait_until(lambda: a.log_text().count("why=\"exit 1: " + said.replace("\\", "\\\\").replace('"', '\\"')) >= 2, "the log")
         for words, wanted in ((["check", "list"], "/run/ø"), (["check", "list", "-o", "json"], "/run/ø"), (["export"], "/run/ø"),
                               (["history"], path.name), (["events"], path.name)):  # fmt: skip
             shown = a.vipctl_raw(*words).stdout

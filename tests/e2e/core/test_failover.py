@@ -57,7 +57,7 @@ def test_a_stopped_owner_wakes_after_many_leases(scene, who):
     owner.stop()
     took_over(scene, vip, owner)
     stopped = time.monotonic()
-    wait_until(lambda: time.monotonic() > stopped + 3, 10, "many leases")
+    wait_until(lambda: time.monotonic() > stopped + 3, "many leases")
     assert owner.state() == "T"
     owner.cont()
     back(scene, owner)
@@ -71,7 +71,7 @@ def test_the_owner_is_in_the_minority(scene, who, everything):
     scene.cluster.isolate(owner.name, everything=everything)
     took_over(scene, vip, owner)
     # Nothing of it is left in the minority: it gave them up by itself, nobody could have told it.
-    wait_until(lambda: not owner.addresses() & {v.split("/")[0] for v in scene.vips}, 5, "the minority let go")
+    wait_until(lambda: not owner.addresses() & {v.split("/")[0] for v in scene.vips}, "the minority let go")
     scene.cluster.heal()
     back(scene, owner)
 
@@ -98,7 +98,7 @@ def test_one_of_three_links_is_cut(scene):
     scene.cluster.block([owner.name], [leader.name])
     third = next(node for node in scene.cluster if node not in (owner, leader))
     wait_until(
-        lambda: all(scene.witness.answering(v) for v in scene.vips) and scene.cluster.vip(vip, at=third), 15, "all held"
+        lambda: all(scene.witness.answering(v) for v in scene.vips) and scene.cluster.vip(vip, at=third), "all held"
     )
     scene.cluster.heal()
     back(scene, owner)
@@ -108,7 +108,7 @@ def test_loss_of_many_packets(scene):
     """A third of the cluster's packets is lost; whoever holds what, nobody holds twice, and it settles afterwards."""
     scene.cluster.lose(33)
     start = time.monotonic()
-    wait_until(lambda: time.monotonic() > start + 4, 6, "some time of loss")
+    wait_until(lambda: time.monotonic() > start + 4, "some time of loss")
     scene.cluster.heal()
     scene.cluster.wait_formed().wait_held(*scene.vips)
 
@@ -140,7 +140,7 @@ def test_all_nodes_are_killed_and_nothing_acknowledged_is_lost(scene):
     threads = [threading.Thread(target=add, args=(node, 100 + 60 * i)) for i, node in enumerate(cluster)]
     for thread in threads:
         thread.start()
-    wait_until(lambda: len(acknowledged) >= 30, 30, "some acknowledged VIPs")
+    wait_until(lambda: len(acknowledged) >= 30, "some acknowledged VIPs")
     for node in cluster:
         node.signal(9)
     ended.set()
@@ -151,7 +151,7 @@ def test_all_nodes_are_killed_and_nothing_acknowledged_is_lost(scene):
     cluster.start().wait_formed()
     there = {row["address"].split("/")[0] for row in cluster.any().rows("vip", "list")}
     assert {a.split("/")[0] for a in acknowledged} <= there
-    cluster.wait_held(*acknowledged, timeout=30)
+    cluster.wait_held(*acknowledged)
     for address in sorted(there - {v.split("/")[0] for v in scene.vips}):
         cluster.any().vipctl("vip", "del", address)
     assert tried[0] >= len(acknowledged)
@@ -166,9 +166,9 @@ def test_the_majority_is_lost(scene, who):
         if node is not left:
             node.kill()
     bare = {v.split("/")[0] for v in scene.vips}
-    wait_until(lambda: not left.addresses() & bare, 10, "everything released")
-    wait_until(lambda: not any(scene.witness.answering(v) for v in scene.vips), 5, "silence")
-    wait_until(lambda: "no quorum" in left.vipctl_raw("status").stdout, 10, "status names the lost quorum")
+    wait_until(lambda: not left.addresses() & bare, "everything released")
+    wait_until(lambda: not any(scene.witness.answering(v) for v in scene.vips), "silence")
+    wait_until(lambda: "no quorum" in left.vipctl_raw("status").stdout, "status names the lost quorum")
     refused = cluster.vip4(90)
     done = left.vipctl_raw("vip", "add", refused, "--timeout", "3s")
     assert done.returncode == NO_QUORUM, done
@@ -184,7 +184,7 @@ def test_the_interface_goes_down_and_up(scene):
     back(scene, owner)
     # and it can hold again
     scene.move(vip, owner)
-    wait_until(lambda: scene.witness.answering(vip) == [owner.name], 10, f"{owner.name} answers")
+    wait_until(lambda: scene.witness.answering(vip) == [owner.name], f"{owner.name} answers")
 
 
 def test_the_switch_port_dies_and_comes_back(scene):
@@ -192,7 +192,7 @@ def test_the_switch_port_dies_and_comes_back(scene):
     vip, owner, _ = scene.owned_by_follower()
     owner.carry(False)
     took_over(scene, vip, owner)
-    wait_until(lambda: not owner.has(vip), 5, "the cut off node let go")
+    wait_until(lambda: not owner.has(vip), "the cut off node let go")
     owner.carry(True)
     back(scene, owner)
 
@@ -213,7 +213,6 @@ def test_drain_survives_the_death_of_the_leader(scene):
         third.vipctl("drain", owner.name, "--wait")
     wait_until(
         lambda: any(r["name"] == owner.name and r["status"] == "drained" for r in third.rows("node", "list")),
-        20,
         f"{owner.name} drained",
     )
     assert not owner.addresses() & {v.split("/")[0] for v in scene.vips}

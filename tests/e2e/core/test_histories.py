@@ -113,7 +113,7 @@ def inject_random_fault(cluster, luck):
         node.kill()
     else:
         cluster.block(others, [node.name], one_way=fault == "deaf")
-    wait_until(lambda: time.monotonic() >= end, lasts, "the end of a fault", every=0.05)
+    wait_until(lambda: time.monotonic() >= end, "the end of a fault", every=0.05)
     if fault == "stop":
         node.cont()
     elif fault == "kill":

@@ -19,9 +19,9 @@ def test_the_leader_is_killed(scene):
     vip, owner, leader = scene.owned_by_follower()
     moved = scene.cluster.vip(vip)["moved"]
     leader.kill()
-    wait_until(lambda: scene.cluster.leader(at=owner) is not leader, 15, "a new leader")
+    wait_until(lambda: scene.cluster.leader(at=owner) is not leader, "a new leader")
     assert scene.cluster.wait_held(vip) == [owner] and scene.cluster.vip(vip)["moved"] == moved
-    wait_until(lambda: scene.witness.answering(vip) == [owner.name], 5, "the owner answers")
+    wait_until(lambda: scene.witness.answering(vip) == [owner.name], "the owner answers")
     scene.cluster.wait_held(*scene.vips, but=[leader.name])
     leader.start()
     back(scene, leader)
@@ -74,10 +74,10 @@ def test_an_address_removed_by_hand_is_back(scene, say, which):
         removed = [at for at, added in changes if not added]
         return removed and [at - removed[-1] for at, added in changes if added and at > removed[-1]]
 
-    after_ns = wait_until(is_back, 5, f"{vip} back on {owner.name}")[0]
+    after_ns = wait_until(is_back, f"{vip} back on {owner.name}")[0]
     say(f"back after {after_ns / 1e6:.1f} ms")
-    wait_until(lambda: scene.witness.answering(vip) == [owner.name], 5, "it answers again")
-    wait_until(lambda: scene.cluster.owner(vip) is owner, 5, "it is held by the same node")
+    wait_until(lambda: scene.witness.answering(vip) == [owner.name], "it answers again")
+    wait_until(lambda: scene.cluster.owner(vip) is owner, "it is held by the same node")
 
 
 def test_foreign_addresses_are_left_alone(scene):
@@ -157,7 +157,7 @@ def test_a_drain_of_thousands_goes_in_portions(say):
         vips = [cluster.vip4(number) for number in range(many)]
         addresses = {vip.split("/")[0] for vip in vips}
         c.vipctl("vip", "add", *vips, "--nodes", "a,b", "--prefer", "a=100", timeout=120)
-        wait_until(lambda: addresses <= a.addresses(), 60, "a holds everything")
+        wait_until(lambda: addresses <= a.addresses(), "a holds everything")
         away = []
 
         def moved():
@@ -173,8 +173,8 @@ def test_a_drain_of_thousands_goes_in_portions(say):
             concurrent.futures.ThreadPoolExecutor(1) as meanwhile,
         ):
             drained = meanwhile.submit(c.vipctl, "drain", "a")
-            wait_until(moved, 120, "b holds everything", every=0.001)
-            wait_until(lambda: all(witness.answering(vip) == ["b"] for vip in vips[:: many // 20]), 10, "b answers")
+            wait_until(moved, "b holds everything", every=0.001)
+            wait_until(lambda: all(witness.answering(vip) == ["b"] for vip in vips[:: many // 20]), "b answers")
             drained.result()
             witness.assert_never_on_two()
         say(f"away at a time, of {many}: {max(away)}, in {len(away)} looks")

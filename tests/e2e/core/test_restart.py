@@ -28,7 +28,7 @@ def spread(cluster):
     vips = [cluster.vip4(number) for number in range(3)]
     cluster.wait_held(*vips)
     cluster.any().vipctl("rebalance", "--wait")
-    wait_until(lambda: len({node.name for node in cluster.wait_held(*vips)}) == 3, 20, "one VIP a node")
+    wait_until(lambda: len({node.name for node in cluster.wait_held(*vips)}) == 3, "one VIP a node")
     return vips
 
 
@@ -49,7 +49,7 @@ def test_a_rolling_restart_moves_nothing(cluster, say):
     owners = cluster.wait_held(*vips)
     with cluster.witness(*vips) as witness:
         for vip in vips:
-            wait_until(lambda v=vip: witness.answering(v), 5, "answers")
+            wait_until(lambda v=vip: witness.answering(v), "answers")
         for node in list(cluster):
             restart(node)
             cluster.wait_formed()
@@ -96,7 +96,7 @@ def test_a_start_of_the_whole_cluster_moves_nothing(cluster, say):
     kill_all(cluster)
     cluster.start()
     cluster.wait_formed()
-    assert cluster.wait_held(*vips, timeout=30) == owners
+    assert cluster.wait_held(*vips) == owners
     assert [moves(cluster, vip) for vip in vips] == before
 
 
@@ -123,10 +123,10 @@ def test_a_node_that_starts_late_gets_back_what_it_had(cluster):
     kill_all(cluster)
     for node in others:
         node.start()
-    wait_until(lambda: (cluster.vip(name, at=others[0]) or {}).get("owner") in {node.name for node in others}, 60, "taken over")
+    wait_until(lambda: (cluster.vip(name, at=others[0]) or {}).get("owner") in {node.name for node in others}, "taken over")
     late.start()
     cluster.wait_formed()
-    wait_until(lambda: late.has(vips[2]), 60, "back where it was")
+    wait_until(lambda: late.has(vips[2]), "back where it was")
     assert cluster.wait_held(*vips) == owners
     assert cluster.any().vipctl("vip", "show", name)["reason"] == "return"
 
@@ -140,12 +140,12 @@ def test_a_leader_that_dies_soon_after_the_start_gets_nothing_back(cluster):
     cluster.start()
     cluster.wait_formed()
     leader = cluster.leader()
-    had = [vip for vip, owner in zip(vips, cluster.wait_held(*vips, timeout=30)) if owner is leader]
+    had = [vip for vip, owner in zip(vips, cluster.wait_held(*vips)) if owner is leader]
     leader.kill()
     cluster.wait_held(*vips, but=[leader.name])
     leader.start()
     cluster.wait_formed()
-    wait_until(lambda: not cluster.any().vipctl("plan")["moves"], 30, "nothing is left to be moved")
+    wait_until(lambda: not cluster.any().vipctl("plan")["moves"], "nothing is left to be moved")
     reasons = {vip: cluster.any().vipctl("vip", "show", vip.split("/")[0])["reason"] for vip in had}
     assert set(reasons.values()) <= {"crash", "rebalance"}, reasons
 
@@ -163,9 +163,9 @@ def test_a_fence_that_is_given_up_is_gone(cluster):
                 node.write_config(fence=fence)
                 node.start()
                 cluster.wait_formed()
-                wait_until(lambda: not cluster.any().vipctl("plan")["moves"], 30, "nothing is left to be moved")
+                wait_until(lambda: not cluster.any().vipctl("plan")["moves"], "nothing is left to be moved")
                 cluster.any().vipctl("vip", "move", name, "--to", node.name, "--wait")
-                wait_until(lambda: witness.answering(vips[0]) == [node.name], 20, f"fence: {fence}, and it answers")
+                wait_until(lambda: witness.answering(vips[0]) == [node.name], f"fence: {fence}, and it answers")
         finally:
             node.write_config()
         witness.assert_single()
@@ -187,7 +187,7 @@ def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
         later = time.clock_gettime(time.CLOCK_BOOTTIME) + 6  # beyond what it was told at the start
-        wait_until(lambda: lifetime_s(node) > later, 10, "it goes on being told")
+        wait_until(lambda: lifetime_s(node) > later, "it goes on being told")
 
 
 def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say):
@@ -204,7 +204,7 @@ def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say)
                 owner.signal(signal.SIGUSR2)
                 assert owner.process.wait(20) == 0
                 ended = time.monotonic()
-                wait_until(lambda: time.monotonic() > ended + 1, 5, "twice the usual lease has passed")
+                wait_until(lambda: time.monotonic() > ended + 1, "twice the usual lease has passed")
                 owner.start()
                 cluster.wait_formed()
                 stays = cluster.wait_served(witness, vip) is owner and moves(cluster, vip) == before

@@ -60,7 +60,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         added = a.vipctl("service", "add", "shop", *SHOP, "--wait")
         assert added["changed"] and added["service"]["vips"] == ["web"], added
         run("ip", "netns", "exec", cluster.watcher, "curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:443/GPL-2")
-        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, 10, "both are up")
+        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, "both are up")
         touched = a.vipctl("plan", "--fail", cluster.owner("web").name)["services"]
         assert [(row["name"], row["ended"]) for row in touched] == [("shop", 0)] and "would continue through" in touched[0]["text"], touched
         touched = a.vipctl("service", "drain", "shop", "10.77.0.201", "--dry-run")["services"]
@@ -90,13 +90,13 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
 
         # A new backend waits for its first passed check. A failing backend gets no new connections, unless all backends fail.
         a.vipctl("service", "set", "shop", "--to", "10.77.0.201:8443,10.77.0.202:8443,10.77.0.203:8443")
-        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up", "203": "down"}, 10, "the new one fails")
+        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up", "203": "down"}, "the new one fails")
         used = {row["address"]: row["used"] for row in a.vipctl("explain", "service", "shop", "--client", "10.77.0.9:5000")["backends"]}
         assert used == {"10.77.0.201": True, "10.77.0.202": True, "10.77.0.203": False}
         # Draining the last healthy backend is rejected.
         a.vipctl("service", "drain", "shop", "10.77.0.202")
         last = ["service", "drain", "shop", "10.77.0.201", "--dry-run"]
-        wait_until(lambda: a.vipctl_raw(*last).returncode == UNSAFE, 10, "the leader has heard that the third one fails")
+        wait_until(lambda: a.vipctl_raw(*last).returncode == UNSAFE, "the leader has heard that the third one fails")
         assert a.vipctl(*last, code=UNSAFE)["cause"] == "last-backend"
         a.vipctl("service", "undrain", "shop", "10.77.0.202")
         # `explain` reports a client that the service's allow list excludes, and the value "all" removes the
@@ -108,14 +108,14 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         assert a.vipctl(*asked)["allowed"] and a.vipctl(*asked)["backend"]
         pool.stop(201)
         pool.stop(202)
-        wait_until(lambda: set(get_backend_states(b).values()) == {"down"}, 10, "all fail")
-        wait_until(lambda: "backends-failing" in [row["cause"] for row in b.vipctl("status")["problems"]], 10, "status says so")
+        wait_until(lambda: set(get_backend_states(b).values()) == {"down"}, "all fail")
+        wait_until(lambda: "backends-failing" in [row["cause"] for row in b.vipctl("status")["problems"]], "status says so")
         a.vipctl("service", "set", "shop", "--rise", "100")
         pool.start(201, 202, 203)
         whys = lambda: [backend["why"] for backend in a.vipctl("service", "show", "shop")["backends"]]  # noqa: E731
-        wait_until(lambda: all("check passes again, but" in str(why) for why in whys()), 10, "they are down no more, but not up yet")
+        wait_until(lambda: all("check passes again, but" in str(why) for why in whys()), "they are down no more, but not up yet")
         a.vipctl("service", "set", "shop", "--rise", "2")
-        wait_until(lambda: set(get_backend_states(a).values()) == {"up"}, 30, "all pass again")
+        wait_until(lambda: set(get_backend_states(a).values()) == {"up"}, "all pass again")
 
         # A drained backend gets no new connections, and stays drained across other changes.
         assert a.vipctl("service", "drain", "shop", "10.77.0.203", "--wait")["changed"]
@@ -159,10 +159,10 @@ def test_direct_backend_without_the_vip_fails_its_check(say):
             a.vipctl("service", "add", name, "--vip", "web", "--port", port, "--mode", "direct", "--to", "10.77.0.201,10.77.0.202",
                      "--every", "500ms", "--wait")  # fmt: skip
         for name in ("shop", "dns"):
-            wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, 10, "both have the VIP")
+            wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, "both have the VIP")
         ip("-n", servers[0].netns, "addr", "del", "10.77.1.1/32", "dev", "lo")
         for name in ("shop", "dns"):  # This must also work for a UDP port that never replies.
-            wait_until(lambda: get_backend_states(a, name) == {"201": "down", "202": "up"}, 10, "one has lost it")
+            wait_until(lambda: get_backend_states(a, name) == {"201": "down", "202": "up"}, "one has lost it")
         owner = cluster.owner("web")
         checked = [line for line in owner.vipctl_raw("metrics").stdout.splitlines() if line.startswith("vipd_backend_check_failures_total")]
         assert [line.rsplit(" ", 1)[0].split("{")[1] for line in checked] == [
@@ -171,10 +171,10 @@ def test_direct_backend_without_the_vip_fails_its_check(say):
         assert all(int(line.rsplit(" ", 1)[1]) > 2 for line in checked[::2]), checked
         down = lambda: next(row for row in a.vipctl("service", "show", "shop")["backends"] if row["state"] == "down")  # noqa: E731
         assert "check that the backend has the VIP on its interface lo" in down()["why"]
-        wait_until(lambda: not down().get("elsewhere"), 10, "the other nodes see it, too")
+        wait_until(lambda: not down().get("elsewhere"), "the other nodes see it, too")
         ip("-n", servers[0].netns, "addr", "add", "10.77.1.1/32", "dev", "lo")
         for name in ("shop", "dns"):
-            wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, 10, "it is back")
+            wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, "it is back")
 
 
 def test_node_that_cannot_run_services_reports_it(say):
@@ -201,12 +201,12 @@ def test_new_leader_learns_backend_states_immediately(say):
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a", "--wait")
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443", "--wait")
-        wait_until(lambda: get_backend_states(a) == {"201": "up"}, 10, "it is up")
+        wait_until(lambda: get_backend_states(a) == {"201": "up"}, "it is up")
         unknown = []
         for name in "bcbcbcbc":
             a.vipctl("leader", "transfer", name, "--wait")
             start = time.monotonic()
-            wait_until(lambda: list_states(cluster[name]) == ["up"], 10, "the new leader knows it")
+            wait_until(lambda: list_states(cluster[name]) == ["up"], "the new leader knows it")
             unknown.append(time.monotonic() - start)
         say(f"8 new leaders: {sum(unknown) * 1000:.0f} ms until they knew")
         assert statistics.median(unknown) < 0.25, "half a second if they had to wait for the next report; some may, on a busy machine"
@@ -239,28 +239,28 @@ def test_flapping_and_resetting_backends_are_handled(say):
         def get_reason_for_first_backend_state():
             return str(a.vipctl("service", "show", "shop")["backends"][0]["why"])
 
-        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, 10, "both are up")
+        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, "both are up")
         for turn in range(3):
             pool.stop(201)
-            wait_until(lambda: get_backend_states(a)["201"] == "down", 10, "it is down")
+            wait_until(lambda: get_backend_states(a)["201"] == "down", "it is down")
             run("ip", "netns", "exec", cluster.watcher, *build_curl_command())
             pool.start(201)
             if turn < 2:
-                wait_until(lambda: get_backend_states(a)["201"] == "up", 10, "it is up")
-        wait_until(lambda: "check passes again, but" in get_reason_for_first_backend_state(), 4,
+                wait_until(lambda: get_backend_states(a)["201"] == "up", "it is up")
+        wait_until(lambda: "check passes again, but" in get_reason_for_first_backend_state(),
                    "the third failure within a minute counts for longer")
         run("ip", "netns", "exec", cluster.watcher, *build_curl_command())
-        wait_until(lambda: get_backend_states(a)["201"] == "up", 15, "that is over")
+        wait_until(lambda: get_backend_states(a)["201"] == "up", "that is over")
 
         resets = spawn(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", RESETS, "10.77.0.203"])
         try:
             a.vipctl("service", "add", "rude", "--vip", "web", "--port", "444", "--to", "10.77.0.203:8443", *often, "--wait")
-            wait_until(lambda: get_backend_states(a, "rude") == {"203": "up"}, 10, "it accepts connections")
+            wait_until(lambda: get_backend_states(a, "rude") == {"203": "up"}, "it accepts connections")
             asked = ["ip", "netns", "exec", cluster.watcher, "curl", "-s", "-m", "5", "http://10.77.1.1:444/"]
             assert subprocess.run(asked, check=False).returncode in (7, 52, 55, 56), "the client hears of it at once"
-            wait_until(lambda: a.vipctl("service", "show", "rude")["backends"][0]["connections"] == 0, 10, "none is open")
+            wait_until(lambda: a.vipctl("service", "show", "rude")["backends"][0]["connections"] == 0, "none is open")
             a.vipctl("service", "set", "rude", "--http", "/")
-            wait_until(lambda: get_backend_states(a, "rude") == {"203": "down"}, 10, "it answers nothing")
+            wait_until(lambda: get_backend_states(a, "rude") == {"203": "down"}, "it answers nothing")
         finally:
             resets.kill()
             resets.wait()

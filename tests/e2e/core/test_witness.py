@@ -29,7 +29,7 @@ def answers(witness, address, node):
 
 def wait_answers(witness, address, node, more=10):
     before = answers(witness, address, node)
-    wait_until(lambda: answers(witness, address, node) >= before + more, 10, f"{node.name} answers for {address}")
+    wait_until(lambda: answers(witness, address, node) >= before + more, f"{node.name} answers for {address}")
 
 
 @pytest.mark.parametrize("number, which", [(1, "vip4"), (2, "vip6")])
@@ -41,7 +41,7 @@ def test_a_second_holder_is_seen(nodes, number, which):
         wait_answers(witness, bare, nodes["a"])
         assert witness.double_ms() == 0
         put(nodes["b"], address)
-        wait_until(lambda: witness.double_ms() > 10, 10, "10 ms in which both surely held it")
+        wait_until(lambda: witness.double_ms() > 10, "10 ms in which both surely held it")
         take(nodes["a"], address)
         wait_answers(witness, bare, nodes["b"])
         take(nodes["b"], address)
@@ -59,7 +59,7 @@ def test_a_second_holder_of_a_moment_is_seen_by_the_kernels_order(nodes):
         wait_answers(witness, address, nodes["a"])
         ip_batch([f"addr add {address} dev eth0", f"addr del {address} dev eth0"], nodes["b"].netns)
         take(nodes["a"], address)
-        wait_until(lambda: len(witness.of(address).changes) >= 4, 5, "the changes")
+        wait_until(lambda: len(witness.of(address).changes) >= 4, "the changes")
         assert 0 < witness.overlap_ms()
 
 
@@ -101,14 +101,14 @@ def test_an_outage_is_measured(nodes):
     with nodes.witness(address) as witness:
         put(nodes["a"], address)
         wait_answers(witness, address, nodes["a"])
-        wait_until(lambda: any(node == "a" for _, _, node in witness.of(address).pings), 5, "the client reaches a")
+        wait_until(lambda: any(node == "a" for _, _, node in witness.of(address).pings), "the client reaches a")
         take(nodes["a"], address)
-        wait_until(lambda: not witness.answering(address, within_ms=200), 5, "silence")
+        wait_until(lambda: not witness.answering(address, within_ms=200), "silence")
         last = witness.of(address).last_answer("a")
         put(nodes["b"], address)
         nodes["b"].exec("arping", "-q", "-U", "-c", "1", "-I", "eth0", address.split("/")[0])
         wait_answers(witness, address, nodes["b"])
-        wait_until(lambda: any(node == "b" for _, _, node in witness.of(address).pings), 5, "the client reaches b")
+        wait_until(lambda: any(node == "b" for _, _, node in witness.of(address).pings), "the client reaches b")
         seen = witness.of(address)
         seen.unseen = ()  # should the witness have paused in that very time: it is the figures that are compared
         true_ms = (seen.first_answer("b", last) - last) / 1e6
@@ -118,5 +118,5 @@ def test_an_outage_is_measured(nodes):
         assert seen.outage_ms() >= true_ms - 0.01 and seen.ping_outage_ms() >= 190
         assert any(node == "b" for _, node in seen.announces)
         take(nodes["b"], address)
-        wait_until(lambda: witness.holders(address) == [], 5, "gone")
+        wait_until(lambda: witness.holders(address) == [], "gone")
         witness.assert_single()

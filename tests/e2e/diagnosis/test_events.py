@@ -85,7 +85,7 @@ class Screen:
         return self.read().split("\x1b[H")[1:]
 
     def wait_for(self, text):
-        return wait_until(lambda: text in re.sub(r"\x1b\[[0-9]+m", "", self.pictures()[-1] if self.pictures() else ""), 20, text)
+        return wait_until(lambda: text in re.sub(r"\x1b\[[0-9]+m", "", self.pictures()[-1] if self.pictures() else ""), text)
 
 
 def test_watching_a_status(cluster):
@@ -127,10 +127,10 @@ def test_filters_and_sentences(cluster):
     a = cluster["a"]
     a.vipctl("vip", "add", f"{ADDRESS}/16", "--name", "web", "--nodes", "a,b", "--wait")  # the drain of c is no matter of it
     with Follower(a, "--vip", f"{ADDRESS}/16", "--limit", "1") as follower:
-        wait_until(lambda: any("VIP web was assigned to" in line for line in follower.lines()), 20, "the newest one")
+        wait_until(lambda: any("VIP web was assigned to" in line for line in follower.lines()), "the newest one")
         a.vipctl("drain", "c", "--wait")
         a.vipctl("vip", "disable", "web", "--wait")
-        wait_until(lambda: any("VIP web was released by" in line for line in follower.lines()), 20, "the sentence")
+        wait_until(lambda: any("VIP web was released by" in line for line in follower.lines()), "the sentence")
         assert not any("drained" in line for line in follower.lines())
         assert any("VIP web: disabled, by uid 0 on a" in line for line in follower.lines())
         assert sum("VIP web" in line for line in follower.lines()) == 3
@@ -198,7 +198,7 @@ def test_too_many_followers_are_refused(cluster):
     a = cluster["a"]
     followers = [Follower(a, "-o", "jsonl") for _ in range(21)]
     try:
-        ended = wait_until(lambda: [f for f in followers if f.process.poll() is not None], 20, "a refusal")
+        ended = wait_until(lambda: [f for f in followers if f.process.poll() is not None], "a refusal")
         assert b"clients are already following the events of this node" in ended[0].process.stderr.read()
         assert a.vipctl("status")
     finally:
@@ -215,8 +215,8 @@ def test_announce_from_any_node(cluster):
         for name, named, address in (("a", "web", ADDRESS), ("b", ADDRESS6, ADDRESS6), ("c", f"{ADDRESS}/16", ADDRESS)):
             owner = cluster.vip(named)["owner"]
             before = len(witness.of(address).announces)
-            wait_until(lambda: cluster[name].vipctl("vip", "announce", named)["changed"], 10, "its turn")
-            wait_until(lambda: len(witness.of(address).announces) > before, 10, f"the announcement that {name} asked for")
+            wait_until(lambda: cluster[name].vipctl("vip", "announce", named)["changed"], "its turn")
+            wait_until(lambda: len(witness.of(address).announces) > before, f"the announcement that {name} asked for")
             assert witness.of(address).announces[-1][1] == owner
     assert cluster["b"].vipctl("vip", "announce", "web", "--dry-run")["dry_run"]
     cluster["b"].vipctl("vip", "announce", "nosuch", code=NOT_FOUND)

@@ -23,7 +23,7 @@ def run_vipctl_unwrapped(node, *command):
 def wait_problem_effects(node):
     """Waits until the status says that the cluster would not survive the loss of some node. Returns the
     "effect" string of each reported problem, keyed by the problem's node."""
-    status = wait_until(lambda: (now := node.vipctl("status"))["survives"] is False and now, 30, "a loss is not survived")
+    status = wait_until(lambda: (now := node.vipctl("status"))["survives"] is False and now, "a loss is not survived")
     return {problem.get("node"): problem.get("effect") for problem in status["problems"]}
 
 
@@ -56,7 +56,7 @@ def test_check_show_includes_the_output_from_other_nodes(cluster):
     cluster["a"].vipctl("check", "add", "shop", "--tcp", "127.0.0.1:9", "--every", "200ms")
     assert "no node runs it" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop")
     cluster["a"].vipctl("vip", "set", "web", "--require", "shop", "--force")
-    wait_until(lambda: "b fails: connection refused" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop"), 30,
+    wait_until(lambda: "b fails: connection refused" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop"),
                "it has b's output")
 
 
@@ -71,10 +71,10 @@ def test_aborted_maintenance_reports_the_failed_node(cluster):
 def test_no_stale_state_is_shown_for_an_unreachable_node(cluster):
     a, c = cluster["a"], cluster["c"]
     c.link("down")
-    wait_until(lambda: a.vipctl("node", "show", "c")["membership"] == "cleared", 30, "c is down, and its promises have ended")
+    wait_until(lambda: a.vipctl("node", "show", "c")["membership"] == "cleared", "c is down, and its promises have ended")
     assert "eth0 (state unknown)" in run_vipctl_unwrapped(a, "node", "show", "c")
     assert "c is down and cannot hold VIPs: no heartbeats" in run_vipctl_unwrapped(a, "explain", "node", "c")
-    wait_until(lambda: not c.vipctl("status")["node_quorum"], 30, "c knows that it is alone")
+    wait_until(lambda: not c.vipctl("status")["node_quorum"], "c knows that it is alone")
     assert "eth0 down" in run_vipctl_unwrapped(c, "node", "show", "c")
     assert run_vipctl_unwrapped(c, "doctor").count("interface eth0") == 1
     added_ms = max(row["since_ms"] for row in c.rows("vip", "list"))

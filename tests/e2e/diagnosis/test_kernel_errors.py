@@ -5,7 +5,6 @@ import pytest
 
 from cluster import CALM, FAILED, TIMED_OUT, Cluster, ip, wait_until
 
-WAIT_S = 30
 BAD_ROUTE = "192.0.2.0/24 via 10.77.0.250 src 203.0.113.9"
 ROUTE_ERROR = "the route to 192.0.2.0/24: Invalid prefsrc address"
 
@@ -39,14 +38,14 @@ def assert_wait_fails_with(node, words, message):
     before the VIP's owner has tried to apply the change."""
     assert node.vipctl_raw(*words, "--wait", "--timeout", "2s").returncode == TIMED_OUT
     repeat = ("vip", "set", "web", "--route", BAD_ROUTE, "--wait", "--timeout", "2s")
-    wait_until(lambda: message in node.vipctl_raw(*repeat).stderr, WAIT_S, "--wait prints the kernel's text")
+    wait_until(lambda: message in node.vipctl_raw(*repeat).stderr, "--wait prints the kernel's text")
 
 
 def test_a_refused_route_is_shown_until_the_kernel_accepts_it(cluster):
     owner, asked = pick_follower(cluster), cluster.leader()
     words = ("vip", "add", cluster.vip4(0), "--name", "web", "--nodes", owner.name, "--route", BAD_ROUTE)
     assert_wait_fails_with(asked, words, f"the kernel of {owner.name} refuses {ROUTE_ERROR}")
-    wait_until(lambda: "Invalid prefsrc address" in owner.log_text(), WAIT_S, "the log has the kernel's text")
+    wait_until(lambda: "Invalid prefsrc address" in owner.log_text(), "the log has the kernel's text")
     assert get_kernel_errors(asked, "web") == [{"node": owner.name, "text": ROUTE_ERROR}]
     assert ROUTE_ERROR in asked.vipctl_raw("explain", "vip", "web").stdout
     assert "Invalid prefsrc" in str(asked.vipctl("status")["problems"])
@@ -54,7 +53,7 @@ def test_a_refused_route_is_shown_until_the_kernel_accepts_it(cluster):
     asked.vipctl("vip", "set", "web", "--prefer", f"{owner.name}=1", "--wait")  # This change does not concern the route.
 
     ip("-n", owner.netns, "addr", "add", "203.0.113.9/32", "dev", "lo")
-    wait_until(lambda: get_kernel_errors(asked, "web") == [], WAIT_S, "the error is withdrawn")
+    wait_until(lambda: get_kernel_errors(asked, "web") == [], "the error is withdrawn")
     assert "192.0.2.0/24" in ip("-n", owner.netns, "route").stdout
     ip("-n", owner.netns, "addr", "del", "203.0.113.9/32", "dev", "lo")
 

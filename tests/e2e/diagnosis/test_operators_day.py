@@ -17,7 +17,6 @@ from cluster import CALM, DONE, FAILED, VIPCTL, Cluster, wait_until
 from other_hosts import MAC, Rogue
 from web_page import get_page_text
 
-WAIT_S = 30
 VIPS = [f"web{number}" for number in range(6)]
 
 pytestmark = pytest.mark.weight(2)
@@ -50,7 +49,7 @@ def assert_page_shows(cluster, node, words):
         for width in (1280, 390):
             chromium.set_viewport(cluster.chrome, width, 800)
             cluster.chrome.get(web.url)
-            wait_until(lambda: all(word in get_page_text(cluster.chrome) for word in words), WAIT_S,
+            wait_until(lambda: all(word in get_page_text(cluster.chrome) for word in words),
                        f"the page of {node.name} has {words}, {width} wide")  # fmt: skip
             assert cluster.chrome.execute_script("return document.documentElement.scrollWidth") <= width
 
@@ -83,13 +82,13 @@ def cluster(request):
         made.any().vipctl("check", "add", "shop", "--exec", "shop", "--every", "1s")
         for number, name in enumerate(VIPS):
             made.any().vipctl("vip", "add", made.vip4(number), "--name", name, *(["--require", "shop"] if number == 0 else []))
-        made.wait_held(*VIPS, timeout=60)
+        made.wait_held(*VIPS)
         made.rogue = Rogue(made)
         yield made
 
 
 def test_a_healthy_cluster_is_healthy_on_every_node(cluster):
-    wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "no doctor finds anything")
+    wait_until(lambda: doctor_passes_on_all_nodes(cluster), "no doctor finds anything")
 
 
 # Each of the following functions injects a fault, and returns a function that repairs it.
@@ -185,7 +184,7 @@ def test_status_doctor_and_page_state_the_cause_of_each_fault(cluster, row, say)
         for at, words in [*((other, wanted) for other in others), *([] if own is None else [(node, own or wanted)])]:
             words = [word.format(node=node.name) for word in words]
             for command in ("status", "doctor"):
-                wait_until(lambda: all(word in run_vipctl_unwrapped(at, command) for word in words), WAIT_S,
+                wait_until(lambda: all(word in run_vipctl_unwrapped(at, command) for word in words),
                            f"{command} on {at.name} says {words}")
             assert at.vipctl_raw("doctor").returncode == FAILED
         problems = [row for row in others[0].vipctl("status")["problems"] if row["cause"] != "vip-not-serving"]
@@ -197,7 +196,7 @@ def test_status_doctor_and_page_state_the_cause_of_each_fault(cluster, row, say)
     finally:
         end()
     cluster.wait_formed()
-    wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "it is over")
+    wait_until(lambda: doctor_passes_on_all_nodes(cluster), "it is over")
 
 
 def test_lost_majority_is_recorded_as_an_outage(cluster, say):
@@ -211,7 +210,7 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
         node.kill()
     killed = time.time() * 1000
     words = [f"{left.name} has no quorum since", "it reaches 1 of 3 voters, and needs 2", "all VIPs are down", "vipd --recover"]
-    wait_until(lambda: all(word in run_vipctl_unwrapped(left) for word in words), WAIT_S, "it says so")
+    wait_until(lambda: all(word in run_vipctl_unwrapped(left) for word in words), "it says so")
     assert {row["state"] for row in left.rows("vip", "list")} == {"unknown"}
     assert left.vipctl("status")["vips"]["unheld"] == 0
     assert_page_shows(cluster, left, words)
@@ -219,14 +218,14 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
     for node in lost:
         node.start()
     cluster.wait_formed()
-    cluster.wait_held(*VIPS, timeout=60)
+    cluster.wait_held(*VIPS)
 
     def find_outage_events():
         """A VIP whose owner starts more than a second after the others gets an event of its own."""
         events = [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage" and row["cause"] != "not-serving"]
         return events if sum(event["vips"] for event in events) == len(VIPS) else None
 
-    events = wait_until(find_outage_events, WAIT_S, "the history has the outage of every VIP")
+    events = wait_until(find_outage_events, "the history has the outage of every VIP")
     for event in events:
         say(event["text"])
         assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
@@ -241,8 +240,8 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
         """If the outage was long enough, the remaining node has also reported its own quorum."""
         return [line for line in cluster.inbox.read_text().splitlines() if f"node {left.name} has " not in line]
 
-    wait_until(lambda: cluster.inbox.exists() and len(read_messages_of_leader()) >= 2, WAIT_S, "two messages")
+    wait_until(lambda: cluster.inbox.exists() and len(read_messages_of_leader()) >= 2, "two messages")
     first, second = read_messages_of_leader()[:2]
     assert first.startswith("critical firing") and "not held by any node" in first, first
     assert second.startswith("critical resolved"), second
-    wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "it is over")
+    wait_until(lambda: doctor_passes_on_all_nodes(cluster), "it is over")

@@ -27,7 +27,7 @@ def wait_for_cause(node, cause, /, **values):
         problems = query(node, "status").get("problems", [])
         return next((row for row in problems if row["cause"] == cause and values.items() <= row.items()), None)
 
-    return wait_until(find, 30, f"a problem with the cause {cause} and {values}", every=0.2)
+    return wait_until(find, f"a problem with the cause {cause} and {values}", every=0.2)
 
 
 def test_status_is_healthy_only_without_problems(cluster):
@@ -37,7 +37,7 @@ def test_status_is_healthy_only_without_problems(cluster):
         shown = a.vipctl_raw("status").stdout
         return "Cluster prod: healthy" in shown and "Redundancy: OK" in shown
 
-    wait_until(is_healthy_and_redundant, 30, "a healthy cluster", every=0.2)
+    wait_until(is_healthy_and_redundant, "a healthy cluster", every=0.2)
     assert "log index" not in a.vipctl_raw("status").stdout
     assert "log index" in a.vipctl_raw("status", "-o", "wide").stdout
     for node in cluster:
@@ -68,8 +68,8 @@ def test_a_firewall_that_drops_udp_is_named_on_both_sides():
         chain = "add table inet f; add chain inet f i { type filter hook input priority 0; }"
         a.exec("nft", f"{chain}; add rule inet f i udp dport 7400 drop")
         cluster.start()
-        wait_until(lambda: "udp-blocked" in find_causes(a), 30, "the cause on the blocked node")
-        wait_until(lambda: "node-cannot-receive" in find_causes(b, c), 30, "the cause on the other nodes")
+        wait_until(lambda: "udp-blocked" in find_causes(a), "the cause on the blocked node")
+        wait_until(lambda: "node-cannot-receive" in find_causes(b, c), "the cause on the other nodes")
 
 
 def test_only_a_disabled_interface_gets_the_command_to_enable_it(cluster):
@@ -109,7 +109,7 @@ def test_a_member_that_receives_no_udp_does_not_advise_a_recovery():
             is_complete = causes.count("udp-blocked") == 2 and {"no-quorum", "node-cannot-receive"} <= set(causes)
             return {row["cause"]: row for row in rows} if is_complete else None
 
-        problems = wait_until(find_problems, 30, "the problems of the blocked node", every=0.2)
+        problems = wait_until(find_problems, "the problems of the blocked node", every=0.2)
         assert "--recover" not in json.dumps(problems["no-quorum"])
         assert "b and c are running" in problems["no-quorum"]["effect"]
         assert "a failure of any one of b and c" in problems["node-cannot-receive"]["effect"]
@@ -117,5 +117,5 @@ def test_a_member_that_receives_no_udp_does_not_advise_a_recovery():
 
 def test_a_missing_hook_has_the_same_cause_for_every_node(cluster):
     cluster["a"].vipctl("vip", "set", "web", "--hook", "after-take=missing")
-    wait_until(lambda: sum(row["cause"] == "hook-failing" for row in query(cluster["a"], "status")["problems"]) >= 3, 30,
+    wait_until(lambda: sum(row["cause"] == "hook-failing" for row in query(cluster["a"], "status")["problems"]) >= 3,
                "three reports", every=0.2)

@@ -15,7 +15,7 @@ RECORDED_WITHIN_S = 2
 
 
 def restart_after(node, seconds):
-    wait_until((node.data / "alive").exists, PATIENCE_S, "the daemon has noted that it has a quorum")
+    wait_until((node.data / "alive").exists, "the daemon has noted that it has a quorum")
     node.signal(signal.SIGUSR2)
     assert node.process.wait(PATIENCE_S) == 0
     time.sleep(seconds)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, Cluster, wait_until
 from receivers import WEB, run_inbox
 
 # Each fault has the commands that cause it, and the one that ends it. No server listens on port 81, and the nodes have no systemd.
@@ -26,7 +26,7 @@ def test_dead_application_pages_and_counts_as_an_outage(fault):
                 alerts = [alert for row in received("http") for alert in json.loads(row["body"])["alerts"]]
                 return any((one["labels"]["alertname"], one["status"]) == ("VipdVipNotServing", status) for one in alerts)
 
-            wait_until(has_arrived, PATIENCE_S, f"the alert is {status}")
+            wait_until(has_arrived, f"the alert is {status}")
 
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--nodes", "a")
         cluster.add_vip(cluster.vip4(1), "--name", "mail", "--nodes", "a")

@@ -36,9 +36,9 @@ def test_node_behind_a_firewall_suggests_the_firewall_and_its_checks_are_unknown
 
     a, c = cluster["a"], cluster["c"]
     a.vipctl("check", "add", "alive", "--file", "/", "--scope", "node")
-    wait_until(lambda: list_check_results() == [("check-fails", True)], 20, "c passes the check")
+    wait_until(lambda: list_check_results() == [("check-fails", True)], "c passes the check")
     cluster.isolate("c")
     cluster.wait_fenced(c, at=a)
     assert list_check_results() == [("check-unknown", False)]
     advice = "firewalls must allow TCP and UDP"
-    wait_until(lambda: advice in " ".join(c.vipctl_raw("status").stdout.split()), 30, "c names the firewall")
+    wait_until(lambda: advice in " ".join(c.vipctl_raw("status").stdout.split()), "c names the firewall")

@@ -1,6 +1,6 @@
 """Tests that the short texts of `history`, `plan` and `status` agree with what the cluster knows."""
 
-from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, Cluster, wait_until
 
 
 def test_summaries_name_the_fault_and_claim_nothing_unknown():
@@ -9,7 +9,7 @@ def test_summaries_name_the_fault_and_claim_nothing_unknown():
         a, b, c = cluster.start().wait_formed()
 
         def wait_for_text(command, text):
-            wait_until(lambda: text in c.vipctl_raw(*command.split()).stdout, PATIENCE_S, f"{command} says {text}", every=0.2)
+            wait_until(lambda: text in c.vipctl_raw(*command.split()).stdout, f"{command} says {text}", every=0.2)
 
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--nodes", "a")
         c.vipctl("vip", "set", "web", "--nodes", "a,b", "--wait")

@@ -70,7 +70,7 @@ def test_backend_without_listener_fails_its_check(cluster):
     def has_failed():
         return cluster.any().vipctl("service", "show", "web")["backends"][0]["cause"] == "check-fails"
 
-    wait_until(has_failed, 20, "the backend's failure", every=0.2)
+    wait_until(has_failed, "the backend's failure", every=0.2)
     assert cluster.any().vipctl("explain", "service", "web")["backends"][0]["cause"] == "all-failed"
     assert cluster.any().vipctl("explain", "service", "web", "--client", "2001:db8::1")["cause"] == "no-vip-of-family"
 
@@ -86,7 +86,7 @@ def test_past_move_keeps_its_cause_when_the_configuration_changes(cluster):
         return [(row["cause"], row["why"]) for row in rows if row.get("reason") == "health"]
 
     flag.unlink()
-    wait_until(list_moves_for_faults, 30, "the release of the VIP", every=0.2)
+    wait_until(list_moves_for_faults, "the release of the VIP", every=0.2)
     [(cause, why)] = list_moves_for_faults()
     assert cause == "check-failed" and "ready" in why
 
@@ -103,7 +103,7 @@ def test_failed_node_gives_causes_to_vips_and_events(cluster):
     add_held_vip(cluster, 4, "free")
     cluster.any().vipctl("vip", "move", "free", "--to", "c", "--wait")
     cluster["c"].kill()
-    wait_until(lambda: "node-failed" in event_causes(cluster, "move", "free"), 30, "the failover", every=0.2)
+    wait_until(lambda: "node-failed" in event_causes(cluster, "move", "free"), "the failover", every=0.2)
     cluster.wait_held("free", but=("c",))
 
     assert cluster.vip("free")["cause"] == "node-failed"
@@ -132,12 +132,12 @@ def test_every_why_and_because_has_a_cause():
         node.vipctl("service", "add", "web", "--vip", "front", "--port", "80", "--to", f"{backend}:81")
         node.vipctl("notify", "add", "pager", "--webhook", f"http://{backend}:81/")
         cluster["c"].kill()
-        wait_until(lambda: cluster.vip("bound").get("cause") == "owner-fenced", 30, "the fencing of c", every=0.2)
-        wait_until(lambda: node.vipctl("notify", "show", "pager").get("why"), 30, "a failed delivery", every=0.2)
+        wait_until(lambda: cluster.vip("bound").get("cause") == "owner-fenced", "the fencing of c", every=0.2)
+        wait_until(lambda: node.vipctl("notify", "show", "pager").get("why"), "a failed delivery", every=0.2)
 
         # The change of the timing cannot finish while c is down.
         node.vipctl("settings", "set", "timing=auto", "timing.slowest=fast")
-        wait_until(lambda: "timing_change" in node.vipctl("settings"), 30, "the change of the timing", every=0.2)
+        wait_until(lambda: "timing_change" in node.vipctl("settings"), "the change of the timing", every=0.2)
         missing += list_messages_without_cause(node, commands)
 
         node.vipctl("maintenance", "abort")

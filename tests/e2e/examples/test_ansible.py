@@ -114,7 +114,7 @@ def test_role_makes_one_cluster_shows_drift_and_replaces_the_first_host():
         a.reinstall()
         site.play("--limit", "a")
         assert get_node_ids(a) == get_node_ids(b) and get_node_ids(b)["a"] != ids["a"] and get_node_ids(b)["c"] == ids["c"]
-        wait_until(lambda: (machines.list_holders(VIP), machines.list_holders("10.1.0.51")) == (["b"], ["a"]), 20, "the VIPs are held")
+        wait_until(lambda: (machines.list_holders(VIP), machines.list_holders("10.1.0.51")) == (["b"], ["a"]), "the VIPs are held")
         assert site.play("--limit", "a")[1] == 0
 
 
@@ -149,7 +149,7 @@ def test_role_bootstraps_nothing_while_a_cluster_may_exist(tmp_path):
         assert sorted(os.listdir(c.path("/etc/vipd/units.d"))) == ["app.service", "data.mount"]
         assert {row["name"]: row["witness"] for row in b.vipctl("node list")} == {"w": True, "b": False, "c": False}
         assert os.access(c.path("/etc/vipd/hooks.d/announce"), os.X_OK)
-        wait_until(lambda: machines.client_reaches(VIP), 30, "the VIP of the example's document replies")
+        wait_until(lambda: machines.client_reaches(VIP), "the VIP of the example's document replies")
 
 
 @pytest.mark.limit(900)
@@ -162,5 +162,5 @@ def test_role_installs_an_rpm_with_dnf():
 
         site.play(*options)
         assert a.shell("rpm --query --queryformat %{VERSION} vipd").stdout == "999"
-        wait_until(lambda: machines.client_reaches(VIP), 30, "the VIP of the example's document replies")
+        wait_until(lambda: machines.client_reaches(VIP), "the VIP of the example's document replies")
         assert site.play(*options)[1] == 0

@@ -63,7 +63,7 @@ def type_what_the_page_says(tour):
         return run("ip", "netns", "exec", netns, "bash", "-c", f". {shell}; set -e; {command}", check=False)
 
     if "vipctl doctor" in block:
-        wait_until(lambda: type_command("vipctl doctor").returncode == 0, 30, "the node that the tour started last has settled")
+        wait_until(lambda: type_command("vipctl doctor").returncode == 0, "the node that the tour started last has settled")
     for line in block.strip().splitlines():
         command, _, comment = line.partition("  #")
         if "on the client" in comment or "your own file" in comment:

@@ -77,7 +77,7 @@ def test_panels_and_rules_find_data_on_a_real_cluster():
                 assert words in " ".join(tour.text.split()), tour.text
             for panel, query in list_panel_queries():
                 # Some queries compare with the previous scrape interval, and the example may finish within one interval.
-                wait_until(lambda q=query: has_numeric_values(*evaluate_queries(tour, [q])), 30, f"figures in {panel}: {query}")
+                wait_until(lambda q=query: has_numeric_values(*evaluate_queries(tour, [q])), f"figures in {panel}: {query}")
             [[group]] = [answer["groups"] for answer in request_prometheus_api(tour, ["rules"])]
             assert {rule["name"]: rule["health"] for rule in group["rules"]} == dict.fromkeys(re.findall(r"alert: (\w+)", RULES), "ok")
             names = sorted(set(re.findall(r"\bvipd_[a-z_]+", RULES)) - ROLE_METRICS - BGP_METRICS - UNIT_METRICS)

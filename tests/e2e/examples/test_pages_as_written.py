@@ -95,13 +95,13 @@ def provide_what_the_examples_assume(machines):
     for name, priority in (("a", 101), ("b", 100)):
         a.path(f"/var/tmp/{name}.conf").write_text(KEEPALIVED_CONF.format(state="BACKUP", priority=priority))
     a.put_program("ssh", SSH)
-    wait_until(lambda: all("lan0" in str(a.vipctl(f"node show {name}")["links"]) for name in "abc"), 20, "the nodes report lan0")
+    wait_until(lambda: all("lan0" in str(a.vipctl(f"node show {name}")["links"]) for name in "abc"), "the nodes report lan0")
 
 
 def start_bird_like_its_unit(machine):
     """Does what the units of the package vipd-bgp do."""
     command = re.search(r"^ExecStart=(.*)", (TOP / "src/io/bgp/vipd-bgp.service").read_text(), re.MULTILINE)[1]
-    wait_until(machine.path("/var/lib/vipd/bgp/bird.conf").exists, 10, "vipd has written BIRD's file")
+    wait_until(machine.path("/var/lib/vipd/bgp/bird.conf").exists, "vipd has written BIRD's file")
     machine.shell(f"setsid {command} -u vipd -g vipd >>/run/journal 2>&1 &")
 
 
@@ -129,7 +129,7 @@ def test_readme_commands_work_in_their_order():
         machines.install_vipd()
         status = make_cluster_as_the_readme_says(machines)
         assert re.search(rf"^web +{VIP}/24 +[abc] +held", status, re.MULTILINE), status
-        wait_until(lambda: machines.client_reaches(VIP), 10, "the VIP replies")
+        wait_until(lambda: machines.client_reaches(VIP), "the VIP replies")
 
         provide_what_the_examples_assume(machines)
         access = get_section((TOP / "docs/operate/security.md").read_text(), "Give users access")
@@ -140,11 +140,11 @@ def test_readme_commands_work_in_their_order():
         for command in commands:
             if command == "vipctl web":
                 with in_background(a.enter_script, *command.split()):
-                    wait_until(lambda: a.shell("curl -sf http://127.0.0.1:7480/api/vips", code=None).stdout, 10, "the page replies")
+                    wait_until(lambda: a.shell("curl -sf http://127.0.0.1:7480/api/vips", code=None).stdout, "the page replies")
                 continue
             if command.endswith("--bgp"):
                 start_bird_like_its_unit(a)
-                wait_until(lambda: a.shell(f"{command} --dry-run", code=None).returncode == 0, 30, "a node has a session with the router")
+                wait_until(lambda: a.shell(f"{command} --dry-run", code=None).returncode == 0, "a node has a session with the router")
             output = a.shell(command, user="eva").stdout
             if command == "vipctl export":
                 a.path("/var/tmp/cluster.yaml").write_text(output)
@@ -167,9 +167,9 @@ def test_steps_of_the_switch_from_keepalived():
 
         # Step 1
         machines.install_vipd()
-        wait_until(lambda: machines.list_holders(VIP) == ["a"], 30, "keepalived holds the address on a")
+        wait_until(lambda: machines.list_holders(VIP) == ["a"], "keepalived holds the address on a")
         make_cluster_as_the_readme_says(machines, until="vip add")
-        wait_until(lambda: VIP in str(a.vipctl("node show a")["links"]), 20, "the cluster knows that")
+        wait_until(lambda: VIP in str(a.vipctl("node show a")["links"]), "the cluster knows that")
 
         # Step 2
         conversion, switch = re.findall(r"```\n.*?```", page, re.DOTALL)
@@ -195,10 +195,10 @@ def test_steps_of_the_switch_from_keepalived():
         assert re.findall(r"^([+~]) vip web", output, re.MULTILINE) == ["+", "~"], output  # `wait` hides the exit code of the first apply.
         for machine in (a, b):
             machine.shell(next(command for command, comment in lines if "on every node" in comment))
-        wait_until(lambda: a.vipctl("vip show web")["state"] == "held", 20, "vipd holds the VIP")
+        wait_until(lambda: a.vipctl("vip show web")["state"] == "held", "vipd holds the VIP")
         assert len(machines.list_holders(VIP)) == 1 and not a.vipctl("diff -f cluster.yaml")["differs"]
         assert [row["kind"] for row in a.vipctl("history --vip web")].count("vip-add") == 1
-        wait_until(lambda: machines.client_reaches(VIP), 10, "the VIP replies")
+        wait_until(lambda: machines.client_reaches(VIP), "the VIP replies")
 
         # The way back
         stop, start = re.search(r"\*\*To go back\*\*, run `([^`]*)` on all nodes, then `([^`]*)`", page).groups()
@@ -207,4 +207,4 @@ def test_steps_of_the_switch_from_keepalived():
         assert machines.list_holders(VIP) == []
         for machine in (a, b):
             machine.shell(start)
-        wait_until(lambda: machines.list_holders(VIP) == ["a"] and machines.client_reaches(VIP), 30, "keepalived holds the address again")
+        wait_until(lambda: machines.list_holders(VIP) == ["a"] and machines.client_reaches(VIP), "keepalived holds the address again")

@@ -4,7 +4,7 @@ import re
 import shutil
 
 import pytest
-from cluster import PATIENCE_S, TOP, ip_batch, wait_until
+from cluster import TOP, ip_batch, wait_until
 from machines import Machines
 
 pytestmark = pytest.mark.slow
@@ -36,14 +36,14 @@ def wait_for_three_voters(machine):
     def count_running_voters():
         return sum((row["status"], row["role"]) == ("up", "voter") for row in machine.vipctl("node list"))
 
-    wait_until(lambda: count_running_voters() == 3, PATIENCE_S, "three nodes are up and vote")
+    wait_until(lambda: count_running_voters() == 3, "three nodes are up and vote")
 
 
 def wait_for_client(site, holders):
     def is_served():
         return site.list_holders(VIP) == holders and site.client_reaches(VIP)
 
-    wait_until(is_served, PATIENCE_S, f"the client reaches the VIP on {holders}")
+    wait_until(is_served, f"the client reaches the VIP on {holders}")
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
@@ -54,14 +54,14 @@ def test_script_waits_until_the_next_host_may_be_updated(site):
     def may_continue():
         return a.shell(command, code=None).returncode == 0
 
-    wait_until(may_continue, PATIENCE_S, "the cluster is complete")
+    wait_until(may_continue, "the cluster is complete")
     a.vipctl("drain b --wait")
     assert not may_continue()
     b.shell("systemctl stop vipd")
     assert b.shell(command, code=None).returncode != 0
     b.shell("systemctl start vipd")
     a.vipctl("undrain b --wait")
-    wait_until(may_continue, PATIENCE_S, "the cluster is complete again")
+    wait_until(may_continue, "the cluster is complete again")
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
@@ -96,7 +96,7 @@ def test_all_nodes_move_to_another_subnet(site):
         wait_for_three_voters(other)
     addresses = [row["address"] for row in hosts[0].vipctl("node list")]
     assert addresses == [f"10.2.0.{number}:7400" for number in (1, 2, 3)]
-    wait_until(lambda: site.client_reaches(VIP), PATIENCE_S, "the client reaches the VIP")
+    wait_until(lambda: site.client_reaches(VIP), "the client reaches the VIP")
 
 
 def test_backup_is_restored_on_the_same_hosts(site):

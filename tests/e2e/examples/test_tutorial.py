@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from cluster import PATIENCE_S, TOP, wait_until
+from cluster import TOP, wait_until
 from systemd_hosts import systemd_hosts
 
 PAGE = TOP / "docs/start/tutorial.md"
@@ -32,7 +32,7 @@ def succeeds(host, *command):
 
 def boot(host):
     host.power_on()
-    wait_until(lambda: succeeds(host, "systemctl", "is-active", "basic.target"), PATIENCE_S, f"{host.name} has booted")
+    wait_until(lambda: succeeds(host, "systemctl", "is-active", "basic.target"), f"{host.name} has booted")
 
 
 def wait_redundant(host):
@@ -44,7 +44,7 @@ def wait_redundant(host):
         verdicts = list(host.vipctl("check", "list")[0]["nodes"].values())
         return verdicts.count("passes") == 2 and succeeds(host, "vipctl", "doctor")
 
-    wait_until(is_redundant, PATIENCE_S, "the cluster is healthy", every=0.3)
+    wait_until(is_redundant, "the cluster is healthy", every=0.3)
 
 
 def run_block(host, block):
@@ -61,7 +61,7 @@ def run_block(host, block):
         def prints_it(expected=expectation):
             return host.run("timeout", "2", "sh", "-c", expected["command"], check=False).stdout == expected["output"] + "\n"
 
-        wait_until(prints_it, PATIENCE_S, line, every=0.2)
+        wait_until(prints_it, line, every=0.2)
     return output
 
 

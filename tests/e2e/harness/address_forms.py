@@ -23,7 +23,7 @@ def list_addresses(node, dev, family="-4"):
 
 
 def wait_addresses(node, dev, expected, family="-4"):
-    wait_until(lambda: list_addresses(node, dev, family) == expected, WAIT_S, f"{dev} has {expected}")
+    wait_until(lambda: list_addresses(node, dev, family) == expected, f"{dev} has {expected}")
 
 
 def add_address_as_vipd_0_5_did(node, dev, text):

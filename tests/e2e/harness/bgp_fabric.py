@@ -52,7 +52,7 @@ class Fabric(Cluster):
         """Starts BIRD on each node once vipd has written its configuration, as vipd-bgp.service does."""
         for node in [node for node in self.nodes if node.netns not in self.birds]:
             bgp = node.folder / "data" / "bgp"
-            wait_until((bgp / "bird.conf").exists, 30, f"{node.name} has written BIRD's file")
+            wait_until((bgp / "bird.conf").exists, f"{node.name} has written BIRD's file")
             self.start_bird(node.netns, bgp / "bird.conf", bgp / "bird.ctl")
 
     def kill_bird(self, netns):

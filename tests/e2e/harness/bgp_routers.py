@@ -35,7 +35,7 @@ class Frr:
                    "-z", self.folder / "zserv.api", "--vty_socket", self.folder]  # fmt: skip
         with open(self.folder.parent / f"{self.folder.name}.log", "a", encoding="utf-8") as log:
             self.daemons[name] = spawn(["ip", "netns", "exec", self.netns, *command], stdout=log, stderr=log)
-        wait_until(lambda: self.vtysh("-d", name, "-c", "show version", check=False).returncode == 0, 30, f"{name} answers", every=0.1)
+        wait_until(lambda: self.vtysh("-d", name, "-c", "show version", check=False).returncode == 0, f"{name} answers", every=0.1)
 
     def kill(self, name):
         daemon = self.daemons.pop(name)
@@ -98,11 +98,11 @@ class Network(Fabric):
         return [row for row in self.any().vipctl("bgp")["rows"] if node in (None, row["node"])]
 
     def wait_sessions_up(self, n):
-        wait_until(lambda: [row["state"] for row in self.get_sessions()].count("up") == n, 60, f"{n} sessions are up", every=0.1)
+        wait_until(lambda: [row["state"] for row in self.get_sessions()].count("up") == n, f"{n} sessions are up", every=0.1)
 
     def wait_answers(self, *addresses):
         for address in addresses:
-            wait_until(lambda asked=address: self.answers_ping(asked), 60, f"the client gets answers from {address}")
+            wait_until(lambda asked=address: self.answers_ping(asked), f"the client gets answers from {address}")
 
     def close(self):
         self.cleanups.close()

@@ -56,10 +56,11 @@ class Timeout(AssertionError):
     pass
 
 
-def wait_until(condition, timeout, what="the condition", every=0.01):
-    """The first true value of condition(), asked again and again; Timeout after `timeout` seconds, but not before
-    PATIENCE_S: a deadline is for what hangs, not for what is slow on a busy machine. Between two looks it rests for as long as the
-    last one took, up to REST_S: many of them start processes."""
+def wait_until(condition, what="the condition", *, timeout=PATIENCE_S, every=0.01):
+    """Polls condition(), and returns its first true value. The timeout only ends a test that hangs, so it cannot be shorter than
+    PATIENCE_S. Between two polls it rests for as long as the last one took, up to REST_S, because many of them start processes."""
+    if timeout < PATIENCE_S or not isinstance(what, str):
+        raise ValueError("a timeout is not a bound on a duration: pass it by name, and only if it exceeds PATIENCE_S")
     start = time.monotonic()
     while True:
         begun = time.monotonic()
@@ -67,7 +68,7 @@ def wait_until(condition, timeout, what="the condition", every=0.01):
         now = time.monotonic()
         if value:
             return value
-        if now > start + max(timeout, PATIENCE_S):
+        if now > start + timeout:
             raise Timeout(f"after {now - start:.0f} s still not: {what}")
         time.sleep(max(every, min(now - begun, REST_S)))
 
@@ -190,7 +191,7 @@ class Node:
 
     def stop(self):
         self.signal(signal.SIGSTOP)
-        wait_until(lambda: self.state() == "T", 5, f"{self.name} stopped")
+        wait_until(lambda: self.state() == "T", f"{self.name} stopped")
 
     def cont(self):
         self.signal(signal.SIGCONT)
@@ -215,7 +216,7 @@ class Node:
     def vipctl(self, *args, code=DONE, timeout=COMMAND_S):
         """Runs vipctl at this node with -o json and returns the parsed answer; `code` is the exit code that is expected. A daemon that
         has just been started is given the time to open its socket."""
-        wait_until(lambda: not self.running or control.listens(self.control), PATIENCE_S, f"{self.name} listens")
+        wait_until(lambda: not self.running or control.listens(self.control), f"{self.name} listens")
         patience = [] if "--timeout" in args or code != DONE else ["--timeout", f"{PATIENCE_S}s"]
         end = args.index("--") if "--" in args else len(args)  # what stands behind is no option of vipctl
         done = self.vipctl_raw(*args[:end], *patience, "-o", "json", *args[end:], timeout=timeout)
@@ -398,7 +399,7 @@ class Cluster:
             own = [address for address in kernel.addresses(netns) if address.link == link.index and address.text.startswith("fe80:")]
             return link.carrier and own and not any(address.tentative for address in own)
 
-        wait_until(usable, 10, f"{netns} usable")
+        wait_until(usable, f"{netns} usable")
 
     def _make_key(self):
         self.key.touch(mode=0o600)
@@ -466,7 +467,7 @@ class Cluster:
             node.start()
         return self
 
-    def wait_formed(self, timeout=30, nodes=None):
+    def wait_formed(self, *, timeout=PATIENCE_S, nodes=None):
         """Until the nodes (default: all that run) agree on one leader and on each of them being up, with a lease."""
         wanted = nodes or [node.name for node in self.nodes if node.running]
 
@@ -482,7 +483,7 @@ class Cluster:
                 leaders |= {row["name"] for row in rows if row["leader"]}
             return len(leaders) == 1 and leaders <= set(wanted) and all(self.can_hold(name) for name in wanted)
 
-        wait_until(formed, timeout, f"a cluster of {', '.join(wanted)}", every=0.03)
+        wait_until(formed, f"a cluster of {', '.join(wanted)}", timeout=timeout, every=0.03)
         if self.formed_ms is None:
             self.formed_ms = time.time() * 1000
         return self
@@ -501,7 +502,7 @@ class Cluster:
             kinds = [row["kind"] for row in at.vipctl("history") if row["subject"] == node.name]
             return [kind for kind in kinds if kind in ("fence", "clear", "admit")][-1:] in (["fence"], ["clear"])
 
-        wait_until(fenced, 30, f"{node.name} is fenced")
+        wait_until(fenced, f"{node.name} is fenced")
 
     def can_hold(self, name, at=None):
         """The cluster knows the node's shared link, that it is up, and of no time since which nobody answers the node there."""
@@ -512,14 +513,14 @@ class Cluster:
         """A node that runs."""
         return next(node for node in self.nodes if node.running and node.state() != "T" and node.name not in but)
 
-    def leader(self, at=None, timeout=20):
+    def leader(self, at=None):
         """The leader's node, as a running node sees it."""
 
         def look():
             rows = (at or self.any()).rows("node", "list")
             return next((row["name"] for row in rows if row["leader"]), None)
 
-        return self[wait_until(look, timeout, "a leader")]
+        return self[wait_until(look, "a leader")]
 
     def vip(self, name, at=None):
         """The row of a VIP, by name or address, or None."""
@@ -534,7 +535,7 @@ class Cluster:
         row = self.vip(name, at)
         return self[row["owner"]] if row and row["owner"] and row["state"] == "held" else None
 
-    def wait_held(self, *names, timeout=15, but=()):
+    def wait_held(self, *names, but=()):
         """Until every VIP is held by a node that is not in `but`; the owners, in order."""
 
         def held():
@@ -542,9 +543,9 @@ class Cluster:
             owners = [self.owner(name, at=asked) for name in names]
             return owners if all(o is not None and o.name not in but for o in owners) else None
 
-        return wait_until(held, timeout, f"{', '.join(names)} held")
+        return wait_until(held, f"{', '.join(names)} held")
 
-    def wait_served(self, witness, vip, timeout=15, but=()):
+    def wait_served(self, witness, vip, but=()):
         """Until a node that is not in `but` holds the VIP and alone answers for it; that node. Both are looked at anew each time, for where
         the machine stands still the VIP may go on to another one between the two."""
 
@@ -552,7 +553,7 @@ class Cluster:
             owner = self.owner(vip, at=self.any(but=but))
             return owner if owner and owner.name not in but and witness.answering(vip) == [owner.name] else None
 
-        return wait_until(served, timeout, f"its owner alone answers for {vip}")
+        return wait_until(served, f"its owner alone answers for {vip}")
 
     def add_vip(self, address, *args):
         """Adds a VIP at any node and waits until its owner's kernel has it; the owner."""
@@ -562,7 +563,7 @@ class Cluster:
     def wait_subnet_reported(self, vip):
         """Waits until the leader knows that other hosts reply to every node on eth0. Until then, the planner prefers
         the nodes that have reported this first. The nodes need `log: debug`, and `vip` names a VIP on eth0."""
-        wait_until(lambda: all("dev=eth0 hosts_reply=yes" in node.log_text() for node in self), 30, "every node has sent its report")
+        wait_until(lambda: all("dev=eth0 hosts_reply=yes" in node.log_text() for node in self), "every node has sent its report")
         for node in self:
             # These two changes follow the node's report in the log. `explain` does not show the owner's report.
             node.vipctl("vip", "set", vip, "--reset-connections", "no", "--wait")
@@ -571,12 +572,12 @@ class Cluster:
         def is_reported():
             return not any("has replied" in row["because"] for row in self.any().vipctl("explain", "vip", vip)["nodes"])
 
-        wait_until(is_reported, 30, "the leader has every node's report")
+        wait_until(is_reported, "the leader has every node's report")
 
     def move(self, vip, to):
         """By hand, until it is there. A node that stood still is fenced for a moment, and a move to it refused."""
         words = ("vip", "move", vip.split("/")[0], "--to", to.name, "--wait")
-        wait_until(lambda: self.any().vipctl_raw(*words).returncode == DONE and self.owner(vip) is to, 15, f"{vip} on {to.name}")
+        wait_until(lambda: self.any().vipctl_raw(*words).returncode == DONE and self.owner(vip) is to, f"{vip} on {to.name}")
 
     def small_disk(self, node, size_kib):
         """Gives a node that has not started yet a data directory on a file system of that size."""

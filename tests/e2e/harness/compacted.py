@@ -26,4 +26,4 @@ def compact(asked, leader, applied):
 def wait_snapshot(node, applied):
     """Waits until the node has stored a snapshot beyond log index `applied`. It reads the node's
     database, because a starting node answers `vip list` from the leader's table and not from its own."""
-    wait_until(lambda: (column(node, "SELECT idx FROM snapshot") or 0) > applied, 30, f"a snapshot on {node.name}")
+    wait_until(lambda: (column(node, "SELECT idx FROM snapshot") or 0) > applied, f"a snapshot on {node.name}")

@@ -37,7 +37,7 @@ class Container(Node):
         unshare = ("unshare", "--user", "--map-root-user", "--net", "setpriv", "--pdeathsig", "KILL")
         self.init = spawn([*AS_USER, *unshare, "sleep", "infinity"])
         name = pathlib.Path(f"/proc/{self.init.pid}/comm")
-        wait_until(lambda: self.init.poll() is not None or name.read_text() == "sleep\n", 10, f"the namespaces of {self.name}")
+        wait_until(lambda: self.init.poll() is not None or name.read_text() == "sleep\n", f"the namespaces of {self.name}")
         assert self.init.poll() is None, "an ordinary user cannot make a user namespace on this machine"
         ip_batch([f"netns attach {self.netns} {self.init.pid}"])
 

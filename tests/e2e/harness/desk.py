@@ -53,9 +53,9 @@ class Desk:
         for name in "abc":  # Release every command that is still waiting.
             (self.folder / f"go.{name}").write_text("0\n")
 
-    def asks(self, timeout=60):
+    def asks(self):
         """Waits until a maintenance command is blocked, and returns the name of its node."""
-        seen = wait_until(lambda: [f.name[5:] for f in self.folder.glob("asks.*")], timeout, "a command that waits")
+        seen = wait_until(lambda: [f.name[5:] for f in self.folder.glob("asks.*")], "a command that waits")
         return seen[0]
 
     def let_go(self, name, code=0):
@@ -110,7 +110,7 @@ class BackgroundVipctl:
                     return int(pid)
             return None
 
-        return wait_until(find_runner_process, 10, "the runner")
+        return wait_until(find_runner_process, "the runner")
 
     def close(self):
         if self.process.poll() is None:
@@ -132,8 +132,8 @@ def show(node):
     return json.loads(done.stdout) if done.returncode == DONE else {"state": "?"}
 
 
-def wait_state(node, state, timeout=60):
-    return wait_until(lambda: (row := show(node))["state"] == state and row, timeout, f"maintenance {state}", every=0.05)
+def wait_state(node, state):
+    return wait_until(lambda: (row := show(node))["state"] == state and row, f"maintenance {state}", every=0.05)
 
 
 def states(row):

@@ -35,5 +35,5 @@ class Hosts(Cluster):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
                 wait_until(lambda p=pid: not pathlib.Path(f"/proc/{p}").exists() or b"State:\tZ" in
-                           pathlib.Path(f"/proc/{p}/status").read_bytes(), 10, "its end")  # fmt: skip
+                           pathlib.Path(f"/proc/{p}/status").read_bytes(), "its end")  # fmt: skip
         super().close()

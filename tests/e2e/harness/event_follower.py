@@ -37,13 +37,13 @@ class Follower:
         return self.read(self.process.stdout).split("\n")[:-1]
 
     def wait_said(self, words):
-        wait_until(lambda: words in self.read(self.process.stderr), 20, words)
+        wait_until(lambda: words in self.read(self.process.stderr), words)
 
     def rows(self):
         return [json.loads(line) for line in self.lines()]
 
-    def wait_for(self, kind, subject, timeout=20):
+    def wait_for(self, kind, subject):
         return wait_until(
             lambda: [row for row in self.rows() if (row["kind"], row.get("subject")) == (kind, subject)],
-            timeout, f"the event {kind} of {subject}",
+            f"the event {kind} of {subject}",
         )  # fmt: skip

@@ -31,7 +31,6 @@ if find_cgroup2() and "memory" in (find_cgroup2() / "cgroup.subtree_control").re
     MEMORY = find_cgroup2()
     MEMORY_USAGE, MEMORY_LIMIT, NO_LIMIT = "memory.current", "memory.max", "max"
 DISK_KIB = 24 * 1024
-RENEW_S = 40  # a node is removed: drained, demoted, fenced, cleared, deleted
 ASK_S = 2  # how long a node is asked before another one is
 
 
@@ -109,7 +108,7 @@ class Ground(Cluster):
         super().close()
         for folder in [*self.freezers.values(), *self.memories.values()]:
             with contextlib.suppress(OSError, clusters.Timeout):
-                wait_until(lambda f=folder: not (f / "cgroup.procs").read_text(), 5, f"{folder} empty")
+                wait_until(lambda f=folder: not (f / "cgroup.procs").read_text(), f"{folder} empty")
                 folder.rmdir()
 
     # -- who --
@@ -163,7 +162,7 @@ class Ground(Cluster):
 
     def freeze(self, node):
         self._set_frozen(node, True)
-        wait_until(lambda: self._is_frozen(node), 5, f"{node.name} frozen")
+        wait_until(lambda: self._is_frozen(node), f"{node.name} frozen")
         self.frozen_nodes.add(node)
 
     def thaw(self):
@@ -262,7 +261,7 @@ class Ground(Cluster):
                 self.any(but=[node.name]).vipctl_raw("node", "remove", node.name, "--force", "--timeout", f"{ASK_S}s")
             return rows and here is None
 
-        wait_until(forgotten, RENEW_S, f"{node.name} removed", every=0.1)
+        wait_until(forgotten, f"{node.name} removed", every=0.1)
         node.process.kill()  # unless it has ended by itself, as it does at this moment
         node.process.wait(clusters.PATIENCE_S)
         for path in node.data.iterdir():

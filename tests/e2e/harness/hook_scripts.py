@@ -5,8 +5,6 @@ import json
 
 from cluster import Cluster, wait_until
 
-SOON = 30  # seconds
-
 
 @contextlib.contextmanager
 def with_hooks(profile):
@@ -53,4 +51,4 @@ def events(cluster, node, vip):
 
 
 def wait_events(cluster, node, vip, wanted):
-    wait_until(lambda: events(cluster, node, vip) == wanted, SOON, f"{node}: {wanted}, not {events(cluster, node, vip)}", every=0.05)
+    wait_until(lambda: events(cluster, node, vip) == wanted, f"{node}: {wanted}, not {events(cluster, node, vip)}", every=0.05)

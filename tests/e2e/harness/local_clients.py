@@ -103,12 +103,12 @@ class Scene:
             self.stack.enter_context(start_script(netns, UDP_SERVER if mode == "udp" else SERVER, own, at))
         for netns, address, at in backends:  # A backend that fails its first check would take seconds to come up.
             query = ["ss", "-Hln", "-u" if mode == "udp" else "-t", "src", f"*:{at}" if mode == "direct" else f"[{address}]:{at}"]
-            wait_until(lambda: ip("netns", "exec", netns, *query).stdout, 20, f"{address} listens")
+            wait_until(lambda: ip("netns", "exec", netns, *query).stdout, f"{address} listens")
         pool = ",".join(f"{address}:{at}" if self.family == 4 else f"[{address}]:{at}" for _, address, at in backends)
         self.a.vipctl("service", "add", mode, "--vip", "web", "--port", f"{port}/udp" if mode == "udp" else str(port), "--to", pool,
                       *(["--mode", "direct"] if mode == "direct" else []), "--wait")  # fmt: skip
         states = lambda: {row["state"] for row in self.a.vipctl("service", "show", mode)["backends"]}  # noqa: E731
-        wait_until(lambda: states() == {"up"}, 20, f"{mode}: all are up, and {vip} is served")
+        wait_until(lambda: states() == {"up"}, f"{mode}: all are up, and {vip} is served")
 
     def create_direct_backend(self, address):
         """Creates a backend host for mode direct, with the VIP on lo, and returns its namespace."""
@@ -131,5 +131,5 @@ class Scene:
         for name, client in self.clients.items():
             if name.startswith(but):
                 continue
-            wait_until(lambda client=client: read_next_client_round(client, since)[0] == CONNECTIONS, 40,
+            wait_until(lambda client=client: read_next_client_round(client, since)[0] == CONNECTIONS,
                        f"{when}, {name}: all connections work")

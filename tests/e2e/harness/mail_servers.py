@@ -87,7 +87,7 @@ def run_mail_server(kind, netns, folder):
         return [email.message_from_bytes(bytes(mail), policy=email.policy.default) for mail in mailbox.mbox(path)] if path.exists() else []
 
     try:
-        wait_until(server_sends_smtp_greeting, 60, f"{kind} listens", every=0.2)
+        wait_until(server_sends_smtp_greeting, f"{kind} listens", every=0.2)
         yield read_delivered_mails
     finally:
         server.send_signal(signal.SIGKILL)  # This also kills all other processes in its pid namespace.

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 import kernel
-from cluster import PATIENCE_S, ip, wait_until
+from cluster import ip, wait_until
 from systemd_hosts import SystemdHost
 from witness import spawn
 
@@ -116,7 +116,7 @@ def run_network_manager(node, name, method):
     with contextlib.ExitStack() as stack:
         stack.callback(host.power_off)
         host.power_on(before=["unshare", "--mount", "sh", "-c", OVERLAY_PACKAGES, "sh"])
-        wait_until(has_booted, PATIENCE_S, "the host has booted")
+        wait_until(has_booted, "the host has booted")
         ip("-n", node.netns, "addr", "flush", "dev", "eth0", "scope", "global")
         write_configuration(host, MANAGERS[name], method)  # At boot, netplan would have applied it before the flush.
         if method == "dhcp":

@@ -85,11 +85,11 @@ def warned(cluster, name):
 
 def unheld(cluster, name):
     """The row of the VIP, once it has an owner that does not hold it."""
-    return wait_until(lambda: (row := cluster.vip(name))["state"] == "unheld" and row["owner"] and row, 10, f"{name} is held by nobody")
+    return wait_until(lambda: (row := cluster.vip(name))["state"] == "unheld" and row["owner"] and row, f"{name} is held by nobody")
 
 
 def wait_for_conflict(cluster, *names):
     def is_reported(name):
         return any(row["kind"] == "conflict-taken" and row["mac"] == MAC for row in cluster.any().rows("history", "--vip", name))
 
-    wait_until(lambda: all(map(is_reported, names)), 10, "the probes have found the other host")
+    wait_until(lambda: all(map(is_reported, names)), "the probes have found the other host")

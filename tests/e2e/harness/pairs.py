@@ -59,7 +59,7 @@ class Pair(Cluster):
                    "--advertise-client-urls", ETCD_URL, "--heartbeat-interval", "10", "--election-timeout", "100"]  # fmt: skip
         self.etcd = spawn(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         health = ["ip", "netns", "exec", self.client, "etcdctl", "--endpoints", ETCD_URL, "endpoint", "health"]
-        wait_until(lambda: run(*health, check=False).returncode == 0, WAIT_S, "etcd answers", every=0.1)
+        wait_until(lambda: run(*health, check=False).returncode == 0, "etcd answers", every=0.1)
 
     def stop_etcd(self):
         if self.etcd is not None:
@@ -75,7 +75,7 @@ class Pair(Cluster):
     def wait_paired(self):
         """Waits until both nodes are up, and terms with the arbiter are committed. Both nodes then have them on their disks."""
         self.wait_formed()
-        wait_until(self.is_paired, WAIT_S, f"a pair with the arbiter {self.arbiter}", every=0.05)
+        wait_until(self.is_paired, f"a pair with the arbiter {self.arbiter}", every=0.05)
         return self
 
     def is_paired(self):

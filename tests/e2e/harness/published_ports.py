@@ -9,7 +9,6 @@ import threading
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
 
-WAIT_S = 20
 VIP4, VIP6 = VIPS = "10.77.1.1", "fd77::1:1"
 CLIENTS = "10.77.0.250", "fd77::c"
 GUEST4, GUEST6 = "172.17.0.2", "fd17::2"
@@ -151,7 +150,7 @@ class Site(Cluster):
             send_label(missing, label)
             return not missing
 
-        wait_until(is_delivered, WAIT_S, f"{name} receives all of {list(flows)}", every=0.05)
+        wait_until(is_delivered, f"{name} receives all of {list(flows)}", every=0.05)
 
     def list_delivered(self, flows, label, name):
         return [flow for flow in flows if (name, f"{label} {flow}") in self.received]
@@ -176,8 +175,8 @@ class Site(Cluster):
 
     def wait_failed_over(self, node):
         """Waits until the node has lost the VIPs' addresses, and its container reaches the new owner."""
-        owners = self.wait_held(*VIPS, but=[node.name], timeout=WAIT_S)
-        wait_until(lambda: not any(node.has(vip) for vip in VIPS), WAIT_S, "the addresses are gone")
+        owners = self.wait_held(*VIPS, but=[node.name])
+        wait_until(lambda: not any(node.has(vip) for vip in VIPS), "the addresses are gone")
         for vip, owner in zip(VIPS, owners):
             self.wait_delivered(self.open_flows([vip], [SERVER_PORT], [UDP], get_container(node)), owner.name)
 

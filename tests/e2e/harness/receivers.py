@@ -9,7 +9,6 @@ from cluster import HARNESS, wait_until
 INBOX = HARNESS / "inbox.py"
 ADDRESS = "10.77.0.250"  # address of the client host, which runs both servers
 WEB = f"http://{ADDRESS}:8080"
-WAIT_S = 30
 
 
 @contextlib.contextmanager
@@ -24,7 +23,7 @@ def run_inbox(cluster):
         return [row for row in rows if by in (None, row["by"]) and what in row.get("path", "") + row.get("body", "")]
 
     try:
-        wait_until(lambda: list_received_messages("ready"), WAIT_S, "the inbox is open")
+        wait_until(lambda: list_received_messages("ready"), "the inbox is open")
         yield list_received_messages
     finally:
         server.kill()

@@ -8,7 +8,6 @@ import witness as witnesses
 from cluster import HARNESS, TOP, wait_until
 from traffic import start_script
 
-WAIT_S = 30
 FENCE = "vipd_in"
 VERIFIER_LINE = "R7 !read_ok"
 
@@ -36,7 +35,7 @@ def wait_warning(node, *words):
         status = node.vipctl("status")
         return status if any(all(word in text for word in words) for text in status["warnings"]) else None
 
-    return wait_until(get_status_with_warning, WAIT_S, f"a warning with {words}")
+    return wait_until(get_status_with_warning, f"a warning with {words}")
 
 
 @contextlib.contextmanager

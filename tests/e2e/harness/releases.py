@@ -55,7 +55,7 @@ def finish_upgrade(*nodes):
 
     for node in nodes:
         upgrade_node(node)
-    wait_until(has_newest_format, 30, "the switch of the data format")
+    wait_until(has_newest_format, "the switch of the data format")
 
 
 if __name__ == "__main__":  # tests/run builds them in advance, because a compiler would disturb the tests that run beside it.

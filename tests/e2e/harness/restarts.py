@@ -25,4 +25,4 @@ def restart_without_acks(node, eternal=()):
         node.make_eternal(*eternal)
     node.exec("nft", "-f", "-", input=DROP_DATAGRAMS)
     node.start()
-    wait_until(lambda: (control.ask(node.control, "daemon") or {}).get("caught_up"), WAIT_S, "the table has caught up")
+    wait_until(lambda: (control.ask(node.control, "daemon") or {}).get("caught_up"), "the table has caught up")

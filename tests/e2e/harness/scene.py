@@ -17,7 +17,7 @@ class Scene:
     def prepare(self):
         """The same cluster again if it comes back into order, a new one otherwise. Nothing moves by itself from here on."""
         self._mended_or_new()
-        wait_until(lambda: self.cluster.any().vipctl("plan")["moves"] == 0, 30, "a cluster that has nothing to move")
+        wait_until(lambda: self.cluster.any().vipctl("plan")["moves"] == 0, "a cluster that has nothing to move")
         self.cluster.wait_held(*self.vips)
 
     def _mended_or_new(self):
@@ -44,7 +44,7 @@ class Scene:
             node.link("up")
             node.carry(True)
         cluster.start()
-        wait_until(self._all_up, 30, "no node is drained any more", every=0.1)
+        wait_until(self._all_up, "no node is drained any more", every=0.1)
         cluster.wait_formed()
         for row in cluster.any().rows("vip", "list"):
             if not any(vip.split("/")[0] == row["address"].split("/")[0] for vip in self.vips):
@@ -91,7 +91,7 @@ def watched(scene, say):
     with scene.cluster.witness(*scene.vips) as witness:
         scene.witness = witness
         for vip in scene.vips:
-            wait_until(lambda v=vip: witness.answering(v), 10, f"somebody answers for {vip}")
+            wait_until(lambda v=vip: witness.answering(v), f"somebody answers for {vip}")
         yield scene
         witness.stop()
         say(
@@ -101,12 +101,12 @@ def watched(scene, say):
         witness.assert_single()
 
 
-def took_over(scene, vip, but, timeout=15):
+def took_over(scene, vip, but):
     """Another one holds it and answers; its node."""
-    return scene.cluster.wait_served(scene.witness, vip, timeout, but=[but.name])
+    return scene.cluster.wait_served(scene.witness, vip, but=[but.name])
 
 
-def back(scene, node, timeout=30):
+def back(scene, node):
     """The node is a member in good standing again."""
 
     def up():
@@ -114,7 +114,7 @@ def back(scene, node, timeout=30):
         rows = at.rows("node", "list")
         return any(row["name"] == node.name and row["status"] == "up" for row in rows) and scene.cluster.can_hold(node.name, at)
 
-    wait_until(up, timeout, f"{node.name} up again")
+    wait_until(up, f"{node.name} up again")
 
 
 def one_interface(scene, vip):
@@ -124,4 +124,4 @@ def one_interface(scene, vip):
         owner = scene.cluster.owner(vip)
         return owner is not None and scene.witness.holders(vip) == [owner.name]
 
-    wait_until(alone, 10, f"one interface has {vip}")
+    wait_until(alone, f"one interface has {vip}")

@@ -49,7 +49,7 @@ class SystemdHost:
             assert self.process.poll() is None, f"{self.name} did not boot: {self.node.log_text()}"
             return self.run("systemctl", "is-active", "vipd", check=False).returncode == 0
 
-        wait_until(runs_vipd, PATIENCE_S, f"vipd.service is active on {self.name}")
+        wait_until(runs_vipd, f"vipd.service is active on {self.name}")
 
     def power_off(self):
         if self.process is None:

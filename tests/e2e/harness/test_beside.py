@@ -95,15 +95,15 @@ def test_two_heavy_tests_do_not_fit_into_two_slots(tmp_path):
 def test_nothing_stays(tmp_path, whom, number):
     process = begin(tmp_path, WAITS)
     told = [tmp_path / f"told-{number}" for number in range(2)]
-    wait_until(lambda: all(file.exists() for file in told) or process.poll() is not None, 30, "two clusters")
+    wait_until(lambda: all(file.exists() for file in told) or process.poll() is not None, "two clusters")
     assert process.poll() is None, process.stdout.read()
     rows = [file.read_text().split() for file in told]
     os.kill(int(rows[0][0]) if whom == "one of them" else process.pid, number)
     if whom == "one of them" and number == signal.SIGKILL:
-        wait_until(lambda: not os.path.exists(f"/proc/{rows[0][2]}"), 10, "its daemon is gone")
+        wait_until(lambda: not os.path.exists(f"/proc/{rows[0][2]}"), "its daemon is gone")
         process.send_signal(signal.SIGINT)
     text = process.communicate()[0]
     assert process.returncode != 0, text
     for pid, folder, daemon in rows:
         gone = lambda: not os.path.exists(folder) and not os.path.exists(f"/proc/{daemon}")  # noqa: B023,E731
-        wait_until(lambda g=gone: g() and f"vipd-e2e-{pid}-" not in ip("netns", "list").stdout, 10, f"all of {pid} is gone")  # noqa: B023
+        wait_until(lambda g=gone: g() and f"vipd-e2e-{pid}-" not in ip("netns", "list").stdout, f"all of {pid} is gone")  # noqa: B023

@@ -86,8 +86,8 @@ class Tour:
 
     def assert_gone(self):
         """No namespace, no folder and no process of the tour is left."""
-        wait_until(lambda: namespaces(self.tag) == [] and not self.folder.exists(), 10, f"{self.tag} to be gone")
-        wait_until(lambda: self.processes() == [], 10, f"the processes of {self.tag} to be gone")
+        wait_until(lambda: namespaces(self.tag) == [] and not self.folder.exists(), f"{self.tag} to be gone")
+        wait_until(lambda: self.processes() == [], f"the processes of {self.tag} to be gone")
 
     def processes(self):
         left = []

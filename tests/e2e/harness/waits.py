@@ -1,9 +1,9 @@
 """Waits for the servers that a test has started."""
 
 import kernel
-from cluster import PATIENCE_S, run, wait_until
+from cluster import run, wait_until
 
 
 def wait_listening(netns, at):
     """Waits for a TCP or UDP server at "ADDRESS:PORT" or ":PORT". `service add --wait` also returns if a backend fails its check."""
-    wait_until(lambda: kernel.inside(netns, lambda: run("ss", "-Hlntu", "src", at).stdout), PATIENCE_S, f"a server listens at {at}")
+    wait_until(lambda: kernel.inside(netns, lambda: run("ss", "-Hlntu", "src", at).stdout), f"a server listens at {at}")

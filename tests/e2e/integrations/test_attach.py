@@ -9,7 +9,6 @@ from cluster import CALM, UNSAFE, USAGE, wait_until
 from providers import VIP, Cloud
 from reported import get_placement_causes
 
-WAIT_S = 60
 SUCCEEDS_ONLY_ON_C = '#!/bin/sh\necho "$VIPD_EVENT" >>%s/picky\n[ $VIPD_NODE = c ] || { echo no such luck; exit 3; }\n'
 
 
@@ -42,7 +41,7 @@ def test_provider_routes_the_vip_to_its_owner(empty_cloud, program):
     any_node.vipctl("vip", "move", "web", "--to", other, "--wait")
     assert empty_cloud.at[VIP] == other and empty_cloud.answers_ping()
     empty_cloud[other].kill()
-    third = empty_cloud.wait_held("web", but=[other], timeout=WAIT_S)[0].name
+    third = empty_cloud.wait_held("web", but=[other])[0].name
     assert empty_cloud.at[VIP] == third and empty_cloud.answers_ping()
     empty_cloud[other].start()
     empty_cloud.wait_formed()
@@ -53,7 +52,7 @@ def test_wrong_attachment_at_the_provider_is_repaired(empty_cloud):
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "hcloud", "--wait")
     owner = empty_cloud.wait_held("web")[0].name
     empty_cloud.at[VIP] = next(node.name for node in empty_cloud if node.name != owner)
-    wait_until(lambda: empty_cloud.at[VIP] == owner, WAIT_S, "the provider was told again")
+    wait_until(lambda: empty_cloud.at[VIP] == owner, "the provider was told again")
     assert empty_cloud.wait_held("web")[0].name == owner
 
 
@@ -61,9 +60,9 @@ def test_vip_moves_to_another_node_after_three_failed_attachments(empty_cloud):
     for node in empty_cloud:
         empty_cloud.install_program(node, "picky", SUCCEEDS_ONLY_ON_C % node.folder)
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "picky", "--prefer", "a=100,b=50")
-    row = wait_until(lambda: (row := empty_cloud.vip("web"))["state"] == "attaching" and row, WAIT_S, "it is attaching")
+    row = wait_until(lambda: (row := empty_cloud.vip("web"))["state"] == "attaching" and row, "it is attaching")
     assert "picky" in row["why"] and not empty_cloud["a"].has(VIP)
-    assert empty_cloud.wait_held("web", timeout=WAIT_S)[0].name == "c"
+    assert empty_cloud.wait_held("web")[0].name == "c"
     assert [(empty_cloud["a"].folder / "picky").read_text(), (empty_cloud["b"].folder / "picky").read_text()] == ["attach\n" * 3] * 2
     assert "program picky, which makes the provider route VIP web to a, fails" in run_vipctl_unwrapped(empty_cloud["a"], "events")
     assert get_placement_causes(empty_cloud["a"], "web")["a"] == "attach-failed"
@@ -93,7 +92,7 @@ def test_broken_attach_program_is_reported(empty_cloud, make, why):
         if make is not None:
             make(node)
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "bad")
-    wait_until(lambda: why in empty_cloud.vip("web").get("why", "") and "a, b, c" in empty_cloud.vip("web")["why"], 2 * WAIT_S,
+    wait_until(lambda: why in empty_cloud.vip("web").get("why", "") and "a, b, c" in empty_cloud.vip("web")["why"],
                "all have tried")
     owner = empty_cloud[empty_cloud.vip("web")["owner"]]
     assert empty_cloud.vip("web")["state"] == "unheld" and not any(node.has(VIP) for node in empty_cloud)
@@ -108,12 +107,12 @@ def test_attach_program_is_killed_when_the_lease_ends(empty_cloud):
         Cloud.install_program(node, "slow", f"#!/bin/sh\necho $$ >{node.folder}/slow\n[ $VIPD_NODE = a ] && exec sleep 1000\nexit 0\n")
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "slow", "--prefer", "a=100")
     note = empty_cloud["a"].folder / "slow"
-    wait_until(lambda: note.exists() and note.read_text().strip(), WAIT_S, "it runs")
+    wait_until(lambda: note.exists() and note.read_text().strip(), "it runs")
     process = pathlib.Path("/proc") / note.read_text().strip()
     empty_cloud.isolate("a")
     try:
-        wait_until(lambda: not process.exists(), WAIT_S, "it was killed")
-        empty_cloud.wait_held("web", but=["a"], timeout=WAIT_S)
+        wait_until(lambda: not process.exists(), "it was killed")
+        empty_cloud.wait_held("web", but=["a"])
     finally:
         empty_cloud.heal()
     empty_cloud.wait_formed()

@@ -39,7 +39,7 @@ def list_events(cloud, kind):
 
 
 def wait_for_message(node, command, message):
-    wait_until(lambda: message in run_unwrapped(node, *command)[1], WAIT_S, f"{command} says: {message}", every=0.2)
+    wait_until(lambda: message in run_unwrapped(node, *command)[1], f"{command} says: {message}", every=0.2)
 
 
 def remove_dry_run(cloud, program):
@@ -66,9 +66,9 @@ def test_vip_stays_during_an_outage_of_the_api_and_moves_after_it(cloud, program
     assert len(list_events(cloud, "move")) == n_moves + (0 if has_dry_run else 2)
 
     cloud.unserved = set()
-    assert cloud.wait_held("web", but=["a"], timeout=WAIT_S)[0].name == "b"
+    assert cloud.wait_held("web", but=["a"])[0].name == "b"
     assert cloud.at[VIP] == "b" and cloud.answers_ping() and not cloud.had
-    wait_until(lambda: "failed" not in run_unwrapped(cloud["c"], "doctor")[1], WAIT_S, "doctor has forgotten the outage", every=0.2)
+    wait_until(lambda: "failed" not in run_unwrapped(cloud["c"], "doctor")[1], "doctor has forgotten the outage", every=0.2)
 
 
 def test_move_to_a_node_whose_program_fails_is_given_up(cloud):
@@ -113,10 +113,10 @@ def test_owner_that_fails_during_a_slow_dry_run_is_replaced_at_once(cloud):
     program = f'#!/bin/sh\n# vipd: supports dry-run\n[ $VIPD_EVENT != dry-run ] || {{ touch {started}; exec sleep 60; }}\n'
     cloud.install_program(cloud["b"], "aws-route", program)
     cloud["c"].vipctl("vip", "move", "web", "--to", "b")
-    wait_until(started.exists, WAIT_S, "b has started its dry run")
+    wait_until(started.exists, "b has started its dry run")
     wait_for_message(cloud["c"], ["vip", "move", "web", "--to", "b", "--wait", "--timeout", "1s"], "after a dry run of program aws-route")
     cloud["a"].kill()
-    assert cloud.wait_held("web", but=["a"], timeout=WAIT_S)[0].name == "b"
+    assert cloud.wait_held("web", but=["a"])[0].name == "b"
     assert "attach-failed" not in cloud["b"].log_text()  # The dry run was killed, and did not reach its timeout.
 
 
@@ -140,7 +140,7 @@ def test_owner_that_restarts_during_an_outage_of_the_api_holds_its_vip_again(clo
     add_web_on_a(cloud)
     cloud.unserved = {"a", "b", "c"}
     cloud["a"].restart()
-    wait_until(lambda: cloud.owner("web", at=cloud["b"]) is cloud["a"], WAIT_S, "a holds the VIP")
+    wait_until(lambda: cloud.owner("web", at=cloud["b"]) is cloud["a"], "a holds the VIP")
     assert cloud.answers_ping()
 
 
@@ -151,10 +151,10 @@ def test_late_call_of_the_previous_owner_is_repaired_soon_and_reported(cloud, pr
     assert not list_events(cloud, "repaired")
     cloud.at[VIP] = "a"
     # The next regular verification is 30 s away.
-    wait_until(lambda: cloud.at[VIP] == "b", 25, "the provider sends the VIP to its owner")
-    events = wait_until(lambda: list_events(cloud, "repaired"), WAIT_S, "the event", every=0.2)
+    wait_until(lambda: cloud.at[VIP] == "b", "the provider sends the VIP to its owner")
+    events = wait_until(lambda: list_events(cloud, "repaired"), "the event", every=0.2)
     assert len(events) == 1
-    wait_until(lambda: "attach-repaired" in cloud["b"].log_text(), WAIT_S, "the repair is logged")
+    wait_until(lambda: "attach-repaired" in cloud["b"].log_text(), "the repair is logged")
     assert cloud.wait_held("web")[0].name == "b"
 
 
@@ -181,9 +181,9 @@ def test_doctor_names_a_secret_that_readers_can_read(name, group, mode):
         os.chown(secret, 0, group)
         secret.chmod(mode)
         cloud.start().wait_formed()
-        wait_until(lambda: str(secret) in str(list_findings(node, "secret-exposed", "doctor")), WAIT_S, "doctor names it", every=0.2)
+        wait_until(lambda: str(secret) in str(list_findings(node, "secret-exposed", "doctor")), "doctor names it", every=0.2)
         assert node.vipctl_raw("doctor").returncode != DONE
 
         os.chown(secret, 0, 0)
         secret.chmod(0o640)
-        wait_until(lambda: node.vipctl_raw("doctor").returncode == DONE, WAIT_S, "doctor finds no problem", every=0.2)
+        wait_until(lambda: node.vipctl_raw("doctor").returncode == DONE, "doctor finds no problem", every=0.2)

@@ -48,7 +48,7 @@ def test_zsh_completes_commands_options_and_files(tmp_path):
     try:
         for typed, line in LINES.items():
             os.write(terminal, f"{typed}\t\x18".encode())
-            wait_until(lambda: told.exists() and told.read_text().endswith("\n"), 60)
+            wait_until(lambda: told.exists() and told.read_text().endswith("\n"))
             assert told.read_text().strip() == line
             told.unlink()
     finally:

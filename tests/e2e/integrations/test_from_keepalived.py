@@ -42,7 +42,7 @@ def apply_when_free(node, document):
     """Returns when the daemon has the request: then the addresses may go."""
     applying = subprocess.Popen([VIPCTL, "-s", node.control, "apply", "-f", document, "--when-free"], stdout=subprocess.DEVNULL)
     files = pathlib.Path(f"/proc/{applying.pid}/fd")
-    wait_until(lambda: any("socket:" in os.path.realpath(file) for file in files.iterdir()), 20, "vipctl asks", every=0.001)
+    wait_until(lambda: any("socket:" in os.path.realpath(file) for file in files.iterdir()), "vipctl asks", every=0.001)
     return applying
 
 
@@ -51,8 +51,8 @@ def leave_one(cluster, before, vip):
     a, bare = cluster["a"], vip.split("/")[0]
     for backup in before[1:]:
         backup.terminate()
-    wait_until(lambda: a.has(vip), 20, "keepalived has it on a")
-    wait_until(lambda: bare in str(a.vipctl("node", "show", "a")["links"]), 20, "the cluster knows whose address it is")
+    wait_until(lambda: a.has(vip), "keepalived has it on a")
+    wait_until(lambda: bare in str(a.vipctl("node", "show", "a")["links"]), "the cluster knows whose address it is")
     refused = a.vipctl_raw("vip", "add", vip, "--name", "other")
     assert refused.returncode in (USAGE, CONFLICT) and "already an address of node" in refused.stderr, refused
     assert a.has(vip)
@@ -61,21 +61,21 @@ def leave_one(cluster, before, vip):
 def over_and_back(cluster, witness, before, vip):
     """How long the client had no answer on the way over, ms."""
     a = cluster["a"]
-    wait_until(lambda: witness.answering(vip) == ["a"], 20, "a answers")
+    wait_until(lambda: witness.answering(vip) == ["a"], "a answers")
     document = cluster.folder / "switch.yaml"
     document.write_text(f"vips: {{web: {{address: {vip}, probe: false}}}}\n")
     applying = apply_when_free(a, document)
     before[0].process.terminate()  # and is not waited for
     assert applying.wait(PATIENCE_S) == 0
     owner = cluster.wait_held("web")[0]
-    wait_until(lambda: witness.answering(vip) == [owner.name], 20, "its owner answers")
+    wait_until(lambda: witness.answering(vip) == [owner.name], "its owner answers")
     witness.assert_single()
     away_ms = witness.of(vip).ping_outage_ms()
     a.vipctl("vip", "del", "web", "--wait")
-    wait_until(lambda: not any(node.has(vip) for node in cluster), 20, "nobody has it")
+    wait_until(lambda: not any(node.has(vip) for node in cluster), "nobody has it")
     before[0].process.wait(PATIENCE_S)
     before[0].start()  # first: two that start together may both take it
-    wait_until(lambda: witness.answering(vip) == ["a"], 30, "keepalived has it again")
+    wait_until(lambda: witness.answering(vip) == ["a"], "keepalived has it again")
     witness.assert_single()
     for backup in before[1:]:
         backup.start()
@@ -136,31 +136,31 @@ def test_both_masters_over(say):
             daemon.start()
         cluster.start().wait_formed()
         own = [[True, True, False], [False, False, True]]
-        wait_until(lambda: [[node.has(vip) for vip in vips] for node in (a, b)] == own, 30, "each has its own")
+        wait_until(lambda: [[node.has(vip) for vip in vips] for node in (a, b)] == own, "each has its own")
 
         def known(node):
             links = str(a.vipctl("node", "show", node.name)["links"])
             return [vip.split("/")[0] in links for vip in vips]
 
-        wait_until(lambda: [known(a), known(b)] == own, 20, "the cluster knows whose addresses they are")
+        wait_until(lambda: [known(a), known(b)] == own, "the cluster knows whose addresses they are")
         document = cluster.folder / "switch.yaml"
         files = [f"{node.name}={daemon.config}" for node, daemon in pair.items()]
         document.write_text(run(VIPCTL, "import", "--no-probe", *files).stdout)
         with cluster.witness(*vips, ping_ms=5) as witness:
-            wait_until(lambda: [witness.answering(vip) for vip in vips] == [["a"], ["a"], ["b"]], 20, "they answer")
+            wait_until(lambda: [witness.answering(vip) for vip in vips] == [["a"], ["a"], ["b"]], "they answer")
             applying = apply_when_free(a, document)
             for daemon in pair.values():
                 daemon.process.terminate()
             assert applying.wait(PATIENCE_S) == 0
             owners = [owner.name for owner in cluster.wait_held("V4", "V6", "OTHER")]
             assert owners == ["a", "a", "b"]
-            wait_until(lambda: [witness.answering(vip) for vip in vips] == [["a"], ["a"], ["b"]], 20, "their owners answer")
+            wait_until(lambda: [witness.answering(vip) for vip in vips] == [["a"], ["a"], ["b"]], "their owners answer")
             witness.assert_single()
             say("away for " + ", ".join(f"{witness.of(vip).ping_outage_ms():.0f}" for vip in vips) + " ms")
             pair[b].process.wait(PATIENCE_S)
             pair[b].start()
-            wait_until(lambda: b.has(vips[0]), 30, "keepalived takes what it does not hear of")
+            wait_until(lambda: b.has(vips[0]), "keepalived takes what it does not hear of")
             pings = witness.of(vips[0]).pings
             since = len(pings)
-            wait_until(lambda: len(pings) > since + 200, 20, "the client has 200 answers more")
+            wait_until(lambda: len(pings) > since + 200, "the client has 200 answers more")
             assert {node for _, _, node in pings[since:]} == {"a"}

@@ -13,7 +13,7 @@ import subprocess
 import pytest
 
 import kernel
-from cluster import CALM, PATIENCE_S, Cluster, ip_batch, run, wait_until
+from cluster import CALM, Cluster, ip_batch, run, wait_until
 from kubeadm import needs_kubernetes, run_kubeadm_phase
 from witness import spawn
 
@@ -58,7 +58,7 @@ def cluster():
                   f"addr add {SERVER}/32 dev lo", f"addr add {SERVER6}/128 dev lo"], made.neighbour)  # fmt: skip
         made.start().wait_formed()
         wait_until(lambda: any(link["name"] == "eth1" and link["up"] for link in node.vipctl("node", "show", "a")["links"]),
-                   PATIENCE_S, "the cluster knows that eth1 is up")  # fmt: skip
+                   "the cluster knows that eth1 is up")  # fmt: skip
         yield made
 
 
@@ -69,7 +69,7 @@ def run_server(node, command, ready):
     with open(log, "w") as output:
         process = spawn(["ip", "netns", "exec", node.netns, *command], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     try:
-        wait_until(lambda: process.poll() is not None or re.search(ready, log.read_text()), PATIENCE_S, f"{command[0]} is ready")
+        wait_until(lambda: process.poll() is not None or re.search(ready, log.read_text()), f"{command[0]} is ready")
         assert process.poll() is None, f"{command[0]} has ended"
         yield
     finally:
@@ -154,7 +154,7 @@ def test_masquerade_uses_a_vip_that_is_the_only_address(cluster, family):
     node.exec("nft", "-f", "-", input=MASQUERADE)
     ip_batch([f"route add default via {gateway}"], cluster.client)
     cluster.add_vip(f"{vip}/{length}", "--dev", "eth1", "--route", f"default via {next_hop}")
-    wait_until(lambda: node.exec("ip", "route", "get", server, check=False).returncode == 0, PATIENCE_S, "the node has the VIP's route")
+    wait_until(lambda: node.exec("ip", "route", "get", server, check=False).returncode == 0, "the node has the VIP's route")
 
     with kernel.inside(cluster.neighbour, lambda: socket.create_server((server, 80), family=family)) as listener:
         assert [get_source_address_seen_by_listener(listener, cluster.client) for _ in range(N_CONNECTIONS)] == [vip] * N_CONNECTIONS

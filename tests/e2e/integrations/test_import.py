@@ -104,7 +104,7 @@ class Pair(contextlib.ExitStack):
             daemon.start()
             self.daemons.append(daemon)
         for node in self.nodes:
-            wait_until(lambda: all_scripts_passed(node, configs[node.name]), 20, f"keepalived's scripts pass on {node.name}")
+            wait_until(lambda: all_scripts_passed(node, configs[node.name]), f"keepalived's scripts pass on {node.name}")
         self.callback(lambda: [self.set_service_running(what, node.name, False) for node in self.nodes for what in PORTS])
 
     def set_service_running(self, what, name, on):
@@ -129,7 +129,7 @@ class Pair(contextlib.ExitStack):
         """Waits until keepalived has logged the current state of the service."""
         node = next(node for node in self.nodes if node.name == name)
         if f"chk_{what}" in find_tracked_scripts(self.configs[name]):
-            wait_until(lambda: script_last_passed(node.log_text(), f"chk_{what}") == on, 20, f"keepalived notices {what} on {name}")
+            wait_until(lambda: script_last_passed(node.log_text(), f"chk_{what}") == on, f"keepalived notices {what} on {name}")
 
     def find_address_holders(self):
         """Returns the nodes that have each address. A node whose link is down is omitted, because its addresses are unreachable."""
@@ -165,7 +165,7 @@ def apply_when_addresses_are_free(node, document):
         assert done.returncode == 0 or "is already an address of node" in done.stderr, done
         return done.returncode == 0
 
-    wait_until(is_applied, 30, "no node has keepalived's addresses")
+    wait_until(is_applied, "no node has keepalived's addresses")
 
 
 def move_vips_to_keepalived_masters(cluster, pair, wanted):
@@ -227,9 +227,9 @@ def compare_failover_with_keepalived(configs, vips, faults, say):
                     pair.set_service_or_link_up(*faults[step - 1])
                     what, name, on = faults[step - 1]
                     passes = on or f"chk_{what}" not in find_tracked_scripts(configs[name])
-                    wait_until(lambda: health_check_reports_service_state(cluster, what, name, passes), 15, "the checks know")
+                    wait_until(lambda: health_check_reports_service_state(cluster, what, name, passes), "the checks know")
                 try:
-                    wait_until(lambda: address_holders_match_keepalived(pair.find_address_holders(), wanted), 15,
+                    wait_until(lambda: address_holders_match_keepalived(pair.find_address_holders(), wanted),
                                "the same places", every=0.1)
                 except AssertionError:
                     raise AssertionError(
@@ -344,12 +344,12 @@ def test_imported_process_checks_pass_when_the_scripts_would(tmp_path):
         process = subprocess.Popen([program, "600"])
         try:
             (tmp_path / "15-main.pid").write_text(f"{process.pid}\n")
-            wait_until(lambda: list_passing_checks() == set(scripts), 30, "all pass")
+            wait_until(lambda: list_passing_checks() == set(scripts), "all pass")
             cluster.wait_held("VI_1")
         finally:
             process.kill()
             process.wait()
-        wait_until(lambda: list_passing_checks() == set(), 30, "none passes")
+        wait_until(lambda: list_passing_checks() == set(), "none passes")
 
 
 @pytest.mark.parametrize(("address", "has_note"), [("10.77.0.1", False), ("10.78.0.1", True)])

@@ -111,7 +111,7 @@ def test_keepalived_checkers_give_the_expected_results(node):
 
     with open(log, "w") as to, start_in(node.netns, *command, stdin=subprocess.DEVNULL, stdout=to, stderr=to) as daemon:
         try:
-            wait_until(lambda: list_ipvs_servers() == wanted, 60, "keepalived uses those that pass")
+            wait_until(lambda: list_ipvs_servers() == wanted, "keepalived uses those that pass")
         except AssertionError:
             wrong = [CHECKERS[int(one.rpartition(".")[2]) - 1] for one in list_ipvs_servers() ^ wanted]
             raise AssertionError(f"{wrong}\n{log.read_text()[-3000:]}") from None

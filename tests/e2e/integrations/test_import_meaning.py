@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, run, wait_until
+from cluster import CALM, VIPCTL, Cluster, run, wait_until
 
 INSTANCE = """vrrp_instance db {{
     interface eth0
@@ -36,7 +36,7 @@ def wait_for_holder(cluster, name):
     def is_held():
         return [(vip["state"], vip["owner"]) for vip in cluster["a"].rows("vip", "list")] == [("held", name)]
 
-    wait_until(is_held, PATIENCE_S, f"{name} holds the VIP")
+    wait_until(is_held, f"{name} holds the VIP")
 
 
 def test_weights_of_one_file_choose_the_node_if_none_passes_all_checks(cluster, tmp_path):
@@ -98,7 +98,7 @@ def test_ipsrcaddr_makes_the_vip_the_source_in_its_subnet(cluster, tmp_path):
     for vip, neighbour in (("10.77.9.2", "10.77.7.7"), ("fd77::9:2", "fd77::7:7")):
         for owner, other in ("ab", "ba"):
             cluster["a"].vipctl("vip", "move", vip, "--to", owner, "--wait")
-            wait_until(lambda: is_source(owner, vip, neighbour), PATIENCE_S, "the VIP is the source")
+            wait_until(lambda: is_source(owner, vip, neighbour), "the VIP is the source")
             assert not is_source(other, vip, neighbour)
         cluster["a"].vipctl("vip", "set", vip, "--source-subnet", "no", "--wait")
-        wait_until(lambda: not is_source("b", vip, neighbour), PATIENCE_S, "the host's own route applies again")
+        wait_until(lambda: not is_source("b", vip, neighbour), "the host's own route applies again")

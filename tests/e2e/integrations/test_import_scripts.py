@@ -93,7 +93,7 @@ def test_imported_commands_get_the_same_arguments():
             record = write_program(cluster.folder / f"record-{i}", f'printf "[%s]" "$@" >{output}.new; mv {output}.new {output}')
             scripts[f"chk_{i}"] = "script " + COMMANDS[i].replace("RECORD", str(record)) + "\ninterval 3600"
         with running_keepalived(cluster["a"], format_config(scripts)):
-            wait_until(lambda: all(output.exists() for output in outputs), 30, "keepalived has run all scripts")
+            wait_until(lambda: all(output.exists() for output in outputs), "keepalived has run all scripts")
         expected = [output.read_text() for output in outputs]
         _, made = import_config(cluster, format_config(scripts))
         for output, name in zip(outputs, scripts):
@@ -137,10 +137,10 @@ def test_script_may_take_longer_than_its_interval():
         slow = write_program(cluster.folder / "slow", "exec sleep 1.5")
         config = format_config({"slow": f"script {slow}\ninterval 1\ntimeout 20"})
         with running_keepalived(cluster["a"], config):
-            wait_until(lambda: cluster["a"].has(VIP), 60, "keepalived holds the address")
-        wait_until(lambda: not cluster["a"].has(VIP), 20, "keepalived has removed the address")
+            wait_until(lambda: cluster["a"].has(VIP), "keepalived holds the address")
+        wait_until(lambda: not cluster["a"].has(VIP), "keepalived has removed the address")
         apply_imported_config(cluster, config)
-        wait_until(lambda: cluster["a"].has(VIP), 60, "vipd holds the address")
+        wait_until(lambda: cluster["a"].has(VIP), "vipd holds the address")
 
 
 def test_notify_script_outlives_its_hook():
@@ -155,6 +155,6 @@ def test_notify_script_outlives_its_hook():
             shown = cluster["a"].vipctl_raw("vip", "show", "VI_1").stdout
             return re.search("after-take: VI_1-master.*done in", shown)
 
-        wait_until(has_hook_ended, 60, "the hook has ended")
+        wait_until(has_hook_ended, "the hook has ended")
         go.touch()
-        wait_until(promoted.exists, 20, "the script has finished")
+        wait_until(promoted.exists, "the script has finished")

@@ -62,6 +62,6 @@ def test_imported_vip_leaves_the_node_whose_database_exits():
         document = cluster.folder / "imported.yaml"
         document.write_text(run(VIPCTL, "import", *files).stdout)
         a.vipctl("apply", "-f", str(document), "--wait")
-        wait_until(lambda: cluster.owner("DB") is a, 30, "the preferred node has the address")
+        wait_until(lambda: cluster.owner("DB") is a, "the preferred node has the address")
         first.send_signal(signal.SIGKILL)
-        wait_until(lambda: cluster.owner("DB") is b, 30, "the address leaves the node whose database has ended")
+        wait_until(lambda: cluster.owner("DB") is b, "the address leaves the node whose database has ended")

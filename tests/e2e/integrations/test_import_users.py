@@ -61,7 +61,7 @@ def run_imported_program_as_user_nobody(new, kind, name, env=None):
     as_nobody = ["setpriv", "--reuid", "nobody", "--clear-groups", *shlex.split(started)]
     activate = spawn([ACTIVATE, "--accept", "--inetd", "-l", str(socket), *as_nobody])
     try:
-        wait_until(lambda: is_socket_listening(socket), 20, "somebody listens")
+        wait_until(lambda: is_socket_listening(socket), "somebody listens")
         return subprocess.run([program], capture_output=True, text=True, env=env)
     finally:
         activate.terminate()
@@ -131,5 +131,5 @@ def test_imported_notify_scripts_run_as_their_configured_user(folder):
     for kind, stopping in (("master", ""), ("backup", ""), ("backup", "yes")):
         run_imported_program_as_user_nobody(new, "hook", f"{name}-{kind}", env | {"VIPD_STOPPING": stopping})
     # A hook stops waiting for a slow script, so the scripts may still be running.
-    wait_until(lambda: log.read_text().count("\n") == 3, 20, "all scripts have run")
+    wait_until(lambda: log.read_text().count("\n") == 3, "all scripts have run")
     assert sorted(log.read_text().splitlines()) == ["backup nobody", "master nobody", "stop nobody"]

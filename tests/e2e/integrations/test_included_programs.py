@@ -4,8 +4,6 @@ from cluster import CALM, wait_until
 from pairs import Pair
 from providers import VIP, Cloud
 
-WAIT_S = 60
-
 
 def test_included_provider_runs_only_with_safe_settings_and_a_users_copy_comes_first():
     with Cloud(1, profile=CALM) as cloud:
@@ -16,7 +14,7 @@ def test_included_provider_runs_only_with_safe_settings_and_a_users_copy_comes_f
         (folder / "hcloud.conf").chmod(0o622)
         cloud.start().wait_formed()
         node.vipctl("vip", "add", VIP, "--name", "web", "--attach", "hcloud")
-        wait_until(lambda: "hcloud.conf is writable" in node.log_text(), WAIT_S, "the settings are refused")
+        wait_until(lambda: "hcloud.conf is writable" in node.log_text(), "the settings are refused")
         assert not cloud.requests
         node.vipctl("vip", "del", "web", "--wait")
 
@@ -42,6 +40,6 @@ def test_included_arbiter_permits_a_takeover():
     with PairWithoutCopies("shared-folder", profile=CALM) as pair:
         pair.form()
         owner = pair.add_vip(pair.vip4(0), "--name", "web")
-        wait_until(lambda: all(node.vipctl_raw("doctor").returncode == 0 for node in pair), WAIT_S, "doctor finds no problem")
+        wait_until(lambda: all(node.vipctl_raw("doctor").returncode == 0 for node in pair), "doctor finds no problem")
         owner.kill()
-        pair.wait_held("web", but=[owner.name], timeout=WAIT_S)
+        pair.wait_held("web", but=[owner.name])

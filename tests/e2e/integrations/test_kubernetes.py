@@ -73,7 +73,7 @@ def kubectl(cluster, *words, netns=None):
 
 
 def wait_for_api(cluster):
-    wait_until(lambda: kubectl(cluster, "get", "--raw", "/readyz").stdout == "ok", WAIT_S, "the API answers at the VIP")
+    wait_until(lambda: kubectl(cluster, "get", "--raw", "/readyz").stdout == "ok", "the API answers at the VIP", timeout=WAIT_S)
 
 
 def test_control_plane_behind_a_vip(cluster, say):
@@ -90,14 +90,14 @@ def test_control_plane_behind_a_vip(cluster, say):
     servers |= {node: start_api_server(node) for node in (b, c)}
     a.vipctl("check", "add", "api", "--http", "https://{address}:6443/readyz", "--ca", "kubernetes.pem")
     a.vipctl("vip", "set", "api", "--require", "api", "--force")
-    wait_until(lambda: set(a.vipctl("check", "show", "api")["nodes"].values()) == {"passes"}, WAIT_S, "all are ready", every=0.5)
-    wait_until(lambda: a.vipctl_raw("doctor").returncode == DONE, WAIT_S, "doctor finds no problem", every=0.5)
+    wait_until(lambda: set(a.vipctl("check", "show", "api")["nodes"].values()) == {"passes"}, "all are ready", timeout=WAIT_S, every=0.5)
+    wait_until(lambda: a.vipctl_raw("doctor").returncode == DONE, "doctor finds no problem", timeout=WAIT_S, every=0.5)
 
     def list_endpoints():
         path = "jsonpath={.endpoints[*].addresses[*]}"
         return sorted(kubectl(cluster, "get", "endpointslice", "kubernetes", "-o", path).stdout.split())
 
-    wait_until(lambda: list_endpoints() == [node.ip4 for node in cluster], WAIT_S, "each server advertises its own address")
+    wait_until(lambda: list_endpoints() == [node.ip4 for node in cluster], "each server advertises its own address", timeout=WAIT_S)
 
     cluster.move("api", a)
     servers[a].kill()
@@ -109,7 +109,7 @@ def test_control_plane_behind_a_vip(cluster, say):
     backends = ",".join(node.ip4 for node in cluster)
     a.vipctl("service", "add", "api", "--vip", "api", "--port", "6443", "--to", backends, "--https", "/readyz", "--ca", "kubernetes.pem")
     wait_until(lambda: [row["state"] for row in owner.vipctl("service", "show", "api")["backends"]] == ["down", "up", "up"],
-               WAIT_S, "the service knows the dead server", every=0.5)  # fmt: skip
+               "the service knows the dead server", timeout=WAIT_S, every=0.5)  # fmt: skip
     for netns in (cluster.client, a.netns, b.netns, c.netns) * 2:
         done = kubectl(cluster, "get", "--raw", "/version", netns=netns)
         assert done.returncode == 0, done.stderr
@@ -121,14 +121,14 @@ def test_control_plane_behind_a_vip(cluster, say):
     learned = read_metric(standby, "vipd_connections_learned_total")
     path = "/api/v1/namespaces?watch=1&resourceVersion=0"  # Debian's etcd is too old for a watch from the newest version.
     watch = start(cluster, cluster.client, "watch", *build_kubectl_command(cluster, "get", "--raw", path))
-    output = wait_until((cluster.folder / "watch.log").read_text, WAIT_S, "the watch runs")
+    output = wait_until((cluster.folder / "watch.log").read_text, "the watch runs", timeout=WAIT_S)
     assert "ADDED" in output
-    wait_until(lambda: read_metric(standby, "vipd_connections_learned_total") > learned, WAIT_S, "the watch is known", every=0.1)
+    wait_until(lambda: read_metric(standby, "vipd_connections_learned_total") > learned, "the watch is known", timeout=WAIT_S, every=0.1)
     owner.carry(False)
     owner.kill()
-    wait_until(lambda: standby.has(VIP), WAIT_S, "the VIP has moved")
+    wait_until(lambda: standby.has(VIP), "the VIP has moved", timeout=WAIT_S)
     moved = time.monotonic()
-    wait_until(lambda: watch.poll() is not None, WAIT_S, "the watch has ended")
+    wait_until(lambda: watch.poll() is not None, "the watch has ended", timeout=WAIT_S)
     say(f"a watch ended {time.monotonic() - moved:.1f} s after the VIP had left a node without power")
     assert "connection reset" in (cluster.folder / "watch.log").read_text()
     wait_for_api(cluster)

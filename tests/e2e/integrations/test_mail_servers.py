@@ -11,7 +11,6 @@ from wall_clock import WallClock
 from witness import spawn
 
 CLIENT = "10.77.0.250"
-WAIT_S = 60
 
 
 @pytest.mark.parametrize("kind", ["exim4", "postfix"])
@@ -31,7 +30,7 @@ def test_real_mail_servers_accept_notifications(kind, tmp_path):
         document = tmp_path / "Würfel-für-Köln.yaml"
         document.write_text("vips:\n" + "".join(f"  {name}: {{address: {cluster.vip4(i)}}}\n" for i, name in enumerate(names)))
         node.vipctl("apply", "-f", document, "--wait")
-        told = wait_until(lambda: [mail for mail in mails() if "Würfel-für-Köln" in mail["Subject"]], WAIT_S, "it is delivered",
+        told = wait_until(lambda: [mail for mail in mails() if "Würfel-für-Köln" in mail["Subject"]], "it is delivered",
                           every=0.2)[0]
         text = "".join(told.get_content().split())
         assert all(name in text for name in names), told
@@ -61,14 +60,14 @@ def test_alertmanager_resolves_alerts_despite_clock_skew():
             return {alert["labels"]["alertname"] for alert in json.loads(asked.stdout)} if asked.returncode == 0 else None
 
         try:
-            wait_until(lambda: list_firing_alerts() == set(), WAIT_S, "Alertmanager answers", every=0.2)
+            wait_until(lambda: list_firing_alerts() == set(), "Alertmanager answers", every=0.2)
             a, c = cluster["a"], cluster["c"]
             a.vipctl("notify", "add", "alerts", "--webhook", f"http://{CLIENT}:9093")
             a.vipctl("vip", "add", cluster.vip4(0), "--nodes", "c", "--wait")
             c.kill()
-            wait_until(lambda: list_firing_alerts() >= {"VipdNodeDown", "VipdVipDown"}, WAIT_S, "both alerts are there", every=0.2)
+            wait_until(lambda: list_firing_alerts() >= {"VipdNodeDown", "VipdVipDown"}, "both alerts are there", every=0.2)
             c.start(clock.before)
-            wait_until(lambda: not list_firing_alerts() & {"VipdNodeDown", "VipdVipDown"}, WAIT_S, "both have ended", every=0.2)
+            wait_until(lambda: not list_firing_alerts() & {"VipdNodeDown", "VipdVipDown"}, "both have ended", every=0.2)
         finally:
             server.kill()
             server.wait()

@@ -10,7 +10,6 @@ import kernel
 from cluster import CALM, Cluster, ip, run, wait_until
 from network_managers import ROUTED_SUBNET, run_network_manager
 
-WAIT_S = 30
 RECONFIGURATIONS = int(os.environ.get("RECONFIGURATIONS", 2))
 VIP4, VIP6 = "10.77.1.1", "fd77::1:1"
 VIPD_PROTOCOLS = ("118", "119")
@@ -39,7 +38,7 @@ def list_missing_configuration(node):
 
 def wait_host_configured(node):
     try:
-        wait_until(lambda: not list_missing_configuration(node), WAIT_S, "the host has its addresses and routes", every=0.1)
+        wait_until(lambda: not list_missing_configuration(node), "the host has its addresses and routes", every=0.1)
     finally:
         print("missing:", list_missing_configuration(node))
 
@@ -47,7 +46,7 @@ def wait_host_configured(node):
 def wait_vips_answer(cluster):
     for vip in (VIP4, VIP6):
         ping = ("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", vip)
-        wait_until(lambda: run(*ping, check=False).returncode == 0, WAIT_S, f"{vip} answers")
+        wait_until(lambda: run(*ping, check=False).returncode == 0, f"{vip} answers")
 
 
 @pytest.mark.limit(300 + 10 * RECONFIGURATIONS)

@@ -11,7 +11,7 @@ import pytest
 from cluster import CALM, DONE, FAILED, TIMED_OUT, VIPCTL, Cluster, run, wait_until
 from desk import vipctl
 from inbox import SmtpHandler
-from receivers import ADDRESS, WAIT_S, WEB, run_inbox
+from receivers import ADDRESS, WEB, run_inbox
 
 FORMER_LEADER_WAIT_S = 30
 DROP_WEBHOOK_TRAFFIC = "table inet mute { chain output { type filter hook output priority 0; tcp dport 8080 drop; }; }"
@@ -87,7 +87,7 @@ def test_hanging_webhook_blocks_nothing_and_deferred_mail_is_retried(cluster):
     node.vipctl("notify", "add", "grey", "--mail", "first@example.com,later@example.com,third@example.com")
     done = node.vipctl_raw("notify", "test", "grey")
     assert done.returncode == FAILED and "greylisted" in done.stderr, done
-    wait_until(lambda: node.vipctl("notify", "show", "grey")["sent"] == 1, WAIT_S, "the last address has it")
+    wait_until(lambda: node.vipctl("notify", "show", "grey")["sent"] == 1, "the last address has it")
     mails = cluster.came("smtp", "test of notification grey")
     assert [mail["to"] for mail in mails] == [["first@example.com", "third@example.com"], ["later@example.com"]], mails
     assert node.vipctl_raw("notify", "del", "stuck", "grey").returncode == DONE
@@ -98,15 +98,15 @@ def test_node_failure_and_recovery_send_one_notification_each(cluster):
     cluster["a"].vipctl("vip", "add", "10.77.1.2/16", "--name", "only", "--nodes", "c", "--wait")
     cluster["a"].vipctl("leader", "transfer", "a", "--wait")  # A long election would add messages about the quorum.
     cluster["c"].kill()  # Node c is the only node that can hold the VIP `only`.
-    (message,) = wait_until(lambda: cluster.came("http", "DOWN: 1 VIP"), WAIT_S, "the failure is told")
+    (message,) = wait_until(lambda: cluster.came("http", "DOWN: 1 VIP"), "the failure is told")
     body = json.loads(message["body"])
     assert body["severity"] == "critical" and body["status"] == "firing"
     for words in ("node c is down since", "journalctl -u vipd  # on c", "VIP only is not held by any node since",
                   "vipctl explain vip only"):
         assert words in body["text"], body["text"]  # The message uses the same wording as `vipctl status`.
-    wait_until(lambda: cluster.came("smtp", "DOWN: 1 VIP"), WAIT_S, "the failure is told by mail")
+    wait_until(lambda: cluster.came("smtp", "DOWN: 1 VIP"), "the failure is told by mail")
     cluster["c"].start()
-    (message,) = wait_until(lambda: cluster.came("http", "resolved:"), WAIT_S, "the end is told")
+    (message,) = wait_until(lambda: cluster.came("http", "resolved:"), "the end is told")
     assert json.loads(message["body"])["status"] == "resolved"
     assert len(cluster.came("http", "node c failed")) == 1  # Only one node sends the message.
 
@@ -117,16 +117,16 @@ def test_next_leader_repeats_an_interrupted_delivery_with_the_same_id(cluster):
     leader = cluster[node.vipctl("leader")["leader"]]
     other = next(each for each in cluster if each is not leader)
     with vipctl(other, "notify", "test", "once"):  # This vipctl blocks until the delivery ends, so it runs in the background.
-        wait_until(lambda: cluster.came("http", "/once"), WAIT_S, "it is being told")
+        wait_until(lambda: cluster.came("http", "/once"), "it is being told")
         leader.kill()
-    first, second = wait_until(lambda: len(found := cluster.came("http", "/once")) > 1 and found[:2], WAIT_S, "the next leader tells it")
+    first, second = wait_until(lambda: len(found := cluster.came("http", "/once")) > 1 and found[:2], "the next leader tells it")
     assert json.loads(first["body"])["id"] == json.loads(second["body"])["id"]
-    wait_until(lambda: other.vipctl("notify", "show", "once")["sent"] >= 1, WAIT_S, "it is told")
+    wait_until(lambda: other.vipctl("notify", "show", "once")["sent"] >= 1, "it is told")
 
 
 def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     """The leader dies between an event and its notification. The next leader must send the notification exactly once."""
-    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), WAIT_S, "all nodes run")
+    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), "all nodes run")
     node = cluster["a"]
     leader = cluster[node.vipctl("leader")["leader"]]
     other = next(each for each in cluster if each is not leader)
@@ -135,11 +135,11 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     leader.exec("nft", "-f", "-", input=DROP_WEBHOOK_TRAFFIC)
     other.vipctl("vip", "add", "10.77.1.9/16", "--name", "lark")
     leader.kill()
-    wait_until(lambda: cluster.came("http", "VIP lark was added"), WAIT_S, "the next leader tells it")
+    wait_until(lambda: cluster.came("http", "VIP lark was added"), "the next leader tells it")
     failure = f"node {leader.name} failed"
-    wait_until(lambda: any(row["path"] == "/early" for row in cluster.came("http", failure)), WAIT_S, "and the previous leader's failure")
+    wait_until(lambda: any(row["path"] == "/early" for row in cluster.came("http", failure)), "and the previous leader's failure")
     leader.start()
-    wait_until(lambda: cluster.came("http", f"node {leader.name} is back"), WAIT_S, "and what comes after it")
+    wait_until(lambda: cluster.came("http", f"node {leader.name} is back"), "and what comes after it")
     told = [row for row in cluster.came("http", "VIP lark was added") if row["path"] == "/early"]
     assert len({json.loads(row["body"])["id"] for row in told}) == len(told) == 1
     leader.exec("nft", "delete", "table", "inet", "mute")
@@ -147,7 +147,7 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
 
 def test_next_leader_does_not_wait_for_a_former_one_that_is_not_delivering(cluster):
     """A former leader gets time to report a delivery. This one has begun the message, but has no attempt in progress."""
-    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), WAIT_S, "all nodes run")
+    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), "all nodes run")
     leader = cluster.leader()
     other = next(each for each in cluster if each is not leader)
     leader.vipctl("notify", "add", "handed", "--webhook", f"{WEB}/handed", "--vip", "other-*", "--force")
@@ -157,7 +157,7 @@ def test_next_leader_does_not_wait_for_a_former_one_that_is_not_delivering(clust
     leader.vipctl("leader", "transfer", other.name, "--wait")
 
     start = time.monotonic()
-    wait_until(lambda: cluster.came("http", "/handed"), WAIT_S, "the next leader sends the message")
+    wait_until(lambda: cluster.came("http", "/handed"), "the next leader sends the message")
     assert time.monotonic() - start < FORMER_LEADER_WAIT_S / 2
     leader.exec("ip", "route", "del", "unreachable", ADDRESS)
     leader.vipctl("notify", "del", "handed")

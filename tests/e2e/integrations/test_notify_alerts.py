@@ -3,9 +3,7 @@
 import json
 
 from cluster import CALM, Cluster, wait_until
-from receivers import WAIT_S, WEB, run_inbox
-
-REPEAT_S = 30
+from receivers import WEB, run_inbox
 
 
 def test_alert_of_a_dead_node_is_repeated_with_the_same_labels():
@@ -19,6 +17,6 @@ def test_alert_of_a_dead_node_is_repeated_with_the_same_labels():
 
             cluster["a"].vipctl("notify", "add", "alerts", "--webhook", f"{WEB}/api/v2/alerts")
             cluster["c"].kill()
-            wait_until(lambda: len(list_labels()) >= 2, REPEAT_S + WAIT_S, "the alert is repeated")
+            wait_until(lambda: len(list_labels()) >= 2, "the alert is repeated")
             first, second, *_ = list_labels()
             assert first == second

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster import CALM, FAILED, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, FAILED, Cluster, wait_until
 from receivers import ADDRESS, WEB, run_inbox
 
 
@@ -29,7 +29,7 @@ def cluster():
 
 
 def wait_sent(cluster, name):
-    wait_until(lambda: cluster["a"].vipctl("notify", "show", name)["sent"], PATIENCE_S, f"{name} has got a message", every=0.3)
+    wait_until(lambda: cluster["a"].vipctl("notify", "show", name)["sent"], f"{name} has got a message", every=0.3)
 
 
 def test_notify_test_shows_that_the_leader_cannot_deliver(cluster):

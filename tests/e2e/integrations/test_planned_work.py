@@ -35,12 +35,12 @@ def wait_redundant(host):
     def is_redundant():
         return json.loads(host.run("vipctl", "status", "-o", "json", check=False).stdout).get("survives")
 
-    wait_until(is_redundant, PATIENCE_S, "any one node can fail", every=0.3)
+    wait_until(is_redundant, "any one node can fail", every=0.3)
 
 
 def wait_for_more_attempts(client):
     n_wanted = len(client.attempts) + CONNECTIONS_PER_S
-    wait_until(lambda: len(client.attempts) >= n_wanted, PATIENCE_S, "the client has gone on for a second")
+    wait_until(lambda: len(client.attempts) >= n_wanted, "the client has gone on for a second")
 
 
 def assert_all_served(client, n_resets_max):

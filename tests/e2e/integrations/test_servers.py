@@ -14,7 +14,6 @@ from service_probes import read_metric
 from witness import spawn
 
 VIP = "10.77.1.1"
-WAIT_S = 30
 
 
 def read_block(heading, index=0):
@@ -58,7 +57,7 @@ def allow_nonlocal_bind(node):
 
 
 def wait_until_listening(node, port):
-    wait_until(lambda: node.exec("ss", "-Hltn", f"sport = {port}").stdout, WAIT_S, f"{node.name} listens at {port}")
+    wait_until(lambda: node.exec("ss", "-Hltn", f"sport = {port}").stdout, f"{node.name} listens at {port}")
 
 
 def add_vip(cluster, owner):
@@ -79,7 +78,7 @@ def test_nginx_binds_the_vip_with_ip_nonlocal_bind(cluster):
     add_vip(cluster, a)
     cluster.add_vip("fd77::1:1/64", "--prefer", "a=100")
     for host in (VIP, "[fd77::1:1]"):
-        wait_until(lambda h=host: run_client(cluster, "curl", "-sg", "--noproxy", "*", "-m", "3", h).stdout == "a", WAIT_S, host)
+        wait_until(lambda h=host: run_client(cluster, "curl", "-sg", "--noproxy", "*", "-m", "3", h).stdout == "a", host)
 
 
 def test_the_check_of_nginx_keeps_the_vip_where_nginx_runs(cluster):
@@ -91,8 +90,8 @@ def test_the_check_of_nginx_keeps_the_vip_where_nginx_runs(cluster):
     cluster.add_vip(f"{VIP}/16", "--name", "web", "--prefer", "a=100")
     for line in read_block("Check nginx", 1).splitlines():
         a.vipctl(*line.split()[1:])
-    wait_until(lambda: a.rows("check", "list")[0]["nodes"].get("b") == "passes", WAIT_S, "nginx passes the check")
-    wait_until(lambda: cluster.vip("web")["owner"] == "b", WAIT_S, "the VIP is where nginx runs")
+    wait_until(lambda: a.rows("check", "list")[0]["nodes"].get("b") == "passes", "nginx passes the check")
+    wait_until(lambda: cluster.vip("web")["owner"] == "b", "the VIP is where nginx runs")
 
 
 def test_dnsmasq_answers_at_a_later_vip_with_bind_dynamic(cluster):
@@ -105,11 +104,11 @@ def test_dnsmasq_answers_at_a_later_vip_with_bind_dynamic(cluster):
     def resolves(server):
         return "192.0.2.7" in run_client(cluster, "timeout", "2", "busybox", "nslookup", "-type=a", "shop.test", server).stdout
 
-    wait_until(lambda: resolves(b.ip4), WAIT_S, "b answers at its own address")
+    wait_until(lambda: resolves(b.ip4), "b answers at its own address")
     add_vip(cluster, b)
     assert not resolves(VIP)
     cluster.move("vip", a)
-    wait_until(lambda: resolves(VIP), WAIT_S, "a answers at the VIP")
+    wait_until(lambda: resolves(VIP), "a answers at the VIP")
 
 
 def start_samba(node, settings):
@@ -137,11 +136,11 @@ def test_samba_serves_a_later_vip_and_its_waiting_client_notices_a_power_loss(cl
     cluster.move("vip", a)
 
     waiting = start(cluster, cluster.client, "notify", *smbclient, "notify watched")
-    wait_until(lambda: read_metric(b, "vipd_connections_learned_total") or waiting.poll() is not None, WAIT_S, "b knows the connection")
+    wait_until(lambda: read_metric(b, "vipd_connections_learned_total") or waiting.poll() is not None, "b knows the connection")
     assert waiting.poll() is None, (cluster.folder / "notify.log").read_text()
     a.carry(False)
     a.kill()
-    wait_until(lambda: waiting.poll() is not None, WAIT_S, "the waiting client has ended")
+    wait_until(lambda: waiting.poll() is not None, "the waiting client has ended")
     assert "CONNECTION_RESET" in (cluster.folder / "notify.log").read_text()
     assert run_client(cluster, *smbclient, "ls").returncode == 0
 
@@ -157,15 +156,15 @@ def test_vip_follows_the_master_that_sentinel_chooses(cluster, say):
         (node.folder / "redis.conf").write_text(f'{common}{replication}save ""\nrepl-diskless-sync-delay 0\n')
         (node.folder / "sentinel.conf").write_text(f"{common}sentinel monitor mymaster {a.ip4} 6379 2\n")
         start(cluster, node.netns, f"redis-{node.name}", "redis-server", node.folder / "redis.conf")
-    wait_until(lambda: a.exec("redis-cli", "info", "replication", check=False).stdout.count("state=online") == 2, WAIT_S, "two replicas")
+    wait_until(lambda: a.exec("redis-cli", "info", "replication", check=False).stdout.count("state=online") == 2, "two replicas")
     for node in cluster:
         start(cluster, node.netns, f"sentinel-{node.name}", "redis-server", node.folder / "sentinel.conf", "--sentinel")
     a.vipctl("check", "add", "master", "--exec", "redis-master", "--role", "--every", "1s", "--fall", "2", "--rise", "1")
     a.vipctl("vip", "add", f"{VIP}/16", "--name", "redis", "--require", "master")
-    wait_until(lambda: cluster.owner("redis") is a, WAIT_S, "the VIP is on the master")
-    wait_until(lambda: a.vipctl_raw("doctor").returncode == DONE, WAIT_S, "doctor finds no problem", every=0.2)
+    wait_until(lambda: cluster.owner("redis") is a, "the VIP is on the master")
+    wait_until(lambda: a.vipctl_raw("doctor").returncode == DONE, "doctor finds no problem", every=0.2)
 
-    wait_until(lambda: a.exec("redis-cli", "-p", "26379", "sentinel", "failover", "mymaster").stdout == "OK\n", WAIT_S, "a failover")
+    wait_until(lambda: a.exec("redis-cli", "-p", "26379", "sentinel", "failover", "mymaster").stdout == "OK\n", "a failover")
     begun = time.monotonic()
     (owner,) = cluster.wait_held("redis", but=["a"])
     say(f"the VIP followed SENTINEL FAILOVER after {time.monotonic() - begun:.1f} s")

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, USAGE, wait_until
+from cluster import CALM, USAGE, wait_until
 from systemd_hosts import systemd_hosts
 
 pytestmark = [pytest.mark.weight(2), pytest.mark.limit(300)]
@@ -32,12 +32,12 @@ def test_vip_follows_the_state_of_a_unit(has_bus, output):
 
         host.vipctl("check", "add", "app", "--unit", "app", "--every", "1s", "--fall", "1", "--rise", "1", "--all-failed", "release")
         host.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--require", "app")
-        wait_until(lambda: output in host.run("vipctl", "check", "show", "app").stdout, PATIENCE_S, "the check fails")
+        wait_until(lambda: output in host.run("vipctl", "check", "show", "app").stdout, "the check fails")
         assert not has_vip()
         host.systemctl("start", "app")
-        wait_until(has_vip, PATIENCE_S, "the VIP is up")
+        wait_until(has_vip, "the VIP is up")
         host.systemctl("kill", "--signal=KILL", "app")
-        wait_until(lambda: not has_vip(), PATIENCE_S, "the VIP is released")
+        wait_until(lambda: not has_vip(), "the VIP is released")
 
 
 def test_checks_that_cannot_work_are_reported():
@@ -52,7 +52,7 @@ def test_checks_that_cannot_work_are_reported():
 
         host.vipctl("check", "add", "app", "--tcp", "10.77.1.1:80")
         assert host.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--require", "app", "--unit", "app")["warnings"]
-        wait_until(lambda: "check-circular" in list_causes(), PATIENCE_S, "the check is a problem")
+        wait_until(lambda: "check-circular" in list_causes(), "the check is a problem")
         assert "warnings" not in host.vipctl("check", "set", "app", "--scope", "owner")
         assert host.run("vipctl", "check", "set", "app", "--weight", "1", check=False).returncode == USAGE
         assert host.vipctl("vip", "set", "10.77.1.1", "--unit", "none")["warnings"]
@@ -60,4 +60,4 @@ def test_checks_that_cannot_work_are_reported():
         host.run("touch", "/tmp/ok")
         assert ["/tmp" in text for text in host.vipctl("check", "set", "app", "--file", "/tmp/ok", "--scope", "vip")["warnings"]] == [True]
         assert "check-circular" not in list_causes()
-        wait_until(lambda: "sandbox" in host.run("vipctl", "check", "show", "app").stdout, PATIENCE_S, "the sandbox is named")
+        wait_until(lambda: "sandbox" in host.run("vipctl", "check", "show", "app").stdout, "the sandbox is named")

@@ -59,7 +59,7 @@ class Scene:
         return [host.name for host in on if host.systemctl("show", "-P", "MainPID", unit) != "0"]
 
     def wait_runs_only_on(self, *names, unit="app"):
-        wait_until(lambda: self.find_hosts_running(unit) == list(names), PATIENCE_S, f"{unit} runs on {names} alone")
+        wait_until(lambda: self.find_hosts_running(unit) == list(names), f"{unit} runs on {names} alone")
 
     def wait_runs_elsewhere(self, name):
         """Waits until app runs on one host other than `name`, and returns that host."""
@@ -68,7 +68,7 @@ class Scene:
             running = self.find_hosts_running()
             return len(running) == 1 and running != [name] and self.hosts[running[0]]
 
-        return wait_until(find_successor, PATIENCE_S, f"app runs on one host other than {name}")
+        return wait_until(find_successor, f"app runs on one host other than {name}")
 
     def read_events(self):
         """Returns all events as (host, unit, event, holds), in the order of time."""
@@ -89,7 +89,7 @@ class Scene:
             rows = json.loads(done.stdout) if done.returncode == 0 else []
             return len(rows) == 3 and all(row["status"] == "up" and row["lease_ms"] > 0 for row in rows)
 
-        wait_until(are_all_up, PATIENCE_S, "all nodes are up")
+        wait_until(are_all_up, "all nodes are up")
 
     def add_vip_on_a(self, units="app", server="app"):
         self.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", units, "--wait")
@@ -102,7 +102,7 @@ class Scene:
         def says_it():
             return text in " ".join(self.c.run("vipctl", "doctor", check=False).stdout.split())
 
-        wait_until(says_it, PATIENCE_S, f"doctor says {text!r}", every=0.3)
+        wait_until(says_it, f"doctor says {text!r}", every=0.3)
 
 
 @pytest.fixture(scope="module")
@@ -148,7 +148,7 @@ def test_a_drain_waits_for_the_stop_and_units_keep_their_order(scene):
     fences = scene.count_fences()
     scene.a.write("/root/app.slow-stop", "")
     scene.c.vipctl("drain", "a")
-    wait_until(lambda: ("a", "app", "stopping", True) in scene.read_events(), PATIENCE_S, "app is being stopped")
+    wait_until(lambda: ("a", "app", "stopping", True) in scene.read_events(), "app is being stopped")
 
     # The stop lasts longer than the time after which a leader fences a node that does not release, and than an address's lifetime.
     until = time.monotonic() + 2 * LEASE_S
@@ -183,16 +183,16 @@ def test_clients_are_refused_only_once_the_unit_has_started(scene):
         return VIP in scene.cluster[name].exec("nft", "list", "table", "inet", "vipd_units", check=False).stdout
 
     scene.add_vip_on_a()
-    wait_until(lambda: kernel.inside(scene.cluster.client, is_refused), PATIENCE_S, "the filter for the first start has gone")
+    wait_until(lambda: kernel.inside(scene.cluster.client, is_refused), "the filter for the first start has gone")
     scene.a.write("/root/app.slow-stop", "")
     scene.b.write("/root/app.slow-start", "")
     scene.c.vipctl("vip", "move", "web", "--to", "b")
     for host, marker in ((scene.a, "/root/app.slow-stop"), (scene.b, "/root/app.slow-start")):
-        wait_until(lambda: host.node.has(VIP) and has_filter(host.name), PATIENCE_S, f"{host.name} has the VIP and the filter")
+        wait_until(lambda: host.node.has(VIP) and has_filter(host.name), f"{host.name} has the VIP and the filter")
         assert not kernel.inside(scene.cluster.client, is_refused)
         host.path(marker).unlink()
-    wait_until(lambda: kernel.inside(scene.cluster.client, is_refused), PATIENCE_S, "the closed port refuses clients")
-    wait_until(lambda: not has_filter("a"), PATIENCE_S, "a has removed its filter")
+    wait_until(lambda: kernel.inside(scene.cluster.client, is_refused), "the closed port refuses clients")
+    wait_until(lambda: not has_filter("a"), "a has removed its filter")
 
 
 def test_another_programs_port_is_served_during_a_slow_stop(scene):
@@ -203,7 +203,7 @@ def test_another_programs_port_is_served_during_a_slow_stop(scene):
     scene.a.write("/root/app.slow-stop", "")
     with kernel.inside(scene.a.node.netns, lambda: socket.create_server(("", 81))):
         scene.c.vipctl("vip", "move", "web", "--to", "b")
-        wait_until(lambda: ("a", "app", "stopping", True) in scene.read_events(), PATIENCE_S, "app is being stopped")
+        wait_until(lambda: ("a", "app", "stopping", True) in scene.read_events(), "app is being stopped")
         kernel.inside(scene.cluster.client, connect)
 
 
@@ -218,7 +218,7 @@ def test_wait_returns_only_when_the_unit_is_active(scene):
         assert done.returncode != 0, done.stdout
         return "app.service is not active yet" in " ".join((done.stdout + done.stderr).split())
 
-    wait_until(names_the_unit, PATIENCE_S, "the leader knows what b waits for")
+    wait_until(names_the_unit, "the leader knows what b waits for")
     scene.b.path("/root/app.slow-start").unlink()
     scene.c.vipctl("vip", "move", "web", "--to", "b", "--wait")
     assert scene.b.systemctl("is-active", "app") == "active"
@@ -349,7 +349,7 @@ def test_a_crash_loop_moves_the_vip(scene):
 
 def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene):
     def wait_results(**results):
-        wait_until(lambda: scene.c.vipctl("check", "show", "works")["nodes"] == results, PATIENCE_S, f"results {results}", every=0.3)
+        wait_until(lambda: scene.c.vipctl("check", "show", "works")["nodes"] == results, f"results {results}", every=0.3)
 
     scene.c.vipctl("check", "add", "works", "--file", "/run/checked/ok", "--scope", "owner", "--every", "1s", "--rise", "1")
     options = ("--nodes", "a,b", "--prefer", "a=100", "--unit", "checked", "--require", "works", "--wait")
@@ -362,7 +362,7 @@ def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene
     assert not scene.c.vipctl("vip", "show", "web")["serving"]
     scene.b.run("touch", "/run/checked/ok")
     wait_results(a="fails", b="passes", c="unknown")
-    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], PATIENCE_S, "the VIP is serving", every=0.3)
+    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], "the VIP is serving", every=0.3)
     assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
 
 
@@ -371,7 +371,7 @@ def test_a_slow_start_delays_no_other_vip_of_the_node(scene):
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "app")
     try:
         scene.c.vipctl("vip", "add", "10.77.1.2/16", "--name", "files", "--nodes", "a", "--unit", "data", "--wait")
-        wait_until(lambda: scene.a.vipctl("vip", "show", "web").get("unit_state") == "starting", PATIENCE_S, "web is still starting")
+        wait_until(lambda: scene.a.vipctl("vip", "show", "web").get("unit_state") == "starting", "web is still starting")
     finally:
         scene.c.vipctl("vip", "del", "files", "--wait")
 
@@ -384,9 +384,9 @@ def test_an_application_that_fails_its_first_checks_is_not_serving(scene):
     scene.a.write("/root/checked.hangs", "")
     scene.c.vipctl("check", "add", "patient", "--file", "/run/checked/ok", "--scope", "owner", "--every", "60s")
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "checked", "--require", "patient")
-    wait_until(is_down_while_starting, PATIENCE_S, "the VIP is not serving", every=0.3)
+    wait_until(is_down_while_starting, "the VIP is not serving", every=0.3)
     scene.a.run("touch", "/run/checked/ok")
-    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], PATIENCE_S, "the VIP is serving", every=0.3)
+    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], "the VIP is serving", every=0.3)
 
 
 @pytest.mark.release
@@ -395,8 +395,8 @@ def test_a_vip_returns_from_broken_nodes_to_one_where_its_unit_has_only_crashed(
     scene.b.write("/root/app.broken", "")
     scene.c.write("/root/app.broken", "")
     scene.a.systemctl("kill", "--signal=KILL", "app")
-    wait_until(lambda: scene.cluster["c"].has(VIP), PATIENCE_S, "the VIP is on the last node")
-    wait_until(lambda: scene.find_hosts_running() == ["a"], 30 + PATIENCE_S, "app runs on a", every=1)
+    wait_until(lambda: scene.cluster["c"].has(VIP), "the VIP is on the last node")
+    wait_until(lambda: scene.find_hosts_running() == ["a"], "app runs on a", timeout=30 + PATIENCE_S, every=1)
 
 
 @pytest.mark.release
@@ -406,7 +406,7 @@ def test_an_application_that_never_passes_its_check_is_restarted(scene):
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "checked", "--require", "starts")
     scene.wait_doctor_says("checked.service fails there")
     scene.a.path("/root/checked.hangs").unlink()
-    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], 30 + PATIENCE_S, "the VIP is serving", every=1)
+    wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], "the VIP is serving", timeout=30 + PATIENCE_S, every=1)
 
 
 def test_a_check_of_the_vips_own_unit_does_not_prevent_a_failover(scene):
@@ -464,11 +464,11 @@ def test_a_node_that_may_not_run_the_unit_is_no_redundancy(scene):
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--prefer", "a=100", "--unit", "app", "--wait")
     scene.b.path("/etc/vipd/units.d/app.service").unlink()
     try:
-        wait_until(lambda: scene.c.vipctl("status")["survives"] is False, PATIENCE_S, "the VIP is at risk")
+        wait_until(lambda: scene.c.vipctl("status")["survives"] is False, "the VIP is at risk")
         assert scene.c.run("vipctl", "drain", "a", "--dry-run", check=False).returncode == UNSAFE
     finally:
         scene.b.write("/etc/vipd/units.d/app.service", "")
-    wait_until(lambda: scene.c.vipctl("status")["survives"], PATIENCE_S, "b counts again")
+    wait_until(lambda: scene.c.vipctl("status")["survives"], "b counts again")
 
 
 def test_a_node_where_the_unit_has_failed_is_better_than_none(scene):
@@ -504,11 +504,11 @@ def test_the_supervisor_may_start_more_often_than_systemd_permits_by_default(sce
     """vipd-units ends whenever no VIP has a unit. By default, systemd refuses a sixth start within ten seconds, and closes the socket."""
     for _ in range(7):
         scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "app", "--no-probe")
-        wait_until(lambda: scene.a.systemctl("show", "-P", "SubState", "vipd-units.socket") != "listening", PATIENCE_S, "vipd connects")
+        wait_until(lambda: scene.a.systemctl("show", "-P", "SubState", "vipd-units.socket") != "listening", "vipd connects")
         assert scene.a.systemctl("show", "-P", "Result", "vipd-units.socket") == "success"
         scene.wait_runs_only_on("a")
         scene.c.vipctl("vip", "del", "web", "--wait")
-        wait_until(lambda: scene.a.systemctl("show", "-P", "ActiveState", "vipd-units") == "inactive", PATIENCE_S, "vipd-units ends")
+        wait_until(lambda: scene.a.systemctl("show", "-P", "ActiveState", "vipd-units") == "inactive", "vipd-units ends")
 
 
 def test_a_unit_that_root_has_not_permitted_is_neither_started_nor_stopped(scene):
@@ -557,5 +557,5 @@ def test_units_are_validated_and_a_host_without_systemd_says_so():
             node.vipctl("apply", "-f", str(document))
 
         finding = "cannot connect to vipd-units.socket"
-        wait_until(lambda: finding in " ".join(node.vipctl_raw("doctor").stdout.split()), PATIENCE_S, finding)
+        wait_until(lambda: finding in " ".join(node.vipctl_raw("doctor").stdout.split()), finding)
         node.vipctl("doctor", code=FAILED)

@@ -62,13 +62,13 @@ def web(cluster):
 
 
 def test_web_api_returns_the_same_json_as_vipctl(cluster, web):
-    wait_until(lambda: all(vip["reached"] for vip in cluster.any().rows("vip", "list")), 30, "other nodes have asked for each VIP")
+    wait_until(lambda: all(vip["reached"] for vip in cluster.any().rows("vip", "list")), "other nodes have asked for each VIP")
 
     def run_vipctl_as_json(words):
         return cluster["a"].vipctl_raw(*words.split(), "-o", "json").stdout
 
     for path, words in COMMANDS_BY_PATH.items():  # The state may change between the two replies, so the comparison is retried.
-        wait_until(lambda at=path, by=words: web.get(at)[2] == run_vipctl_as_json(by), 10, f"{path} says the same as vipctl {words}")
+        wait_until(lambda at=path, by=words: web.get(at)[2] == run_vipctl_as_json(by), f"{path} says the same as vipctl {words}")
         status, headers, _ = web.get(path)
         assert (status, headers["Content-Type"]) == (404 if "nix" in path else 200, "application/json"), path
     assert json.loads(web.get("/api/status")[2])["vips"]["held"] == 3
@@ -212,7 +212,7 @@ def press_keys(chrome, *keys):
 
 
 def wait_element_shows(chrome, selector, *words):
-    wait_until(lambda: all(word in get_element_text(chrome, selector) for word in words), 30, f"{selector} says {words}", every=0.1)
+    wait_until(lambda: all(word in get_element_text(chrome, selector) for word in words), f"{selector} says {words}", every=0.1)
 
 
 def assert_no_browser_errors(chrome):
@@ -235,7 +235,7 @@ def test_page_is_usable_by_keyboard_and_updates_live(cluster, web, chrome):
     chrome.find_element("css selector", "#vip-table tbody a").send_keys(Keys.ENTER)
     wait_element_shows(chrome, "#detail", "Why it is on this node", "chosen", "VIP web was assigned to")
     press_keys(chrome, Keys.ESCAPE)
-    wait_until(lambda: not chrome.execute_script("return document.querySelector('#detail').open"), 5, "the dialog closes")
+    wait_until(lambda: not chrome.execute_script("return document.querySelector('#detail').open"), "the dialog closes")
     # Changes in the cluster appear without a reload.
     owner = cluster.owner("web")
     other = next(node for node in cluster if node is not owner and node.name != "a")
@@ -267,7 +267,7 @@ def test_page_recovers_after_its_daemon_is_killed(cluster, web, chrome):
     assert web.get("/healthz")[0] == 503
     cluster.start("b", "c")
     wait_element_shows(chrome, "#live", "live")
-    wait_until(lambda: web.get("/healthz")[::2] == (200, "ok\n"), 30, "it is well again", every=0.2)
+    wait_until(lambda: web.get("/healthz")[::2] == (200, "ok\n"), "it is well again", every=0.2)
 
 
 @needs_browser

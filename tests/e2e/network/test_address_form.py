@@ -25,7 +25,7 @@ def cluster():
         ip("-n", node.netns, "link", "set", "wan0", "up")
         kernel.sysctl(node.netns, ipv4__conf__all__promote_secondaries=0, ipv4__conf__wan0__promote_secondaries=0)
         made.start().wait_formed()
-        wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows wan0")
+        wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), "the cluster knows wan0")
         yield made
 
 
@@ -51,7 +51,7 @@ def test_vips_get_the_subnet_prefix_length_if_the_host_has_no_address_there(clus
     assert sorted(list_addresses(node, "wan0")) == vips
     assert list_addresses(node, "wan0", "-6") == ["2001:db8:1::10/64"]
     assert f"{get_source_address(node, '203.0.113.1')}/24" in vips
-    wait_until(lambda: get_source_address(node, "2001:db8:1::1") == "2001:db8:1::10", WAIT_S, "IPv6 traffic on wan0 comes from the VIP")
+    wait_until(lambda: get_source_address(node, "2001:db8:1::1") == "2001:db8:1::10", "IPv6 traffic on wan0 comes from the VIP")
 
     # The route added below detects a gap: the kernel deletes it if its source address is gone even for a
     # moment.
@@ -107,7 +107,7 @@ def test_vips_keep_their_prefix_length_while_the_host_address_is_briefly_gone(cl
     with record_netlink_events(node) as events:
         ip_batch([f"addr del {address} dev eth0" for address in (f"{node.ip4}/16", f"{node.ip6}/64", "10.77.1.1/32", "fd77::1:1/128")],
                  node.netns)  # fmt: skip
-        wait_until(lambda: node.has("10.77.1.1") and node.has("fd77::1:1") and list_routes(node, "proto", "118"), WAIT_S,
+        wait_until(lambda: node.has("10.77.1.1") and node.has("fd77::1:1") and list_routes(node, "proto", "118"),
                    "the VIPs are back, with a route")  # fmt: skip
         ip_batch([f"addr add {node.ip4}/16 dev eth0", f"addr add {node.ip6}/64 dev eth0 nodad"], node.netns)
         wait_addresses(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
@@ -121,8 +121,8 @@ def test_subnet_route_stays_until_the_host_address_has_its_own(cluster):
     node.vipctl("vip", "add", *(f"203.0.113.{number}/24" for number in range(10, 50)), "--dev", "wan0", "--wait")
     with record_netlink_events(node) as events:
         ip("-n", node.netns, "addr", "add", "203.0.113.2/24", "dev", "wan0")
-        wait_until(lambda: list_addresses(node, "wan0")[0] == "203.0.113.2/24", WAIT_S, "the host's address is the first")
-        wait_until(lambda: not list_routes(node, "proto", "118"), WAIT_S, "vipd's route is gone")
+        wait_until(lambda: list_addresses(node, "wan0")[0] == "203.0.113.2/24", "the host's address is the first")
+        wait_until(lambda: not list_routes(node, "proto", "118"), "vipd's route is gone")
     route = "203.0.113.0/24 dev wan0 proto"
     assert find_events(events, f"{route} kernel")[0] < find_events(events, f"{route} 118", deleted=True)[0]
 
@@ -133,7 +133,7 @@ def test_subnet_route_returns_before_a_vip_with_the_subnet_prefix_length(cluster
     node.vipctl("vip", "add", "203.0.113.10/24", "--dev", "wan0", "--wait")
     with record_netlink_events(node) as events:
         ip("-n", node.netns, "addr", "del", "203.0.113.10/24", "dev", "wan0")
-        wait_until(lambda: node.has("203.0.113.10") and list_routes(node, "proto", "118"), WAIT_S, "the VIP and its route are back")
+        wait_until(lambda: node.has("203.0.113.10") and list_routes(node, "proto", "118"), "the VIP and its route are back")
     assert find_events(events, "203.0.113.0/24 dev wan0")[0] < find_events(events, "local 203.0.113.10 ")[0]
 
 
@@ -156,6 +156,6 @@ def test_restart_updates_addresses_left_by_vipd_0_5_without_moving_vips(cluster)
     wait_addresses(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
     wait_addresses(node, "wan0", ["203.0.113.10/24"])
     wait_addresses(node, "wan0", ["2001:db8:1::10/64"], "-6")
-    wait_until(lambda: "src 2001:db8:1::10" in ip("-6", "-n", node.netns, "route").stdout, WAIT_S, "the IPv6 route has its source")
+    wait_until(lambda: "src 2001:db8:1::10" in ip("-6", "-n", node.netns, "route").stdout, "the IPv6 route has its source")
     assert "192.0.2.0/24" in ip("-n", node.netns, "route").stdout
     assert {row["name"]: row["moved"] for row in node.rows("vip", "list")} == moved

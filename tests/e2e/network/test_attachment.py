@@ -40,7 +40,7 @@ def start_unprivileged(node):
 
 
 def wait_service_answers(netns):
-    wait_until(lambda: len(run_script(netns, SEQUENTIAL_CLIENT, VIP, "80", "2").splitlines()) == 2, PATIENCE_S, "the service answers")
+    wait_until(lambda: len(run_script(netns, SEQUENTIAL_CLIENT, VIP, "80", "2").splitlines()) == 2, "the service answers")
 
 
 @contextlib.contextmanager
@@ -78,7 +78,7 @@ def add_namespace(cluster, name):
 def wait_for_pass_over_interfaces(node):
     """Adds an interface, and waits for its packet fence. The daemon has then visited all older interfaces."""
     ip_batch(["link add last0 type veth peer name last1", "link set last0 up"], node.netns)
-    wait_until(lambda: attached.list_kinds(node, "last0"), PATIENCE_S, "the new interface has a packet fence")
+    wait_until(lambda: attached.list_kinds(node, "last0"), "the new interface has a packet fence")
     ip("-n", node.netns, "link", "del", "last0")
 
 
@@ -94,7 +94,7 @@ def run_cni_plugin(node, netns, plugin, **settings):
 def assert_no_ping_is_lost(cluster):
     def wait_for_reply():
         now_ns = time.monotonic_ns()
-        wait_until(lambda: any(sent_ns > now_ns for sent_ns, _ in witness.of(VIP).ping_seqs), PATIENCE_S, "a new ping is answered")
+        wait_until(lambda: any(sent_ns > now_ns for sent_ns, _ in witness.of(VIP).ping_seqs), "a new ping is answered")
 
     with cluster.witness(VIP, period_ms=50, ping_ms=5) as witness:
         wait_for_reply()
@@ -110,7 +110,7 @@ def restart_unprivileged(node):
     start_unprivileged(node)
     node.cluster.wait_formed().wait_held("web")
     wait_for_pass_over_interfaces(node)
-    wait_until(lambda: earlier_ids.isdisjoint(attached.read_records(node)), PATIENCE_S, "the earlier programs are gone")
+    wait_until(lambda: earlier_ids.isdisjoint(attached.read_records(node)), "the earlier programs are gone")
 
 
 @pytest.mark.skipif(not (CNI_PATH / "bandwidth").exists(), reason="the CNI plugins are missing: tests/install container")
@@ -126,18 +126,18 @@ def test_container_with_a_bandwidth_limit_gets_its_network(start):
         wait_service_answers(pod)
         assert attached.has_fence(node, "cni0")
         assert node.vipctl("status")["fence"] == "kernel"
-        wait_until(lambda: not list_findings(node, "packet-fence", "doctor"), PATIENCE_S, "a pass without the deleted interface")
+        wait_until(lambda: not list_findings(node, "packet-fence", "doctor"), "a pass without the deleted interface")
 
 
 def test_without_tcx_a_guest_interface_has_filters_only_outside_a_bridge():
     with serve_vip(start_without_tcx) as node:
         ip_batch(["link add br0 up type bridge", "link add veth0 up type veth peer name uplink", "link set uplink up"], node.netns)
-        wait_until(lambda: attached.has_balancer(node, "veth0"), PATIENCE_S, "the interface has both programs")
+        wait_until(lambda: attached.has_balancer(node, "veth0"), "the interface has both programs")
         ip_batch(["link add br1 up type bridge", "link set uplink master br1", "link set veth0 master br0"], node.netns)
-        wait_until(lambda: "veth0" not in attached.find_clsact_interfaces(node), PATIENCE_S, "the qdisc is free")
+        wait_until(lambda: "veth0" not in attached.find_clsact_interfaces(node), "the qdisc is free")
         assert attached.has_fence(node, "uplink")
         ip("-n", node.netns, "link", "set", "veth0", "nomaster")
-        wait_until(lambda: attached.has_fence(node, "veth0"), PATIENCE_S, "the packet fence is back")
+        wait_until(lambda: attached.has_fence(node, "veth0"), "the packet fence is back")
 
 
 @needs_tcx
@@ -149,16 +149,16 @@ def test_traffic_shaper_gets_the_ingress_qdisc_and_the_fence_outlives_the_daemon
         wait_service_answers(node.netns)
 
         node.kill()
-        wait_until(lambda: not node.has(VIP), PATIENCE_S, "the address has expired")
+        wait_until(lambda: not node.has(VIP), "the address has expired")
         ip("-n", node.netns, "addr", "add", f"{VIP}/32", "dev", "eth0")
-        wait_until(lambda: not client_can_ping(node.cluster, VIP), PATIENCE_S, "the lease has expired")
+        wait_until(lambda: not client_can_ping(node.cluster, VIP), "the lease has expired")
         assert not any(client_can_ping(node.cluster, VIP) for _ in range(4))  # These pings outlast the margin of the address's lifetime.
 
         shutil.rmtree(node.data)  # Even a daemon that knows nothing of the killed one replaces its programs.
         ip("-n", node.netns, "addr", "del", f"{VIP}/32", "dev", "eth0")
         start_unprivileged(node)
         node.cluster.wait_formed().add_vip(f"{VIP}/16")
-        wait_until(lambda: client_can_ping(node.cluster, VIP), PATIENCE_S, "the VIP answers")
+        wait_until(lambda: client_can_ping(node.cluster, VIP), "the VIP answers")
 
 
 @needs_tcx
@@ -191,7 +191,7 @@ def test_restarts_remove_the_qdiscs_and_programs_of_earlier_daemons_and_of_nobod
         wait_for_pass_over_interfaces(node)
         assert attached.find_clsact_interfaces(node) == {"lo", "eth0", "side0"}
         restart_unprivileged(node)
-        wait_until(lambda: not attached.find_clsact_interfaces(node), PATIENCE_S, "the qdiscs are gone")
+        wait_until(lambda: not attached.find_clsact_interfaces(node), "the qdiscs are gone")
 
         tcx_programs.attach_program(node, "accepts")
         restart_unprivileged(node)

@@ -40,10 +40,10 @@ def displace_fence_and_wait_for_repair(node):
     """Attaches a third-party tcx program in front of all others, and waits until vipd has put the packet
     fence first again."""
     for side in programs.SIDES:
-        wait_until(lambda side=side: programs.list_program_ids(node, side=side), PATIENCE_S, "the fence is there")
+        wait_until(lambda side=side: programs.list_program_ids(node, side=side), "the fence is there")
     before = [programs.list_program_ids(node, side=side)[0] for side in programs.SIDES]
     programs.attach_program(node, "accepts", first=True)
-    wait_until(lambda: [programs.list_program_ids(node, side=side)[0] for side in programs.SIDES] == before, PATIENCE_S,
+    wait_until(lambda: [programs.list_program_ids(node, side=side)[0] for side in programs.SIDES] == before,
                "the fence is first again")
 
 
@@ -53,7 +53,7 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
     vip = cluster.vip4(0)
     cluster.add_vip(vip)
     owner = cluster.wait_held(vip)[0]
-    wait_until(lambda: all(programs.list_program_ids(owner, side=side) for side in programs.SIDES), PATIENCE_S,
+    wait_until(lambda: all(programs.list_program_ids(owner, side=side) for side in programs.SIDES),
                "the fence is before all filters")
     with cluster.witness(vip) as witness:
         if when != "while it hangs":
@@ -68,7 +68,7 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
         cluster.wait_served(witness, vip, but=[owner.name])
         assert owner.has(vip)
         owner.cont()
-        wait_until(lambda: not owner.has(vip), PATIENCE_S, "it lets go of the address")
+        wait_until(lambda: not owner.has(vip), "it lets go of the address")
         witness.assert_single()
 
 
@@ -84,7 +84,7 @@ def test_services_keep_working_with_third_party_tcx_programs(what):
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", f"{SERVER_AT}:8080", "--wait")
         owner = cluster.owner("web")
         for side in programs.SIDES:  # The two programs are the packet fence and, after it, the program for services.
-            wait_until(lambda side=side: len(programs.list_program_ids(owner, side=side)) == 2, PATIENCE_S,
+            wait_until(lambda side=side: len(programs.list_program_ids(owner, side=side)) == 2,
                        "the programs are before all filters")
         asks = stack.enter_context(start_script(cluster.watcher, POLLING_CLIENT, "10.77.1.1"))
 
@@ -114,4 +114,4 @@ def test_node_whose_fence_is_repeatedly_displaced_gets_no_vips(cluster):
             break
     cluster.wait_held(vip, but=[owner.name])
     told = lambda: [text for text in owner.vipctl("status")["warnings"] if "keeps attaching itself" in text]  # noqa: E731
-    assert "no VIP is placed there" in wait_until(told, PATIENCE_S, "the reason is told")[0]
+    assert "no VIP is placed there" in wait_until(told, "the reason is told")[0]

@@ -57,7 +57,7 @@ def test_an_address_that_was_written_over_gets_its_end_back(cluster):
         shown = ip("-n", node.netns, "-4", "addr", "show", "dev", "eth0").stdout.split("\n")
         return [line for line in shown if f"inet {bare}/" in line]
 
-    wait_until(lambda: len(lines()) == 1 and f"{bare}/32" in lines()[0] and "dynamic" in lines()[0], 20, "as it was")
+    wait_until(lambda: len(lines()) == 1 and f"{bare}/32" in lines()[0] and "dynamic" in lines()[0], "as it was")
 
 
 def test_what_was_a_vip_is_fenced_no_more(cluster):
@@ -70,7 +70,7 @@ def test_what_was_a_vip_is_fenced_no_more(cluster):
     for vip in vips[1:]:  # each by itself: the second one goes when there is a gap before it
         bare = vip.split("/")[0]
         node.vipctl("vip", "del", bare, "--wait")
-        wait_until(lambda b=bare: node.vipctl_raw("vip", "add", b, "--dry-run").returncode == 0, 20, "forgotten")
+        wait_until(lambda b=bare: node.vipctl_raw("vip", "add", b, "--dry-run").returncode == 0, "forgotten")
     ip("-n", node.netns, "addr", "add", vips[2], "dev", "eth0")
     node.stop()
     cluster.wait_held(vips[0], but=[node.name])  # the lease has ended
@@ -81,11 +81,11 @@ def test_an_interface_that_is_none_of_the_configured_ones_is_fenced(cluster):
     """A Linux host answers for its addresses on all of them."""
     node = cluster.nodes[0]
     add_link(node, "late0")
-    wait_until(lambda: attached.has_fence(node, "late0"), 20, "a new interface is fenced")
+    wait_until(lambda: attached.has_fence(node, "late0"), "a new interface is fenced")
     ip("-n", node.netns, "link", "set", "late0p", "name", "later0")
     ip("-n", node.netns, "link", "set", "later0", "up")
     attached.detach_all(node, "late0")
-    wait_until(lambda: attached.has_fence(node, "late0") and attached.has_fence(node, "later0"), 30, "the fence is put back")
+    wait_until(lambda: attached.has_fence(node, "late0") and attached.has_fence(node, "later0"), "the fence is put back")
 
 
 def test_nothing_is_taken_over_where_an_interface_has_no_fence():
@@ -103,7 +103,7 @@ def test_nothing_is_taken_over_where_an_interface_has_no_fence():
         assert node.has(bare)
         mark = len(node.log_text())
         node.start()
-        wait_until(lambda: "removed a VIP that the previous" in node.log_text()[mark:] and not node.has(bare), 20, "it is removed")
+        wait_until(lambda: "removed a VIP that the previous" in node.log_text()[mark:] and not node.has(bare), "it is removed")
         assert "found VIPs of the previous vipd process" not in node.log_text()[mark:]
         for other in others:
             other.cont()
@@ -115,16 +115,16 @@ def test_a_filter_that_was_taken_off_is_put_back_at_once(cluster):
     node = cluster.nodes[0]
     node.terminate()
     node.start(before=attached.without_tcx())  # The kernel reports the removal of a filter, but not that of a tcx program.
-    wait_until(lambda: attached.has_fence(node), 20, "the fence is attached")
+    wait_until(lambda: attached.has_fence(node), "the fence is attached")
     mended = []
 
     def often():
         node.exec("tc", "qdisc", "del", "dev", "eth0", "clsact")
-        wait_until(lambda: "vipd_out" in node.exec("tc", "filter", "show", "dev", "eth0", "egress").stdout, 20, "the fence is put back")
+        wait_until(lambda: "vipd_out" in node.exec("tc", "filter", "show", "dev", "eth0", "egress").stdout, "the fence is put back")
         mended.append(time.monotonic())
         return len(mended) > 2 and mended[-1] - mended[-3] < 1
 
-    wait_until(often, 20, "put back twice within a second")
+    wait_until(often, "put back twice within a second")
 
 
 def test_a_vip_that_is_put_on_another_node_is_told(cluster):
@@ -132,8 +132,8 @@ def test_a_vip_that_is_put_on_another_node_is_told(cluster):
     bare, owner = held(cluster)
     node = next(node for node in cluster if node is not owner)
     ip("-n", node.netns, "addr", "add", f"{bare}/32", "dev", "eth0")
-    wait_until(lambda: not node.has(bare), 10, "it is removed")
-    wait_until(lambda: "another program added another node's VIP to this host" in node.log_text(), 10, "it is told")
+    wait_until(lambda: not node.has(bare), "it is removed")
+    wait_until(lambda: "another program added another node's VIP to this host" in node.log_text(), "it is told")
     assert cluster.wait_held(cluster.vip4(0)) == [owner]
 
 
@@ -141,7 +141,7 @@ def test_a_nodes_own_address_without_a_network_is_no_vip(cluster):
     """As clouds give it, and keepalived. It was taken off the node's interface."""
     node, own = cluster.nodes[0], "10.77.9.9"
     ip("-n", node.netns, "addr", "add", f"{own}/32", "dev", "eth0")
-    wait_until(lambda: own in str(node.vipctl("node", "show", node.name)["links"]), 20, "the cluster knows it")
+    wait_until(lambda: own in str(node.vipctl("node", "show", node.name)["links"]), "the cluster knows it")
     done = node.vipctl_raw("vip", "add", f"{own}/16")
     assert done.returncode == CONFLICT and f"is already an address of node '{node.name}'" in done.stderr, done
     assert node.has(own)
@@ -154,7 +154,7 @@ def test_an_interface_can_be_emptied(cluster):
     cluster.add_vip(vip, "--nodes", node.name, "--dev", "eth0")
     for _ in range(40):
         ip("-n", node.netns, "-4", "addr", "flush", "dev", "eth0", "to", vip.split("/")[0])
-        wait_until(lambda: node.has(vip), 20, "it is back")
+        wait_until(lambda: node.has(vip), "it is back")
 
 
 def test_proxy_arp_answers_for_no_vip(cluster):
@@ -168,6 +168,6 @@ def test_proxy_arp_answers_for_no_vip(cluster):
     for address in (bare, other):
         ip("-n", node.netns, "route", "add", f"{address}/32", "dev", "side")
     with cluster.witness(cluster.vip4(0), cluster.vip4(1)) as witness:
-        wait_until(lambda: witness.answering(other) == [node.name], 10, "it answers for what is no VIP")
-        wait_until(lambda: witness.answering(bare) == [owner.name], 10, "the owner answers")
+        wait_until(lambda: witness.answering(other) == [node.name], "it answers for what is no VIP")
+        wait_until(lambda: witness.answering(bare) == [owner.name], "the owner answers")
         witness.assert_single()

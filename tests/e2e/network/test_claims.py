@@ -9,7 +9,6 @@ import kernel
 import other_hosts as others
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
-PROBE_PERIOD_S = 60  # A cluster with few VIPs probes each held VIP at least this often.
 SILENT_S = 45  # This exceeds the 30 s after which a conflicting host counts as gone.
 
 
@@ -29,8 +28,8 @@ def empty_cluster(running_cluster):
     return running_cluster
 
 
-def wait_conflict_events(cluster, name, *kinds, timeout=PROBE_PERIOD_S):
-    wait_until(lambda: [kind for kind, _ in others.kinds(cluster, name)] == list(kinds), timeout, f"the history has {kinds}")
+def wait_conflict_events(cluster, name, *kinds):
+    wait_until(lambda: [kind for kind, _ in others.kinds(cluster, name)] == list(kinds), f"the history has {kinds}")
 
 
 @pytest.mark.parametrize("which", ["vip4", "vip6"])
@@ -41,13 +40,13 @@ def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which)
     with empty_cluster.rogue.has(address):
         wait_conflict_events(empty_cluster, "web", "defended")
         assert others.foreign(empty_cluster, "web")["mac"] == others.MAC
-        wait_until(lambda: all(others.warned(empty_cluster, "web")), 5, "in each node's status")
+        wait_until(lambda: all(others.warned(empty_cluster, "web")), "in each node's status")
         assert owner.has(address)
         empty_cluster.any().vipctl("vip", "set", "web", "--conflict", "yield")  # The policy changes while the conflict persists.
-        wait_conflict_events(empty_cluster, "web", "defended", "yielded", timeout=10)
-        wait_until(lambda: not owner.has(address), 10, "given up")
-    empty_cluster.wait_held("web", timeout=SILENT_S)
-    wait_conflict_events(empty_cluster, "web", "defended", "yielded", "end", timeout=5)
+        wait_conflict_events(empty_cluster, "web", "defended", "yielded")
+        wait_until(lambda: not owner.has(address), "given up")
+    empty_cluster.wait_held("web")
+    wait_conflict_events(empty_cluster, "web", "defended", "yielded", "end")
 
 
 @pytest.mark.slow
@@ -59,7 +58,7 @@ def test_address_conflict_ends_only_when_the_other_host_is_gone(empty_cluster):
     with empty_cluster.rogue.has(address):
         wait_conflict_events(empty_cluster, "web", "defended")
         begun = time.monotonic()
-        wait_until(lambda: time.monotonic() > begun + SILENT_S, SILENT_S, "it goes on for long")
+        wait_until(lambda: time.monotonic() > begun + SILENT_S, "it goes on for long")
         wait_conflict_events(empty_cluster, "web", "defended")
         owner.restart("kill")
         empty_cluster.wait_formed()
@@ -97,11 +96,11 @@ def test_clients_learn_the_new_owner_when_announcements_are_filtered(filtering_c
     def client_can_ping_vip():
         return run("ip", "netns", "exec", filtering_cluster.client, "ping", "-c", "1", "-W", "1", bare, check=False).returncode == 0
 
-    wait_until(client_can_ping_vip, 10, "the client knows it")
+    wait_until(client_can_ping_vip, "the client knows it")
     owner.kill()
     filtering_cluster.wait_held("web", but=(owner.name,))
     held = time.monotonic()
-    wait_until(client_can_ping_vip, 60, "the client reaches the new owner")
+    wait_until(client_can_ping_vip, "the client reaches the new owner")
     assert time.monotonic() - held < 10, "it would look for the VIP itself after half a minute"
     owner.start()
     filtering_cluster.wait_formed()
@@ -111,7 +110,7 @@ def add_default_route(cluster, nodes, gateway):
     """Gives the nodes a default route, and waits until they have reported its gateway to the cluster."""
     for node in nodes:
         ip("-n", node.netns, "route", "add", "default", "via", gateway)
-        wait_until(lambda: gateway in cluster.leader().vipctl("node", "show", node.name)["links"][0]["gateways"], 30, "the cluster knows")
+        wait_until(lambda: gateway in cluster.leader().vipctl("node", "show", node.name)["links"][0]["gateways"], "the cluster knows")
 
 
 def host_has_address(netns, address):
@@ -146,7 +145,7 @@ def test_vip_does_not_take_over_the_address_of_a_real_gateway(empty_cluster, add
         for node in empty_cluster:
             ip("-n", node.netns, "neigh", "flush", "to", gateway)
             assert not node.has(address)
-            wait_until(lambda: host_has_address(node.netns, gateway), 30, f"{node.name} still reaches the router")
+            wait_until(lambda: host_has_address(node.netns, gateway), f"{node.name} still reaches the router")
 
         empty_cluster["a"].vipctl("vip", "del", "gate", "--wait")
         empty_cluster["a"].vipctl("vip", "add", address, "--name", "gate", "--no-probe", "--disabled", "--force")
@@ -181,12 +180,12 @@ def test_nodes_may_use_a_vip_as_their_gateway(how):
             document.write_text(f"vips: {{gate: {{address: '{address}'}}}}\n")
             witness.vipctl("apply", "-f", document, "--wait")
         first = cluster.wait_held("gate")[0]
-        wait_until(lambda: all(host_has_address(node.netns, gateway) for node in cluster), 30, "every node reaches its gateway")
+        wait_until(lambda: all(host_has_address(node.netns, gateway) for node in cluster), "every node reaches its gateway")
 
         first.kill()
         second = cluster.wait_held("gate", but=(first.name,))[0]
         assert second.has(address)
-        wait_until(lambda: host_has_address(witness.netns, gateway), 30, "the witness reaches the new owner")
+        wait_until(lambda: host_has_address(witness.netns, gateway), "the witness reaches the new owner")
 
 
 def test_disabling_the_probe_is_suggested_only_for_proxy_arp():
@@ -220,11 +219,11 @@ def test_virtual_mac_address_of_a_vrrp_router_is_a_conflict(empty_cluster):
         row = others.unheld(empty_cluster, "web")
         assert "00:00:5e:00:01:42" in row["why"] and row["cause"] == "vmac-conflict"
         empty_cluster.any().vipctl("vip", "set", "web", "--vmac", "99")
-        empty_cluster.wait_held("web", timeout=15)
+        empty_cluster.wait_held("web")
     other = empty_cluster.vip4(67)
     empty_cluster.add_vip(other, "--name", "late", "--vmac", "yes")
     with empty_cluster.rogue.announces(other, 1000, "router"):  # This time the router appears while the VIP is already held.
-        wait_conflict_events(empty_cluster, "late", "defended", timeout=10)
+        wait_conflict_events(empty_cluster, "late", "defended")
         empty_cluster.wait_held("late")
         assert "virtual MAC address" in empty_cluster.any().vipctl_raw("explain", "vip", "late").stdout
 
@@ -256,7 +255,7 @@ def test_announcement_rate_limit_gets_past_a_switch_that_limits_arp(empty_cluste
             lines = ip("-n", empty_cluster.client, "neigh").stdout.splitlines()
             return sum(line.startswith("10.77.2.") and empty_cluster["b"].mac() in line for line in lines)
 
-        wait_until(lambda: count_updated_neighbours() == n, 60, "the client knows where all are", every=0.5)
+        wait_until(lambda: count_updated_neighbours() == n, "the client knows where all are", every=0.5)
         assert time.monotonic() - begun < 30
     finally:
         kernel.inside(empty_cluster.bridge, lambda: run("nft", "delete table bridge slow"))

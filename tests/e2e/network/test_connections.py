@@ -111,10 +111,10 @@ def test_thousands_reset_without_a_longer_outage(clean, say):
     for n, to in ((0, "b"), (1000, "a")):
         clients = [Client(clean, vip) for _ in range(n)]
         with clean.witness(vip, period_ms=1) as eye:
-            wait_until(lambda: eye.answering(vip), SOON, "answers")
+            wait_until(lambda: eye.answering(vip), "answers")
             clean["c"].vipctl("vip", "move", "web", "--to", to, "--wait", "--timeout", "30s")
             assert clean.wait_held("web")[0].name == to
-            wait_until(lambda: eye.answering(vip) == [to] or eye.answering(vip) == {to}, SOON, "answers of the new owner")
+            wait_until(lambda: eye.answering(vip) == [to] or eye.answering(vip) == {to}, "answers of the new owner")
             outages.append(eye.of(vip).ping_outage_ms())
             eye.assert_never_on_two()
         assert all(client.wait_reset(5) is not None for client in clients)

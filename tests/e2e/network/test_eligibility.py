@@ -12,7 +12,6 @@ import kernel
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings, get_placement_causes
 
-WAIT_S = 30
 FAILBACK_S = 6
 WEB, ADDRESS = "web", "10.77.1.1/16"
 
@@ -21,7 +20,7 @@ WEB, ADDRESS = "web", "10.77.1.1/16"
 def cluster():
     with Cluster(3, CALM, separate=True) as made:
         made.start().wait_formed()
-        wait_until(lambda: made.any().vipctl("version").get("format", 0) >= 3, WAIT_S, "the newest format")
+        wait_until(lambda: made.any().vipctl("version").get("format", 0) >= 3, "the newest format")
         for node in made:
             ip_batch(["link add up0 type veth peer name up1", "link set up1 up", "link set up0 up"], node.netns)
         made.any().vipctl("vip", "add", ADDRESS, "--name", WEB, "--prefer", "a=100", "--wait")
@@ -35,7 +34,7 @@ def reset_vip_to_preferred_node(cluster):
     heir = next(node for node in cluster if node is not now and node.name != "a")
     cluster.any().vipctl("leader", "transfer", heir.name, "--wait")
     cluster.any().vipctl("settings", "set", "failback=auto")
-    wait_until(lambda: cluster.owner(WEB) is cluster["a"], WAIT_S, "it is at home")
+    wait_until(lambda: cluster.owner(WEB) is cluster["a"], "it is at home")
     return cluster["a"]
 
 
@@ -46,7 +45,7 @@ def list_vip_moves(cluster):
 def vip_stays_off_node_a(cluster, seconds):
     """Returns whether the VIP stays away from node a for the given time."""
     until = time.monotonic() + seconds
-    wait_until(lambda: cluster.owner(WEB, cluster["b"]) is cluster["a"] or time.monotonic() > until, seconds + WAIT_S, "the time is over")
+    wait_until(lambda: cluster.owner(WEB, cluster["b"]) is cluster["a"] or time.monotonic() > until, "the time is over")
     return cluster.owner(WEB, cluster["b"]) is not cluster["a"]
 
 
@@ -57,7 +56,7 @@ def wait_node_a_and_its_link_up(cluster):
         row = cluster["b"].vipctl("node", "show", "a")
         return row["status"] == "up" and any(link["name"] == "eth0" and link["up"] for link in row["links"])
 
-    wait_until(are_up, WAIT_S, "the node and its interface are known to be up")
+    wait_until(are_up, "the node and its interface are known to be up")
 
 
 @pytest.mark.parametrize("dev", ["eth0", "up0"])
@@ -69,7 +68,7 @@ def test_failback_delay_starts_when_the_interface_is_up_again(cluster, dev):
     cluster.wait_held(WEB, but="a")
     start = time.monotonic()
     node.link("up", dev)
-    wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
+    wait_until(lambda: cluster.owner(WEB) is node, "it is back")
     assert time.monotonic() - start >= FAILBACK_S
     cluster.any().vipctl("vip", "set", WEB, "--track", "none", "--wait")
 
@@ -80,19 +79,19 @@ def test_vip_returns_only_after_the_switch_port_forwards(cluster):
     node.kill()
     cluster.wait_held(WEB, but="a")
     node.link("down")
-    wait_until(lambda: not node.forwards(), WAIT_S, "the bridge has seen that, which may take a second")
+    wait_until(lambda: not node.forwards(), "the bridge has seen that, which may take a second")
     node.link("up")
-    wait_until(node.forwards, WAIT_S, "the bridge has seen its carrier, after which it would let the port forward again")
+    wait_until(node.forwards, "the bridge has seen its carrier, after which it would let the port forward again")
     node.carry(False)
     node.start()
     wait_node_a_and_its_link_up(cluster)
     assert vip_stays_off_node_a(cluster, 5)
-    wait_until(lambda: get_placement_causes(cluster["b"], WEB)["a"] == "dead-link", WAIT_S, "it is known that nobody answers it")
+    wait_until(lambda: get_placement_causes(cluster["b"], WEB)["a"] == "dead-link", "it is known that nobody answers it")
     refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
     assert refused.returncode == UNSAFE, refused
     assert cluster.owner(WEB, cluster["b"]) is not node
     node.carry(True)
-    wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
+    wait_until(lambda: cluster.owner(WEB) is node, "it is back")
 
 
 DROP_ALL_OF_NODE_A = """table bridge dead
@@ -140,12 +139,12 @@ def test_rebalance_waits_until_the_node_gets_a_reply_from_its_subnet(tried):
         own.start().wait_formed()
         node, b = own["a"], own["b"]
         node.link("down")
-        wait_until(lambda: not own.can_hold("a"), WAIT_S, "the node is known to be away")
+        wait_until(lambda: not own.can_hold("a"), "the node is known to be away")
         vips = [own.vip4(number) for number in range(3)]
         b.vipctl("vip", "add", *vips, "--wait")
-        wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), WAIT_S, "the others are answered")
+        wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), "the others are answered")
         node.link("up")
-        wait_until(lambda: own.can_hold("a"), WAIT_S, "the interface is known to be up")
+        wait_until(lambda: own.can_hold("a"), "the interface is known to be up")
         if tried:
             assert [row["to"] for row in b.vipctl("rebalance", "--dry-run")["moves"]] == ["a"]
         b.vipctl("rebalance", "--wait")
@@ -158,7 +157,7 @@ def test_manual_move_waits_until_the_node_gets_a_reply_from_its_subnet(cluster):
     node.link("down")
     cluster.wait_held(WEB, but="a")
     node.link("up")
-    wait_until(lambda: cluster.can_hold("a"), WAIT_S, "the interface is known to be up")
+    wait_until(lambda: cluster.can_hold("a"), "the interface is known to be up")
     b.vipctl("vip", "move", WEB, "--to", "a", "--wait")
     assert cluster.owner(WEB, b) is node
 
@@ -169,31 +168,31 @@ def test_node_with_a_flapping_link_is_held_down(cluster):
     node, before = cluster["a"], len(list_vip_moves(cluster))
     for flap in range(5):
         node.link("down")
-        wait_until(lambda: not cluster.can_hold("a"), WAIT_S, "the interface is known to be down")
+        wait_until(lambda: not cluster.can_hold("a"), "the interface is known to be down")
         cluster.wait_held(WEB, but="a")
         node.link("up")
-        wait_until(lambda: cluster.can_hold("a"), WAIT_S, "the interface is known to be up")
+        wait_until(lambda: cluster.can_hold("a"), "the interface is known to be up")
         if flap < 2:
-            wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
+            wait_until(lambda: cluster.owner(WEB) is node, "it is back")
     assert len(list_vip_moves(cluster)) - before == 5
     assert cluster.owner(WEB) is not node
     node.vipctl("settings", "set", "flap-damping=off")
-    wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
+    wait_until(lambda: cluster.owner(WEB) is node, "it is back")
     assert WEB in list_findings(node, "vip-flapping")[0]["text"]
 
 
 def test_node_with_a_dead_vip_network_does_not_count_as_redundancy(cluster):
     node = cluster["a"]
     cluster.any().vipctl("vip", "set", WEB, "--nodes", "a,b", "--wait")
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, WAIT_S, "either of two may fail")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, "either of two may fail")
     node.carry(False)
-    wait_until(lambda: cluster.owner(WEB) is cluster["b"], WAIT_S, "it goes where it is reached")
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is False, WAIT_S, "only b is left")
-    wait_until(lambda: "a" in [row["node"] for row in list_findings(cluster["b"], "link-isolated")], WAIT_S, "status names it")
+    wait_until(lambda: cluster.owner(WEB) is cluster["b"], "it goes where it is reached")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is False, "only b is left")
+    wait_until(lambda: "a" in [row["node"] for row in list_findings(cluster["b"], "link-isolated")], "status names it")
     cluster["b"].vipctl("vip", "add", "10.77.1.2/16", "--name", "new", "--prefer", "a=100", "--wait")
     assert cluster.owner("new") is not node
     node.carry(True)
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, WAIT_S, "either may fail again")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, "either may fail again")
     cluster.any().vipctl("vip", "del", "new", "--wait")
     cluster.any().vipctl("vip", "set", WEB, "--nodes", "all", "--wait")
 
@@ -224,7 +223,7 @@ def wait_reported_unreachable(node, vip, cause):
         is_listed = any(row["vip"] == vip for row in list_findings(node, "vip-unreachable"))
         return is_listed and node.vipctl("vip", "show", vip).get("cause") == cause
 
-    wait_until(is_reported, WAIT_S, f"{vip} is {cause}")
+    wait_until(is_reported, f"{vip} is {cause}")
 
 
 def test_vip_leaves_a_switch_port_that_filters_it(cluster):
@@ -234,7 +233,7 @@ def test_vip_leaves_a_switch_port_that_filters_it(cluster):
         node.vipctl("vip", "add", f"{vip}/16", "--name", "barred", "--prefer", "a=100", "--wait")
         assert cluster.owner("barred") is node
         wait_reported_unreachable(node, "barred", "unreachable-not-forwarded")
-        wait_until(lambda: cluster.owner("barred") is not node and client_can_ping(cluster, vip), WAIT_S, "it is reached on another node")
+        wait_until(lambda: cluster.owner("barred") is not node and client_can_ping(cluster, vip), "it is reached on another node")
         assert not list_findings(node, "link-isolated")
     finally:
         kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge port"))
@@ -247,14 +246,14 @@ def test_vip_blocked_by_a_host_firewall_returns_to_its_previous_node(cluster):
     node.exec("nft", "-f", "-", input=FIREWALL.format(vip=vip))
     try:
         node.vipctl("vip", "add", f"{vip}/16", "--name", "closed", "--nodes", "a,b", "--prefer", "b=100", "--wait")
-        wait_until(lambda: cluster.vip("closed", at=node)["reached"], WAIT_S, "it is reached")
+        wait_until(lambda: cluster.vip("closed", at=node)["reached"], "it is reached")
         other.kill()
         cluster.wait_held("closed", but="b")
         wait_reported_unreachable(node, "closed", "unreachable-input-firewall")
         assert cluster.owner("closed", node) is node
         other.start()
         cluster.wait_formed()
-        wait_until(lambda: cluster.owner("closed", node) is other and client_can_ping(cluster, vip), WAIT_S, "it is reached again")
+        wait_until(lambda: cluster.owner("closed", node) is other and client_can_ping(cluster, vip), "it is reached again")
     finally:
         node.exec("nft", "delete", "table", "inet", "late")
         node.vipctl("vip", "del", "closed", "--wait")

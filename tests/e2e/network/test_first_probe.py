@@ -41,7 +41,7 @@ def test_vip_stays_unheld_through_a_pause_a_drain_and_a_restart(cluster):
 
     first_owner = cluster.vip("applied")["owner"]
     cluster.any().vipctl("drain", first_owner)
-    wait_until(lambda: cluster.vip("applied")["owner"] not in (first_owner, None), 10, "the VIP has another owner")
+    wait_until(lambda: cluster.vip("applied")["owner"] not in (first_owner, None), "the VIP has another owner")
     cluster.any().vipctl("undrain", first_owner, "--wait")
     cluster[cluster.vip("applied")["owner"]].restart("kill")
     cluster.wait_formed()
@@ -64,6 +64,6 @@ def test_next_owner_probes_a_vip_that_waits_for_its_address(cluster):
         wait_for_conflict(cluster, "patient")
         other = next(node for node in cluster if node.name != cluster.vip("patient")["owner"])
         cluster.any().vipctl("vip", "move", "patient", "--to", other.name)
-        row = wait_until(lambda: (row := cluster.vip("patient"))["owner"] == other.name and row["state"] != "moving" and row, 10, "moved")
+        row = wait_until(lambda: (row := cluster.vip("patient"))["owner"] == other.name and row["state"] != "moving" and row, "moved")
         assert row["state"] == "unheld" and not other.has(address)
     assert cluster.wait_held("patient") == [other]

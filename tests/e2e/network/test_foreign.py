@@ -42,15 +42,15 @@ def test_a_taken_address_is_not_taken(fresh, which):
         assert MAC in row["why"] and row["owner"] in row["why"]
         assert (row["foreign"]["mac"], row["foreign"]["outcome"]) == (MAC, "taken")
         assert not any(node.has(address) for node in fresh)
-        wait_until(lambda: all(warned(fresh, "web")), 5, "in each node's status")
-        wait_until(lambda: not checks(fresh.any())["foreign"], 5, "and in a node's own table")
+        wait_until(lambda: all(warned(fresh, "web")), "in each node's status")
+        wait_until(lambda: not checks(fresh.any())["foreign"], "and in a node's own table")
         fresh.any().vipctl("doctor", code=FAILED)
         assert MAC in fresh.any().vipctl_raw("vip", "show", "web").stdout
         assert MAC in fresh.any().vipctl_raw("history", "--vip", "web").stdout
-        wait_until(lambda: MAC in fresh[row["owner"]].log_text(), 5, "and in its log")
-    fresh.wait_held("web", timeout=10)
-    wait_until(lambda: kinds(fresh, "web") == [("taken", MAC), ("end", MAC)], 5, "the conflict is over")
-    wait_until(lambda: not any(warned(fresh, "web")) and not foreign(fresh, "web"), 5, "nothing is warned of")
+        wait_until(lambda: MAC in fresh[row["owner"]].log_text(), "and in its log")
+    fresh.wait_held("web")
+    wait_until(lambda: kinds(fresh, "web") == [("taken", MAC), ("end", MAC)], "the conflict is over")
+    wait_until(lambda: not any(warned(fresh, "web")) and not foreign(fresh, "web"), "nothing is warned of")
     assert fences(fresh) == []  # a VIP that is not taken is no reason to fence
 
 
@@ -65,8 +65,8 @@ def test_two_hosts_ask_at_the_same_time(fresh, which):
         assert not any(node.has(address) for node in fresh)
         explained = fresh.any().vipctl_raw("explain", "vip", "web").stdout
         assert MAC in explained and "Address conflict: none" not in explained
-    fresh.wait_held("web", timeout=10)
-    wait_until(lambda: kinds(fresh, "web") == [("taken", MAC), ("end", MAC)], 5, "the conflict is over")
+    fresh.wait_held("web")
+    wait_until(lambda: kinds(fresh, "web") == [("taken", MAC), ("end", MAC)], "the conflict is over")
     with fresh.rogue.announces(address, 5, "probes"):
         before = fresh.vip("web")["moved"]
         fresh.any().vipctl("vip", "move", "web", "--wait")  # asking for what is held, or on its way, is no claim
@@ -84,7 +84,7 @@ def test_a_taken_address_is_taken_when_told_to(fresh):
         other = fresh.vip4(42)
         with fresh.rogue.has(other):
             fresh.any().vipctl("vip", "add", other, "--name", "late")
-            wait_until(lambda: kinds(fresh, "late") == [("taken", MAC)], 5, "found")
+            wait_until(lambda: kinds(fresh, "late") == [("taken", MAC)], "found")
             fresh.any().vipctl("vip", "set", "late", "--probe", "False", "--wait")
             assert fresh.owner("late").has(other)
     fresh.any().vipctl("vip", "set", "late", "--probe", "maybe", code=USAGE)
@@ -96,17 +96,17 @@ def test_an_announced_vip_is_defended(fresh):
     owner = fresh.add_vip(address, "--name", "web")
     with fresh.witness(address) as eye:
         with fresh.rogue.announces(address):
-            wait_until(lambda: kinds(fresh, "web") == [("defended", MAC)], 10, "the conflict is in the history")
-            wait_until(lambda: all(warned(fresh, "web")), 5, "in each node's status")
+            wait_until(lambda: kinds(fresh, "web") == [("defended", MAC)], "the conflict is in the history")
+            wait_until(lambda: all(warned(fresh, "web")), "in each node's status")
             told = len(eye.of(address).announces)
-            wait_until(lambda: len(eye.of(address).announces) > told + 20, 10, "more announcements, of both")
+            wait_until(lambda: len(eye.of(address).announces) > told + 20, "more announcements, of both")
             assert fresh.wait_held("web") == [owner] and owner.has(address)  # each announcement closes the gate for a moment
             row = fresh.vip("web")
             assert (row["foreign"]["mac"], row["foreign"]["outcome"]) == (MAC, "defended")
-            wait_until(lambda: MAC in owner.log_text(), 5, "and in its log")
+            wait_until(lambda: MAC in owner.log_text(), "and in its log")
         defences = [at for at, node in eye.of(address).announces if node == owner.name]
         assert defences, "the owner announced it again"
-        wait_until(lambda: eye.answering(address) == [owner.name], 5, "the owner answers")
+        wait_until(lambda: eye.answering(address) == [owner.name], "the owner answers")
     assert kinds(fresh, "web") == [("defended", MAC)]  # once, however many packets
     assert fences(fresh) == []
 
@@ -116,12 +116,12 @@ def test_an_announced_vip_is_yielded(fresh):
     owner = fresh.add_vip(address, "--name", "web", "--conflict", "yield")
     assert fresh.vip("web")["conflict"] == "yield"
     with fresh.rogue.has(address), fresh.rogue.announces(address):
-        wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC)], 10, "the conflict is in the history")
-        wait_until(lambda: not owner.has(address), 5, "given up")
+        wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC)], "the conflict is in the history")
+        wait_until(lambda: not owner.has(address), "given up")
         row = fresh.vip("web")
         assert row["state"] == "unheld" and MAC in row["why"]
         assert (row["foreign"]["mac"], row["foreign"]["outcome"]) == (MAC, "yielded")
-        wait_until(lambda: all(warned(fresh, "web")), 5, "in each node's status")
+        wait_until(lambda: all(warned(fresh, "web")), "in each node's status")
     fresh.any().vipctl("vip", "disable", "web", "--wait")
     fresh.any().vipctl("vip", "enable", "web", "--wait")  # the user says so: at once
     assert fresh.owner("web").has(address)
@@ -134,9 +134,9 @@ def test_a_yielded_vip_comes_back(fresh):
     address = fresh.vip4(45)
     fresh.add_vip(address, "--name", "web", "--conflict", "yield")
     with fresh.rogue.announces(address):
-        wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC)], 10, "the conflict is in the history")
-    fresh.wait_held("web", timeout=45)
-    wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC), ("end", MAC)], 5, "the conflict is over")
+        wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC)], "the conflict is in the history")
+    fresh.wait_held("web")
+    wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC), ("end", MAC)], "the conflict is over")
 
 
 def test_own_moves_are_no_conflicts(fresh):

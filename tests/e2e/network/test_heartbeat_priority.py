@@ -13,4 +13,4 @@ def test_heartbeats_have_dscp_cs6_and_a_socket_priority():
         node = cluster["a"]
         node.exec("nft", RULES)
         cluster.start().wait_formed()
-        wait_until(lambda: re.search("packets [1-9]", node.exec("nft", "list table ip marks").stdout), 10, "a marked heartbeat")
+        wait_until(lambda: re.search("packets [1-9]", node.exec("nft", "list table ip marks").stdout), "a marked heartbeat")

@@ -7,7 +7,6 @@ import pytest
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
 
-WAIT_S = 30
 VIPS = {"four": "10.77.1.1/16", "six": "fd77::1:1/64"}
 
 
@@ -37,7 +36,7 @@ def move_vips_back_to_a(cluster):
     again."""
     for name in VIPS:
         cluster.move(name, cluster["a"])
-    wait_until(lambda: all(row["owner"] == "a" and row["reached"] for row in map(cluster.vip, VIPS)), WAIT_S, "they are reached", every=0.1)
+    wait_until(lambda: all(row["owner"] == "a" and row["reached"] for row in map(cluster.vip, VIPS)), "they are reached", every=0.1)
 
 
 def test_renaming_an_interface_moves_no_vip(cluster):
@@ -46,7 +45,7 @@ def test_renaming_an_interface_moves_no_vip(cluster):
     for old, new in [("eth0", "lan0"), ("lan0", "eth0")] * 6:
         # The new interface makes the daemon scan the interfaces just as the rename happens.
         ip_batch(["link add other type veth peer name another", f"link set {old} name {new}"], node.netns)
-        wait_until(lambda at=new: at in str(cluster["b"].vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows")
+        wait_until(lambda at=new: at in str(cluster["b"].vipctl("node", "show", "a")["links"]), "the cluster knows")
         ip("-n", node.netns, "link", "del", "other")
     assert get_move_indexes(cluster) == before
     assert all(client_can_ping(cluster, name) for name in VIPS)
@@ -57,7 +56,7 @@ def test_deleted_local_routes_of_vips_are_restored(cluster):
     node, before = cluster["a"], get_move_indexes(cluster)
     ip_batch([f"route del table local local {address.split('/')[0]} dev eth0" for address in VIPS.values()], node.netns)
     for name in VIPS:
-        wait_until(lambda at=name: client_can_ping(cluster, at), WAIT_S, f"{name} answers again")
+        wait_until(lambda at=name: client_can_ping(cluster, at), f"{name} answers again")
     assert get_move_indexes(cluster) == before
 
 
@@ -76,7 +75,7 @@ def test_vip_stays_off_a_container_bridge_in_its_subnet(cluster):
     """The VIP must not go to the container bridge, although that interface sorts first by name."""
     node, before = cluster["a"], get_move_indexes(cluster)
     add_container_bridge(node, 16)
-    wait_until(lambda: "docker9" in str(cluster["b"].vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows")
+    wait_until(lambda: "docker9" in str(cluster["b"].vipctl("node", "show", "a")["links"]), "the cluster knows")
     assert VIPS["four"].split("/")[0] in node.addresses("eth0")
     assert client_can_ping(cluster, "four")
     remove_container_bridge(node)
@@ -88,8 +87,8 @@ def test_vip_leaves_a_node_whose_container_bridge_shadows_neighbours(cluster):
     that bridge. The VIP must move to a node that can reply."""
     node = cluster["a"]
     add_container_bridge(node, 24)
-    wait_until(lambda: cluster.owner("four") in (cluster["b"], cluster["c"]), WAIT_S, "another node has it")
-    wait_until(lambda: client_can_ping(cluster, "four"), WAIT_S, "it answers")
+    wait_until(lambda: cluster.owner("four") in (cluster["b"], cluster["c"]), "another node has it")
+    wait_until(lambda: client_can_ping(cluster, "four"), "it answers")
     assert "unreached" in [row["kind"] for row in cluster.any().rows("history", "--vip", "four")]
     remove_container_bridge(node)
     move_vips_back_to_a(cluster)
@@ -99,10 +98,10 @@ def test_unresponsive_gateway_is_reported_but_moves_no_vip(cluster):
     """The gateway may be down for all nodes, so the status reports it but no VIP moves."""
     node, before = cluster["a"], get_move_indexes(cluster)
     ip("-n", node.netns, "route", "replace", "default", "via", "10.77.0.99")
-    wait_until(lambda: cluster.vip("four").get("cause") == "unreachable-gateway-silent", WAIT_S, "it is told", every=0.1)
+    wait_until(lambda: cluster.vip("four").get("cause") == "unreachable-gateway-silent", "it is told", every=0.1)
     assert cluster.vip("four")["reached"] is False
     ip("-n", node.netns, "route", "replace", "default", "via", "10.77.0.250")
-    wait_until(lambda: cluster.vip("four")["reached"], WAIT_S, "it is reached again", every=0.1)
+    wait_until(lambda: cluster.vip("four")["reached"], "it is reached again", every=0.1)
     assert get_move_indexes(cluster) == before
 
 
@@ -112,8 +111,8 @@ def test_vip_leaves_a_node_with_a_wrong_gateway_neighbour_entry(cluster):
     node, gateways = cluster["a"], ("10.77.0.250", "fd77::c")
     ip_batch([f"neigh replace {gateway} lladdr 02:00:00:00:00:99 nud permanent dev eth0" for gateway in gateways], node.netns)
     for name in VIPS:
-        wait_until(lambda at=name: cluster.owner(at) in (cluster["b"], cluster["c"]), WAIT_S, f"another node has {name}")
-        wait_until(lambda at=name: client_can_ping(cluster, at), WAIT_S, f"{name} answers")
+        wait_until(lambda at=name: cluster.owner(at) in (cluster["b"], cluster["c"]), f"another node has {name}")
+        wait_until(lambda at=name: client_can_ping(cluster, at), f"{name} answers")
     ip_batch([f"neigh del {gateway} dev eth0" for gateway in gateways], node.netns)
     move_vips_back_to_a(cluster)
 
@@ -123,10 +122,10 @@ def test_vip_leaves_an_interface_that_becomes_a_bridge_port(cluster):
     node = cluster["a"]
     ip_batch(["link add br9 type bridge", "link set br9 up", "link set eth0 master br9"], node.netns)
     for name in VIPS:
-        wait_until(lambda at=name: cluster.owner(at) in (cluster["b"], cluster["c"]), WAIT_S, f"another node has {name}")
-        wait_until(lambda at=name: client_can_ping(cluster, at), WAIT_S, f"{name} answers")
+        wait_until(lambda at=name: cluster.owner(at) in (cluster["b"], cluster["c"]), f"another node has {name}")
+        wait_until(lambda at=name: client_can_ping(cluster, at), f"{name} answers")
     ip_batch(["link set eth0 nomaster", "link del br9"], node.netns)
-    wait_until(lambda: cluster.can_hold("a"), WAIT_S, "a can hold them again")
+    wait_until(lambda: cluster.can_hold("a"), "a can hold them again")
     move_vips_back_to_a(cluster)
 
 
@@ -134,9 +133,9 @@ def test_wrong_neighbour_entry_on_one_node_is_reported(cluster):
     """Other hosts reach the VIP, but clients on that one node do not."""
     b, address = cluster["b"], VIPS["four"].split("/")[0]
     ip("-n", b.netns, "neigh", "replace", address, "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
-    wait_until(lambda: "from b" in str(list_findings(b, "vip-partly-reachable")), WAIT_S, "the status tells", every=0.2)
+    wait_until(lambda: "from b" in str(list_findings(b, "vip-partly-reachable")), "the status tells", every=0.2)
     assert cluster.vip("four")["reached"] is True
     assert "but not from b" in " ".join(b.vipctl_raw("explain", "vip", "four").stdout.split())
     assert not next(row for row in control.ask(b.control, "doctor")["rows"] if row["check"] == "reached")["ok"]
     ip("-n", b.netns, "neigh", "del", address, "dev", "eth0")
-    wait_until(lambda: not b.vipctl("status")["warnings"], WAIT_S, "nothing is wrong any more", every=0.2)
+    wait_until(lambda: not b.vipctl("status")["warnings"], "nothing is wrong any more", every=0.2)

@@ -10,8 +10,6 @@ import pytest
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from witness import spawn
 
-WAIT_S = 30
-
 
 @pytest.fixture(scope="module")
 def cluster():
@@ -44,19 +42,19 @@ def test_vip_installs_and_repairs_the_route_of_its_subnet(cluster):
     node = cluster["a"]
     before = list_routes(node)
     node.vipctl("vip", "add", "10.88.1.1/16", "10.88.1.2/16", "--dev", "eth0", "--wait")
-    wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), WAIT_S, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), "it answers")
     assert get_source_address(node, "10.88.0.250") not in ("10.88.1.1", "10.88.1.2")
     node.vipctl("vip", "set", "10.88.1.2", "--route", "198.51.100.0/24 via 10.88.0.250", "--rule", "from 10.88.1.2 table 9", "--wait")
-    wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "a route of its own")
+    wait_until(lambda: "198.51.100.0/24" in list_routes(node), "a route of its own")
     # Delete vipd's routes and rules, as network managers do with those that they do not know.
     ip_batch(["route flush proto 118", "route flush proto 119", "rule del from 10.88.1.2"], node.netns)
-    wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), WAIT_S, "it answers again")
-    wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "its route is back")
-    wait_until(lambda: "10.88.1.2" in ip("-n", node.netns, "rule").stdout, WAIT_S, "its rule is back")
+    wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), "it answers again")
+    wait_until(lambda: "198.51.100.0/24" in list_routes(node), "its route is back")
+    wait_until(lambda: "10.88.1.2" in ip("-n", node.netns, "rule").stdout, "its rule is back")
     node.vipctl("vip", "del", "10.88.1.1", "--wait")
     assert "10.88.0.0/16" in list_routes(node)
     node.vipctl("vip", "del", "10.88.1.2", "--wait")
-    wait_until(lambda: list_routes(node) == before, WAIT_S, "the route is gone")
+    wait_until(lambda: list_routes(node) == before, "the route is gone")
 
 
 def test_repeatedly_deleted_route_is_restored_with_backoff(cluster):
@@ -65,18 +63,18 @@ def test_repeatedly_deleted_route_is_restored_with_backoff(cluster):
     mark = len(node.log_text())
     remove = "while :; do ip route flush proto 118; sleep 0.01; done"
     with spawn(["ip", "netns", "exec", node.netns, "sh", "-c", remove], stderr=subprocess.DEVNULL) as remover:
-        wait_until(lambda: "keeps removing a route or rule" in node.log_text()[mark:], WAIT_S, "it is told")
+        wait_until(lambda: "keeps removing a route or rule" in node.log_text()[mark:], "it is told")
         remover.kill()
-    wait_until(lambda: "10.88.0.0/16" in list_routes(node), WAIT_S, "it is back")
+    wait_until(lambda: "10.88.0.0/16" in list_routes(node), "it is back")
     node.vipctl("vip", "del", "10.88.1.3", "--wait")
 
 
 def test_vip_can_name_its_interface_by_an_alternative_name(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "link", "property", "add", "dev", "eth0", "altname", "wan0")
-    wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows")
+    wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), "the cluster knows")
     node.vipctl("vip", "add", "10.77.1.9/16", "--dev", "wan0", "--wait")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.9"), WAIT_S, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.9"), "it answers")
     node.vipctl("vip", "del", "10.77.1.9", "--wait")
 
 
@@ -94,10 +92,10 @@ def test_host_uses_its_own_address_as_source(cluster):
         node.netns,
     )
     destinations = ("198.51.100.1", "10.77.0.250", "10.77.0.199")
-    wait_until(lambda: {get_source_address(node, to) for to in destinations} == {node.ip4}, WAIT_S, "the VIP is behind the own address")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), WAIT_S, "it answers")
-    wait_until(lambda: node.vipctl_raw("vip", "add", "10.77.1.4/16", "--wait").returncode == 0, WAIT_S, "the route tells the interface")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.4"), WAIT_S, "it answers")
+    wait_until(lambda: {get_source_address(node, to) for to in destinations} == {node.ip4}, "the VIP is behind the own address")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), "it answers")
+    wait_until(lambda: node.vipctl_raw("vip", "add", "10.77.1.4/16", "--wait").returncode == 0, "the route tells the interface")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.4"), "it answers")
     node.vipctl("vip", "del", "10.77.1.4", "--wait")
     ip_batch(["route del default", "route del 10.77.0.0/16 dev eth0",
               f"addr del {node.ip4}/32 dev eth0", f"addr add {node.ip4}/16 dev eth0"],
@@ -110,19 +108,19 @@ def test_host_with_only_a_link_local_address_uses_it_as_source(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "addr", "del", f"{node.ip6}/64", "dev", "eth0")
     node.vipctl("vip", "add", "fd77::1:1/64", "--dev", "eth0", "--wait")
-    wait_until(lambda: client_can_ping(cluster, "fd77::1:1"), WAIT_S, "it answers")
-    wait_until(lambda: get_source_address(node, "fd77::c").startswith("fe80:"), WAIT_S, "a neighbour")
+    wait_until(lambda: client_can_ping(cluster, "fd77::1:1"), "it answers")
+    wait_until(lambda: get_source_address(node, "fd77::c").startswith("fe80:"), "a neighbour")
     ip("-n", node.netns, "route", "add", "2001:db8::/32", "via", "fd77::c")
-    wait_until(lambda: get_source_address(node, "2001:db8::1").startswith("fe80:"), WAIT_S, "behind a gateway")
-    wait_until(lambda: node.exec("ping", "-c", "1", "-W", "1", "fd77::c", check=False).returncode == 0, WAIT_S, "it speaks to a neighbour")
+    wait_until(lambda: get_source_address(node, "2001:db8::1").startswith("fe80:"), "behind a gateway")
+    wait_until(lambda: node.exec("ping", "-c", "1", "-W", "1", "fd77::c", check=False).returncode == 0, "it speaks to a neighbour")
     node.vipctl("vip", "set", "fd77::1:1", "--source", "yes", "--route", "2001:db8:9::/48 via fd77::c")
-    wait_until(lambda: get_source_address(node, "2001:db8:9::1") == "fd77::1:1", WAIT_S, "the VIP where that is asked for")
+    wait_until(lambda: get_source_address(node, "2001:db8:9::1") == "fd77::1:1", "the VIP where that is asked for")
     assert get_source_address(node, "2001:db8::1").startswith("fe80:")
     ip("-n", node.netns, "route", "del", "2001:db8::/32")
-    wait_until(lambda: ip("-n", node.netns, "route", "get", "2001:db8::1", check=False).returncode != 0, WAIT_S, "a route that went")
+    wait_until(lambda: ip("-n", node.netns, "route", "get", "2001:db8::1", check=False).returncode != 0, "a route that went")
     ip("-n", node.netns, "addr", "add", f"{node.ip6}/64", "dev", "eth0", "nodad")
-    wait_until(lambda: get_source_address(node, "fd77::c") == node.ip6, WAIT_S, "the host's own address")
-    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, WAIT_S, "no rules")
+    wait_until(lambda: get_source_address(node, "fd77::c") == node.ip6, "the host's own address")
+    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, "no rules")
     node.vipctl("vip", "del", "fd77::1:1", "--wait")
 
 
@@ -136,7 +134,7 @@ def test_routes_are_still_copied_after_their_notifications_have_overflowed():
         def add_route_and_wait_for_copy(number):
             ip("-n", node.netns, "route", "add", f"2001:db8:{number}::/48", "via", "fe80::c", "dev", "eth0")
             show = ("-6", "-n", node.netns, "route", "show", "table", "all", f"2001:db8:{number}::/48")
-            wait_until(lambda: "src fe80:" in ip(*show).stdout, WAIT_S, f"route {number} is copied")
+            wait_until(lambda: "src fe80:" in ip(*show).stdout, f"route {number} is copied")
 
         add_route_and_wait_for_copy(1)
         add_route_and_wait_for_copy(2)
@@ -161,9 +159,9 @@ def test_source_vip_follows_a_new_gateway_of_the_host(vip, old, new, remote):
             route = json.loads(ip("-j", "-n", node.netns, "route", "get", remote).stdout)[0]
             return (route["gateway"], route["prefsrc"]) == (gateway, vip.split("/")[0])
 
-        wait_until(lambda: vip_sends_through(old), WAIT_S, "the VIP uses the host's gateway")
+        wait_until(lambda: vip_sends_through(old), "the VIP uses the host's gateway")
         ip("-n", node.netns, "route", "replace", "default", "via", new, "proto", "dhcp", "metric", "1024")
-        wait_until(lambda: vip_sends_through(new), WAIT_S, "the VIP uses the new gateway")
+        wait_until(lambda: vip_sends_through(new), "the VIP uses the new gateway")
 
 
 def test_deprecated_host_address_remains_the_source(cluster):
@@ -174,11 +172,11 @@ def test_deprecated_host_address_remains_the_source(cluster):
     node.vipctl("vip", "add", "fd77::1:2/64", "--wait")
     ip("-n", node.netns, "route", "add", "2001:db8::/32", "via", "fd77::c")
     ip("-n", node.netns, "addr", "change", f"{node.ip6}/64", "dev", "eth0", "valid_lft", "forever", "preferred_lft", "0")
-    wait_until(lambda: {get_source_address(node, to) for to in ("fd77::c", "2001:db8::1")} == {node.ip6}, WAIT_S,
+    wait_until(lambda: {get_source_address(node, to) for to in ("fd77::c", "2001:db8::1")} == {node.ip6},
                "it speaks by its own address")
-    wait_until(lambda: "119" in ip("-n", node.netns, "-6", "rule").stdout, WAIT_S, "a rule says so")
+    wait_until(lambda: "119" in ip("-n", node.netns, "-6", "rule").stdout, "a rule says so")
     ip("-n", node.netns, "addr", "change", f"{node.ip6}/64", "dev", "eth0", "valid_lft", "forever", "preferred_lft", "forever")
-    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, WAIT_S, "no rules")
+    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, "no rules")
     ip("-n", node.netns, "route", "del", "2001:db8::/32")
     node.vipctl("vip", "del", "fd77::1:2", "--wait")
 
@@ -188,11 +186,11 @@ def test_replies_leave_through_the_interface_that_has_carrier(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "addr", "add", "10.77.0.77/16", "dev", "lan1")
     node.vipctl("vip", "add", "10.77.1.3/16", "--wait")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), WAIT_S, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), "it answers")
     ip("-n", cluster.bridge, "link", "set", "p-a", "down")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), WAIT_S, "it answers by the other one")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), "it answers by the other one")
     ip("-n", cluster.bridge, "link", "set", "p-a", "up")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), WAIT_S, "it answers as before")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), "it answers as before")
     node.vipctl("vip", "del", "10.77.1.3", "--wait")
     ip("-n", node.netns, "addr", "del", "10.77.0.77/16", "dev", "lan1")
 
@@ -203,16 +201,16 @@ def test_vip_uses_the_interface_with_the_preferred_route(cluster):
     node = cluster["a"]
     strict = [f"net.ipv4.conf.all.{name}=1" for name in ("rp_filter", "arp_ignore")]
     node.vipctl("vip", "add", "10.77.1.8/16", "--wait")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), WAIT_S, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), "it answers")
     ip_batch(["addr add 10.77.0.77/16 dev lan1 noprefixroute", "route add 10.77.0.0/16 dev lan1 metric 100",
               "route add 10.77.0.0/16 dev eth0 metric 101", f"route del 10.77.0.0/16 dev eth0 proto kernel src {node.ip4}"],
              node.netns)  # fmt: skip
     node.exec("sysctl", "-qw", *strict)
-    wait_until(lambda: "10.77.1.8" in node.addresses("lan1"), WAIT_S, "it is on the interface that answers")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), WAIT_S, "it answers by that")
+    wait_until(lambda: "10.77.1.8" in node.addresses("lan1"), "it is on the interface that answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), "it answers by that")
     ip_batch(["route replace 10.77.0.0/16 dev eth0 metric 99"], node.netns)
-    wait_until(lambda: "10.77.1.8" in node.addresses("eth0"), WAIT_S, "the routes prefer the first one again")
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), WAIT_S, "it answers as before")
+    wait_until(lambda: "10.77.1.8" in node.addresses("eth0"), "the routes prefer the first one again")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), "it answers as before")
     node.exec("sysctl", "-qw", *[word.replace("=1", "=0") for word in strict])
     node.vipctl("vip", "del", "10.77.1.8", "--wait")
     ip_batch(["addr del 10.77.0.77/16 dev lan1", "route flush 10.77.0.0/16",
@@ -225,13 +223,13 @@ def test_each_removed_host_address_starts_its_own_grace_period(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "addr", "add", "10.89.0.1/16", "dev", "lan1")
     node.vipctl("vip", "add", "10.77.1.5/16", "--name", "first", "--wait")
-    wait_until(lambda: node.vipctl_raw("vip", "add", "10.89.1.1/16", "--name", "second", "--wait").returncode == 0, WAIT_S, "lan1 is known")
+    wait_until(lambda: node.vipctl_raw("vip", "add", "10.89.1.1/16", "--name", "second", "--wait").returncode == 0, "lan1 is known")
     moved = node.vipctl("vip", "show", "second")["moved"]
     ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
     lost = time.monotonic()
-    wait_until(lambda: time.monotonic() > lost + 4, WAIT_S, "most of the first one's time is over")
+    wait_until(lambda: time.monotonic() > lost + 4, "most of the first one's time is over")
     ip("-n", node.netns, "addr", "del", "10.89.0.1/16", "dev", "lan1")
-    wait_until(lambda: cluster.vip("first")["state"] != "held", WAIT_S, "the first one's time is over")
+    wait_until(lambda: cluster.vip("first")["state"] != "held", "the first one's time is over")
     assert "10.89.0.0/16" in ip("-n", node.netns, "route", "show", "dev", "lan1").stdout, "the second one's clients get answers"
     ip("-n", node.netns, "addr", "add", "10.89.0.1/16", "dev", "lan1")
     assert cluster.vip("second")["state"] == "held"
@@ -257,13 +255,13 @@ def test_vip_inherits_the_source_rules_of_the_host_address(cluster):
 
     node.vipctl("vip", "add", "10.77.1.6/16", "fd77::1:6/64", "--wait")
     for vip, client in (("10.77.1.6", "198.51.100.9"), ("fd77::1:6", "2001:db8::9")):
-        wait_until(lambda vip=vip, client=client: can_ping_from(vip, client), WAIT_S, f"{vip} answers a client beyond the subnet")
-        wait_until(lambda vip=vip: client_can_ping(cluster, vip), WAIT_S, f"{vip} answers one in the subnet")
+        wait_until(lambda vip=vip, client=client: can_ping_from(vip, client), f"{vip} answers a client beyond the subnet")
+        wait_until(lambda vip=vip: client_can_ping(cluster, vip), f"{vip} answers one in the subnet")
     # A VIP that has its own rules inherits none from the host.
     node.vipctl("vip", "set", "10.77.1.6", "--rule", "from 10.77.1.6 table 103")
-    wait_until(lambda: "from 10.77.1.6 lookup 102" not in ip("-n", node.netns, "rule").stdout, WAIT_S, "its own rule alone")
+    wait_until(lambda: "from 10.77.1.6 lookup 102" not in ip("-n", node.netns, "rule").stdout, "its own rule alone")
     node.vipctl("vip", "del", "10.77.1.6", "fd77::1:6", "--wait")
-    wait_until(lambda: [ip("-n", node.netns, *family, "rule").stdout for family in ([], ["-6"])] == rules, WAIT_S, "the rules are gone")
+    wait_until(lambda: [ip("-n", node.netns, *family, "rule").stdout for family in ([], ["-6"])] == rules, "the rules are gone")
     ip("-n", node.netns, "route", "del", "default")
     for family, own in (("-4", node.ip4), ("-6", node.ip6)):
         ip("-n", node.netns, family, "route", "flush", "table", "102")
@@ -282,9 +280,9 @@ def test_doctor_reports_a_host_rule_that_a_vip_cannot_inherit(cluster):
               f"rule add from {node.ip4} iif lo lookup 102 pref 900"], node.netns)  # fmt: skip
     assert not list_rule_warnings()
     node.vipctl("vip", "add", "10.77.1.7/16", "--name", "beside", "--wait")
-    wait_until(lambda: any("rule 900" in text and "beside" in text for text in list_rule_warnings()), WAIT_S, "the rule is named")
+    wait_until(lambda: any("rule 900" in text and "beside" in text for text in list_rule_warnings()), "the rule is named")
     node.vipctl("vip", "set", "beside", "--rule", "from 10.77.1.7 table 102", "--wait")
-    wait_until(lambda: not list_rule_warnings(), WAIT_S, "the VIP has one of its own")
+    wait_until(lambda: not list_rule_warnings(), "the VIP has one of its own")
     node.vipctl("vip", "del", "beside", "--wait")
     ip_batch(["route del default", "route flush table 102", "rule del pref 900"], node.netns)
 
@@ -297,12 +295,12 @@ def test_node_renamed_while_down_learns_its_new_name():
         b.terminate()
         a.vipctl("node", "set", "b", "--name", "db2")
         b.start()
-        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), WAIT_S, "it is up")
-        wait_until(lambda: "db2" in b.log_text(), WAIT_S, "it knows its name")
+        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), "it is up")
+        wait_until(lambda: "db2" in b.log_text(), "it knows its name")
         b.terminate()
         b.config.write_text(b.config_text(node="db2").replace("  b: ", "  db2: "))
         b.start()
-        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), WAIT_S, "it is up again")
+        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), "it is up again")
 
 
 def test_containers_on_a_node_whose_daemon_was_killed_reach_the_vip():
@@ -326,10 +324,10 @@ def test_containers_on_a_node_whose_daemon_was_killed_reach_the_vip():
                 command = ("ip", "netns", "exec", guest, "ping", "-c", "1", "-W", "1", vip.split("/")[0])
                 return run(*command, check=False).returncode == 0
 
-            wait_until(guest_can_ping_vip, WAIT_S, "it reaches the VIP on its own host")
+            wait_until(guest_can_ping_vip, "it reaches the VIP on its own host")
             owner.kill()
             cluster.wait_held(vip, but=(owner.name,))
-            wait_until(guest_can_ping_vip, WAIT_S, "it reaches the VIP on another one")
+            wait_until(guest_can_ping_vip, "it reaches the VIP on another one")
         finally:
             ip("netns", "del", guest)
 
@@ -340,19 +338,19 @@ def test_subnet_route_is_removed_when_its_vip_becomes_unheld(cluster):
     before = list_routes(node)
     node.vipctl("vip", "add", "10.77.1.12/16", "--name", "left", "--wait")
     ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
-    wait_until(lambda: "proto 118" in list_routes(node), WAIT_S, "the VIP's clients get answers for a while")
-    wait_until(lambda: cluster.vip("left")["state"] == "unheld", WAIT_S, "the host is no more in the subnet")
-    wait_until(lambda: "10.77.0.0/16" not in list_routes(node), WAIT_S, "no route is left")
+    wait_until(lambda: "proto 118" in list_routes(node), "the VIP's clients get answers for a while")
+    wait_until(lambda: cluster.vip("left")["state"] == "unheld", "the host is no more in the subnet")
+    wait_until(lambda: "10.77.0.0/16" not in list_routes(node), "no route is left")
     ip("-n", node.netns, "addr", "add", f"{node.ip4}/16", "dev", "eth0")
     cluster.wait_held("left")
     node.vipctl("vip", "del", "left", "--wait")
-    wait_until(lambda: list_routes(node) == before, WAIT_S, "as before")
+    wait_until(lambda: list_routes(node) == before, "as before")
 
 
 def test_deleted_control_socket_is_recreated(cluster):
     node = cluster["a"]
     node.control.unlink()
-    wait_until(lambda: node.vipctl_raw("status").returncode == 0, WAIT_S, "vipctl finds the daemon again")
+    wait_until(lambda: node.vipctl_raw("status").returncode == 0, "vipctl finds the daemon again")
 
 
 def test_tracking_an_unknown_interface_prints_a_warning(cluster):
@@ -373,11 +371,11 @@ def test_doctor_reports_a_host_address_that_vipd_removed():
         b = cluster["b"]
         cluster["a"].vipctl("vip", "add", "10.77.1.14/16", "--name", "web", "--nodes", "a", "--wait")
         ip_batch(["addr flush dev eth0", "addr add 10.77.1.14/16 dev eth0"], b.netns)
-        wait_until(lambda: not b.has("10.77.1.14"), WAIT_S, "it is removed")
+        wait_until(lambda: not b.has("10.77.1.14"), "it is removed")
 
         def list_conflict_warnings():
             return [row for row in control.ask(b.control, "doctor")["rows"] if row["check"] == "intruder"]
 
-        wait_until(list_conflict_warnings, WAIT_S, "doctor says it")
+        wait_until(list_conflict_warnings, "doctor says it")
         assert ("10.77.1.14" in list_conflict_warnings()[0]["text"]
                 and "eth0 has no address" in list_conflict_warnings()[0].get("effect", ""))

@@ -40,21 +40,21 @@ def answers(node, address):
 
 
 def wait_until_answers(node):
-    wait_until(lambda: all(answers(node, address) for address in node.cluster.last), WAIT_S, f"{node.name} answers")
+    wait_until(lambda: all(answers(node, address) for address in node.cluster.last), f"{node.name} answers")
 
 
 def wait_until_b_answers_by_routes(cluster):
     b = cluster["b"]
-    wait_until(lambda: list_interim_routes(b).issuperset(cluster.last), WAIT_S / 2, "b has routes")
+    wait_until(lambda: list_interim_routes(b).issuperset(cluster.last), "b has routes")
     wait_until_answers(b)
     assert b.addresses().isdisjoint(cluster.last)
 
 
 def wait_until_holds_all(node):
     cluster = node.cluster
-    wait_until(lambda: node.addresses().issuperset(cluster.bare), WAIT_S, f"{node.name} has all addresses")
-    wait_until(lambda: not list_interim_routes(node), WAIT_S, "the routes are gone")
-    assert cluster.wait_held(*cluster.last, timeout=WAIT_S) == [node, node]
+    wait_until(lambda: node.addresses().issuperset(cluster.bare), f"{node.name} has all addresses")
+    wait_until(lambda: not list_interim_routes(node), "the routes are gone")
+    assert cluster.wait_held(*cluster.last) == [node, node]
     wait_until_answers(node)
 
 
@@ -62,7 +62,7 @@ def add_vips(cluster, owner, standby):
     a = cluster["a"]
     a.vipctl("drain", standby)
     a.vipctl("vip", "add", *cluster.vips, "--nodes", f"{owner},{standby}", "--no-probe")
-    wait_until(lambda: not cluster[owner].addresses().isdisjoint(cluster.bare), WAIT_S, "the first address")
+    wait_until(lambda: not cluster[owner].addresses().isdisjoint(cluster.bare), "the first address")
     a.vipctl("undrain", standby)
 
 
@@ -84,7 +84,7 @@ def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
     wait_until_b_answers_by_routes(cluster)
     assert [cluster.owner(address, at=a) for address in cluster.last] == [None, None]
 
-    wait_until(lambda: len(b.addresses() & set(cluster.bare)) > ADDRESSES_BEYOND_PATIENCE, WAIT_S, "b makes progress")
+    wait_until(lambda: len(b.addresses() & set(cluster.bare)) > ADDRESSES_BEYOND_PATIENCE, "b makes progress")
     cluster.slowness.unlink()
     wait_until_holds_all(b)
     assert [fence["silent_ms"] for fence in cluster.list_fences("b")] == []
@@ -93,7 +93,7 @@ def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
 @pytest.mark.parametrize("fault", ["kill", "stop"])
 def test_routes_of_a_failed_daemon_stop_answering_before_another_node_takes_the_vips(cluster, b, fault):
     witness = cluster.witness(*cluster.last, period_ms=10)
-    wait_until(lambda: witness.answering(cluster.last[0]) == ["b"], WAIT_S, "the witness sees b")
+    wait_until(lambda: witness.answering(cluster.last[0]) == ["b"], "the witness sees b")
     getattr(b, fault)()
     wait_until_holds_all(cluster["c"])
     assert list_interim_routes(b).issuperset(cluster.last)
@@ -103,7 +103,7 @@ def test_routes_of_a_failed_daemon_stop_answering_before_another_node_takes_the_
         b.exec(VIPD, "--clean")
     else:
         b.cont()
-    wait_until(lambda: not list_interim_routes(b) and b.addresses().isdisjoint(cluster.bare), WAIT_S, "b has nothing left")
+    wait_until(lambda: not list_interim_routes(b) and b.addresses().isdisjoint(cluster.bare), "b has nothing left")
     witness.assert_single()
 
 

@@ -7,7 +7,6 @@ import pytest
 
 from cluster import CALM, VIPCTL, Cluster, ip, ip_batch, run, wait_until
 
-WAIT_S = 60
 VIP, ROUTE, TABLE = "10.79.1.1", "198.51.100.0/24", "100"
 
 # Each kind of link maps to the name of its interface, and the `ip` commands that create it from eth0.
@@ -66,23 +65,23 @@ def test_vip_works_and_fails_over_on_each_kind_of_interface(network):
     route = f"{ROUTE} via 10.79.0.250" + (" vrf blue" if kind == "vrf" else "")
     cluster["a"].vipctl("vip", "add", f"{VIP}/16", "--dev", dev, "--route", route, "--name", "web", "--wait")
     first = cluster.wait_held("web")[0]
-    wait_until(lambda: client_can_ping_vip(cluster), WAIT_S, "it answers")
+    wait_until(lambda: client_can_ping_vip(cluster), "it answers")
     assert get_learned_mac(cluster) == first.mac(dev)
-    wait_until(lambda: ROUTE in list_interface_routes(first, kind), WAIT_S, "its route")
+    wait_until(lambda: ROUTE in list_interface_routes(first, kind), "its route")
     ip("-n", first.netns, "route", "del", ROUTE, "table", TABLE if kind == "vrf" else "main")
-    wait_until(lambda: ROUTE in list_interface_routes(first, kind), WAIT_S, "its route is repaired")
+    wait_until(lambda: ROUTE in list_interface_routes(first, kind), "its route is repaired")
 
     first.vipctl("vip", "move", "web", "--wait")
     second = cluster.wait_held("web")[0]
     assert second is not first
-    wait_until(lambda: get_learned_mac(cluster) == second.mac(dev) and client_can_ping_vip(cluster), WAIT_S, "the client was told")
-    wait_until(lambda: ROUTE not in list_interface_routes(first, kind), WAIT_S, "its route has gone with it")
+    wait_until(lambda: get_learned_mac(cluster) == second.mac(dev) and client_can_ping_vip(cluster), "the client was told")
+    wait_until(lambda: ROUTE not in list_interface_routes(first, kind), "its route has gone with it")
 
     second.stop()
     second.make_eternal(VIP)
     second.kill()
     third = cluster.wait_held("web", but=[second.name])[0]
-    wait_until(lambda: get_learned_mac(cluster) == third.mac(dev) and client_can_ping_vip(cluster), WAIT_S, "the next one answers")
+    wait_until(lambda: get_learned_mac(cluster) == third.mac(dev) and client_can_ping_vip(cluster), "the next one answers")
     link = "eth0.5" if kind == "vlan" else "eth0"
     ip("-n", cluster.client, "neigh", "replace", VIP, "lladdr", second.mac(dev), "dev", link, "nud", "permanent")
     assert not client_can_ping_vip(cluster), "the killed one answers"
@@ -123,12 +122,12 @@ def test_imported_keepalived_rules_follow_the_vip_in_a_vrf(network):
 
     cluster["a"].vipctl("apply", "-f", str(document), "--wait")
     first = cluster.wait_held("VI_1")[0]
-    wait_until(vip_answers_far_client, WAIT_S, "it answers by its rule")
+    wait_until(vip_answers_far_client, "it answers by its rule")
     assert [line.split()[0] for line in list_vip_rules(first)] == ["900:"]
     ip("-n", first.netns, "rule", "del", "from", VIP, "table", "200", "priority", "900")
-    wait_until(vip_answers_far_client, WAIT_S, "its rule is repaired")
+    wait_until(vip_answers_far_client, "its rule is repaired")
     first.vipctl("vip", "move", "VI_1", "--wait")
     second = cluster.wait_held("VI_1", but=[first.name])[0]
-    wait_until(vip_answers_far_client, WAIT_S, "it answers from the other node")
-    wait_until(lambda: list_vip_rules(second), WAIT_S, "the rule is there")
-    wait_until(lambda: not list_vip_rules(first), WAIT_S, "the rule has gone with it")
+    wait_until(vip_answers_far_client, "it answers from the other node")
+    wait_until(lambda: list_vip_rules(second), "the rule is there")
+    wait_until(lambda: not list_vip_rules(first), "the rule has gone with it")

@@ -72,11 +72,11 @@ def solicit_advertised_macs(cluster, dev):
 
 
 def wait_until_only_node_answers_solicitations(cluster, dev, node):
-    wait_until(lambda: solicit_advertised_macs(cluster, dev) == {node.mac(dev)}, WAIT_S, f"only {node.name} answers on {dev}")
+    wait_until(lambda: solicit_advertised_macs(cluster, dev) == {node.mac(dev)}, f"only {node.name} answers on {dev}")
 
 
 def add_vip(cluster, name, dev, node, *options):
-    wait_until(lambda: dev in str(node.vipctl("node", "show", node.name)["links"]), WAIT_S, f"the cluster knows {dev}")
+    wait_until(lambda: dev in str(node.vipctl("node", "show", node.name)["links"]), f"the cluster knows {dev}")
     node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", dev, "--name", name, *options, "--wait")
     cluster.move(name, node)
     node.vipctl("vip", "set", name, "--unpin")
@@ -147,7 +147,7 @@ def test_the_fence_blocks_the_vip_but_not_the_same_address_on_another_interface(
         wait_until_only_node_answers_solicitations(cluster, "lan1", a)
     finally:
         a.cont()
-    wait_until(lambda: ADDRESS not in a.addresses("eth0"), WAIT_S, "the old owner has removed the VIP")
+    wait_until(lambda: ADDRESS not in a.addresses("eth0"), "the old owner has removed the VIP")
     assert ADDRESS in a.addresses("lan1")
     ip("-n", a.netns, "addr", "del", f"{ADDRESS}/64", "dev", "lan1")
 
@@ -172,7 +172,7 @@ def test_the_address_is_removed_from_a_node_that_does_not_own_it(cluster):
     a, b, c = cluster
     add_vip(cluster, "gateway", "lan1", a)
     ip("-n", b.netns, "addr", "add", f"{ADDRESS}/64", "dev", "lan1", "nodad")
-    wait_until(lambda: ADDRESS not in b.addresses(), WAIT_S, "b has removed the address")
+    wait_until(lambda: ADDRESS not in b.addresses(), "b has removed the address")
 
 
 def test_another_host_with_the_address_is_a_conflict_only_on_its_link(cluster):
@@ -182,7 +182,7 @@ def test_another_host_with_the_address_is_a_conflict_only_on_its_link(cluster):
         node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "eth0", "--name", "free", "--wait")
         node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "lan1", "--name", "taken")
         client_mac = kernel.links(cluster.client)["lan1"].mac
-        wait_until(lambda: client_mac in (cluster.vip("taken") or {}).get("why", ""), WAIT_S, "the conflict is reported")
+        wait_until(lambda: client_mac in (cluster.vip("taken") or {}).get("why", ""), "the conflict is reported")
         assert not any(ADDRESS in other.addresses("lan1") for other in cluster)
         assert cluster.vip("free")["state"] == "held"
     finally:
@@ -205,7 +205,7 @@ def test_a_vip_leaves_an_interface_that_loses_its_alternative_name(cluster):
 
 def test_link_local_vip_answers_with_its_virtual_mac_address(cluster):
     add_vip(cluster, "gateway", "lan1", cluster["a"], "--vmac", "7")
-    wait_until(lambda: solicit_advertised_macs(cluster, "lan1") == {"00:00:5e:00:02:07"}, WAIT_S, "the virtual MAC address answers")
+    wait_until(lambda: solicit_advertised_macs(cluster, "lan1") == {"00:00:5e:00:02:07"}, "the virtual MAC address answers")
     cluster.move("gateway", cluster["b"])
     run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", WAIT_S, f"{ADDRESS}%lan1")
 

@@ -1,6 +1,6 @@
 """Tests the sysctl that vipd sets while one of two interfaces in a subnet has no carrier."""
 
-from cluster import CALM, PATIENCE_S, Cluster, ip_batch, wait_until
+from cluster import CALM, Cluster, ip_batch, wait_until
 
 
 def ignores_routes(node):
@@ -16,8 +16,8 @@ def test_the_sysctl_is_restored_although_the_daemon_was_killed():
         cluster.start().wait_formed()
         cluster.add_vip(cluster.vip4(0))
         ip_batch(["link set p-second down"], cluster.bridge)
-        wait_until(lambda: ignores_routes(a), PATIENCE_S, "the sysctl is set", every=0.1)
+        wait_until(lambda: ignores_routes(a), "the sysctl is set", every=0.1)
         a.restart("kill")
         cluster.wait_formed()
         ip_batch(["link set p-second up"], cluster.bridge)
-        wait_until(lambda: not ignores_routes(a), PATIENCE_S, "the sysctl is restored", every=0.1)
+        wait_until(lambda: not ignores_routes(a), "the sysctl is restored", every=0.1)

@@ -8,7 +8,6 @@ import pytest
 import attached
 from cluster import CALM, NO_QUORUM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
-SOON = 30
 ROUND_S = 53  # between two rounds of renewals, with 4000 VIPs
 DEV = "side0"
 
@@ -42,7 +41,7 @@ def get_placement_reasons(asked, vip):
 
 def test_an_interface_that_vanishes(cluster):
     node = cluster.any()
-    wait_until(lambda: all(sides(cluster, each.name).get(DEV) for each in cluster), SOON, "all have both")
+    wait_until(lambda: all(sides(cluster, each.name).get(DEV) for each in cluster), "all have both")
     node.vipctl("vip", "add", "10.99.0.50/24", "--name", "side", "--wait")
     owner = cluster.wait_held("side")[0]
     node.vipctl("vip", "add", cluster.vip4(0), "--name", "plain", "--nodes", owner.name, "--wait")
@@ -50,7 +49,7 @@ def test_an_interface_that_vanishes(cluster):
     started = asked.vipctl("vip", "show", "plain")["moved"]
 
     owner.exec("ip", "link", "del", DEV)
-    second = wait_until(lambda: (lambda at: at if at and at is not owner else None)(cluster.owner("side", at=asked)), SOON,
+    second = wait_until(lambda: (lambda at: at if at and at is not owner else None)(cluster.owner("side", at=asked)),
                         "held by another")  # fmt: skip
     row = asked.vipctl("vip", "show", "side")
     assert row["reason"] == "health" and second.has("10.99.0.50")
@@ -58,12 +57,12 @@ def test_an_interface_that_vanishes(cluster):
     assert owner.running and asked.vipctl("vip", "show", "plain")["moved"] == started
     assert cluster.owner("plain", at=asked) is owner  # what the other interface carries stays
     # The kernel takes an interface down before it deletes it, and the node may report each of these two steps.
-    wait_until(lambda: get_placement_reasons(asked, "side")[owner.name] == "no interface for the address", SOON, "the cluster knows")
+    wait_until(lambda: get_placement_reasons(asked, "side")[owner.name] == "no interface for the address", "the cluster knows")
     assert not sides(cluster, owner.name).get(DEV)
 
     # another interface of that name is as good: the kernel's fence is there again, too
     add_side(owner, 1 + [each.name for each in cluster].index(owner.name))
-    wait_until(lambda: sides(cluster, owner.name).get(DEV), SOON, "it is back")
+    wait_until(lambda: sides(cluster, owner.name).get(DEV), "it is back")
     asked.vipctl("vip", "move", "side", "--to", owner.name, "--wait")
     assert owner.has("10.99.0.50") and cluster.owner("side", at=asked) is owner
     assert "ok  the packet fence is active" in owner.vipctl_raw("doctor").stdout
@@ -81,12 +80,12 @@ def test_everywhere_at_once(cluster):
         row = cluster.vip("only")
         return row["state"] == "unheld" and "interface" in row["why"]
 
-    wait_until(is_held_by_nobody, SOON, "held by nobody, and why")
+    wait_until(is_held_by_nobody, "held by nobody, and why")
     assert not any(each.has("10.99.0.51") for each in cluster)
     words = f"interface {DEV} is down or does not exist"
-    wait_until(lambda: words in " ".join(cluster["b"].vipctl_raw("doctor").stdout.split()), SOON, "its doctor, by the node's own table")
+    wait_until(lambda: words in " ".join(cluster["b"].vipctl_raw("doctor").stdout.split()), "its doctor, by the node's own table")
     add_side(cluster["b"], 2)
-    wait_until(lambda: cluster.owner("only") is cluster["b"], SOON, "held by b, which alone has it")
+    wait_until(lambda: cluster.owner("only") is cluster["b"], "held by b, which alone has it")
 
 
 def test_a_vip_goes_with_its_interface():
@@ -117,13 +116,13 @@ def test_a_vip_goes_with_its_interface():
         assert is_at("eth0")
         ip("-n", node.netns, "link", "set", "eth0", "name", "lan0")
         ip("-n", node.netns, "link", "set", "lan0", "address", "02:77:00:00:00:01")
-        wait_until(lambda: is_at("lan0"), SOON, "announced from the interface with its new name")
+        wait_until(lambda: is_at("lan0"), "announced from the interface with its new name")
         node.vipctl("vip", "set", bare, "--dev", "lan1")
-        wait_until(lambda: is_at("lan1"), SOON, "announced from the interface that it is to be on")
+        wait_until(lambda: is_at("lan1"), "announced from the interface that it is to be on")
         node.vipctl("vip", "set", bare, "--dev", "")
-        wait_until(lambda: is_at("lan0"), SOON, "back on the first one of its network")
+        wait_until(lambda: is_at("lan0"), "back on the first one of its network")
         ip("-n", node.netns, "link", "set", "lan0", "down")
-        wait_until(lambda: is_at("lan1"), SOON, "on the one that is up")
+        wait_until(lambda: is_at("lan1"), "on the one that is up")
         assert cluster.wait_held(vip) == [node]
 
 
@@ -138,7 +137,7 @@ def test_a_host_that_is_configured_anew():
         moved = [cluster.vip(vip)["moved"] for vip in vips]
         ip_batch(["addr flush dev eth0", "link add vmbr0 type bridge", "link set vmbr0 up", "link set eth0 master vmbr0",
                   f"addr add {node.ip4}/16 dev vmbr0", f"addr add {node.ip6}/64 dev vmbr0 nodad"], node.netns)  # fmt: skip
-        wait_until(lambda: set(vips) <= node.addresses("vmbr0"), SOON, "on the bridge")
+        wait_until(lambda: set(vips) <= node.addresses("vmbr0"), "on the bridge")
         assert [cluster.vip(vip)["moved"] for vip in vips] == moved
 
 
@@ -156,7 +155,7 @@ def test_another_interface_counts_at_once():
         start = time.monotonic()
         for dev in (DEV, "eth0"):  # one of them could meet a round by chance
             node.vipctl("vip", "set", "10.99.0.50", "--dev", dev)
-            wait_until(lambda at=dev: "10.99.0.50" in node.addresses(at), SOON, f"on {dev}")
+            wait_until(lambda at=dev: "10.99.0.50" in node.addresses(at), f"on {dev}")
         assert time.monotonic() - start < ROUND_S / 2
 
 
@@ -174,7 +173,7 @@ def test_more_vips_change_their_interface_than_one_pass_moves():
 
         start = time.monotonic()
         ip_batch([f"addr add 10.98.0.1/24 dev {DEV}", "addr del 10.98.0.1/24 dev eth0"], node.netns)
-        wait_until(lambda: moving <= node.addresses(DEV), SOON, f"all are on {DEV}")
+        wait_until(lambda: moving <= node.addresses(DEV), f"all are on {DEV}")
         assert time.monotonic() - start < ROUND_S / 2
         assert not moving & node.addresses("eth0")
 
@@ -195,7 +194,7 @@ def test_a_named_interface_that_lost_its_network():
 
         for node in sorted(set(cluster) - {owner}, key=lambda node: node is other):  # at last nowhere is it better: it stays
             ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
-            wait_until(lambda at=node: knows(at), SOON, "the cluster knows")
+            wait_until(lambda at=node: knows(at), "the cluster knows")
         assert cluster.wait_held("web") == [other]
 
 
@@ -216,17 +215,17 @@ def test_where_ipv6_is_switched_off():
             last = cluster.wait_held("six", but=off)[0]
             set_ipv6(last, False)
             off.append(last.name)
-        wait_until(lambda: cluster.vip("six")["state"] == "unheld", SOON, "held by nobody")
+        wait_until(lambda: cluster.vip("six")["state"] == "unheld", "held by nobody")
 
         def because():
             return {each["because"] for each in node.vipctl("explain", "vip", "six")["nodes"]}
 
-        wait_until(lambda: because() == {"no interface for the address"}, SOON, "each node tells why")
+        wait_until(lambda: because() == {"no interface for the address"}, "each node tells why")
         node.vipctl("vip", "add", "fd79::50/64", "--dev", "eth0", code=UNSAFE)
         assert cluster.list_fences() == []
         assert cluster.vip(cluster.vip4(0))["moved"] == before and cluster.owner(cluster.vip4(0)) is owner
         set_ipv6(cluster["b"], True)
-        wait_until(lambda: cluster.owner("six") is cluster["b"], SOON, "held by b, which alone has IPv6")
+        wait_until(lambda: cluster.owner("six") is cluster["b"], "held by b, which alone has IPv6")
 
 
 def test_a_mistyped_interface_is_told():
@@ -235,9 +234,9 @@ def test_a_mistyped_interface_is_told():
         made["c"].extra["interfaces"] = "[eht0]"
         made.start().leader()
         wanted = "node c cannot hold VIPs: all of its interfaces for VIPs are down"
-        wait_until(lambda: wanted in made["a"].vipctl("status")["warnings"], SOON, "status says so on every node")
+        wait_until(lambda: wanted in made["a"].vipctl("status")["warnings"], "status says so on every node")
         words = "interface eht0 is down or does not exist"
-        wait_until(lambda: words in " ".join(made["c"].vipctl_raw("doctor").stdout.split()), SOON, "its doctor, by the node's own table")
+        wait_until(lambda: words in " ".join(made["c"].vipctl_raw("doctor").stdout.split()), "its doctor, by the node's own table")
 
 
 @pytest.mark.alone  # The 256 bridges keep the rtnl lock busy.
@@ -253,12 +252,12 @@ def test_networks_of_containers_displace_none():
         ip_batch([f"addr add 172.20.{i}.1/24 dev {name}" for i, name in enumerate(bridges)], node.netns)
         ip_batch([f"link set {name} up" for name in bridges], node.netns)
         words = "this node has more than 256 interfaces"
-        wait_until(lambda: words in " ".join(node.vipctl_raw("doctor").stdout.split()), SOON, "the doctor tells")
+        wait_until(lambda: words in " ".join(node.vipctl_raw("doctor").stdout.split()), "the doctor tells")
 
         def known():
             return [link["name"] for link in node.vipctl("node", "show", "a")["links"]]
 
-        wait_until(lambda: len(known()) == 256, SOON, "the cluster knows of them")
+        wait_until(lambda: len(known()) == 256, "the cluster knows of them")
         assert "eth0" in known()
         assert node.has(made.vip4(0)) and made.owner("web") is node
 
@@ -270,7 +269,7 @@ def test_a_ninth_network_of_an_interface_displaces_none():
         made.start().wait_formed()
         made.add_vip(made.vip4(0), "--name", "web")
         ip_batch([f"addr add 10.{number}.0.1/24 dev eth0" for number in range(1, 10)], node.netns)
-        wait_until(lambda: "10.5.0.1/24" in str(node.vipctl("node", "show", "a")["links"]), SOON, "the cluster knows of them")
+        wait_until(lambda: "10.5.0.1/24" in str(node.vipctl("node", "show", "a")["links"]), "the cluster knows of them")
         assert f"{node.ip4}/16" in str(node.vipctl("node", "show", "a")["links"])
         assert node.has(made.vip4(0)) and made.owner("web") is node
 
@@ -299,7 +298,7 @@ def test_nodes_that_listen_on_a_loopback_interface():
             assert "this node's listen address" not in node.vipctl_raw("doctor").stdout + node.log_text()
         node = made["a"]
         ip("-n", node.netns, "addr", "del", f"{node.cluster_ip4}/32", "dev", "lo")
-        wait_until(lambda: "this node's listen address" in node.vipctl_raw("doctor").stdout, SOON, "the doctor tells")
+        wait_until(lambda: "this node's listen address" in node.vipctl_raw("doctor").stdout, "the doctor tells")
 
 
 def test_what_the_host_did_to_a_node_is_told():
@@ -316,21 +315,21 @@ def test_what_the_host_did_to_a_node_is_told():
         ip("-n", node.netns, "link", "set", "lan0", "up")
         words = "node a cannot hold VIPs: all of its interfaces for VIPs are down"
         other = cluster["b"]
-        wait_until(lambda: words in other.vipctl_raw("status").stdout, SOON, "the others tell of it")
-        wait_until(lambda: "node a cannot hold VIPs" in doctor(), SOON, "and so does its own doctor")
-        wait_until(lambda: "is down or missing: its VIPs move to other nodes (dev=eth0)" in node.log_text(), SOON, "and its log")
+        wait_until(lambda: words in other.vipctl_raw("status").stdout, "the others tell of it")
+        wait_until(lambda: "node a cannot hold VIPs" in doctor(), "and so does its own doctor")
+        wait_until(lambda: "is down or missing: its VIPs move to other nodes (dev=eth0)" in node.log_text(), "and its log")
         ip("-n", node.netns, "link", "set", "lan0", "down")
         ip("-n", node.netns, "link", "set", "lan0", "name", "eth0")
         node.link("up")
-        wait_until(lambda: words not in other.vipctl_raw("status").stdout, SOON, "it is over")
+        wait_until(lambda: words not in other.vipctl_raw("status").stdout, "it is over")
 
         ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
-        wait_until(lambda: f"listen address {node.ip4} is not on any interface" in doctor(), SOON, "the doctor tells")
+        wait_until(lambda: f"listen address {node.ip4} is not on any interface" in doctor(), "the doctor tells")
         words = f"is on none of its interfaces, so the other nodes cannot reach it (address={node.ip4})"
-        wait_until(lambda: words in node.log_text(), SOON, "and the log")
+        wait_until(lambda: words in node.log_text(), "and the log")
         ip("-n", node.netns, "addr", "add", f"{node.ip4}/16", "dev", "eth0")
         cluster.wait_formed()
-        wait_until(lambda: "this node's listen address" not in doctor(), SOON, "it is over")
+        wait_until(lambda: "this node's listen address" not in doctor(), "it is over")
 
 
 def test_a_node_that_starts_before_its_network():
@@ -342,7 +341,7 @@ def test_a_node_that_starts_before_its_network():
         ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
         node.start()
         words = f"is on none of its interfaces, so the other nodes cannot reach it (address={node.ip4})"
-        wait_until(lambda: words in node.log_text() and "ready (node=a)" in node.log_text().split("--- start")[-1], SOON, "it waits")
+        wait_until(lambda: words in node.log_text() and "ready (node=a)" in node.log_text().split("--- start")[-1], "it waits")
         assert node.running
         ip("-n", node.netns, "addr", "add", f"{node.ip4}/16", "dev", "eth0")
         cluster.wait_formed()
@@ -357,13 +356,13 @@ def test_another_host_has_a_nodes_own_address():
         ip("-n", node.netns, "addr", "del", f"{node.ip6}/64", "dev", "eth0")
         ip("-n", node.netns, "addr", "add", f"{node.ip6}/64", "dev", "eth0")
         words = f"another host has this node's listen address {node.ip6}"
-        wait_until(lambda: words in " ".join(node.vipctl_raw("doctor").stdout.split()), SOON, "its doctor tells")
-        wait_until(lambda: "another host uses this node's listen address" in node.log_text(), SOON, "and its log")
+        wait_until(lambda: words in " ".join(node.vipctl_raw("doctor").stdout.split()), "its doctor tells")
+        wait_until(lambda: "another host uses this node's listen address" in node.log_text(), "and its log")
         ip("-n", cluster.client, "addr", "del", f"{node.ip6}/64", "dev", "eth0")
         ip("-n", node.netns, "addr", "del", f"{node.ip6}/64", "dev", "eth0")
         ip("-n", node.netns, "addr", "add", f"{node.ip6}/64", "dev", "eth0")
         cluster.wait_formed()
-        wait_until(lambda: words not in " ".join(node.vipctl_raw("doctor").stdout.split()), SOON, "it is over")
+        wait_until(lambda: words not in " ".join(node.vipctl_raw("doctor").stdout.split()), "it is over")
 
 
 def test_a_network_that_is_gone_is_no_firewall():
@@ -380,7 +379,7 @@ def test_a_network_that_is_gone_is_no_firewall():
             assert "UDP heartbeats do not arrive" not in said, said
             return node.log_text().count("lost the connection to peer") >= before + 2
 
-        wait_until(both_are_lost, SOON, "the connections are gone, too")
+        wait_until(both_are_lost, "the connections are gone, too")
 
 
 def test_a_firewall_that_passes_tcp_alone():
@@ -391,12 +390,12 @@ def test_a_firewall_that_passes_tcp_alone():
         node.exec("nft", rule)
         cluster.start()
         words = "node b is connected by TCP, but its UDP heartbeats do not arrive"
-        wait_until(lambda: words in node.vipctl_raw("doctor").stdout, SOON, "its doctor tells")
+        wait_until(lambda: words in node.vipctl_raw("doctor").stdout, "its doctor tells")
         words = "node a can send heartbeats, but receives no replies from a quorum"
         others = [cluster["b"], cluster["c"]]
-        wait_until(lambda: any(words in other.vipctl_raw("doctor").stdout for other in others), SOON, "the leader's doctor, too")
+        wait_until(lambda: any(words in other.vipctl_raw("doctor").stdout for other in others), "the leader's doctor, too")
         node.exec("nft", "delete table inet wall")
-        wait_until(lambda: "UDP heartbeats do not arrive" not in node.vipctl_raw("doctor").stdout, SOON, "its doctor is content")
+        wait_until(lambda: "UDP heartbeats do not arrive" not in node.vipctl_raw("doctor").stdout, "its doctor is content")
 
 
 def test_a_firewall_that_passes_datagrams_alone():
@@ -407,7 +406,7 @@ def test_a_firewall_that_passes_datagrams_alone():
         node.exec("nft", "add table inet wall; add chain inet wall in { type filter hook input priority 0; };"
                   "add rule inet wall in tcp dport 7400 drop; add rule inet wall in tcp sport 7400 drop")  # fmt: skip
         words = f"node {node.name} cannot connect to the leader"
-        wait_until(lambda: words in node.vipctl_raw("doctor").stdout, SOON, "its doctor tells")
+        wait_until(lambda: words in node.vipctl_raw("doctor").stdout, "its doctor tells")
         done = node.vipctl_raw("vip", "add", cluster.vip4(0))
         assert done.returncode == NO_QUORUM and "cannot reach the leader" in done.stderr and "there is no leader" not in done.stderr, done
 
@@ -428,9 +427,9 @@ def test_a_switch_that_is_away_for_a_moment():
         def looks(at):
             return "INCOMPLETE" in ip("-n", owner.netns, "neigh", "show", "to", at, "dev", "eth0").stdout
 
-        wait_until(lambda: all(map(looks, others)), SOON, "the owner looks for the others")
+        wait_until(lambda: all(map(looks, others)), "the owner looks for the others")
         ip_batch([f"link set {port} up" for port in ports], cluster.bridge)
-        wait_until(lambda: not any(map(looks, others)), SOON, "it has found them")
+        wait_until(lambda: not any(map(looks, others)), "it has found them")
         cluster.wait_formed()
         assert cluster.wait_held(vip) == [owner]
         assert not any("lease-lost" in node.log_text() or "reason=health" in node.log_text() for node in cluster)

@@ -34,8 +34,8 @@ def test_held_rtnl_lock_causes_no_lease_loss():
             if change == "add":
                 cluster.wait_held(*vips)
             else:
-                wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
-            wait_until(lambda: any(SLOW_KERNEL_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster), 15, "it is logged")
+                wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), "removed everywhere")
+            wait_until(lambda: any(SLOW_KERNEL_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster), "it is logged")
             assert not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster)
 
 
@@ -50,8 +50,8 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
         logged = len(owner.log_text())
         with hold_rtnl_lock(owner.netns):
             successor.vipctl("vip", "move", "web", "--to", successor.name)
-        wait_until(lambda: cluster.owner("web") is successor, 15, "the VIP has moved")
-        wait_until(lambda: SLOW_KERNEL_MESSAGE in owner.log_text()[logged:], 15, "the delay is logged")
+        wait_until(lambda: cluster.owner("web") is successor, "the VIP has moved")
+        wait_until(lambda: SLOW_KERNEL_MESSAGE in owner.log_text()[logged:], "the delay is logged")
         assert LEASE_LOST_MESSAGE not in owner.log_text()[logged:]
 
 
@@ -85,7 +85,7 @@ def test_restarted_daemon_votes_while_the_rtnl_lock_delays_its_packet_fence():
         third.stop()  # From now on, the leader needs the restarted node for a quorum.
         with hold_rtnl_lock(owner.netns, seconds=6) as holder:
             owner.exec("nft", "delete", "table", "inet", "deaf")
-            wait_until(lambda: LEASE_GAINED_MESSAGE in owner.log_text()[logged:], 15, "the new daemon has a lease")
+            wait_until(lambda: LEASE_GAINED_MESSAGE in owner.log_text()[logged:], "the new daemon has a lease")
             leader.vipctl("vip", "add", cluster.vip4(1), "--name", "spare", "--disabled")
             assert client_can_ping(cluster, address)
             assert holder.poll() is None
@@ -94,7 +94,7 @@ def test_restarted_daemon_votes_while_the_rtnl_lock_delays_its_packet_fence():
 
         assert list(cluster.wait_held("web")) == [owner]
         assert cluster.vip("web")["since_ms"] == held_since
-        wait_until(lambda: client_can_ping(cluster, address), 15, "the VIP replies under the new packet fence")
+        wait_until(lambda: client_can_ping(cluster, address), "the VIP replies under the new packet fence")
 
 
 def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
@@ -109,7 +109,7 @@ def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
 
     def add_service(node):
         node.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
-        wait_until(lambda: count_load_balancers() == len(cluster.nodes), 15, "every node has attached the load balancer")
+        wait_until(lambda: count_load_balancers() == len(cluster.nodes), "every node has attached the load balancer")
 
     with Cluster(3, profile=CALM) as cluster:
         for node in cluster:
@@ -127,7 +127,7 @@ def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
 
         owner.vipctl("drain", owner.name, "--wait")
         owner.vipctl("service", "del", "site", "--wait")
-        wait_until(lambda: count_load_balancers() == 0, 15, "every node has detached the load balancer")
+        wait_until(lambda: count_load_balancers() == 0, "every node has detached the load balancer")
         owner.vipctl("vip", "del", "six", "--wait")
         add_service(owner)
         for node in cluster:

@@ -17,8 +17,6 @@ from rejected_programs import (
 )
 from reported import has_logged
 
-WAIT_S = 30
-
 
 @contextlib.contextmanager
 def cluster_with_owner(before=()):
@@ -40,7 +38,7 @@ def cluster_with_owner(before=()):
 def wait_answered_by(node, witness, vips):
     for vip in vips:
         node.cluster.move(vip, node)
-        wait_until(lambda vip=vip: witness.answering(vip) == [node.name], WAIT_S, f"{node.name} answers for {vip}")
+        wait_until(lambda vip=vip: witness.answering(vip) == [node.name], f"{node.name} answers for {vip}")
 
 
 def list_tables(node):
@@ -66,7 +64,7 @@ def test_a_node_whose_kernel_rejects_ebpf_falls_back_and_is_the_last_choice_for_
         with run_vip_with_service(cluster, owner="b"):
             wait_warning(a, "node b: services do not work", "nftables")
             cluster.wait_held("web", but=["b"])
-            wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
+            wait_until(lambda: service_accepts_connections(cluster), "a client is served")
             assert cluster.add_vip(cluster.vip4(1), "--nodes", "b") is b
 
 
@@ -77,7 +75,7 @@ def test_a_restart_keeps_the_vips_and_a_stop_removes_the_tables():
         owner.signal(signal.SIGUSR2)
         assert owner.process.wait(PATIENCE_S) == 0
         owner.start()
-        wait_until(lambda: earlier not in list_tables(owner), WAIT_S, "the earlier tables are gone")
+        wait_until(lambda: earlier not in list_tables(owner), "the earlier tables are gone")
         wait_answered_by(owner, witness, vips)
         assert has_logged(owner, "adopt")
         assert all(added for vip, n in zip(vips, n_changes) for _, _, added in witness.of(vip).changes[n:])
@@ -112,12 +110,12 @@ def test_a_killed_node_can_come_back_with_another_kind_of_fence():
 def test_a_node_does_not_advertise_a_vip_that_was_added_by_hand():
     with cluster_with_owner() as (cluster, node, vips, witness):
         wait_answered_by(cluster["a"], witness, vips)
-        wait_until(lambda: not node.has(vips[0]), WAIT_S, "b has released the VIP")
+        wait_until(lambda: not node.has(vips[0]), "b has released the VIP")
         witness.stop()
         node.stop()  # Its lease lasts for three more seconds.
         node.exec("ip", "addr", "add", vips[0], "dev", "eth0")
         with cluster.witness(vips[0]) as second:
-            wait_until(lambda: len(second.of(vips[0]).answers.get(("a", "arp"), [])) > 20, WAIT_S, "the owner answers")
+            wait_until(lambda: len(second.of(vips[0]).answers.get(("a", "arp"), [])) > 20, "the owner answers")
             assert ("b", "arp") not in second.of(vips[0]).answers
 
 
@@ -131,7 +129,7 @@ def test_a_kernel_without_persistent_tables_gets_its_spare_tables_back_after_a_f
 
     with cluster_with_owner(before=("env", f"LD_PRELOAD={library}")) as (cluster, owner, vips, witness):
         owner.exec("nft", "flush", "ruleset")
-        wait_until(is_spare_filled, WAIT_S, "the spare tables are back")
+        wait_until(is_spare_filled, "the spare tables are back")
         wait_answered_by(owner, witness, vips)
         kill_and_keep_addresses(owner, vips)
         for vip in vips:
@@ -164,7 +162,7 @@ def test_the_service_manager_keeps_the_tables_through_a_death_and_a_flush(tmp_pa
                 # A daemon that does not get the socket cannot delete the closed fence, and so must hold nothing.
                 owner.start()
                 wait_warning(owner, "cannot delete the nftables packet fence of the previous vipd process")
-                wait_until(lambda: not cluster.can_hold("b"), WAIT_S, "the table has the fault")
+                wait_until(lambda: not cluster.can_hold("b"), "the table has the fault")
                 owner.kill()
 
                 script = 'exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 LISTEN_FDNAMES=nftables exec "$@"'
@@ -192,8 +190,8 @@ def test_a_node_only_votes_while_lo_is_down_and_then_updates_its_fence():
             return added.partition("/")[0] in words and deleted.partition("/")[0] not in words
 
         owner.link("up", "lo")
-        wait_until(has_current_vips, WAIT_S, "the fence has the current VIPs")
-        wait_until(lambda: not any("needs the interface lo" in str(node.vipctl("status")) for node in cluster), WAIT_S, "no fault")
+        wait_until(has_current_vips, "the fence has the current VIPs")
+        wait_until(lambda: not any("needs the interface lo" in str(node.vipctl("status")) for node in cluster), "no fault")
         wait_answered_by(owner, witness, vips)
 
 
@@ -223,8 +221,8 @@ def test_clean_removes_everything_that_a_killed_daemon_has_left(fence):
         cluster.add_vip(cluster.vip4(1), "--vmac", "7")
         if fence == "kernel":
             node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080")
-            wait_until(lambda: attached.has_balancer(node, "lo"), WAIT_S, "services")
-            wait_until(lambda: all(len(ids) == 2 for ids in list_tcx_programs(node)), WAIT_S, "two programs at each tcx hook")
+            wait_until(lambda: attached.has_balancer(node, "lo"), "services")
+            wait_until(lambda: all(len(ids) == 2 for ids in list_tcx_programs(node)), "two programs at each tcx hook")
         node.kill()
         assert describe_host() != before
         node.exec(VIPD, "--clean")

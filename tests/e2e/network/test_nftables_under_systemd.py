@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, wait_until
+from cluster import CALM, wait_until
 from systemd_hosts import systemd_hosts
 
 VIP = "10.77.1.1"
@@ -25,23 +25,23 @@ def test_the_fence_survives_a_restart_and_a_flush_after_the_daemons_death():
         for host in hosts.values():
             host.wait_booted()
         a, b = hosts["a"], hosts["b"]
-        wait_until(lambda: b.run("vipctl", "doctor", check=False).returncode == 0, PATIENCE_S, "the cluster is healthy", every=0.3)
+        wait_until(lambda: b.run("vipctl", "doctor", check=False).returncode == 0, "the cluster is healthy", every=0.3)
         b.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a", "--wait")
         moved = b.vipctl("vip", "show", "web")["moved"]
         assert a.vipctl("status")["fence"] == "nftables"
 
         first_tables = list_tables(a)
         a.systemctl("restart", "vipd")
-        wait_until(lambda: list_tables(a).isdisjoint(first_tables), PATIENCE_S, "the new daemon has replaced the tables")
+        wait_until(lambda: list_tables(a).isdisjoint(first_tables), "the new daemon has replaced the tables")
         assert b.vipctl("vip", "show", "web")["moved"] == moved
 
         with cluster.witness(VIP) as witness:
-            wait_until(lambda: witness.answering(VIP) == ["a"], PATIENCE_S, "a answers")
+            wait_until(lambda: witness.answering(VIP) == ["a"], "a answers")
             a.run("sh", "-c", "kill -KILL $(systemctl show -P MainPID vipd)")
             a.node.make_eternal(VIP)  # On a busy machine, the address could expire before systemd has replied.
-            wait_until(lambda: a.systemctl("show", "-P", "MainPID", "vipd") == "0", PATIENCE_S, "the daemon is dead")
+            wait_until(lambda: a.systemctl("show", "-P", "MainPID", "vipd") == "0", "the daemon is dead")
             a.node.make_eternal(VIP)  # This undoes a last renewal. Only the fence can end the lease now.
             a.node.exec("nft", "flush", "ruleset")
-            wait_until(lambda: witness.answering(VIP) in (["b"], ["c"]), PATIENCE_S, "another node alone answers")
+            wait_until(lambda: witness.answering(VIP) in (["b"], ["c"]), "another node alone answers")
             assert a.node.has(VIP)
             witness.assert_single()

@@ -82,4 +82,4 @@ def test_connection_attempts_to_absent_nodes_back_off():
                 return all(measure_longest_gap_between_arp_requests(node, at) > BACKED_OFF_GAP_S for node in cluster if node is not dead
                            for at in [*ghosts, dead.ip4])
 
-            wait_until(all_connection_attempts_have_backed_off, 100, "more than a second between two calls", every=0.1)
+            wait_until(all_connection_attempts_have_backed_off, "more than a second between two calls", every=0.1)

@@ -11,7 +11,6 @@ import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
 
-WAIT_S = 30
 VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
 REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
 
@@ -30,12 +29,12 @@ def cluster():
 
 
 def wait_for_vip_reachability(cluster, name, reached):
-    wait_until(lambda: cluster.vip(name)["reached"] is reached, WAIT_S, f"{name}: reached {reached}", every=0.1)
+    wait_until(lambda: cluster.vip(name)["reached"] is reached, f"{name}: reached {reached}", every=0.1)
 
 
 def wait_for_cause(cluster, name, cause):
     """Returns the VIP's row once it has this cause."""
-    return wait_until(lambda: (row := cluster.vip(name)).get("cause") == cause and row, WAIT_S, f"{name}: {cause}", every=0.1)
+    return wait_until(lambda: (row := cluster.vip(name)).get("cause") == cause and row, f"{name}: {cause}", every=0.1)
 
 
 def build_icmp_packet(source, target, message):
@@ -66,7 +65,7 @@ def test_debug_log_shows_each_probe_and_the_resulting_reachability():
         debugged.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a", "--wait")
 
         def wait_for_log_message(*texts):
-            wait_until(lambda: all(text in prober.log_text() for text in texts), WAIT_S, f"the log has {texts}", every=0.1)
+            wait_until(lambda: all(text in prober.log_text() for text in texts), f"the log has {texts}", every=0.1)
 
         wait_for_log_message("vip=one to=10.77.1.1 protocol=icmp event=sent", "protocol=icmp event=reply", "vip=one verdict=replies")
         rules = "table ip closed {\nchain input {\ntype filter hook input priority 0\nip daddr 10.77.1.1 drop\n}\n}\n"
@@ -86,7 +85,7 @@ def test_brief_loss_of_the_host_address_moves_no_vip(cluster):
     node.exec("chrt", "--rr", "1", "sh", "-c", steps)
     wait_for_vip_reachability(cluster, "free", True)
     assert cluster.any().vipctl("vip", "show", "free")["moved"] == moved
-    wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, WAIT_S, "the host's own route is enough")
+    wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, "the host's own route is enough")
 
 
 @pytest.mark.parametrize("pause_s", [0, 10], ids=["at first", "when what was seen then is old"])
@@ -94,7 +93,7 @@ def test_new_firewall_that_drops_all_probes_makes_reachability_unknown(cluster, 
     """The VIPs' owner gets a firewall that drops all probes but still admits clients. So when a node that
     used to answer stops answering all probes, its VIPs must not be reported as unreachable."""
     until = time.monotonic() + pause_s
-    wait_until(lambda: time.monotonic() > until, WAIT_S, "the pause is over", every=0.1)
+    wait_until(lambda: time.monotonic() > until, "the pause is over", every=0.1)
     wait_for_vip_reachability(cluster, "free", True)
     wait_for_vip_reachability(cluster, "six", True)
     before = {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in ("free", "six")}
@@ -102,10 +101,10 @@ def test_new_firewall_that_drops_all_probes_makes_reachability_unknown(cluster, 
              "tcp dport 80 accept; }")  # fmt: skip
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "-f", "-", input=f"table inet late {{\n{rules}\n}}\n")
     for name in before:
-        wait_until(lambda at=name: cluster.vip(at)["reached"] is not True, WAIT_S, f"{name} answers no question", every=0.1)
+        wait_until(lambda at=name: cluster.vip(at)["reached"] is not True, f"{name} answers no question", every=0.1)
     start = time.monotonic()
     told = [lambda at=name: cluster.vip(at)["reached"] is False for name in before]
-    wait_until(lambda: time.monotonic() > start + REPORT_DELAY_S or any(is_told() for is_told in told), WAIT_S, "it would be told")
+    wait_until(lambda: time.monotonic() > start + REPORT_DELAY_S or any(is_told() for is_told in told), "it would be told")
     assert {name: cluster.vip(name)["reached"] for name in before} == {"free": None, "six": None}
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "late")
     for name in before:
@@ -132,11 +131,11 @@ def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
     why = wait_for_cause(cluster, "one", "unreachable-no-return-route")["why"]
     # vipctl wraps the message over several lines.
     assert why in " ".join(cluster["b"].vipctl_raw("status").stdout.split())
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
-    wait_until(lambda: "unreached" in list_event_kinds(cluster, "one"), WAIT_S, "history")
+    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), "it goes where it is reached")
+    wait_until(lambda: "unreached" in list_event_kinds(cluster, "one"), "history")
     ip("-n", node.netns, "route", "add", "10.77.0.0/16", "dev", "eth0", "src", node.ip4)
     wait_for_vip_reachability(cluster, "one", True)
-    wait_until(lambda: list_event_kinds(cluster, "one")[-1:] == ["reached"], WAIT_S, "history")
+    wait_until(lambda: list_event_kinds(cluster, "one")[-1:] == ["reached"], "history")
 
 
 def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
@@ -147,7 +146,7 @@ def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
     for name in "bc":
         ip("-n", cluster[name].netns, "route", "add", "default", "via", "10.77.0.250")
     assert wait_for_cause(cluster, "one", "unreachable-no-gateway")["reached"] is False
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
+    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), "it goes where it is reached")
     wait_for_vip_reachability(cluster, "six", True)
     ip("-n", cluster["a"].netns, "route", "add", "default", "via", "10.77.0.250")
     wait_for_vip_reachability(cluster, "one", True)
@@ -161,7 +160,7 @@ def test_dead_link_behind_a_bridge_is_detected_and_moves_the_vip(cluster):
     ip("-n", cluster.bridge, "link", "set", "p-a", "nomaster")
     wait_for_vip_reachability(cluster, "one", False)
     wait_for_vip_reachability(cluster, "six", False)
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
+    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), "it goes where it is reached")
     wait_for_vip_reachability(cluster, "free", True)
     assert cluster.vip("one")["state"] == "held"
     ip("-n", cluster.bridge, "link", "set", "p-a", "master", "br0")
@@ -174,7 +173,7 @@ def test_replayed_and_forged_echo_replies_are_ignored(cluster):
     wait_for_vip_reachability(cluster, "one", True)
     with kernel.inside(b.netns, lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)) as heard:
         replies = []
-        wait_until(lambda: replies.append(heard.recv(2000)) or sum(packet[12:16] == VIP for packet in replies) > 1, WAIT_S, "answers")
+        wait_until(lambda: replies.append(heard.recv(2000)) or sum(packet[12:16] == VIP for packet in replies) > 1, "answers")
     replies = [packet[20:] for packet in replies if packet[12:16] == VIP]
     made_up = [message[:-4] + message[-2:] + message[-4:-2] for message in replies]  # Swapping two 16-bit words keeps the checksum valid.
     cluster["a"].carry(False)
@@ -186,7 +185,7 @@ def test_replayed_and_forged_echo_replies_are_ignored(cluster):
                     stranger.sendto(build_icmp_packet(VIP, socket.inet_aton(cluster[node].ip4), message), (cluster[node].ip4, 0))
             return cluster.vip("one")["reached"] is False
 
-        wait_until(is_unreachable_despite_forged_replies, WAIT_S, "it is not reached", every=0.05)
+        wait_until(is_unreachable_despite_forged_replies, "it is not reached", every=0.05)
     cluster["a"].carry(True)
     wait_for_vip_reachability(cluster, "one", True)
 
@@ -209,9 +208,9 @@ def test_rp_filter_on_a_second_interface_is_reported(cluster):
     ip_batch([f"link add r-a type veth peer name lan1 netns {node.netns}", "link set r-a master br0 up"], cluster.bridge)
     ip_batch(["link set lan1 up", "addr add 10.77.0.77/16 dev lan1"], node.netns)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.rp_filter=1")
-    wait_until(lambda: "10.77.0.77" in str(cluster.any().vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows of it")
+    wait_until(lambda: "10.77.0.77" in str(cluster.any().vipctl("node", "show", "a")["links"]), "the cluster knows of it")
     cluster.any().vipctl("vip", "set", "one", "--dev", "lan1")
-    wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
+    wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=2")
     wait_for_vip_reachability(cluster, "one", True)
     cluster.any().vipctl("vip", "set", "one", "--dev", "")
@@ -231,16 +230,16 @@ def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
             node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.rp_filter=1")
         cluster.start().wait_formed()
         cluster.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--wait")
-        wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), WAIT_S, "it answers")
+        wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), "it answers")
         wait_for_vip_reachability(cluster, "one", True)
         cluster.any().vipctl("vip", "set", "one", "--dev", "eth0")
-        wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
+        wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
 
 
 def test_arp_ignore_that_silences_the_vip_is_reported(cluster):
     node = cluster["a"]
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=8")
-    wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
+    wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
     wait_for_vip_reachability(cluster, "one", True)
 
@@ -255,7 +254,7 @@ def test_two_nodes_use_the_gateway_to_decide_which_is_cut_off():
         wait_for_vip_reachability(cluster, "web", True)
         owner.carry(False)
         other = cluster.wait_held("web", but=[owner.name])[0]
-        wait_until(lambda: client_can_ping(cluster, cluster.vip4(0).split("/")[0]), WAIT_S, "the client has heard where it is")
+        wait_until(lambda: client_can_ping(cluster, cluster.vip4(0).split("/")[0]), "the client has heard where it is")
         owner.carry(True)
         assert cluster.owner("web") is other
 
@@ -266,10 +265,10 @@ def test_vip_is_announced_again_when_the_switch_port_starts_forwarding(cluster):
     cluster.move("free", cluster["b"])
     # This keeps the client from refreshing its neighbour entry by itself.
     kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=600)
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), WAIT_S, "the client has learned where it is")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has learned where it is")
     node.carry(False)
     cluster.any().vipctl("vip", "move", "free", "--to", "a", "--wait")
-    wait_until(lambda: "unreached" in list_event_kinds(cluster, "free")[-1:], WAIT_S, "it is silent")
+    wait_until(lambda: "unreached" in list_event_kinds(cluster, "free")[-1:], "it is silent")
     node.carry(True)
-    wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), WAIT_S, "the client has heard where it is")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has heard where it is")
     kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=5)

@@ -7,7 +7,6 @@ import pytest
 
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 
-WAIT_S = 30
 REPORT_DELAY_S = 9  # An unreachable VIP is reported within this time.
 VIPS = {"one": "10.77.1.1/16", "two": "10.77.1.2/16", "six": "fd77::1:1/64"}
 
@@ -48,16 +47,16 @@ def add_firewall_rules(node, *rules, hook="input"):
 def test_firewall_that_drops_probes_of_some_vips_is_not_a_fault(cluster, rules, silent):
     """Clients reach the service, and the node answers on its other addresses. So it is not a fault that the VIP answers no probe."""
     node = cluster["a"]
-    wait_until(lambda: set(get_reachability(cluster).values()) == {True}, WAIT_S, "all are reached", every=0.1)
+    wait_until(lambda: set(get_reachability(cluster).values()) == {True}, "all are reached", every=0.1)
     before = len(node.vipctl("history"))
     add_firewall_rules(node, *rules)
-    wait_until(lambda: {name for name, answers in get_reachability(cluster).items() if answers is not True} == silent, WAIT_S, "silence",
+    wait_until(lambda: {name for name, answers in get_reachability(cluster).items() if answers is not True} == silent, "silence",
                every=0.1)
     seen, start = [], time.monotonic()
-    wait_until(lambda: seen.append(get_reachability(cluster)) or time.monotonic() > start + REPORT_DELAY_S, WAIT_S, "it would be told",
+    wait_until(lambda: seen.append(get_reachability(cluster)) or time.monotonic() > start + REPORT_DELAY_S, "it would be told",
                every=0.1)
     run("ip", "netns", "exec", node.netns, "nft", "delete", "table", "inet", "late")
-    wait_until(lambda: seen.append(get_reachability(cluster)) or set(seen[-1].values()) == {True}, WAIT_S, "all are reached again",
+    wait_until(lambda: seen.append(get_reachability(cluster)) or set(seen[-1].values()) == {True}, "all are reached again",
                every=0.1)
     assert not any(answers is False for rows in seen for answers in rows.values())
     assert len(node.vipctl("history")) == before
@@ -67,14 +66,14 @@ def test_firewall_that_drops_replies_of_a_vip_is_reported(cluster):
     """The firewall allows only the node's own source addresses, so no client gets a reply from the VIP.
     That is a fault, which the node itself can detect."""
     node, dropped = cluster["a"], {"one", "six"}
-    wait_until(lambda: set(get_reachability(cluster).values()) == {True}, WAIT_S, "all are reached", every=0.1)
+    wait_until(lambda: set(get_reachability(cluster).values()) == {True}, "all are reached", every=0.1)
     add_firewall_rules(node, "icmpv6 type { 135, 136 } accept", "ip saddr 10.77.1.1 drop", "ip6 saddr fd77::1:1 drop", hook="output")
-    wait_until(lambda: {name for name, answers in get_reachability(cluster).items() if answers is False} == dropped, WAIT_S, "they are not",
+    wait_until(lambda: {name for name, answers in get_reachability(cluster).items() if answers is False} == dropped, "they are not",
                every=0.1)
     for name in dropped:
-        wait_until(lambda at=name: cluster.vip(at).get("cause") == "unreachable-output-firewall", WAIT_S, "the owner reports the cause")
+        wait_until(lambda at=name: cluster.vip(at).get("cause") == "unreachable-output-firewall", "the owner reports the cause")
     run("ip", "netns", "exec", node.netns, "nft", "delete", "table", "inet", "late")
-    wait_until(lambda: set(get_reachability(cluster).values()) == {True}, WAIT_S, "all are reached again", every=0.1)
+    wait_until(lambda: set(get_reachability(cluster).values()) == {True}, "all are reached again", every=0.1)
 
 
 def test_vip_on_a_down_interface_is_not_answered_on_another(cluster):
@@ -86,14 +85,14 @@ def test_vip_on_a_down_interface_is_not_answered_on_another(cluster):
 
     cluster.any().vipctl("vip", "set", "two", "--dev", "lan1", "--wait")
     assert "10.77.1.2" in node.addresses("lan1")
-    wait_until(vip_answers_arp, WAIT_S, "it answers")
+    wait_until(vip_answers_arp, "it answers")
     ip("-n", node.netns, "link", "set", "lan1", "down")
-    wait_until(lambda: cluster.vip("two")["state"] == "unheld", WAIT_S, "nobody holds it")
+    wait_until(lambda: cluster.vip("two")["state"] == "unheld", "nobody holds it")
     assert "10.77.1.2" in node.addresses("lan1")
     assert not vip_answers_arp()
     ip("-n", node.netns, "link", "set", "lan1", "up")
-    wait_until(vip_answers_arp, WAIT_S, "it answers again")
-    wait_until(lambda: cluster.vip("two")["state"] == "held", WAIT_S, "it is held again")
+    wait_until(vip_answers_arp, "it answers again")
+    wait_until(lambda: cluster.vip("two")["state"] == "held", "it is held again")
 
 
 def test_probe_replies_from_another_cluster_are_ignored():
@@ -109,14 +108,14 @@ def test_probe_replies_from_another_cluster_are_ignored():
             node.write_config(cluster="theirs", peers=peers, **{"key-file": key})
         a, b, d = both.start()["a"], both["b"], both["d"]
         for node in (a, d):
-            wait_until(lambda at=node: [row["status"] for row in at.rows("node", "list")] == ["up"] * 3, WAIT_S, "a cluster of three")
-            wait_until(lambda at=node: both.can_hold(at.name, at), WAIT_S, "the cluster knows the node's interface")
+            wait_until(lambda at=node: [row["status"] for row in at.rows("node", "list")] == ["up"] * 3, "a cluster of three")
+            wait_until(lambda at=node: both.can_hold(at.name, at), "the cluster knows the node's interface")
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a", "--wait")
-        wait_until(lambda: both.vip("one", at=b)["reached"], WAIT_S, "it is reached")
+        wait_until(lambda: both.vip("one", at=b)["reached"], "it is reached")
         d.vipctl("vip", "add", "10.77.1.1/16", "--name", "same", "--when-free")
-        wait_until(lambda: both.vip("same", at=d).get("cause") == "address-conflict", WAIT_S, "they leave it to its holder")
+        wait_until(lambda: both.vip("same", at=d).get("cause") == "address-conflict", "they leave it to its holder")
         a.carry(False)
-        wait_until(lambda: both.vip("same", at=d)["state"] == "held", WAIT_S, "they take it: nobody answers")
+        wait_until(lambda: both.vip("same", at=d)["state"] == "held", "they take it: nobody answers")
         since = time.monotonic()
 
         def has_vip_stayed_unreachable():
@@ -127,7 +126,7 @@ def test_probe_replies_from_another_cluster_are_ignored():
             since = since if both.vip("one", at=b)["reached"] is False else time.monotonic()
             return time.monotonic() > since + REPORT_DELAY_S
 
-        wait_until(has_vip_stayed_unreachable, WAIT_S, "their answers do not count", every=0.1)
+        wait_until(has_vip_stayed_unreachable, "their answers do not count", every=0.1)
         a.carry(True)
         rows = [("one", b), ("same", d)]
-        wait_until(lambda: any(both.vip(name, at=at).get("foreign") for name, at in rows), WAIT_S, "somebody is told that both have it")
+        wait_until(lambda: any(both.vip(name, at=at).get("foreign") for name, at in rows), "somebody is told that both have it")

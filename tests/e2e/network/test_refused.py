@@ -7,8 +7,6 @@ import pytest
 from cluster import CALM, TIMED_OUT, Cluster, wait_until
 from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
 
-SOON = 20
-
 
 @pytest.fixture(scope="module")
 def ground():
@@ -65,12 +63,12 @@ def test_refused_by_every_kernel(cluster, good):
         reason = by_hand.stderr.strip().split(": ", 1)[1].rstrip(".")  # older kernels send only the errno
         wanted = [{"name": "bad", "why": f"refused by the kernel of a, b, c: {reason}", "cause": "address-refused"}]
         for node in cluster:
-            wait_until(lambda at=node: at.vipctl("status")["unheld"] == wanted, SOON, f"{node.name} says that each kernel refuses it")
+            wait_until(lambda at=node: at.vipctl("status")["unheld"] == wanted, f"{node.name} says that each kernel refuses it")
         assert reason in cluster.any().vipctl("explain", "vip", "bad")["hosts"]
         again = cluster.any().vipctl_raw("vip", "enable", "bad", "--wait", "--timeout", "2s")
         assert again.returncode == TIMED_OUT and reason in again.stderr
         assert len(since(cluster, "refused")) == 3  # each one was asked, once
-    assert cluster.wait_held("bad", timeout=SOON)
+    assert cluster.wait_held("bad")
 
 
 def test_refused_by_some(cluster, good):
@@ -98,8 +96,8 @@ def test_refusals_pass_between_versions_and_outlast_the_upgrade():
 
         with refusing(bad, *mixed):
             a.vipctl("vip", "add", bad, "--name", "bad")
-            wait_until(is_refused_everywhere, SOON, "the refusals of both versions")
+            wait_until(is_refused_everywhere, "the refusals of both versions")
             finish_upgrade(b, c)
-            wait_until(lambda: mixed.vip("bad").get("cause") == "address-refused", SOON, "the refusal in the new format")
+            wait_until(lambda: mixed.vip("bad").get("cause") == "address-refused", "the refusal in the new format")
             assert {row["cause"] for row in a.rows("history") if row.get("reason") == "health"} == {"address-refused"}
-        mixed.wait_held("bad", timeout=SOON)
+        mixed.wait_held("bad")

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from cluster import PATIENCE_S, wait_until
+from cluster import wait_until
 from published_ports import CLIENTS, GUEST4, GUEST6, SERVER_PORT, SERVICE_PORT, TCP, UDP, VIP4, VIPS, Site, get_container
 
 PUBLISHED_PORT = 53
@@ -48,10 +48,10 @@ def connect_on_owner(site):
 def test_programs_on_a_failed_owner_get_an_error(site, fail, recover):
     flows = connect_on_owner(site)
     getattr(site["a"], fail)()
-    site.wait_held(*VIPS, but=["a"], timeout=PATIENCE_S)
+    site.wait_held(*VIPS, but=["a"])
     getattr(site["a"], recover)()
     for flow, sock in flows.items():
-        error = wait_until(lambda: sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), PATIENCE_S, f"{flow} fails")
+        error = wait_until(lambda: sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), f"{flow} fails")
         assert error in (errno.ECONNABORTED, errno.ECONNRESET)
 
 
@@ -60,9 +60,9 @@ def test_connections_survive_a_gap_in_the_lease(site):
         site["a"].vipctl("vip", "set", vip, "--nodes", "a", "--force", "--wait")
     flows = connect_on_owner(site)
     site.isolate("a")
-    wait_until(lambda: not any(map(site["a"].has, VIPS)), PATIENCE_S, "the lease ends")
+    wait_until(lambda: not any(map(site["a"].has, VIPS)), "the lease ends")
     site.heal()
-    wait_until(lambda: all(map(site["a"].has, VIPS)), PATIENCE_S, "the VIPs return")
+    wait_until(lambda: all(map(site["a"].has, VIPS)), "the VIPs return")
     site.wait_delivered(flows, "a")
 
 

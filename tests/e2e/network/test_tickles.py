@@ -79,7 +79,7 @@ def connect(cluster, sockets, vip, count=1, netns=None):
 
 
 def wait_until_learned(node, count):
-    wait_until(lambda: (read_metric(node, "vipd_connections_learned_total") or 0) >= count, WAIT_S, f"{node.name} knows {count}", every=0.1)
+    wait_until(lambda: (read_metric(node, "vipd_connections_learned_total") or 0) >= count, f"{node.name} knows {count}", every=0.1)
 
 
 def cut_power(node):
@@ -96,7 +96,7 @@ def count_ended(clients):
 
 
 def wait_until_reset(clients):
-    wait_until(lambda: count_ended(clients) == len(clients), WAIT_S, "all clients are reset")
+    wait_until(lambda: count_ended(clients) == len(clients), "all clients are reset")
     for client in clients:
         with pytest.raises(ConnectionResetError):
             client.recv(1)
@@ -116,7 +116,7 @@ def test_waiting_clients_are_reset_after_a_power_loss(cluster, sockets, say):
     wait_until_learned(b, len(clients))
 
     cut_power(a)
-    wait_until(lambda: b.has(VIP4), WAIT_S, "b has the VIP")
+    wait_until(lambda: b.has(VIP4), "b has the VIP")
     taken = time.monotonic()
     wait_until_reset(clients)
     say(f"{len(clients)} clients were reset {time.monotonic() - taken:.2f} s after the next owner had the VIP")
@@ -133,7 +133,7 @@ def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluste
     wait_until_learned(b, len(clients))
 
     cut_power(a)
-    wait_until(lambda: b.has(VIP4), WAIT_S, "b has the VIP")
+    wait_until(lambda: b.has(VIP4), "b has the VIP")
     taken = time.monotonic()
     wait_until_reset(clients)
     say(f"all were reset {time.monotonic() - taken:.2f} s after the next owner had the VIP")
@@ -147,7 +147,7 @@ def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster
     wait_until_learned(b, len(clients))
     b.vipctl("drain", "b", "--force")
     cut_power(a)
-    wait_until(lambda: has_logged(b, "missing", "node=a"), WAIT_S, "b misses a")
+    wait_until(lambda: has_logged(b, "missing", "node=a"), "b misses a")
     assert not b.has(VIP4)
 
     with hold_rtnl_lock(b.netns):
@@ -166,7 +166,7 @@ def test_waiting_clients_are_reset_when_the_owners_own_resets_are_lost(cluster, 
     b.vipctl("check", "add", "gate", "--file", may_hold, "--all-failed", "release", "--every", "200ms", "--rise", "1")
     a.carry(False)
     b.vipctl("vip", "set", VIP4, "--require", "gate", "--force")
-    wait_until(lambda: not a.has(VIP4), WAIT_S, "a has released the VIP")
+    wait_until(lambda: not a.has(VIP4), "a has released the VIP")
     assert a.exec("ss", "-Htn", "src", VIP4).stdout == "" and count_ended(clients) == 0
     b.restart()  # The new process learns only what a has kept after its sockets were gone.
     wait_until_learned(b, len(clients))
@@ -184,7 +184,7 @@ def test_connections_are_reported_once_and_closed_ones_are_not_tickled(cluster, 
     wait_until_learned(b, 11)
     closed.close()
     closed_server_end.close()
-    wait_until(lambda: len(a.exec("ss", "-Htn", "src", VIP4).stdout.splitlines()) == 10, WAIT_S, "the connection is closed")
+    wait_until(lambda: len(a.exec("ss", "-Htn", "src", VIP4).stdout.splitlines()) == 10, "the connection is closed")
     for count in (12, 13):  # The scan that finds the first of them may also have seen the closed one.
         clients += connect(cluster, sockets, VIP4)
         wait_until_learned(b, count)
@@ -200,7 +200,7 @@ def test_lost_datagrams_are_repeated(cluster, sockets):
     add_vip(cluster, f"{VIP4}/16")
     b.exec("nft", "-f", "-", input=DROP_LONG_DATAGRAMS)
     clients = connect(cluster, sockets, VIP4, 200)
-    wait_until(lambda: "packets 0 " not in b.exec("nft", "list", "table", "inet", "lossy").stdout, WAIT_S, "a datagram is lost")
+    wait_until(lambda: "packets 0 " not in b.exec("nft", "list", "table", "inet", "lossy").stdout, "a datagram is lost")
     learned = read_metric(b, "vipd_connections_learned_total")
     b.exec("nft", "delete", "table", "inet", "lossy")
     wait_until_learned(b, learned + len(clients))

@@ -18,7 +18,6 @@ from published_ports import (
     VIP4,
     VIP6,
     VIPS,
-    WAIT_S,
     Site,
     get_container,
     send_label,
@@ -34,7 +33,7 @@ def wait_for_service(site):
             sock.settimeout(1)
             return sock.connect_ex((VIP4, SERVICE_PORT)) == 0
 
-    wait_until(is_served, WAIT_S, "the service works", every=0.1)
+    wait_until(is_served, "the service works", every=0.1)
 
 
 @both_fences
@@ -102,7 +101,7 @@ def test_a_node_that_boots_without_a_quorum_translates_nothing(fence):
             site.wait_for_earlier_packets(c)
             return not site.list_delivered(flows, label, "c")
 
-        wait_until(is_nothing_translated, WAIT_S, "c has a packet fence", every=0.5)
+        wait_until(is_nothing_translated, "c has a packet fence", every=0.5)
         site.assert_translates_nothing(c, flows)
 
         site.heal()
@@ -205,6 +204,6 @@ def test_the_ebpf_fence_follows_the_forwarding_sysctls_and_the_addresses_on_lo()
 
         markers = site.open_flows([a.ip4], [SERVER_PORT], [UDP])
         set_forwarding(c, 0)
-        wait_until(is_nothing_forwarded, WAIT_S, "c forwards nothing")
+        wait_until(is_nothing_forwarded, "c forwards nothing")
         ip_batch([f"addr add {vip} dev lo" for vip in VIPS], c.netns)
         site.wait_delivered(flows, "c")

@@ -102,10 +102,10 @@ def assert_witness_votes(cluster, witness):
     vips = [cluster.vip4(0), cluster.vip6(0)]
     owner = cluster.add_vip(vips[0], "--vmac", "7")
     cluster.add_vip(vips[1])
-    wait_until(lambda: all(row["status"] == "up" for row in owner.rows("node", "list")), 30, "the witness is up")
+    wait_until(lambda: all(row["status"] == "up" for row in owner.rows("node", "list")), "the witness is up")
     witness.vipctl("leader", "transfer", witness.name, "--wait")
     for node in cluster:
-        wait_until(lambda node=node: node.vipctl("status")["warnings"] == [], 30, f"{node.name} has no warning")
+        wait_until(lambda node=node: node.vipctl("status")["warnings"] == [], f"{node.name} has no warning")
     assert witness.vipctl("status")["fence"] == "none"
     assert "vipd_" in witness.vipctl_raw("metrics").stdout
     assert witness.vipctl_raw("doctor").returncode == 0, witness.vipctl_raw("doctor").stdout

@@ -76,7 +76,7 @@ def test_daemon_runs_without_real_time_priority_in_a_cpu_cgroup():
         finally:
             (top / "cgroup.procs").write_text(str(os.getpid()))
             a.kill()
-            wait_until(lambda: not (group / "cgroup.procs").read_text(), 10, "the group is empty")
+            wait_until(lambda: not (group / "cgroup.procs").read_text(), "the group is empty")
             group.rmdir()
 
 

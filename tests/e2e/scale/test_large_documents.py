@@ -93,7 +93,7 @@ def run_during_concurrent_changes(node, *command):
             assert node.vipctl("settings")["announce"]["count"] == count
             if answer.done():
                 break
-    wait_until(lambda: count_page_faults_of_children(node) > before, 30, "a child process has ended")
+    wait_until(lambda: count_page_faults_of_children(node) > before, "a child process has ended")
     return answer.result()
 
 

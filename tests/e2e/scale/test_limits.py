@@ -17,13 +17,13 @@ def test_sixty_four_nodes(say):
     with Cluster(64, profile=CALM) as cluster:
         cluster.start().wait_formed(timeout=400)
         wanted = ["standby"] * 57 + ["voter"] * 7
-        wait_until(lambda: sorted(row["role"] for row in cluster.any().rows("node", "list")) == wanted, 30, "seven vote")
+        wait_until(lambda: sorted(row["role"] for row in cluster.any().rows("node", "list")) == wanted, "seven vote")
         vips = [cluster.vip4(number) for number in range(8)]
         for vip in vips:
             cluster.add_vip(vip)
         leader = cluster.leader()
         leader.kill()
-        cluster.wait_held(*vips, but=[leader.name], timeout=30)
+        cluster.wait_held(*vips, but=[leader.name])
 
 
 @pytest.mark.alone
@@ -34,7 +34,7 @@ def test_as_many_vips_as_are_promised(say):
         for number, node in enumerate(cluster):
             node.exec("ip", "address", "add", f"10.99.255.{number + 1}/16", "dev", "eth0")
         node = cluster.any()
-        wait_until(lambda: all("10.99." in json.dumps(node.vipctl("node", "show", other.name)) for other in cluster), 10,
+        wait_until(lambda: all("10.99." in json.dumps(node.vipctl("node", "show", other.name)) for other in cluster),
                    "the subnet on every node")
         addresses = [f"10.99.{number // 250}.{number % 250 + 1}" for number in range(VIPS_MAX)]
         added = node.vipctl("vip", "add", *addresses, timeout=120)  # one command, whatever it takes in requests
@@ -42,7 +42,7 @@ def test_as_many_vips_as_are_promised(say):
         done = node.vipctl_raw("vip", "add", "10.99.254.1")
         assert done.returncode == 1 and "at most 16384 VIPs" in done.stderr, done
         held = lambda: node.vipctl("status")["vips"]["held"]  # noqa: E731
-        wait_until(lambda: held() == VIPS_MAX, 60, "all held", every=0.2)
+        wait_until(lambda: held() == VIPS_MAX, "all held", every=0.2)
         assert sum(len([a for a in other.addresses() if a.startswith("10.99.") and not a.startswith("10.99.255.")])
                    for other in cluster) == VIPS_MAX
         events = node.vipctl("history", "--limit", "100000", timeout=60)
@@ -66,15 +66,15 @@ def test_a_vip_that_comes_when_many_have_gone_is_renewed_in_time(say):
         node = cluster.any()
         many = [cluster.vip4(number).split("/")[0] for number in range(2000)]
         node.vipctl("vip", "add", *many)
-        wait_until(lambda: life_s(node, many[1000]) > 30, 60, "they live long", every=0.2)
-        wait_until(lambda: life_s(node, many[1000]) < 38, 60, "renewed by the first round, and not for long by the next", every=0.2)
+        wait_until(lambda: life_s(node, many[1000]) > 30, "they live long", every=0.2)
+        wait_until(lambda: life_s(node, many[1000]) < 38, "renewed by the first round, and not for long by the next", every=0.2)
         node.vipctl("vip", "del", *many)
-        wait_until(lambda: node.vipctl_raw("vip", "add", *many, "--dry-run").returncode == 0, 60, "all forgotten", every=0.2)
+        wait_until(lambda: node.vipctl_raw("vip", "add", *many, "--dry-run").returncode == 0, "all forgotten", every=0.2)
         last = cluster.vip4(2000)
         cluster.add_vip(last)
         mark = len(node.log_text())
         until = time.monotonic() + 13  # four of its lives, and more than a round took when there were many
-        wait_until(lambda: time.monotonic() > until, 20, "four lives")
+        wait_until(lambda: time.monotonic() > until, "four lives")
         vanished = node.log_text()[mark:].count("vipd is adding it again")
         say(f"vanished {vanished} times")
         assert vanished < 2  # at the end of each life, when the round came too late; a host may stand still for one
@@ -95,19 +95,19 @@ def test_a_node_with_thousands_of_vips_dies_and_runs_again(say):
         many = [f"10.77.{10 + number // 250}.{number % 250 + 1}" for number in range(9000)]
         holds_all = lambda node: len(set(many) & set(node.addresses())) == len(many)  # noqa: E731
         a.vipctl("vip", "add", *many, "--nodes", "a,b", "--prefer", "a=100", "--no-probe", timeout=120)
-        wait_until(lambda: holds_all(a), 60, "all held", every=0.2)
+        wait_until(lambda: holds_all(a), "all held", every=0.2)
         moves = len(events(cluster, "move"))
         a.kill()
         a.start()
         start = time.monotonic()
-        wait_until(lambda: a.vipctl_raw("vip", "show", many[0]).returncode == 0, 30, "it answers")
+        wait_until(lambda: a.vipctl_raw("vip", "show", many[0]).returncode == 0, "it answers")
         say(f"a node with {len(many)} VIPs answers {(time.monotonic() - start) * 1000:.0f} ms after its start")
         cluster.wait_formed()
         assert len(events(cluster, "move")) == moves
         a.kill()
-        wait_until(lambda: holds_all(b), 60, "all taken over", every=0.2)
+        wait_until(lambda: holds_all(b), "all taken over", every=0.2)
         a.start()
         cluster.wait_formed()
         b.vipctl("drain", "b", "--wait", timeout=120)
-        wait_until(lambda: holds_all(a), 60, "all are back", every=0.2)
+        wait_until(lambda: holds_all(a), "all are back", every=0.2)
         assert not events(cluster, "conflict")

@@ -81,9 +81,9 @@ def host_has_address(netns, address):
 def wait_served(cluster, vips, vlans, candidates):
     """Waits until one of the candidates has all VIPs and every VLAN's client reaches its gateway. Returns that node."""
     addresses = {address.split("/")[0] for address in vips}
-    owner = wait_until(lambda: next((node for node in candidates if addresses <= node.addresses()), None), WAIT_S, "a node has all VIPs")
+    owner = wait_until(lambda: next((node for node in candidates if addresses <= node.addresses()), None), "a node has all VIPs")
     for vlan in vlans:
-        wait_until(lambda: host_has_address(cluster.bridge, get_gateway_address(vlan)), WAIT_S, f"the gateway of VLAN {vlan} answers")
+        wait_until(lambda: host_has_address(cluster.bridge, get_gateway_address(vlan)), f"the gateway of VLAN {vlan} answers")
     return owner
 
 
@@ -117,7 +117,7 @@ def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
             node.extra["interfaces"] = interfaces
         cluster.start().leader()
         names = {f"{stem}{vlan}" for vlan in vlans for stem in ("v", "vlan")}
-        wait_until(lambda: all(names <= list_links_up(cluster, node) for node in routers), WAIT_S, "the cluster knows all interfaces")
+        wait_until(lambda: all(names <= list_links_up(cluster, node) for node in routers), "the cluster knows all interfaces")
 
         cluster["c"].vipctl("apply", "-f", write_document(cluster, vips), "--wait")
         first = wait_served(cluster, vips, vlans, routers)
@@ -128,18 +128,18 @@ def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
         assert first.process.wait(WAIT_S) == 0
         first.start()
         wait_until(lambda: [(row["state"], row["owner"]) for row in first.rows("vip", "list")] == [("held", first.name)] * LIMIT,
-                   WAIT_S, "the restarted node holds its VIPs")
+                   "the restarted node holds its VIPs")
 
         first.kill()
         second = wait_served(cluster, vips, vlans, [node for node in routers if node is not first])
         first.start()
-        wait_until(lambda: not first.has(get_gateway_address(0)), WAIT_S, "the former owner has released the VIPs")
+        wait_until(lambda: not first.has(get_gateway_address(0)), "the former owner has released the VIPs")
 
         add_vlans(cluster, [LIMIT], own_addresses)
         extra = f"{get_gateway_address(LIMIT)}/24"
         if own_addresses:
-            wait_until(lambda: f"more than {LIMIT} interfaces" in get_doctor_output(second), WAIT_S, "the doctor names the limit")
-            wait_until(lambda: "at most" in second.vipctl_raw("vip", "add", extra).stderr, WAIT_S, "the leader knows of the limit")
+            wait_until(lambda: f"more than {LIMIT} interfaces" in get_doctor_output(second), "the doctor names the limit")
+            wait_until(lambda: "at most" in second.vipctl_raw("vip", "add", extra).stderr, "the leader knows of the limit")
             assert_error_states_interface_limit(second.vipctl_raw("vip", "add", extra))
         assert_error_states_interface_limit(second.vipctl_raw("vip", "add", extra, "--dev", f"v{LIMIT}"))
         assert_error_states_interface_limit(second.vipctl_raw("apply", "-f", write_document(cluster, vips | {extra: f"v{LIMIT}"})))
@@ -153,11 +153,11 @@ def test_address_conflict_is_detected_on_the_last_of_many_interfaces():
         for node in routers:
             node.extra["interfaces"] = None
         cluster.start().wait_formed()
-        wait_until(lambda: all("v39" in list_links_up(cluster, node) for node in routers), WAIT_S, "the cluster knows all interfaces")
+        wait_until(lambda: all("v39" in list_links_up(cluster, node) for node in routers), "the cluster knows all interfaces")
 
         cluster["c"].vipctl("vip", "add", get_host_address(39, 100), "--dev", "v39", "--name", "taken")
         mac = kernel.links(cluster.bridge)["lan39"].mac
-        wait_until(lambda: mac in (cluster.vip("taken").get("why") or ""), WAIT_S, "the other host is named")
+        wait_until(lambda: mac in (cluster.vip("taken").get("why") or ""), "the other host is named")
         assert not any(node.has(get_host_address(39, 100)) for node in routers)
 
 
@@ -175,5 +175,5 @@ def test_number_of_reported_container_interfaces_is_limited():
             names = [link["name"] for link in node.vipctl("node", "show", "a")["links"]]
             return "last" in names and names
 
-        names = wait_until(list_reported_interfaces, WAIT_S, "the youngest interface is reported")
+        names = wait_until(list_reported_interfaces, "the youngest interface is reported")
         assert len(names) == 16 and "eth0" in names

@@ -36,9 +36,9 @@ def test_member_that_sends_false_messages_does_not_harm_the_others(faulty_vipd, 
         pids = {node: node.pid for node in (a, b)}
         with cluster.witness(*vips) as witness:
             for vip in vips:
-                wait_until(lambda v=vip: witness.answering(v), 10, "answers")
+                wait_until(lambda v=vip: witness.answering(v), "answers")
             lies.touch(mode=0o666)
-            wait_until(lambda: not c.running or lies.stat().st_size >= LIES, 120, "it has lied")
+            wait_until(lambda: not c.running or lies.stat().st_size >= LIES, "it has lied")
             told = lies.stat().st_size
             for node in (a, b):
                 assert node.pid == pids[node], node.log_text()[-2000:]
@@ -49,7 +49,7 @@ def test_member_that_sends_false_messages_does_not_harm_the_others(faulty_vipd, 
             lies.unlink()
             witness.assert_single()
         assert told >= LIES, c.log_text()[-2000:]
-        cluster.wait_formed(timeout=60)
+        cluster.wait_formed()
         assert [cluster.vip(vip, at=a)["since_ms"] for vip in vips] == moved
         a.vipctl("vip", "add", cluster.vip4(9), "--nodes", "a,b", "--wait")
         say(f"{told} lies; no VIP moved, and the cluster takes changes when they end")

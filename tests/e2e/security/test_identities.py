@@ -41,15 +41,15 @@ def test_member_cannot_impersonate_another_node(say):
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, b, c, d = cluster
-        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), "each has one")
         token = c.vipctl("invite")["token"]
 
         b.terminate()
         others = swap_database_value(c, "credential")
         own = swap_database_value(b, "credential", others)
         b.start()  # This imitates another member that has the cluster key and everything that members know about b.
-        wait_until(lambda: "node b has the wrong credential" in b.log_text(), 20, "it is told")
-        wait_until(lambda: "node b has the wrong credential" in a.log_text() + c.log_text(), 20, "who refused it says so")
+        wait_until(lambda: "node b has the wrong credential" in b.log_text(), "it is told")
+        wait_until(lambda: "node b has the wrong credential" in a.log_text() + c.log_text(), "who refused it says so")
         cluster.wait_fenced(b, a)
         b.kill()
         swap_database_value(b, "credential", own)
@@ -58,14 +58,14 @@ def test_member_cannot_impersonate_another_node(say):
         say("who has the key, but not the node's credential, is not heard as that node")
 
         a.vipctl("node", "remove", "c", "--force", "--wait", "--timeout", "60s")
-        wait_until(lambda: not c.running, 30, "c was removed")
+        wait_until(lambda: not c.running, "c was removed")
         told = run(*build_setup_command(d, "join", token), check=False)
         assert told.returncode == FAILED and "no current member created it" in told.stderr and "vipctl invite" in told.stderr, told
         assert "d" not in get_nodes_by_name(a)
         swap_database_value(c, "node-id", b"99")
         before = count_refused_connections(a)
         c.start()
-        wait_until(lambda: count_refused_connections(a) > before, 20, "it comes under an id that nobody has")
+        wait_until(lambda: count_refused_connections(a) > before, "it comes under an id that nobody has")
         assert set(get_nodes_by_name(a)) == {"a", "b"} and get_nodes_by_name(a)["b"]["status"] == "up"
         c.kill()
         say("who was removed comes back neither by its invitation nor under another id")
@@ -80,21 +80,21 @@ def test_new_node_is_accepted_only_from_its_own_address(say):
         e.extra.update(node="d", join=json.dumps([a.endpoint]))
         e.write_config()
         e.start()
-        wait_until(lambda: has_logged(e, "joined"), 30, "it is told the id")
+        wait_until(lambda: has_logged(e, "joined"), "it is told the id")
         e.kill()
         del e.extra["join"]
         members = {node.name: node.endpoint for node in cluster.founders} | {"d": e.endpoint}
         e.write_config(peers=json.dumps(members))
         before = count_refused_connections(a)
         e.start()  # This time the impostor connects to the members itself.
-        wait_until(lambda: count_refused_connections(a) > before, 30, "it is refused")
-        wait_until(lambda: f"new node d must connect from its address {d.ip4}" in a.log_text(), 30, "it is told")
+        wait_until(lambda: count_refused_connections(a) > before, "it is refused")
+        wait_until(lambda: f"new node d must connect from its address {d.ip4}" in a.log_text(), "it is told")
         assert get_nodes_by_name(a)["d"]["status"] == "down" and not get_nodes_by_name(a)["d"]["credential"]
 
         d.extra["join"] = json.dumps([a.endpoint])
         d.write_config()
         d.start()
-        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up" and get_nodes_by_name(a)["d"]["credential"], 60,
+        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up" and get_nodes_by_name(a)["d"]["credential"],
                    "the node itself is up")
         say("its place is kept for who is at its address")
 
@@ -105,19 +105,19 @@ def test_invited_host_cannot_be_impersonated_before_it_starts(say):
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, d = cluster["a"], cluster["d"]
-        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each member has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), "each member has one")
         token = a.vipctl("invite")["token"]
         run(*build_setup_command(d, "join", token, start=False))
         assert get_nodes_by_name(a)["d"]["credential"] and get_nodes_by_name(a)["d"]["status"] == "down"
         (added,) = [row for row in a.rows("history") if row["kind"] == "node-add" and row["subject"] == "d"]
         assert added["who"] == "invitation on a", added  # The history attributes the change to the invitation, not to a user of node a.
-        wait_until(lambda: has_logged(a, "invitation", f'node="d" from={d.ip4}'), 20, "the request is logged")
+        wait_until(lambda: has_logged(a, "invitation", f'node="d" from={d.ip4}'), "the request is logged")
         kept = d.data / "credential"
         assert kept.stat().st_mode & 0o777 == 0o600
         genuine = d.data.rename(d.folder / "genuine")
 
         d.start()  # This imitates an impostor that has the cluster key and the node's address.
-        wait_until(lambda: "node d was added with a different credential" in d.log_text(), 30, "it is told")
+        wait_until(lambda: "node d was added with a different credential" in d.log_text(), "it is told")
         assert get_nodes_by_name(a)["d"]["status"] == "down"
         d.kill()
         d.data.rename(d.folder / "other")
@@ -127,7 +127,7 @@ def test_invited_host_cannot_be_impersonated_before_it_starts(say):
         (d.folder / "cluster.key").unlink()
         run(*build_setup_command(d, "join", token, start=False))
         d.start()
-        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up", 60, "the node itself is up")
+        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up", "the node itself is up")
         assert not kept.exists()
         say("its place is its own from the entry on that adds it")
 
@@ -137,7 +137,7 @@ def test_joining_host_trusts_only_the_members_in_its_invitation(say):
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, b, c, d = cluster
-        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each member has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), "each member has one")
         token = a.vipctl("invite")["token"]
         a.kill()
         a.link("down")
@@ -150,7 +150,7 @@ def test_joining_host_trusts_only_the_members_in_its_invitation(say):
         ip("-n", d.netns, "neigh", "replace", a.ip4, "lladdr", b.mac(), "dev", "eth0")
         for node in (b, c):
             ip("-n", d.netns, "route", "add", "unreachable", f"{node.ip4}/32")
-        wait_until(lambda: cluster.leader(b) is not a, 30, "another leader")
+        wait_until(lambda: cluster.leader(b) is not a, "another leader")
         told = run(*build_setup_command(d, "join", token, start=False), check=False)
         assert told.returncode == FAILED and f"{a.endpoint}: the host at this address is not the expected member" in told.stderr, told
         assert not (d.folder / "cluster.key").exists() and not (d.data / "voters").exists()
@@ -162,7 +162,7 @@ def test_joining_host_trusts_only_the_members_in_its_invitation(say):
         # This corrupts the stored credentials of the other members.
         (d.data / "voters").write_bytes(bytes(byte ^ (at % 48 == 20) for at, byte in enumerate(known)))
         d.start()
-        wait_until(lambda: "is not one of the voters" in d.log_text(), 30, "b is refused")
+        wait_until(lambda: "is not one of the voters" in d.log_text(), "b is refused")
         assert get_nodes_by_name(b)["d"]["status"] == "down"
         say("and the new node believes nobody else who has the key")
 
@@ -174,7 +174,7 @@ def test_node_added_with_a_credential_cannot_be_impersonated(say):
         a, d = cluster["a"], cluster["d"]
         d.extra["join"] = json.dumps([a.endpoint])
         d.write_config()
-        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each member has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), "each member has one")
 
         def run_credential_command(check=True):
             return run(VIPD, "-c", d.config, "--credential", check=check)
@@ -189,7 +189,7 @@ def test_node_added_with_a_credential_cannot_be_impersonated(say):
 
         genuine = d.data.rename(d.folder / "genuine")
         d.start()
-        wait_until(lambda: "node d was added with a different credential" in d.log_text(), 30, "it is told")
+        wait_until(lambda: "node d was added with a different credential" in d.log_text(), "it is told")
         assert get_nodes_by_name(a)["d"]["status"] == "down"
         told = run_credential_command(check=False)
         assert told.returncode == UNSAFE and "in use by another process" in told.stderr, told
@@ -200,7 +200,7 @@ def test_node_added_with_a_credential_cannot_be_impersonated(say):
         d.data.rename(d.folder / "other")
         genuine.rename(d.data)
         d.start()
-        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up", 60, "the node itself is up")
+        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up", "the node itself is up")
         d.terminate()
         assert run_credential_command().stdout.strip() == own
         say("who is there first is not taken for the node")

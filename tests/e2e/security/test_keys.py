@@ -18,7 +18,7 @@ def cluster():
         for node in cluster:
             node.extra["key-file"] = node.folder / "cluster.key"
             give(node, cluster.key.read_text())
-        cluster.start().wait_formed(timeout=60)
+        cluster.start().wait_formed()
         cluster.add_vip(cluster.vip4(0))
         cluster.add_vip(cluster.vip4(1))
         yield cluster
@@ -47,16 +47,16 @@ def test_the_key_is_changed_under_ping(cluster, say):
     """Appended to every file, rotated, and the old one taken out: every connection is of the new one, no VIP moves, no lease
     ends, no ping is lost for long; then the old key opens nothing."""
     vips = [cluster.vip4(0), cluster.vip4(1)]
-    owners = cluster.wait_held(*vips, timeout=30)
+    owners = cluster.wait_held(*vips)
     rows = {row["name"]: (row["owner"], row["since_ms"]) for row in cluster.any().rows("vip", "list")}
     old, new = cluster["a"].folder.joinpath("cluster.key").read_text(), new_key()
-    before = wait_until(lambda: (now := keys(cluster["a"])) and all(row.get("connections") == 2 for row in now.values()) and now, 20,
+    before = wait_until(lambda: (now := keys(cluster["a"])) and all(row.get("connections") == 2 for row in now.values()) and now,
                         "each is connected with each")  # fmt: skip
     old_id = before["a"]["keys"][0]
     assert all(row["keys"] == [old_id] == row["file"] for row in before.values())
     with cluster.witness(*vips) as witness:
         for vip in vips:
-            wait_until(lambda v=vip: witness.answering(v), 10, "answers")
+            wait_until(lambda v=vip: witness.answering(v), "answers")
         for node in cluster:
             give(node, old + new)
         dry = cluster["b"].vipctl("key", "rotate", "--dry-run")
@@ -87,17 +87,17 @@ def test_the_key_is_changed_under_ping(cluster, say):
         node.signal(signal.SIGHUP)
     assert "as before" in cluster["c"].vipctl_raw("key", "rotate").stdout
     cluster["b"].restart()  # a node that starts has the new one alone
-    cluster.wait_formed(timeout=60)
+    cluster.wait_formed()
 
     node = cluster["c"]
     node.terminate()
     give(node, old)
     node.start()
-    wait_until(lambda: " refused: " in node.log_text().split("--- start")[-1], 20, "a refusal")
+    wait_until(lambda: " refused: " in node.log_text().split("--- start")[-1], "a refusal")
     node.kill()
     give(node, new)
     node.start()
-    cluster.wait_formed(timeout=60)
+    cluster.wait_formed()
 
 
 def test_nobody_is_cut_off_by_a_change(cluster):
@@ -121,7 +121,7 @@ def test_nobody_is_cut_off_by_a_change(cluster):
     cluster["a"].vipctl("key", "rotate", "--force")
     assert keys(cluster["a"])["b"]["keys"] == keys(cluster["a"])["a"]["keys"] != used
     cluster["c"].start()  # it offers the old key, which is refused, and is offered the new one, which it accepts
-    cluster.wait_formed(timeout=60)
+    cluster.wait_formed()
     cluster["c"].vipctl("key", "rotate")
     assert len({tuple(row["keys"]) for row in keys(cluster["b"]).values()}) == 1
     for node in cluster:
@@ -157,12 +157,12 @@ def test_a_disk_that_keeps_files_keeps_nobody():
         with silent(node, programs):
             node.vipctl("vip", "add", cluster.vip4(0), "--hook", "after-take=tell")
             doctor = ("doctor", "-o", "json", "--timeout", "5s")
-            wait_until(lambda: "hooks-dir is not responding" in node.vipctl_raw(*doctor).stdout, 30, "doctor says so")
+            wait_until(lambda: "hooks-dir is not responding" in node.vipctl_raw(*doctor).stdout, "doctor says so")
         with silent(node, folder):
             assert "did not answer in time" in node.vipctl_raw("key", "list", "--timeout", "1s").stdout
             assert node.vipctl_raw("status", "--timeout", "5s").returncode == 0
             since = node.rows("node", "list")[0]["since_ms"]
-        wait_until(lambda: keys(node)["a"]["file"], 20, "the file is read again")
+        wait_until(lambda: keys(node)["a"]["file"], "the file is read again")
         assert node.rows("node", "list")[0]["since_ms"] == since
         assert node.terminate() == 0
 
@@ -176,8 +176,8 @@ def test_a_bad_file_changes_nothing(cluster):
         path.chmod(mode)
         path.write_text(content)
         node.signal(signal.SIGHUP)
-        wait_until(lambda w=words: w in node.log_text(), 10, words)
+        wait_until(lambda w=words: w in node.log_text(), words)
         assert keys(node)["a"]["keys"] == before
         path.chmod(0o600)
         path.write_text(text)
-    assert cluster.wait_formed(timeout=60)
+    assert cluster.wait_formed()

@@ -332,7 +332,7 @@ def test_readers_documents_keep_no_administrator_out(cluster):
     large.write_text("vips:\n" + "".join(f"  v{i}: {{address: {cluster.vip4(i)}, enabled: false}}\n" for i in range(4500)))
     small.write_text("settings: {rebalance: never}\n")
     with asks(node, "diff", large):
-        wait_until(lambda: node.vipctl("status")["quorum"], 10, "it answers")
+        wait_until(lambda: node.vipctl("status")["quorum"], "it answers")
         for args in (["diff", "-f", small], ["apply", "-f", small, "--dry-run"], ["apply", "-f", small]) * 3:
             done = vipctl_as(node, [CONTROL, ADMIN], *args, uid=USER + 1)
             assert done.returncode == 0, done
@@ -359,7 +359,7 @@ def test_document_of_an_administrator_overtakes_those_of_readers(cluster):
     slow.write_text("".join(f"k{i}:\n" for i in range(150000)) + "k0:\n")
     small.write_text("settings: {rebalance: never}\n")
     with readers_send_document(theirs, slow, range(USER, USER + 10)) as readers:
-        wait_until(lambda: any(reader.poll() is not None for reader in readers), PATIENCE_S, "the first document is parsed")
+        wait_until(lambda: any(reader.poll() is not None for reader in readers), "the first document is parsed")
         done = vipctl_as(ours, [CONTROL, ADMIN], "apply", "-f", small, "--timeout", "60s", uid=USER + 9, timeout=90)
         assert done.returncode == 0, done
         assert sum(reader.poll() is None for reader in readers) >= 2
@@ -480,7 +480,7 @@ def test_one_who_uses_the_daemons_own_user_is_no_admin(cluster):
     """A check or a hook that was taken over runs as that user."""
     done = vipctl_as(cluster["a"], [CONTROL], "vip", "add", cluster.vip4(3), uid=DAEMON)
     assert done.returncode == FAILED
-    wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, 5, "the daemon answers")
+    wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, "the daemon answers")
 
 
 def dumps_core(process):
@@ -503,7 +503,7 @@ def test_programs_of_a_daemon_that_root_started_may_look_and_not_change():
         program.chmod(0o755)
         cluster.start().wait_formed()
         node.vipctl("vip", "add", cluster.vip4(1), "--name", "first", "--hook", "after-take=add,timeout=30s", "--wait")
-        wait_until(ended.exists, PATIENCE_S, "the hook has ended")
+        wait_until(ended.exists, "the hook has ended")
         looked, changed = ended.read_text().split("\n0\n")
         assert "first" in looked and "has read-only access" in changed and changed.endswith(f"\n{FAILED}\n"), (looked, changed)
         assert cluster.vip(cluster.vip4(2)) is None
@@ -515,7 +515,7 @@ def test_a_crash_leaves_no_key_in_a_core(cluster):
     with Cluster(1) as alone:
         node = alone["a"]
         other = subprocess.Popen([*unlimited, "sleep", "100"], cwd=node.folder)
-        wait_until(lambda: pathlib.Path(f"/proc/{other.pid}/comm").read_text() == "sleep\n", 10, "it runs")
+        wait_until(lambda: pathlib.Path(f"/proc/{other.pid}/comm").read_text() == "sleep\n", "it runs")
         other.send_signal(signal.SIGABRT)
         if not dumps_core(other):
             pytest.skip("nothing dumps core here")

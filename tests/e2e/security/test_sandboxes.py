@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, TOP, wait_until
+from cluster import CALM, TOP, wait_until
 from systemd_hosts import systemd_hosts
 
 pytestmark = [pytest.mark.xdist_group("sandboxes"), pytest.mark.limit(300)]
@@ -34,7 +34,7 @@ def boot_host():
         host.write("/etc/vipd/checks.d/order", ORDER, mode=0o755)
         host.power_on()
         host.wait_booted()
-        wait_until(lambda: host.run("vipctl", "status", check=False).returncode == 0, PATIENCE_S, "the cluster has formed")
+        wait_until(lambda: host.run("vipctl", "status", check=False).returncode == 0, "the cluster has formed")
         yield host
 
 
@@ -47,7 +47,7 @@ def test_only_the_daemon_gives_orders_to_vipd_units(host):
     host.vipctl("vip", "add", "10.77.1.1/16", "--unit", "app", "--wait")
     host.vipctl("check", "add", "order", "--exec", "order", "--every", "20s", "--time", "15s", "--rise", "1")
     host.vipctl("vip", "add", "10.77.1.2/16", "--require", "order")
-    wait_until(lambda: "check=order" in host.read_journal("VIPD_MSG_ID=check-passes"), PATIENCE_S, "the check is refused")
+    wait_until(lambda: "check=order" in host.read_journal("VIPD_MSG_ID=check-passes"), "the check is refused")
     assert host.systemctl("show", "-P", "ActiveState", "app", "spare").split() == ["active", "inactive"]
     assert host.read_journal("--quiet", "VIPD_MSG_ID=units-lost") == ""
 
@@ -67,13 +67,13 @@ def test_bird_reads_its_included_files_and_no_secrets(host):
         config.write("bgp: {neighbors: [10.77.0.250], include: /etc/vipd/options.conf}\n")
     host.systemctl("restart", "vipd")
     host.vipctl("settings", "set", "bgp.as=65100")
-    wait_until(host.path("/var/lib/vipd/bgp/bird.conf").exists, PATIENCE_S, "vipd has written BIRD's file")
+    wait_until(host.path("/var/lib/vipd/bgp/bird.conf").exists, "vipd has written BIRD's file")
     host.systemctl("start", "vipd-bgp")
-    wait_until(lambda: "first.conf:1" in host.read_journal(), PATIENCE_S, "BIRD names the wrong line")
+    wait_until(lambda: "first.conf:1" in host.read_journal(), "BIRD names the wrong line")
     write_private_file(host, "/etc/vipd/options.d/first.conf", 'description "corrected";\n')
     show = ["birdc", "-s", "/var/lib/vipd/bgp/bird.ctl", "show", "protocols", "all"]
-    wait_until(lambda: "corrected" in host.run(*show, check=False).stdout, PATIENCE_S, "BIRD runs with the corrected file", every=0.3)
-    wait_until(lambda: "Started" in host.read_journal("-t", "bird"), PATIENCE_S, "BIRD's log reaches the journal")
+    wait_until(lambda: "corrected" in host.run(*show, check=False).stdout, "BIRD runs with the corrected file", every=0.3)
+    wait_until(lambda: "Started" in host.read_journal("-t", "bird"), "BIRD's log reaches the journal")
 
     secrets = ["/etc/vipd/cluster.key", "/etc/vipd/hooks.d/hcloud.conf", "/etc/vipd/netrc", "/etc/elsewhere/etcd.key"]
     for path in secrets:

@@ -18,7 +18,6 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "web"))
 import scenes  # noqa: E402
 
 CLIENT = "10.77.0.250"
-WAIT_S = 30
 URL, LOGIN, RELAY = "sesame-of-the-webhook", "sesame-of-the-login", "sesame-of-the-relay"
 READ_COMMANDS = """
 status | doctor | events | history | revisions | leader | settings | metrics | version | plan --fail a | maintenance status | key list
@@ -74,7 +73,7 @@ def assert_command_hides_secret(node, command, secret):
     try:
         process = subprocess.Popen([str(word) for word in command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         arguments = pathlib.Path(f"/proc/{process.pid}/cmdline")
-        wait_until(lambda: b"***" in arguments.read_bytes(), WAIT_S, "the arguments are covered")
+        wait_until(lambda: b"***" in arguments.read_bytes(), "the arguments are covered")
         assert secret not in read_all_command_lines()
     finally:
         node.cont()
@@ -112,7 +111,7 @@ def test_replies_and_logs_contain_no_secrets(cluster):
     node.vipctl("notify", "add", "both", "--webhook", f"http://{LOGIN}:{URL}@{CLIENT}:8080/")
     (cluster.folder / "hold").touch()
     told = subprocess.Popen([VIPCTL, "-s", str(node.control), "notify", "test", "chat"], stderr=subprocess.PIPE, text=True)
-    wait_until(lambda: "vipd-notify" in read_all_command_lines(), WAIT_S, "it is sent")
+    wait_until(lambda: "vipd-notify" in read_all_command_lines(), "it is sent")
     seen = {"the processes": read_all_command_lines()}
     (cluster.folder / "hold").unlink()
     seen["notify test"] = told.communicate(timeout=60)[1]
@@ -181,7 +180,7 @@ def test_doctor_finds_secrets_in_the_forms_that_settings_files_have():
             return next((name for name in forms if name in findings), None)
 
         while forms:
-            name = wait_until(find_reported_file, WAIT_S, f"doctor names one of {list(forms)}", every=0.2)
+            name = wait_until(find_reported_file, f"doctor names one of {list(forms)}", every=0.2)
             (folder / name).chmod(0o600)
             del forms[name]
-        wait_until(lambda: str(folder) not in node.vipctl_raw("doctor", "-o", "json").stdout, WAIT_S, "doctor names no file", every=0.2)
+        wait_until(lambda: str(folder) not in node.vipctl_raw("doctor", "-o", "json").stdout, "doctor names no file", every=0.2)

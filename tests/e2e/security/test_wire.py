@@ -56,11 +56,11 @@ def refusals(node, words, start=0):
 
 
 def formed(cluster):
-    cluster.start().wait_formed(timeout=60)
+    cluster.start().wait_formed()
     for name, address in VIPS.items():
         if cluster.vip(name) is None:
             cluster.any().vipctl("vip", "add", f"{address}/{64 if ':' in address else 16}", "--name", name, "--wait")
-    return cluster.wait_held(*VIPS, timeout=30)
+    return cluster.wait_held(*VIPS)
 
 
 def test_nothing_is_said_in_the_clear(cluster, tmp_path, say):
@@ -71,7 +71,7 @@ def test_nothing_is_said_in_the_clear(cluster, tmp_path, say):
         owner.vipctl("vip", "move", "willow-vip", "--to", other.name, "--wait")
         other.kill()
         other.start()
-        cluster.wait_formed(timeout=60).wait_held(*VIPS, timeout=30)
+        cluster.wait_formed().wait_held(*VIPS)
         cluster.any().vipctl("drain", other.name, "--wait")
         cluster.any().vipctl("undrain", other.name)
     seen = b"".join((tmp_path / node.name).read_bytes() for node in cluster)
@@ -100,12 +100,12 @@ def test_another_key_or_cluster_is_refused_and_both_say_so_once(cluster, what, w
     try:
         node.start()
         for other in others:  # it tries again and again, and so do they
-            wait_until(lambda o=other: counter(o, "connections_unproven") >= before[o.name][1] + 4, 30, "attempts")
+            wait_until(lambda o=other: counter(o, "connections_unproven") >= before[o.name][1] + 4, "attempts")
             told = refusals(other, node.ip4)[before[other.name][0]:]
             assert len(told) == 1, told
             assert words in told[0] or "rejects this node's key" in told[0]
         for other in others:
-            told = wait_until(lambda o=other: refusals(node, o.ip4, start), 30, f"it says what {other.name} made of it")
+            told = wait_until(lambda o=other: refusals(node, o.ip4, start), f"it says what {other.name} made of it")
             assert len(told) == 1 and (words in told[0] or "rejects this node's key" in told[0]), told
         assert node.vipctl_raw("vip", "list").returncode != 0 or node.rows("vip", "list") == []
     finally:
@@ -114,7 +114,7 @@ def test_another_key_or_cluster_is_refused_and_both_say_so_once(cluster, what, w
         node.config.write_text(config)
         assert node.data == data
         node.start()
-        cluster.wait_formed(timeout=60)
+        cluster.wait_formed()
 
 
 DRIBBLE = r"""
@@ -253,13 +253,13 @@ def test_what_was_recorded_is_worth_nothing_after_a_restart(cluster):
     try:
         assert recorder.stdout.readline() == "50\n"
         sender.restart("kill")
-        cluster.wait_formed(timeout=60).wait_held(*VIPS, timeout=60)
+        cluster.wait_formed().wait_held(*VIPS)
         before = target.vipctl("status")["counters"]
         rows = {row["name"]: (row["owner"], row["since_ms"]) for row in cluster.any().rows("vip", "list")}
         recorder.stdin.write("now\n")
         recorder.stdin.flush()
         assert recorder.stdout.readline() == "5000\n"
-        wait_until(lambda: counter(target, "datagrams_dropped") >= before["datagrams_dropped"] + 5000, 20, "all dropped")
+        wait_until(lambda: counter(target, "datagrams_dropped") >= before["datagrams_dropped"] + 5000, "all dropped")
     finally:
         recorder.kill()
     now = target.vipctl("status")["counters"]
@@ -280,7 +280,7 @@ def test_a_member_that_reads_nothing_holds_up_nobody(cluster, say):
     before = memory(leader)
     stuck.stop()
     try:
-        cluster.wait_held(*VIPS, timeout=60, but=[stuck.name])
+        cluster.wait_held(*VIPS, but=[stuck.name])
         begin = time.monotonic()
         for _ in range(12):
             change()
@@ -291,8 +291,8 @@ def test_a_member_that_reads_nothing_holds_up_nobody(cluster, say):
         assert cluster.leader(at=other) is leader
     finally:
         stuck.cont()
-    cluster.wait_formed(timeout=60)
-    wait_until(lambda: stuck.rows("vip", "list") == leader.rows("vip", "list"), 60, "the same table again")
+    cluster.wait_formed()
+    wait_until(lambda: stuck.rows("vip", "list") == leader.rows("vip", "list"), "the same table again")
 
 
 def test_leases_outlive_connections(cluster):
@@ -305,14 +305,14 @@ def test_leases_outlive_connections(cluster):
     lost = counter(node, "connections_lost")
     try:
         run("ip", "netns", "exec", node.netns, "nft", "-f", "-", input=cut)
-        wait_until(lambda: counter(node, "connections_lost") >= lost + 2, 20, "both connections are lost")
+        wait_until(lambda: counter(node, "connections_lost") >= lost + 2, "both connections are lost")
         end, leases = time.monotonic() + 5, []
         while time.monotonic() < end:
             leases.append(next(row["lease_ms"] for row in node.rows("node", "list") if row["name"] == node.name))
     finally:
         run("ip", "netns", "exec", node.netns, "nft", "-f", "-", input=reset)
     assert min(leases) > 0
-    cluster.wait_formed(timeout=60)
+    cluster.wait_formed()
     assert rows == {row["name"]: (row["owner"], row["since_ms"]) for row in cluster.any().rows("vip", "list")}
 
 
@@ -323,11 +323,11 @@ def test_restarts_with_loss(cluster):
         cluster.lose(10)
         for node in cluster:
             node.restart("kill")
-            cluster.wait_formed(timeout=90)
+            cluster.wait_formed()
         for node in cluster:
             node.kill()
-        cluster.start().wait_formed(timeout=90)
-        cluster.wait_held(*VIPS, timeout=60)
+        cluster.start().wait_formed()
+        cluster.wait_held(*VIPS)
     finally:
         cluster.heal()
 
@@ -360,4 +360,4 @@ def test_a_path_that_loses_large_packets():
             rows = cluster.any().rows("vip", "list")
             return rows and all(row["state"] == "held" and row["owner"] != owner.name for row in rows)
 
-        wait_until(all_elsewhere, 20, "all are held by others")
+        wait_until(all_elsewhere, "all are held by others")

@@ -17,7 +17,7 @@ def wait_all_connections_work(client, whole):
     """Waits until all connections work. A broken connection never recovers, but a stalled one does after its next retransmission."""
     looks = []
     try:
-        wait_until(lambda: looks.append(read_next_client_round(client)) or looks[-1] == whole, 60, f"all of them: {whole}")
+        wait_until(lambda: looks.append(read_next_client_round(client)) or looks[-1] == whole, f"all of them: {whole}")
     except Timeout as late:
         raise Timeout(f"{late}; the first look had {looks[0]}, the last {looks[-1]}") from None
 
@@ -44,7 +44,7 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", pool, "--wait")
         # Local processes of every node, including the owner, can use the service.
         for node in cluster:
-            wait_until(lambda node=node: "hello" in run_script(node.netns, SINGLE_REQUEST), 10, f"{node.name} is a client")
+            wait_until(lambda node=node: "hello" in run_script(node.netns, SINGLE_REQUEST), f"{node.name} is a client")
 
         # Backends on the nodes see the client's real address, wherever the VIP is.
         nodes = [node.ip4 for node in cluster]
@@ -57,7 +57,7 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         def collect_server_client_pairs():
             return {tuple(line.split()) for line in run_script(cluster.client, SEQUENTIAL_CLIENT, "10.77.1.1", "81", "20").splitlines()}
 
-        wait_until(lambda: collect_server_client_pairs() == {(node, own) for node in nodes}, 10, "each node serves, and sees the client")
+        wait_until(lambda: collect_server_client_pairs() == {(node, own) for node in nodes}, "each node serves, and sees the client")
 
         client = stack.enter_context(start_script(cluster.client, CLIENT, "10.77.1.1", 80, CONNECTIONS))
         wait_all_connections_work(client, whole)
@@ -71,7 +71,7 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         # those depend on the recorded flows. A removed backend keeps its connections.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080")
         a.vipctl("service", "set", "shop", "--to", ",".join(f"{server}:8080" for server in SERVERS[1:]))
-        wait_until(lambda: "leaving" in a.vipctl("service", "show", "shop"), 10, "its connections are shown")
+        wait_until(lambda: "leaving" in a.vipctl("service", "show", "shop"), "its connections are shown")
         wait_all_connections_work(client, whole)
         # The VIP moves to a node that has just restarted, which must receive all flows first.
         owner = cluster.owner("web")
@@ -106,7 +106,7 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         def service_answers(netns=cluster.watcher):
             return len(run_script(netns, SEQUENTIAL_CLIENT, "10.77.1.1", "80", "8").splitlines()) == 8
 
-        wait_until(service_answers, 10, "it is served")
+        wait_until(service_answers, "it is served")
         owner.exec("sysctl", "-qw", "net.ipv4.ip_forward=0")
         owner.exec("nft", "add table ip docker; add chain ip docker FORWARD { type filter hook forward priority 0; policy drop; }")
         assert service_answers()
@@ -118,7 +118,7 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         for priority in ("100", "1"):
             everything = ["bpf", "bytecode", "1,6 0 0 4294967295", "flowid", "1:1"]
             owner.exec("tc", "filter", "add", "dev", "eth0", "ingress", "prio", priority, *everything)
-            wait_until(service_answers, 10, f"it is served beside another program with priority {priority}")
+            wait_until(service_answers, f"it is served beside another program with priority {priority}")
 
         # Add a container on the owner that uses the owner as its gateway.
         container = f"{cluster.prefix}-box"
@@ -128,11 +128,11 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         ip_batch(["addr add 172.17.0.1/16 dev docker0", "link set docker0 up"], owner.netns)
         ip_batch(["link set eth0 up", "addr add 172.17.0.2/16 dev eth0", "route add default via 172.17.0.1"], container)
         for netns in (container, owner.netns, cluster.client):
-            wait_until(lambda netns=netns: service_answers(netns), 10, f"{netns} is a client")
+            wait_until(lambda netns=netns: service_answers(netns), f"{netns} is a client")
 
         # Closed connections must drop out of the backend's connection count, or a drain would wait for them
         # forever.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080", "--wait")
         attached.detach_all(owner)
-        wait_until(service_answers, 10, "they are back")
+        wait_until(service_answers, "they are back")
         assert cluster.owner("web") is owner

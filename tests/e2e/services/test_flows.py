@@ -47,7 +47,7 @@ def test_closed_connections_to_backends_on_nodes_do_not_block_a_drain(say):
         def get_backend_states():
             return {backend["state"] for backend in a.vipctl("service", "show", "app")["backends"]}
 
-        wait_until(lambda: get_backend_states() == {"up"}, 10, "all are up")
+        wait_until(lambda: get_backend_states() == {"up"}, "all are up")
         assert run_script(cluster.client, LATE_WRITING_CLIENT, "10.77.1.1", "80", "30").splitlines() == ["ended"] * 30
         owner = cluster.owner("web")
         # The replies of the backends on these nodes do not pass through the owner.

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, Cluster, wait_until
 
 BACKENDS = "10.77.0.201,10.77.0.202"  # No host has these addresses.
 
@@ -43,7 +43,7 @@ def test_backend_for_all_ports_is_named_without_a_port(node):
         node.vipctl("service", "del", row["name"])
     node.vipctl("service", "add", "rest", "--vip", "web", "--port", "all", "--to", backend, "--fall", "1")
     wait_until(lambda: any(row["kind"] == "backend-fails" for row in node.vipctl("history", "--service", "rest")),
-               PATIENCE_S, "the backend has failed", every=0.3)
+               "the backend has failed", every=0.3)
     for command in ("history --service rest", "status -o json", "metrics", "explain service rest --client 10.77.0.9:1234"):
         output = node.vipctl_raw(*command.split()).stdout
         assert backend in output and f"{backend}:0" not in output, output

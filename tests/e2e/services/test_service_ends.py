@@ -86,10 +86,10 @@ def test_idle_clients_are_reset_when_their_backend_dies(say):
         def count_connections():
             return sum(row["connections"] for mode in ("nat", "direct") for row in a.vipctl("service", "show", mode)["backends"])
 
-        wait_until(lambda: count_connections() == 0, 10, "none is counted")
+        wait_until(lambda: count_connections() == 0, "none is counted")
         a.vipctl("vip", "move", "web", "--to", other.name, "--wait")
         stack.enter_context(start_subscribers(cluster.client, 81))
-        wait_until(lambda: count_connections() == SUBSCRIBERS, 10, "the next owner counts these alone")
+        wait_until(lambda: count_connections() == SUBSCRIBERS, "the next owner counts these alone")
 
 
 # This server sends its own address on each connection, and nothing more.
@@ -133,7 +133,7 @@ def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translate
         # The test waits for the flows to be copied to other nodes, because the rest would be lost with the
         # owner.
         known = f"vipd_service_flows_known {30 * len(clients)}\n"
-        wait_until(lambda: known in scene.b.vipctl_raw("metrics").stdout, 10, "the next owner knows all connections")
+        wait_until(lambda: known in scene.b.vipctl_raw("metrics").stdout, "the next owner knows all connections")
         scene.a.link("down")
         scene.a.kill()
         scene.cluster.wait_held("web", but=("a",))
@@ -145,7 +145,7 @@ def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translate
                     told[name] += os.read(client.stdout.fileno(), 4096).count(b"\n")
             return told
 
-        wait_until(lambda: count_resets() == lost, 30, f"all of {lost} are reset, and not {told}")
+        wait_until(lambda: count_resets() == lost, f"all of {lost} are reset, and not {told}")
 
 
 def start_chat_service(cluster):
@@ -169,10 +169,10 @@ def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
         for command in commands:
             a.vipctl(*command.split())
         for name, process in waiting.items():
-            wait_until(lambda process=process: process.poll() == 0, 10, f"{name}: all are told")
+            wait_until(lambda process=process: process.poll() == 0, f"{name}: all are told")
             assert len(process.stdout.readlines()) == SUBSCRIBERS, f"{name}: by a reset"
         servers = ["ip", "netns", "exec", f"{cluster.prefix}-201", "ss", "-Htn", "state", "established", "sport = :81"]
-        wait_until(lambda: not subprocess.run(servers, capture_output=True, check=True).stdout, 10, "the server is told")
+        wait_until(lambda: not subprocess.run(servers, capture_output=True, check=True).stdout, "the server is told")
 
 
 @pytest.mark.alone
@@ -191,7 +191,7 @@ def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
                 busy.callback(hog.kill)
                 hog.stdout.readline()
             a.vipctl("apply", "-f", str(tmp_path / "nothing"), "--force")
-        wait_until(lambda: waiting.poll() == 0, 10, "all are told")
+        wait_until(lambda: waiting.poll() == 0, "all are told")
 
 
 def test_unreachable_client_is_reset_once_it_is_reachable_again(say):
@@ -205,7 +205,7 @@ def test_unreachable_client_is_reset_once_it_is_reachable_again(say):
         assert cluster.owner("web") is None
         assert waiting.poll() is None, "nobody could tell them yet"
         kernel.inside(cluster.watcher, lambda: subprocess.run(["nft", "delete", "table", "inet", "own"], check=True))
-        wait_until(lambda: waiting.poll() == 0, 10, "all are told")
+        wait_until(lambda: waiting.poll() == 0, "all are told")
 
 
 class Database:
@@ -256,7 +256,7 @@ def test_backend_is_reset_together_with_its_client(say):
 
         for address in (FIRST, SECOND):
             query = build_psql_command("-c", "select 1", address=address)
-            wait_until(lambda: subprocess.run(query, capture_output=True).returncode == 0, 20, f"{address} serves")
+            wait_until(lambda: subprocess.run(query, capture_output=True).returncode == 0, f"{address} serves")
             subprocess.run(build_psql_command("-c", "create table t as select 1 as n", address=address), check=True)
         client = spawn(build_psql_command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         stack.callback(client.kill)
@@ -315,11 +315,11 @@ def test_dead_udp_backends_stay_down_despite_icmp_rate_limits(say):
         def get_backend_states():
             return {name: a.vipctl("service", "show", name)["backends"][0]["state"] for name in ports}
 
-        wait_until(lambda: set(get_backend_states().values()) == {"up"}, 20, "all are up")
+        wait_until(lambda: set(get_backend_states().values()) == {"up"}, "all are up")
         for server in servers[0]:
             server.kill()
             server.wait()
-        wait_until(lambda: set(get_backend_states().values()) == {"down"}, 20, "each of them is found")
+        wait_until(lambda: set(get_backend_states().values()) == {"down"}, "each of them is found")
         client = stack.enter_context(start_script(cluster.client, DNS_CLIENT))
         rows = []
         # Because of the rate limit, many checks get no ICMP error. Half a minute very likely includes ten

@@ -10,7 +10,6 @@ from reported import list_findings
 from service_probes import read_metric, serve_folder
 
 NUMBERS = (201, 202, 203)
-WAIT_S = 30
 CURL_REFUSED = 7
 CHANGES = ("service-add", "service-set", "service-drain", "service-undrain")
 TWO = ["--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080"]
@@ -61,7 +60,7 @@ def request_name(netns, host="10.77.1.1"):
 
 
 def wait_for_answer(netns, answer, host="10.77.1.1"):
-    wait_until(lambda: request_name(netns, host) == answer, WAIT_S, f"a client gets {answer}", every=0.1)
+    wait_until(lambda: request_name(netns, host) == answer, f"a client gets {answer}", every=0.1)
 
 
 def wait_for_events(node, service, *wanted):
@@ -71,7 +70,7 @@ def wait_for_events(node, service, *wanted):
         rows = [row for row in node.vipctl("history", "--service", service) if row["kind"] not in CHANGES]
         return [f"{row['kind']} {row.get('backend', '').removeprefix('10.77.0.').removesuffix(':8080')}".strip() for row in rows]
 
-    wait_until(lambda: len(list_events()) >= len(wanted), WAIT_S, f"the events {wanted}", every=0.1)
+    wait_until(lambda: len(list_events()) >= len(wanted), f"the events {wanted}", every=0.1)
     assert list_events() == list(wanted)
 
 
@@ -87,7 +86,7 @@ def test_clients_are_refused_while_no_backend_passes(cluster, vip, host, backend
     set_ready(cluster)
     wait_for_answer(cluster.watcher, CURL_REFUSED, host)
     assert [request_name(netns, host) for netns in (cluster.watcher, node.netns) * 3] == [CURL_REFUSED] * 6
-    (problem,) = wait_until(lambda: list_findings(node, "backends-failing", "doctor"), WAIT_S, "doctor reports it")
+    (problem,) = wait_until(lambda: list_findings(node, "backends-failing", "doctor"), "doctor reports it")
     assert "db" in problem["text"] and "refused" in problem["text"]
     set_ready(cluster, 202)
     wait_for_answer(cluster.watcher, "202", host)
@@ -142,7 +141,7 @@ def test_failures_of_backends_are_events_and_notifications(cluster):
                 alerts = [alert for row in received("http", path) for alert in json.loads(row["body"])]
                 return any(alert["status"] == status and labels.items() <= alert["labels"].items() for alert in alerts)
 
-            wait_until(has_alert, WAIT_S, f"{path}: {status} {labels}", every=0.1)
+            wait_until(has_alert, f"{path}: {status} {labels}", every=0.1)
 
         node.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops/api/v2/alerts")
         node.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager/api/v2/alerts", "--severity", "critical", "--vip", "web")
@@ -174,7 +173,7 @@ def test_failure_of_drained_backend_is_no_event(cluster):
     node.vipctl("service", "add", "drained", *TWO, "--backup", "10.77.0.203:8080", *QUICK, "--wait")
     node.vipctl("service", "drain", "drained", "10.77.0.201")
     set_ready(cluster, 202, 203)
-    wait_until(lambda: "404" in node.vipctl("service", "show", "drained")["backends"][0]["why"], WAIT_S, "the drained backend fails")
+    wait_until(lambda: "404" in node.vipctl("service", "show", "drained")["backends"][0]["why"], "the drained backend fails")
     set_ready(cluster, 202)
     wait_for_events(node, "drained", "backend-fails 203")
 
@@ -188,7 +187,7 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
     set_ready(cluster, 201)
     node.vipctl("service", "add", "writers", *TWO, "--role", "--all-failed", "refuse", *QUICK)
     wait_until(lambda: [row["state"] for row in node.vipctl("service", "show", "writers")["backends"]] == ["up", "standby"],
-               WAIT_S, "one backend is up, and one a standby")  # fmt: skip
+               "one backend is up, and one a standby")  # fmt: skip
     assert list_problems() == [] and node.vipctl("status")["services"]["down"] == []
     assert read_metric(node, 'vipd_backend_up{service="writers",backend="10.77.0.202:8080"}') == 1
     assert "role: true" in node.vipctl_raw("export").stdout
@@ -219,7 +218,7 @@ def test_a_restarted_daemon_keeps_clients_away_from_a_failed_backend(cluster):
     set_ready(cluster, 203)
     node.vipctl("service", "add", "kept", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080",
                 "--backup", "10.77.0.203:8080", *QUICK)
-    wait_until(lambda: any("backend" in row for row in node.vipctl("history", "--service", "kept")), WAIT_S, "a failure", every=0.1)
+    wait_until(lambda: any("backend" in row for row in node.vipctl("history", "--service", "kept")), "a failure", every=0.1)
     node.vipctl("service", "set", "kept", "--every", "10s", "--fall", "20")  # A new verdict takes longer than this test waits.
     node.restart()
     wait_for_answer(cluster.watcher, "203")
@@ -240,7 +239,7 @@ def test_backends_have_not_failed_because_a_nodes_own_link_was_down():
         wait_for_answer(site.client, "served")
 
         b.link("down")
-        wait_until(lambda: " backend-fails:" in b.log_text(), WAIT_S, "b does not reach the backend")
+        wait_until(lambda: " backend-fails:" in b.log_text(), "b does not reach the backend")
         b.link("up")
-        wait_until(lambda: a.vipctl_raw("vip", "move", "web", "--to", "b", "--wait").returncode == 0, WAIT_S, "b takes the VIP")
+        wait_until(lambda: a.vipctl_raw("vip", "move", "web", "--to", "b", "--wait").returncode == 0, "b takes the VIP")
         wait_for_answer(site.client, "served")

@@ -78,7 +78,7 @@ def wait_backends_up(cluster):
         backends = [backend for row in cluster["a"].rows("service", "list") for backend in row["backends"]]
         return all(backend["state"] == "up" and "elsewhere" not in backend for backend in backends)
 
-    wait_until(are_up, PATIENCE_S, "all backends pass", every=0.2)
+    wait_until(are_up, "all backends pass", every=0.2)
 
 
 def open_http(netns, address):
@@ -116,12 +116,12 @@ def test_nginx_and_vsftpd_keep_their_clients_through_a_power_loss():
         ftp.voidcmd("TYPE I")
         download = stack.enter_context(start_download(cluster, ftp))
         assert download.read(1000) == FILE[:1000]
-        wait_until(lambda: all(count_known_flows(node) >= len(paths) + 2 for node in cluster), PATIENCE_S, "all have the flows", every=0.2)
+        wait_until(lambda: all(count_known_flows(node) >= len(paths) + 2 for node in cluster), "all have the flows", every=0.2)
 
         owner = cluster.wait_held("web")[0]
         ip_batch([f"link set {side}-{owner.name} nomaster" for side in "pi"], cluster.bridge)
         owner.kill()
-        cluster.wait_held("web", "web6", "gateway", "gateway6", timeout=PATIENCE_S, but=[owner.name])
+        cluster.wait_held("web", "web6", "gateway", "gateway6", but=[owner.name])
 
         assert list(map(ask_for_own_address, browsers)) == list(browsers.values())
         assert download.read() == FILE[1000:]
@@ -141,11 +141,11 @@ def test_status_names_the_missing_route_even_for_one_way_traffic(single):
     for server in servers:
         server.ip("route del default")
     with kernel.inside(cluster.client, lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
-        problems = wait_until(lambda: sender.sendto(b"line", (VIP, 15000)) and find_problems(), PATIENCE_S, "the problem", every=0.2)
+        problems = wait_until(lambda: sender.sendto(b"line", (VIP, 15000)) and find_problems(), "the problem", every=0.2)
     assert f"ip route replace default via {GATEWAY}" in json.dumps(problems)
     for server in servers:
         server.ip(f"route replace default via {GATEWAY}")
-    wait_until(lambda: not find_problems(), PATIENCE_S, "the problem ends", every=0.2)
+    wait_until(lambda: not find_problems(), "the problem ends", every=0.2)
 
 
 def test_ranges_must_not_overlap_and_all_gets_the_rest(single):

@@ -61,7 +61,7 @@ def test_one_client_cannot_exhaust_the_nat_ports_of_a_service(say):
             lines = owner.vipctl_raw("metrics").stdout.splitlines()
             return next(int(line.split()[1]) for line in lines if line.startswith("vipd_service_flows_known"))
 
-        wait_until(lambda: count_known_flows() > 64000, 10, "the owner has seen all of that")
+        wait_until(lambda: count_known_flows() > 64000, "the owner has seen all of that")
         answered = int(run_script(cluster.client, QUERY_CLIENT, SERVERS[0], str(N_QUERIES)))
         say(f"{answered} of {N_QUERIES} questions were answered")
         assert answered == N_QUERIES

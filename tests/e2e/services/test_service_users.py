@@ -103,7 +103,7 @@ def test_dry_run_predicts_which_connections_a_change_ends(running_cluster, node)
     """Removing a port or a VIP from a service ends its connections, exactly as the dry run predicts."""
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80,81", "--to", "10.77.0.201:80,10.77.0.202:80", "--wait")
     with contextlib.closing(connect_to_service(running_cluster)[0]) as one:
-        wait_until(lambda: count_open_connections(node) == 1, 10, "it is counted")
+        wait_until(lambda: count_open_connections(node) == 1, "it is counted")
         planned = {}
         for args in (["--vip", "other"], ["--vip", "web,other"], ["--port", "8080"], ["--port", "80"], ["--port", "80-82"]):
             planned[args[1]] = node.vipctl("service", "set", "shop", *args, "--dry-run")["services"][0]["ended"]
@@ -172,7 +172,7 @@ def test_a_backend_that_was_replaced_is_checked_before_it_is_used(running_cluste
         old = start_web_server(stack, running_cluster, 201)
         start_web_server(stack, running_cluster, 202)
         node.vipctl("service", "add", "shop", "--vip", "web", "--port", "81", "--to", "10.77.0.201,10.77.0.202", "--fall", "100", "--wait")
-        wait_until(lambda: get_backend_states(node) == ["up", "up"], 10, "both are up")
+        wait_until(lambda: get_backend_states(node) == ["up", "up"], "both are up")
         node.vipctl("service", "drain", "shop", "10.77.0.201", "--wait")
         old.kill()
         old.wait()
@@ -211,7 +211,7 @@ def test_service_change_warns_of_failing_backends_at_once(node):
         assert done.returncode == DONE, done
         return "program nosuch: " in done.stderr
 
-    wait_until(missing_program_is_reported, 10, "it says that there is no such program")
+    wait_until(missing_program_is_reported, "it says that there is no such program")
 
 
 def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
@@ -275,7 +275,7 @@ def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_clus
     """Health checks come from the node's own address. Client packets come from the VIP, which the backend's firewall drops."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 ip daddr 10.77.0.201 drop\n }\n}\n"
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
-    wait_until(lambda: get_backend_states(node) == ["up", "up"], 10, "both are up")
+    wait_until(lambda: get_backend_states(node) == ["up", "up"], "both are up")
 
     def get_first_backend():
         return node.vipctl("service", "show", "shop")["backends"][0]
@@ -286,12 +286,12 @@ def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_clus
         with contextlib.ExitStack() as stack:
             for port in itertools.islice(ports, 3):
                 stack.enter_context(kernel.inside(running_cluster.watcher, lambda port=port: start_connecting(port)))
-            wait_until(lambda: get_first_backend().get("unanswered") == 3, 20, "they are counted")
+            wait_until(lambda: get_first_backend().get("unanswered") == 3, "they are counted")
             assert get_first_backend()["cause"] == "unanswered" and "10.77.1.1" in get_first_backend()["why"]
             assert "10.77.0.201" in list_findings(node, "backend-unresponsive")[0]["text"]
             assert node.vipctl("explain", "service", "shop")["backends"][0]["cause"] == "unanswered"
             repeated = count_syn_retransmits(running_cluster.watcher)
-            wait_until(lambda: count_syn_retransmits(running_cluster.watcher) >= repeated + 3, 30, "the clients send their SYNs again")
+            wait_until(lambda: count_syn_retransmits(running_cluster.watcher) >= repeated + 3, "the clients send their SYNs again")
             # For two seconds after its SYN, a new connection does not yet count as unanswered. A
             # retransmitted SYN must not restart that period, so the count must not drop.
             until = time.monotonic() + 2
@@ -324,7 +324,7 @@ def test_status_says_which_backends_are_down(node):
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202:82,10.77.0.203", "--fall", "1")
     node.vipctl("service", "drain", "shop", "10.77.0.203")
     wanted = {"total": 1, "backends": 3, "up": 1, "draining": 1, "down": ["shop 10.77.0.202:82"]}
-    wait_until(lambda: node.vipctl("status")["services"] == wanted, 10, "one is down")
+    wait_until(lambda: node.vipctl("status")["services"] == wanted, "one is down")
     assert "1 service: 1 of 3 backends up, 1 draining; down: shop 10.77.0.202:82\n" in node.vipctl_raw("status").stdout
     up, down, drained = node.vipctl("service", "show", "shop")["backends"]
     assert up["since_ms"] > 0 and down["since_ms"] > 0 and "since_ms" not in drained

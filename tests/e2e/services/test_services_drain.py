@@ -91,13 +91,13 @@ def test_backend_drain_ends_when_its_last_live_client_closes(say):
             present[mode], staying[mode] = stack.enter_context(start_clients(cluster.client, 20, "stay", port))
             _, gone = stack.enter_context(start_clients(cluster.watcher, 20, "stay", port))
             seen = staying[mode] + gone + (reset if mode == "direct" else 0)
-            wait_until(lambda m=mode, n=seen: count_connections(m) == n, 10, f"{mode}: all are counted")
+            wait_until(lambda m=mode, n=seen: count_connections(m) == n, f"{mode}: all are counted")
         ip("-n", cluster.watcher, "link", "set", "eth0", "down")
         begun = time.monotonic()
         for mode in ports:
             a.vipctl("service", "drain", mode, pools[mode][0])
         for mode in ports:
-            wait_until(lambda m=mode: count_connections(m) == staying[m], 60, f"{mode}: those that are open remain")
+            wait_until(lambda m=mode: count_connections(m) == staying[m], f"{mode}: those that are open remain")
             say(f"{mode}: reset and gone connections are closed {time.monotonic() - begun:.0f} s after the drain began")
             waiting = spawn([VIPCTL, "-s", a.control, "service", "drain", mode, pools[mode][0], "--wait", "--timeout", "60s"],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)  # fmt: skip

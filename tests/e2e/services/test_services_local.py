@@ -41,10 +41,10 @@ def test_local_clients_keep_connections_when_the_vip_moves(say, family, translat
             scene.b.vipctl("service", "del", mode)
         scene.b.stop()  # After this pause all the daemon's timers expire together, and stay aligned.
         until = time.monotonic() + 1.1
-        wait_until(lambda: time.monotonic() > until, 10, "the time is over")
+        wait_until(lambda: time.monotonic() > until, "the time is over")
         scene.b.cont()
-        wait_until(lambda: not attached.list_kinds(scene.b, "lo"), 10, "no program is left on lo")
-        wait_until(lambda: "clsact" not in scene.b.exec("tc", "qdisc", "show", "dev", "lo").stdout, 10, "no qdisc is left on lo")
+        wait_until(lambda: not attached.list_kinds(scene.b, "lo"), "no program is left on lo")
+        wait_until(lambda: "clsact" not in scene.b.exec("tc", "qdisc", "show", "dev", "lo").stdout, "no qdisc is left on lo")
 
 
 # This client sends fragmented datagrams back to back, and prints how many are answered.

@@ -76,7 +76,7 @@ def test_a_planned_move_loses_no_packet(say):
         a.vipctl("service", "add", "nodes", "--vip", "web", "--port", "53/udp", "--to", nodes, "--wait")
         a.vipctl("service", "add", "nat", "--vip", "web", "--port", "54/udp", "--to", "10.77.0.250:9000", "--wait")
         states = lambda: {backend["state"] for row in a.rows("service", "list") for backend in row["backends"]}  # noqa: E731
-        wait_until(lambda: states() == {"up"}, 20, "all are up")
+        wait_until(lambda: states() == {"up"}, "all are up")
         command = ["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", COUNTING_CLIENT, "10.77.1.1", "53", "54"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout.readline() == "ready\n"

@@ -46,7 +46,7 @@ def test_closed_connections_do_not_count_when_their_backend_becomes_the_owner(si
     def read_states():
         return {row["state"] for row in a.vipctl("service", "show", "web")["backends"]}
 
-    wait_until(lambda: read_states() == {"up", "down"}, PATIENCE_S, "only the backend on c is used", every=0.2)
+    wait_until(lambda: read_states() == {"up", "down"}, "only the backend on c is used", every=0.2)
     for _ in range(10):
         assert fetch_page(cluster).endswith(b"hello")
     a.vipctl("vip", "move", "web", "--to", "c", "--wait")

@@ -3,7 +3,7 @@
 import json
 import shutil
 
-from cluster import BIN, DONE, PATIENCE_S, ip, ip_batch, run, wait_until
+from cluster import BIN, DONE, ip, ip_batch, run, wait_until
 from pairs import GATEWAY
 from sites.plan import DNAT_PORT, WITNESS
 from systemd_hosts import SystemdHost
@@ -99,7 +99,7 @@ class Host(SystemdHost):
             assert self.process.poll() is None, f"{self.name} did not boot: {self.node.log_text()}"
             return self.run("systemctl", "is-system-running", "--wait", check=False).stdout.strip() in ("running", "degraded")
 
-        wait_until(has_booted, PATIENCE_S, f"{self.name} has booted", every=0.2)
+        wait_until(has_booted, f"{self.name} has booted", every=0.2)
         self.run("journalctl", "--flush")  # From here on, the journal survives a power loss.
 
     def set_cable(self, state):

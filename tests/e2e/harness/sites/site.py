@@ -59,7 +59,7 @@ class Site:
             self._add_vip(first, vip)
             self.clients[vip] = Client(self.network.client, vip, self.clock)
             self.stack.callback(self.clients[vip].close)
-        wait_until(self._is_ready, PATIENCE_S, "the new site is healthy, and serves each VIP at its home", every=0.3)
+        wait_until(self._is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
         first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
         first.vipctl("notify", "test", "pager")
         assert self.read_notifications(), "the test message has not arrived"
@@ -73,7 +73,7 @@ class Site:
     def _start_inbox(self):
         command = ["ip", "netns", "exec", self.network.client, sys.executable, inbox.__file__, GATEWAY, WEBHOOK_PORT, SMTP_PORT]
         self._start_program(command, self.inbox)
-        wait_until(self.inbox.read_text, PATIENCE_S, "the inbox listens")
+        wait_until(self.inbox.read_text, "the inbox listens")
 
     def _install_arbiter(self):
         arbiter = self.plan.arbiter
