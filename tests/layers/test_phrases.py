@@ -9,10 +9,16 @@ import re
 TOP = pathlib.Path(__file__).resolve().parents[2]
 
 
+def list_asserted_expressions(path):
+    for node in ast.walk(ast.parse(path.read_text())):
+        match node:
+            case ast.Assert(test=expression) | ast.Call(func=ast.Name(id="stays" | "eventually"), args=[expression, *_]):
+                yield expression
+
+
 def list_absent_phrases(path):
-    """Yields the line and the text of each `assert "several words" not in ...`."""
-    assertions = (node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.Assert))
-    for node in (node for assertion in assertions for node in ast.walk(assertion.test)):
+    """Yields the line and the text of each assertion of the form `"several words" not in ...`."""
+    for node in (node for expression in list_asserted_expressions(path) for node in ast.walk(expression)):
         match node:
             case ast.Compare(left=ast.Constant(value=str(text)), ops=[ast.NotIn()]) if re.search("[a-z] [a-z]", text, re.IGNORECASE):
                 yield node.lineno, text

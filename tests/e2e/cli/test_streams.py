@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from cluster import CALM, DONE, FAILED, NOT_FOUND, PATIENCE_S, TIMED_OUT, VIPCTL, Cluster, wait_until
+from waits import stays
 
 CLOSED = ("sh", "-c", 'exec "$0" "$@" <&- >&- 2>&-')
 
@@ -43,4 +44,4 @@ def test_daemon_with_closed_streams_releases_its_vips_on_exit(node):
     node.vipctl("vip", "add", "10.77.1.2/16", "--wait")
     wait_until(lambda: node.has("10.77.1.2"), "held")
     assert node.terminate() == 0
-    assert not node.has("10.77.1.2")
+    stays(lambda: not node.has("10.77.1.2"))

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from cluster import PATIENCE_S, Cluster, wait_until
+from waits import stays
 
 DISK_KIB = 24 * 1024
 ELECTION_S = 60
@@ -56,4 +57,4 @@ def test_nodes_keep_their_vips_after_a_clean_shutdown_of_all():
         cluster.wait_held(*vips)
         wait_until(lambda: all(row["status"] == "up" for row in cluster.any().rows("node", "list")), "nobody leaves")
         for node in cluster:
-            assert "reason=drain" not in node.log_text().rpartition("--- start")[2]
+            stays(lambda: "reason=drain" not in node.log_text().rpartition("--- start")[2])

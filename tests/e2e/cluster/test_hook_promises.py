@@ -7,6 +7,7 @@ import pytest
 
 from cluster import CALM, wait_until
 from hook_scripts import events, notes, script, wait_events, with_hooks
+from waits import stays
 
 TAKE_AND_RELEASE = "after-take=note,after-release=note"
 LEASE_S = 3  # of CALM
@@ -98,10 +99,10 @@ def test_before_release_may_take_longer_than_a_lease(cluster):
         cluster["b"].vipctl("vip", "move", "slow", "--to", "b")
         until = time.monotonic() + 2 * LEASE_S
         while time.monotonic() < until:
-            assert cluster["a"].has(address)
+            stays(lambda: cluster["a"].has(address))
             time.sleep(0.1)
         wait_until(lambda: witness.answering(address) == ["a"], "a still answers")
-        assert not cluster["b"].has(address)
+        stays(lambda: not cluster["b"].has(address))
         go_on.touch()
         assert cluster.wait_served(witness, address, but=["a"]).name == "b"
         witness.assert_single()

@@ -10,6 +10,7 @@ import pytest
 
 from backend_host import Host
 from cluster import BIN, CALM, HARNESS, USAGE, Cluster, run, wait_until
+from waits import stays
 from witness import spawn
 
 SERVER = HARNESS / "backends.py"
@@ -167,7 +168,7 @@ def test_faulty_https_process_is_replaced(cluster, fault):
         os.kill(process, fault)
         node.vipctl("check", "set", "api", "--http", "https://{address}:8443/missing", *QUICK)
         wait_for_last_run(node, "api", "status 404")
-        assert "not run" not in node.log_text(), "the fault has counted as a failure of the server"
+        stays(lambda: "not run" not in node.log_text(), what="the fault does not count as a failure of the server")
     finally:
         node.vipctl("check", "del", "api")
 

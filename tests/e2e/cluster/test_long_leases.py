@@ -1,6 +1,7 @@
 """Tests long leases: while no further voter may fail, an owner keeps its VIPs when the majority is lost."""
 
 from cluster import CALM, FAILED, UNSAFE, Cluster, wait_until
+from waits import stays
 
 
 def get_status_text(node):
@@ -41,7 +42,7 @@ def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
             power_on(b)
             cluster.wait_formed()
             witness.assert_single()
-        assert "lease-lost" not in a.log_text()
+        stays(lambda: "lease-lost" not in a.log_text())
 
 
 def test_a_long_lease_ends():
@@ -72,7 +73,7 @@ def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
             power_on(c)
             wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, "b names the way out", every=0.1)
             wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), "a has no quorum", every=0.1)
-            assert not b.has(vip) and not c.has(vip) and a.has(vip)
+            stays(lambda: not b.has(vip) and not c.has(vip) and a.has(vip))
             (problem,) = [row for row in b.vipctl("doctor", code=FAILED)["rows"] if row["cause"] == "long-lease-wait"]
             assert not problem["ok"] and problem["vip"] == cluster.vip(vip, at=b)["name"]
             assert problem["command"].startswith("vipctl takeover a") and "vipctl takeover a" in get_status_text(c)

@@ -6,6 +6,7 @@ import pytest
 
 import kernel
 from cluster import CALM, CONFLICT, NOT_FOUND, UNSAFE, Cluster, wait_until
+from waits import eventually
 
 
 @pytest.fixture(scope="module")
@@ -238,7 +239,7 @@ def test_renamed_node_refuses_to_restart_under_its_old_name(cluster):
     c.terminate()
     c.start()  # The node's configuration file still has its old name, c.
     wait_until(lambda: not c.running, "it ends")
-    assert c.process.returncode == 2 and "db2" in c.log_text()
+    eventually(lambda: c.process.returncode == 2 and "db2" in c.log_text())
 
 
 def test_pinning_and_unpinning_are_reported(cluster):

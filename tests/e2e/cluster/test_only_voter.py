@@ -5,6 +5,7 @@ import time
 
 from cluster import DONE, ip_batch, wait_until
 from pairs import WAIT_S, Pair
+from waits import stays
 
 UNWANTED = 4  # the exit status of a daemon that the cluster does not accept
 ROLL_CALL_S = 2
@@ -35,7 +36,7 @@ def assert_takes_no_vip(node, vip):
     """Watches for longer than the only voter's wait, because the absence of a change is what is tested."""
     wait_until(lambda: node.rows("vip", "list"), f"{node.name} has applied its log")
     time.sleep(ROLL_CALL_S + 1)
-    assert node.running and not node.has(vip)
+    stays(lambda: node.running and not node.has(vip))
 
 
 def test_a_removed_only_voter_never_holds_a_vip_again():

@@ -10,6 +10,7 @@ import pytest
 import kernel
 from cluster import CALM, ip_batch, run, wait_until
 from pairs import GATEWAY, Pair
+from waits import stays
 
 PROMISE_S = 3  # of the timing CALM
 GATEWAY6 = "fe80::77"
@@ -46,7 +47,7 @@ def test_requests_for_the_gateway_prevent_a_takeover(gateway):
         request = f"ip6 daddr {GATEWAY6_GROUP}" if gateway == GATEWAY6 else f"arp daddr ip {GATEWAY}"
         filter_frames(pair.bridge, "p-a", f"{request} accept", "drop")
         time.sleep(PROMISE_S + 2)  # The absence of a change is what is tested.
-        assert a.has(vip) and not b.has(vip)
+        stays(lambda: a.has(vip) and not b.has(vip))
 
         pair.power_off(a)
         assert pair.wait_held(vip) == [b]
@@ -66,7 +67,7 @@ def test_the_gateways_own_requests_extend_no_lease(gateway):
 
         filter_frames(pair.bridge, "p-a", "drop")
         wait_until(ask_until_b_holds, "b takes over")
-        assert not a.has(vip)
+        stays(lambda: not a.has(vip))
 
 
 def test_failover_behind_a_switch_that_limits_arp():

@@ -6,6 +6,7 @@ import pytest
 
 from cluster import CALM, DONE, NOT_FOUND, UNSAFE, Cluster, wait_until
 from pairs import ARBITERS, GATEWAY, Pair
+from waits import stays
 
 UNSTARTED = "10.77.0.241:7400"
 LEASES_S = 2  # four leases of the timing `default`
@@ -59,7 +60,7 @@ def test_a_node_keeps_its_vips_while_the_other_one_is_down():
             pair.power_on(failed)
             pair.wait_paired()
             witness.assert_single()
-        assert "lease-lost" not in survivor.log_text()
+        stays(lambda: "lease-lost" not in survivor.log_text())
 
 
 def test_the_survivor_serves_again_after_a_pause():
@@ -146,7 +147,7 @@ def test_takeover_is_refused_while_the_other_node_answers_in_any_way():
         pair.block(["a"], ["b"], everything=True)
         code, message = refusal("a")
         assert code == UNSAFE and "responds to" in message and "TCP" not in message
-        assert "takeover" not in b.log_text()
+        stays(lambda: "takeover" not in b.log_text())
         assert refusal("a", "--force")[0] == DONE
 
 
@@ -239,7 +240,7 @@ def test_the_owner_keeps_its_vip_when_the_other_node_loses_power(arbiter):
         pair.power_off(b)
         wait_until(lambda: "takeover" in get_event_kinds(a), "a takes over", every=0.1)
         assert pair.wait_held(vip) == [a]
-        assert "lease-lost" not in a.log_text()
+        stays(lambda: "lease-lost" not in a.log_text())
 
 
 @pytest.mark.parametrize("arbiter", ["shared-folder", "gateway"])
@@ -317,7 +318,7 @@ def test_an_arbiter_without_an_answer_means_no(program, words):
         vip = add_vip_on(pair, 0, a)
         pair.power_off(a)
         wait_for_status(b, words)
-        assert get_voters(b) == {"a", "b"} and not b.has(vip)
+        stays(lambda: get_voters(b) == {"a", "b"} and not b.has(vip))
 
         b.vipctl("takeover", "a")
         assert pair.wait_held(vip) == [b]

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from cluster import DONE, UNSAFE, Cluster, wait_until
+from waits import stays
 
 PROFILE = "wan"  # A failover with this timing takes over a second, so the tests can tell a planned move from it.
 PLANNED_MOVE_MAX_MS = 800
@@ -39,7 +40,7 @@ def start_pair(cluster, founders):
 
 
 def assert_only_planned_moves(holders, witness, vip):
-    assert [node.name for node in holders if "lease-lost" in node.log_text()] == []
+    stays(lambda: [node.name for node in holders if "lease-lost" in node.log_text()] == [])
     witness.assert_single()
     assert witness.of(vip).outage_ms() < PLANNED_MOVE_MAX_MS
 

@@ -3,6 +3,7 @@
 import pytest
 
 from cluster import CALM, Cluster, wait_until
+from waits import stays
 
 
 def pull_cable(cluster):
@@ -32,8 +33,8 @@ def test_a_plain_vip_moves_while_the_hook_of_another_one_runs(make_vips_leave):
 
         make_vips_leave(cluster)
         cluster.wait_held("web", but=["a"])
-        assert b.has(web) or c.has(web)
-        assert not b.has(db) and not c.has(db)
+        stays(lambda: b.has(web) or c.has(web))
+        stays(lambda: not b.has(db) and not c.has(db))
 
         (hooks / "hang").unlink()
         wait_until(lambda: b.has(db) or c.has(db), "db follows")

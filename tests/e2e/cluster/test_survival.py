@@ -11,6 +11,7 @@ from desk import SETTLE, Desk, BackgroundVipctl
 from rejected_programs import (
     FENCE, VERIFIER_LINE, WAIT_S, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
 )
+from waits import eventually
 
 UNFIT = 5  # the exit status of a vipd whose host lacks something
 SERVICES = "vipd_balance"
@@ -99,7 +100,7 @@ def test_nodes_without_the_packet_fence_vote_but_hold_no_vips():
             wait_until(lambda: all(witness.answering(vip) == ["a"] for vip in vips), "a answers for all VIPs")
             witness.assert_single()
         wait_until(lambda: not any(node.has(vip) for node in (b, c) for vip in vips), "b and c have no VIP")
-        assert b.vipctl("status")["fence"] == "none" and VERIFIER_LINE in b.log_text()
+        eventually(lambda: b.vipctl("status")["fence"] == "none" and VERIFIER_LINE in b.log_text())
         wait_unsurvivable_losses(a, ["a"])
         assert a.vipctl("explain", "node", "b")["cause"] == "no-packet-fence"
         assert "cannot load the packet fence" in a.vipctl_raw("vip", "move", vips[0].split("/")[0], "--to", "b").stderr
@@ -125,7 +126,7 @@ def test_a_host_without_a_packet_fence_does_not_become_a_member():
     with Cluster(1) as cluster:
         start_with_rejected_program(cluster["a"], FENCE)
         assert cluster["a"].process.wait(WAIT_S) == UNFIT
-        assert re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text())
+        eventually(lambda: re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text()))
 
 
 def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():

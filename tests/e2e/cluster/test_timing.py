@@ -7,6 +7,7 @@ import time
 import pytest
 
 from cluster import DONE, USAGE, Cluster, wait_until
+from waits import stays
 
 INITIAL_TIMING = "{interval: 100ms, suspect: 1200ms, promise: 1500ms, margin: 20ms, election: 1300ms}"
 SLOWER = ("timing.interval=200ms", "timing.suspect=2500ms", "timing.promise=3s", "timing.election=2600ms")
@@ -132,7 +133,7 @@ def test_a_pause_lengthens_the_lease_of_that_node_alone(cluster, tmp_path):
         assert n_lost > 0
         pause(late, 1)
         cluster.wait_formed()
-        assert late.log_text().count("lease-lost") == n_lost
+        stays(lambda: late.log_text().count("lease-lost") == n_lost)
         witness.assert_single()
     timing = node.vipctl("settings")["timing"]
     assert (timing["cause"], timing["interval_ms"]) == ("slowed-by-pause", 100), timing

@@ -8,6 +8,7 @@ import pytest
 from cluster import CALM, UNSAFE, USAGE, wait_until
 from providers import VIP, Cloud
 from reported import get_placement_causes
+from waits import stays
 
 SUCCEEDS_ONLY_ON_C = '#!/bin/sh\necho "$VIPD_EVENT" >>%s/picky\n[ $VIPD_NODE = c ] || { echo no such luck; exit 3; }\n'
 
@@ -61,7 +62,7 @@ def test_vip_moves_to_another_node_after_three_failed_attachments(empty_cloud):
         empty_cloud.install_program(node, "picky", SUCCEEDS_ONLY_ON_C % node.folder)
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "picky", "--prefer", "a=100,b=50")
     row = wait_until(lambda: (row := empty_cloud.vip("web"))["state"] == "attaching" and row, "it is attaching")
-    assert "picky" in row["why"] and not empty_cloud["a"].has(VIP)
+    stays(lambda: "picky" in row["why"] and not empty_cloud["a"].has(VIP))
     assert empty_cloud.wait_held("web")[0].name == "c"
     assert [(empty_cloud["a"].folder / "picky").read_text(), (empty_cloud["b"].folder / "picky").read_text()] == ["attach\n" * 3] * 2
     assert "program picky, which makes the provider route VIP web to a, fails" in run_vipctl_unwrapped(empty_cloud["a"], "events")
@@ -95,7 +96,7 @@ def test_broken_attach_program_is_reported(empty_cloud, make, why):
     wait_until(lambda: why in empty_cloud.vip("web").get("why", "") and "a, b, c" in empty_cloud.vip("web")["why"],
                "all have tried")
     owner = empty_cloud[empty_cloud.vip("web")["owner"]]
-    assert empty_cloud.vip("web")["state"] == "unheld" and not any(node.has(VIP) for node in empty_cloud)
+    stays(lambda: empty_cloud.vip("web")["state"] == "unheld" and not any(node.has(VIP) for node in empty_cloud))
     for command in (["status"], ["explain", "vip", "web"], ["doctor"]):
         shown = run_vipctl_unwrapped(owner, *command)
         assert "program bad" in shown and why in shown, shown

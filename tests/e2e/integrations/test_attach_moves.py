@@ -7,6 +7,7 @@ import pytest
 from cluster import CALM, DONE, TIMED_OUT, wait_until
 from providers import VIP, Cloud
 from reported import list_findings
+from waits import stays
 
 WAIT_S = 60
 READERS = 4711  # the id of the control group
@@ -117,7 +118,7 @@ def test_owner_that_fails_during_a_slow_dry_run_is_replaced_at_once(cloud):
     wait_for_message(cloud["c"], ["vip", "move", "web", "--to", "b", "--wait", "--timeout", "1s"], "after a dry run of program aws-route")
     cloud["a"].kill()
     assert cloud.wait_held("web", but=["a"])[0].name == "b"
-    assert "attach-failed" not in cloud["b"].log_text()  # The dry run was killed, and did not reach its timeout.
+    stays(lambda: "attach-failed" not in cloud["b"].log_text())  # The dry run was killed, and did not reach its timeout.
 
 
 def test_vip_leaves_a_node_that_alone_cannot_use_the_api(cloud):

@@ -9,6 +9,7 @@ import pytest
 from cluster import CALM, DONE, Cluster, run, wait_until
 from kubeadm import PREFIX, needs_kubernetes, run_kubeadm_phase
 from service_probes import read_metric
+from waits import stays
 from witness import spawn
 
 VIP, ETCD_HOST = "10.77.1.1", "10.77.0.250"
@@ -81,7 +82,7 @@ def test_control_plane_behind_a_vip(cluster, say):
     cluster.add_vip(f"{VIP}/16", "--name", "api", "--prefer", "a=100,b=50")
     make_certificates(cluster)
     names = run("openssl", "x509", "-noout", "-ext", "subjectAltName", "-in", a.folder / "pki/apiserver.crt").stdout
-    assert a.has(VIP) and f"IP Address:{a.ip4}" in names and f"IP Address:{VIP}" in names
+    stays(lambda: a.has(VIP) and f"IP Address:{a.ip4}" in names and f"IP Address:{VIP}" in names)
 
     start(cluster, cluster.client, "etcd", "etcd", "--data-dir", cluster.folder / "etcd",
           "--listen-client-urls", f"http://{ETCD_HOST}:2379", "--advertise-client-urls", f"http://{ETCD_HOST}:2379")  # fmt: skip

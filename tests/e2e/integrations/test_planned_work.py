@@ -8,6 +8,7 @@ import pytest
 from cluster import BIN, CALM, DONE, FAILED, PATIENCE_S, run, wait_until
 from debian_servers import CONNECTIONS_PER_S, Haproxy, Nginx, Postgresql, SteadyClient
 from systemd_hosts import CONTAINER, systemd_hosts
+from waits import stays
 
 pytestmark = [pytest.mark.release, pytest.mark.alone, pytest.mark.limit(600)]
 
@@ -114,7 +115,7 @@ def test_reboot_of_the_owner_refuses_no_client_in_the_tutorials_setup(timing, sa
         with SteadyClient(cluster.client, VIP, server) as client:
             for host in (a, b):
                 wait_for_more_attempts(client)
-                assert host.node.has(VIP)
+                stays(lambda: host.node.has(VIP))
                 host.run("systemctl", "reboot", check=False)  # The shutdown may kill this command.
                 host.process.wait(PATIENCE_S)
                 host.power_off()

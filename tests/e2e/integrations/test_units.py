@@ -10,6 +10,7 @@ import pytest
 import kernel
 from cluster import CALM, FAILED, PATIENCE_S, TIMED_OUT, UNSAFE, Cluster, wait_until
 from systemd_hosts import systemd_hosts
+from waits import eventually, stays
 
 pytestmark = [pytest.mark.weight(2), pytest.mark.xdist_group("units"), pytest.mark.limit(300)]
 
@@ -153,8 +154,8 @@ def test_a_drain_waits_for_the_stop_and_units_keep_their_order(scene):
     # The stop lasts longer than the time after which a leader fences a node that does not release, and than an address's lifetime.
     until = time.monotonic() + 2 * LEASE_S
     while time.monotonic() < until:
-        assert scene.cluster["a"].has(VIP)
-        assert not scene.cluster["b"].has(VIP)
+        stays(lambda: scene.cluster["a"].has(VIP))
+        stays(lambda: not scene.cluster["b"].has(VIP))
         time.sleep(0.1)
     assert "to stop data.service,app.service" in scene.c.vipctl("vip", "show", "web")["why"]
     scene.a.path("/root/app.slow-stop").unlink()
@@ -324,7 +325,7 @@ def test_a_unit_that_fails_moves_the_vip_and_is_retried_on_the_last_node(scene):
     scene.c.write("/root/app.broken", "")
     scene.a.systemctl("kill", "--signal=KILL", "app")
     scene.wait_doctor_says("node c holds VIP web, but app.service is not running there")
-    assert scene.cluster["c"].has(VIP)
+    eventually(lambda: scene.cluster["c"].has(VIP))
     assert 'vipd_vip_unit_failed{vip="web"} 1' in scene.c.run("vipctl", "metrics").stdout
     assert [row["node"] for row in scene.c.vipctl("history") if row["kind"] == "unit-fails"][-3:] == ["a", "b", "c"]
 
@@ -442,7 +443,7 @@ def test_a_planned_move_whose_unit_fails_is_undone(scene):
             assert done.returncode == TIMED_OUT, done.stderr
             assert "app.service" in done.stdout + done.stderr
             assert scene.find_hosts_running() == ["a"]
-            assert scene.cluster["a"].has(VIP)
+            stays(lambda: scene.cluster["a"].has(VIP))
     finally:
         scene.c.vipctl("undrain", "a", "--wait")
 

@@ -9,7 +9,7 @@ import pytest
 import tcx_programs as programs
 from cluster import CALM, PATIENCE_S, Cluster, ip, wait_until
 from traffic import SERVER, start_script
-from waits import wait_listening
+from waits import stays, wait_listening
 
 pytestmark = pytest.mark.skipif(not programs.kernel_supports_tcx(), reason="the kernel has no tcx hook (Linux 6.6)")
 
@@ -66,7 +66,7 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
         if when == "while it hangs":
             programs.attach_program(owner, what)
         cluster.wait_served(witness, vip, but=[owner.name])
-        assert owner.has(vip)
+        stays(lambda: owner.has(vip))
         owner.cont()
         wait_until(lambda: not owner.has(vip), "it lets go of the address")
         witness.assert_single()

@@ -8,6 +8,7 @@ import pytest
 import kernel
 import other_hosts as others
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
+from waits import stays
 
 SILENT_S = 45  # This exceeds the 30 s after which a conflicting host counts as gone.
 
@@ -41,7 +42,7 @@ def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which)
         wait_conflict_events(empty_cluster, "web", "defended")
         assert others.foreign(empty_cluster, "web")["mac"] == others.MAC
         wait_until(lambda: all(others.warned(empty_cluster, "web")), "in each node's status")
-        assert owner.has(address)
+        stays(lambda: owner.has(address))
         empty_cluster.any().vipctl("vip", "set", "web", "--conflict", "yield")  # The policy changes while the conflict persists.
         wait_conflict_events(empty_cluster, "web", "defended", "yielded")
         wait_until(lambda: not owner.has(address), "given up")
@@ -144,7 +145,7 @@ def test_vip_does_not_take_over_the_address_of_a_real_gateway(empty_cluster, add
         assert mac in others.unheld(empty_cluster, "gate")["why"]
         for node in empty_cluster:
             ip("-n", node.netns, "neigh", "flush", "to", gateway)
-            assert not node.has(address)
+            stays(lambda: not node.has(address))
             wait_until(lambda: host_has_address(node.netns, gateway), f"{node.name} still reaches the router")
 
         empty_cluster["a"].vipctl("vip", "del", "gate", "--wait")
@@ -184,7 +185,7 @@ def test_nodes_may_use_a_vip_as_their_gateway(how):
 
         first.kill()
         second = cluster.wait_held("gate", but=(first.name,))[0]
-        assert second.has(address)
+        stays(lambda: second.has(address))
         wait_until(lambda: host_has_address(witness.netns, gateway), "the witness reaches the new owner")
 
 

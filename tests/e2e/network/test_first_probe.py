@@ -4,6 +4,7 @@ import pytest
 
 from cluster import CALM, Cluster, wait_until
 from other_hosts import MAC, Rogue, wait_for_conflict
+from waits import stays
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +27,7 @@ def assert_unheld(cluster, *names):
     for name in names:
         row = cluster.vip(name)
         assert row["state"] == "unheld" and MAC in row["why"] and f"vip set {name} --when-free" in row["why"], row
-        assert not any(node.has(row["address"]) for node in cluster)
+        stays(lambda: not any(node.has(row["address"]) for node in cluster))
 
 
 def test_vip_stays_unheld_through_a_pause_a_drain_and_a_restart(cluster):
@@ -65,5 +66,5 @@ def test_next_owner_probes_a_vip_that_waits_for_its_address(cluster):
         other = next(node for node in cluster if node.name != cluster.vip("patient")["owner"])
         cluster.any().vipctl("vip", "move", "patient", "--to", other.name)
         row = wait_until(lambda: (row := cluster.vip("patient"))["owner"] == other.name and row["state"] != "moving" and row, "moved")
-        assert row["state"] == "unheld" and not other.has(address)
+        stays(lambda: row["state"] == "unheld" and not other.has(address))
     assert cluster.wait_held("patient") == [other]

@@ -6,6 +6,7 @@ import pytest
 
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
+from waits import stays
 
 VIPS = {"four": "10.77.1.1/16", "six": "fd77::1:1/64"}
 
@@ -76,7 +77,7 @@ def test_vip_stays_off_a_container_bridge_in_its_subnet(cluster):
     node, before = cluster["a"], get_move_indexes(cluster)
     add_container_bridge(node, 16)
     wait_until(lambda: "docker9" in str(cluster["b"].vipctl("node", "show", "a")["links"]), "the cluster knows")
-    assert VIPS["four"].split("/")[0] in node.addresses("eth0")
+    stays(lambda: VIPS["four"].split("/")[0] in node.addresses("eth0"))
     assert client_can_ping(cluster, "four")
     remove_container_bridge(node)
     assert get_move_indexes(cluster) == before

@@ -5,6 +5,7 @@ import signal
 import pytest
 
 from cluster import CALM, HARNESS, TOP, VIPD, Cluster, ip, run, wait_until
+from waits import stays
 from witness import compiled
 
 VIPS_PER_FAMILY = 300
@@ -47,7 +48,7 @@ def wait_until_b_answers_by_routes(cluster):
     b = cluster["b"]
     wait_until(lambda: list_interim_routes(b).issuperset(cluster.last), "b has routes")
     wait_until_answers(b)
-    assert b.addresses().isdisjoint(cluster.last)
+    stays(lambda: b.addresses().isdisjoint(cluster.last))
 
 
 def wait_until_holds_all(node):
@@ -127,4 +128,4 @@ def test_release_and_shutdown_delete_routes(cluster, b):
 
     assert b.terminate(WAIT_S) == 0
     assert not list_interim_routes(b)
-    assert b.addresses().isdisjoint(cluster.bare)
+    stays(lambda: b.addresses().isdisjoint(cluster.bare))

@@ -11,6 +11,7 @@ import kernel
 import pytest
 
 from cluster import CALM, CONFLICT, USAGE, Cluster, ip, ip_batch, run, wait_until
+from waits import eventually, stays
 
 WAIT_S = 30
 ADDRESS = "fe80::1"
@@ -94,7 +95,7 @@ def test_the_same_address_is_a_separate_vip_on_each_interface(cluster):
     cluster.move("first", c)
     wait_until_only_node_answers_solicitations(cluster, "eth0", c)
     wait_until_only_node_answers_solicitations(cluster, "lan1", a)
-    assert ADDRESS not in a.addresses("eth0") | b.addresses()
+    eventually(lambda: ADDRESS not in a.addresses("eth0") | b.addresses())
     run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", WAIT_S, f"{ADDRESS}%lan1")
 
 
@@ -111,7 +112,7 @@ def test_unnamed_vips_are_found_by_address_and_interface(cluster):
     document = node.folder / "exported.yaml"
     document.write_text(node.vipctl_raw("export").stdout)
     node.vipctl("vip", "del", f"{ADDRESS}%eth0", "--wait")
-    assert not any(ADDRESS in other.addresses("eth0") for other in cluster)
+    stays(lambda: not any(ADDRESS in other.addresses("eth0") for other in cluster))
     node.vipctl("apply", "-f", document, "--wait")
     assert sorted(row["dev"] for row in node.rows("vip", "list")) == ["eth0", "lan1"]
 
@@ -143,12 +144,12 @@ def test_the_fence_blocks_the_vip_but_not_the_same_address_on_another_interface(
         ip("-n", a.netns, "addr", "change", f"{ADDRESS}/64", "dev", "eth0", "nodad", "valid_lft", "forever")
         (successor,) = cluster.wait_held("gateway", but=["a"])
         wait_until_only_node_answers_solicitations(cluster, "eth0", successor)
-        assert ADDRESS in a.addresses("eth0")
+        stays(lambda: ADDRESS in a.addresses("eth0"))
         wait_until_only_node_answers_solicitations(cluster, "lan1", a)
     finally:
         a.cont()
     wait_until(lambda: ADDRESS not in a.addresses("eth0"), "the old owner has removed the VIP")
-    assert ADDRESS in a.addresses("lan1")
+    stays(lambda: ADDRESS in a.addresses("lan1"))
     ip("-n", a.netns, "addr", "del", f"{ADDRESS}/64", "dev", "lan1")
 
 
@@ -165,7 +166,7 @@ def test_a_restart_keeps_both_vips(cluster):
     wait_until_only_node_answers_solicitations(cluster, "eth0", a)
     wait_until_only_node_answers_solicitations(cluster, "lan1", a)
     assert [cluster.vip(name)["moved"] for name in ("first", "second")] == moved
-    assert "addresses=2" in a.log_text()[logged:] and f"address={ADDRESS} " not in a.log_text()[logged:]
+    eventually(lambda: "addresses=2" in a.log_text()[logged:] and f"address={ADDRESS} " not in a.log_text()[logged:])
 
 
 def test_the_address_is_removed_from_a_node_that_does_not_own_it(cluster):
@@ -183,7 +184,7 @@ def test_another_host_with_the_address_is_a_conflict_only_on_its_link(cluster):
         node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "lan1", "--name", "taken")
         client_mac = kernel.links(cluster.client)["lan1"].mac
         wait_until(lambda: client_mac in (cluster.vip("taken") or {}).get("why", ""), "the conflict is reported")
-        assert not any(ADDRESS in other.addresses("lan1") for other in cluster)
+        stays(lambda: not any(ADDRESS in other.addresses("lan1") for other in cluster))
         assert cluster.vip("free")["state"] == "held"
     finally:
         ip("-n", cluster.client, "addr", "del", f"{ADDRESS}/64", "dev", "lan1")
@@ -198,7 +199,7 @@ def test_a_vip_leaves_an_interface_that_loses_its_alternative_name(cluster):
 
     ip("-n", a.netns, "link", "property", "del", "dev", "lan1", "altname", "inside")
     assert cluster.wait_held("gateway", but=["a"]) == [b]
-    assert ADDRESS not in a.addresses()
+    eventually(lambda: ADDRESS not in a.addresses())
     wait_until_only_node_answers_solicitations(cluster, "lan1", b)
     ip("-n", b.netns, "link", "property", "del", "dev", "lan1", "altname", "inside")
 

@@ -9,6 +9,7 @@ import attached
 from cluster import CALM, HARNESS, TOP, Cluster, wait_until
 from restarts import LONG_LEASE, client_can_ping, restart_without_acks
 from rtnl_lock import hold_rtnl_lock
+from waits import eventually, stays
 from witness import compiled
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
@@ -36,7 +37,7 @@ def test_held_rtnl_lock_causes_no_lease_loss():
             else:
                 wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), "removed everywhere")
             wait_until(lambda: any(SLOW_KERNEL_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster), "it is logged")
-            assert not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster)
+            stays(lambda: not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster))
 
 
 @pytest.mark.alone
@@ -52,7 +53,7 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
             successor.vipctl("vip", "move", "web", "--to", successor.name)
         wait_until(lambda: cluster.owner("web") is successor, "the VIP has moved")
         wait_until(lambda: SLOW_KERNEL_MESSAGE in owner.log_text()[logged:], "the delay is logged")
-        assert LEASE_LOST_MESSAGE not in owner.log_text()[logged:]
+        stays(lambda: LEASE_LOST_MESSAGE not in owner.log_text()[logged:])
 
 
 @pytest.mark.alone
@@ -135,6 +136,6 @@ def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
         assert count_load_balancers() == 0
 
         for node in cluster:
-            assert START_REQUEST_MESSAGE in node.log_text()
-            assert LOOP_STARTED_MESSAGE in node.log_text()
-            assert LOOP_REQUEST_MESSAGE not in node.log_text()
+            eventually(lambda: START_REQUEST_MESSAGE in node.log_text())
+            eventually(lambda: LOOP_STARTED_MESSAGE in node.log_text())
+            stays(lambda: LOOP_REQUEST_MESSAGE not in node.log_text())

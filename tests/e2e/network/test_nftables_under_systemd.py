@@ -4,6 +4,7 @@ import pytest
 
 from cluster import CALM, wait_until
 from systemd_hosts import systemd_hosts
+from waits import stays
 
 VIP = "10.77.1.1"
 
@@ -43,5 +44,5 @@ def test_the_fence_survives_a_restart_and_a_flush_after_the_daemons_death():
             a.node.make_eternal(VIP)  # This undoes a last renewal. Only the fence can end the lease now.
             a.node.exec("nft", "flush", "ruleset")
             wait_until(lambda: witness.answering(VIP) in (["b"], ["c"]), "another node alone answers")
-            assert a.node.has(VIP)
+            stays(lambda: a.node.has(VIP))
             witness.assert_single()

@@ -10,6 +10,7 @@ import pytest
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
+from waits import stays
 
 VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
 REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
@@ -71,8 +72,8 @@ def test_debug_log_shows_each_probe_and_the_resulting_reachability():
         rules = "table ip closed {\nchain input {\ntype filter hook input priority 0\nip daddr 10.77.1.1 drop\n}\n}\n"
         owner.exec("nft", "-f", "-", input=rules)
         wait_for_log_message("protocol=icmp event=timeout", "protocol=tcp event=no-reply", "vip=one other_hosts_reply=yes")
-        assert "suppressed=" not in prober.log_text()
-        assert "protocol=icmp" not in debugged["c"].log_text()
+        stays(lambda: "suppressed=" not in prober.log_text())
+        stays(lambda: "protocol=icmp" not in debugged["c"].log_text())
 
 
 def test_brief_loss_of_the_host_address_moves_no_vip(cluster):

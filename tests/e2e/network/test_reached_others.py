@@ -6,6 +6,7 @@ import time
 import pytest
 
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from waits import stays
 
 REPORT_DELAY_S = 9  # An unreachable VIP is reported within this time.
 VIPS = {"one": "10.77.1.1/16", "two": "10.77.1.2/16", "six": "fd77::1:1/64"}
@@ -84,11 +85,11 @@ def test_vip_on_a_down_interface_is_not_answered_on_another(cluster):
         return "Unicast reply" in run(*asked, check=False).stdout
 
     cluster.any().vipctl("vip", "set", "two", "--dev", "lan1", "--wait")
-    assert "10.77.1.2" in node.addresses("lan1")
+    stays(lambda: "10.77.1.2" in node.addresses("lan1"))
     wait_until(vip_answers_arp, "it answers")
     ip("-n", node.netns, "link", "set", "lan1", "down")
     wait_until(lambda: cluster.vip("two")["state"] == "unheld", "nobody holds it")
-    assert "10.77.1.2" in node.addresses("lan1")
+    stays(lambda: "10.77.1.2" in node.addresses("lan1"))
     assert not vip_answers_arp()
     ip("-n", node.netns, "link", "set", "lan1", "up")
     wait_until(vip_answers_arp, "it answers again")

@@ -13,6 +13,7 @@ from cluster import CALM, PORT as CLUSTER_PORT, Cluster, run, wait_until
 from reported import has_logged
 from rtnl_lock import hold_rtnl_lock
 from service_probes import read_metric
+from waits import stays
 
 WAIT_S = 30
 PORT = 7070
@@ -148,7 +149,7 @@ def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster
     b.vipctl("drain", "b", "--force")
     cut_power(a)
     wait_until(lambda: has_logged(b, "missing", "node=a"), "b misses a")
-    assert not b.has(VIP4)
+    stays(lambda: not b.has(VIP4))
 
     with hold_rtnl_lock(b.netns):
         b.vipctl("undrain", "b")

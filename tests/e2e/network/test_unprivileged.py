@@ -7,6 +7,7 @@ import pytest
 from cluster import CALM, PATIENCE_S, Cluster, wait_until
 from containers import AS_USER, ContainerCluster, copy_programs, give_files_to_user
 from reported import list_findings
+from waits import eventually, stays
 
 UNFIT = 5  # the exit status of a vipd whose host lacks something
 CAUSE = "eBPF is not permitted in a user namespace"
@@ -27,7 +28,7 @@ def test_containers_take_the_nftables_fence_and_say_why(containers):
         assert status["fence"] == "nftables" and CAUSE in status["fence_why"]
         assert "nftables" in node.vipctl_raw("status").stdout
         assert ["nftables" in row["text"] for row in list_findings(node, "ok", "doctor") if row["check"] == "fence"] == [True]
-        assert "the packet fence of the previous vipd process" not in node.log_text()
+        stays(lambda: "the packet fence of the previous vipd process" not in node.log_text())
 
 
 @pytest.mark.parametrize("fault", ["stop", "kill"])
@@ -46,7 +47,7 @@ def test_an_owner_that_hangs_or_dies_never_gives_two_holders(containers, fault):
             owner.kill()
         for vip in vips:
             containers.wait_served(witness, vip, but=["b"])
-            assert owner.has(vip)
+            stays(lambda: owner.has(vip))
         if fault == "kill":
             owner.start()
         else:
@@ -63,8 +64,8 @@ def test_a_container_that_insists_on_ebpf_ends_and_names_the_cause():
         (node,) = cluster
         node.extra["fence"] = "kernel"
         assert node.start().process.wait(PATIENCE_S) == UNFIT
-        assert CAUSE in node.log_text() and "Remove 'fence: kernel'" in node.log_text()
-        assert "RLIMIT_MEMLOCK" not in node.log_text()
+        eventually(lambda: CAUSE in node.log_text() and "Remove 'fence: kernel'" in node.log_text())
+        stays(lambda: "RLIMIT_MEMLOCK" not in node.log_text())
 
 
 def test_a_container_that_can_have_neither_fence_ends_and_names_both_causes():
@@ -72,7 +73,7 @@ def test_a_container_that_can_have_neither_fence_ends_and_names_both_causes():
         (node,) = cluster
         node.link("down", "lo")
         assert node.start().process.wait(PATIENCE_S) == UNFIT
-        assert CAUSE in node.log_text() and "needs the interface lo" in node.log_text()
+        eventually(lambda: CAUSE in node.log_text() and "needs the interface lo" in node.log_text())
         assert node.exec("nft", "list", "tables").stdout == ""
 
 
@@ -113,5 +114,5 @@ def assert_witness_votes(cluster, witness):
 
     owner.kill()
     cluster.wait_held(*vips, but=[owner.name])
-    assert not any(witness.has(vip) for vip in vips)
+    stays(lambda: not any(witness.has(vip) for vip in vips))
     assert witness.terminate() == 0

@@ -3,6 +3,7 @@
 import json
 
 from cluster import CALM, CONFLICT, Cluster, ip, run, wait_until
+from waits import stays
 
 MAC = "00:00:5e:00:01:33"
 
@@ -62,4 +63,4 @@ def test_a_virtual_mac_address_without_its_vip_is_removed():
         cluster.add_vip(cluster.vip4(0))
         node.exec("ip", "link", "add", "vipd.51.7", "link", "eth0", "address", MAC, "type", "macvlan")
         wait_until(lambda: find_virtual_mac_holders(cluster) == [], "it is removed")
-        assert node.has(cluster.vip4(0))
+        stays(lambda: node.has(cluster.vip4(0)))

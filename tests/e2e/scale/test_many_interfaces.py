@@ -7,6 +7,7 @@ import pytest
 
 import kernel
 from cluster import CALM, UNSAFE, Cluster, ip_batch, wait_until
+from waits import eventually, stays
 
 LIMIT = 256
 WAIT_S = 30
@@ -122,7 +123,7 @@ def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
         cluster["c"].vipctl("apply", "-f", write_document(cluster, vips), "--wait")
         first = wait_served(cluster, vips, vlans, routers)
         assert len(vips) == LIMIT and "can carry VIPs" not in get_doctor_output(first)
-        assert get_gateway_address(vlans[-1]) in first.addresses(f"v{vlans[-1]}")
+        eventually(lambda: get_gateway_address(vlans[-1]) in first.addresses(f"v{vlans[-1]}"))
 
         first.signal(signal.SIGUSR2)  # A restart must be short enough to move no VIP.
         assert first.process.wait(WAIT_S) == 0
@@ -158,7 +159,7 @@ def test_address_conflict_is_detected_on_the_last_of_many_interfaces():
         cluster["c"].vipctl("vip", "add", get_host_address(39, 100), "--dev", "v39", "--name", "taken")
         mac = kernel.links(cluster.bridge)["lan39"].mac
         wait_until(lambda: mac in (cluster.vip("taken").get("why") or ""), "the other host is named")
-        assert not any(node.has(get_host_address(39, 100)) for node in routers)
+        stays(lambda: not any(node.has(get_host_address(39, 100)) for node in routers))
 
 
 def test_number_of_reported_container_interfaces_is_limited():

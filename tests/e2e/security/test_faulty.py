@@ -6,6 +6,7 @@ import pytest
 from cluster import BIN, CALM, Cluster, wait_until
 from measurements import memory
 from releases import BUILD_S
+from waits import stays
 
 LIES = 400
 MEMORY_KIB = 32 << 10
@@ -45,7 +46,7 @@ def test_member_that_sends_false_messages_does_not_harm_the_others(faulty_vipd, 
                 assert node.vipctl_raw("version").returncode == 0
                 assert memory(node) - before[node] < MEMORY_KIB
             for vip, owner in zip(vips, owners):
-                assert owner.has(vip), vip
+                stays(lambda: owner.has(vip), what=vip)
             lies.unlink()
             witness.assert_single()
         assert told >= LIES, c.log_text()[-2000:]

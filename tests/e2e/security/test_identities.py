@@ -6,6 +6,7 @@ import sqlite3
 from cluster import CALM, FAILED, UNSAFE, USAGE, VIPD, Cluster, ip, run, wait_until
 from empty_hosts import build_setup_command
 from reported import has_logged
+from waits import eventually
 
 
 def compute_crc32c(data):
@@ -194,7 +195,7 @@ def test_node_added_with_a_credential_cannot_be_impersonated(say):
         told = run_credential_command(check=False)
         assert told.returncode == UNSAFE and "in use by another process" in told.stderr, told
         other = d.vipctl_raw("status").stderr.partition("--credential ")[2].split()[0]
-        assert other != own and f"credential={other}" in d.log_text()
+        eventually(lambda: other != own and f"credential={other}" in d.log_text())
         d.kill()
         assert run_credential_command().stdout.strip() == other
         d.data.rename(d.folder / "other")
