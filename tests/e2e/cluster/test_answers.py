@@ -14,8 +14,7 @@ import timeit
 
 import pytest
 
-from cluster import CALM, DONE, NO_QUORUM, TIMED_OUT, UNSAFE, VIPCTL, Cluster, wait_until
-
+from cluster import CALM, DONE, NO_QUORUM, SHORT_LEASE, TIMED_OUT, UNSAFE, VIPCTL, Cluster, wait_until
 
 POLL = "7 "  # /proc/PID/syscall begins like this while the process is in poll().
 
@@ -30,7 +29,7 @@ def start_cluster_with_vip(cluster):
 def fast_cluster():
     """Starts a cluster with the default heartbeat and lease times, which quickly replaces a leader that
     stops responding."""
-    with Cluster(5) as cluster:
+    with Cluster(5, profile=SHORT_LEASE) as cluster:
         yield start_cluster_with_vip(cluster)
 
 

@@ -4,7 +4,7 @@ import pytest
 from cluster import CALM, wait_until
 from systemd_hosts import systemd_hosts
 
-pytestmark = [pytest.mark.slow, pytest.mark.weight(2)]
+pytestmark = pytest.mark.weight(2)
 
 
 @pytest.mark.limit(300)

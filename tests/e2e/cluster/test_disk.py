@@ -5,10 +5,8 @@ import itertools
 
 import pytest
 
-from cluster import CALM, DONE, TIMED_OUT, Cluster, wait_until
+from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, wait_until
 from desk import vipctl
-
-pytestmark = pytest.mark.slow
 
 
 def warnings(node):
@@ -19,7 +17,7 @@ def warnings(node):
 @pytest.fixture
 def cluster():
     """Each node on a file system of its own."""
-    with Cluster(3) as made:
+    with Cluster(3, profile=SHORT_LEASE) as made:
         for node in made:
             if made.own_disk(node) is None:
                 pytest.skip("this host has no loop devices to make a file system on")

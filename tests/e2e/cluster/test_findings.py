@@ -9,15 +9,12 @@ import time
 import pytest
 
 import witness as witnesses
-from cluster import CALM, DONE, HARNESS, NO_QUORUM, PATIENCE_S, TIMED_OUT, TOP, VIPCTL, Cluster, wait_until
-
-
-pytestmark = pytest.mark.slow
+from cluster import CALM, DONE, HARNESS, NO_QUORUM, PATIENCE_S, SHORT_LEASE, TIMED_OUT, TOP, VIPCTL, Cluster, wait_until
 
 
 @pytest.fixture
 def cluster():
-    with Cluster(3) as made:
+    with Cluster(3, profile=SHORT_LEASE) as made:
         yield made.start().wait_formed()
 
 
@@ -106,11 +103,12 @@ def test_seed_11_round_73_an_old_leader_that_was_stopped():
         refused_from_the_old_table(cluster, cut, back)
 
 
+@pytest.mark.short_lease
 def test_seed_26_round_49_a_node_that_ends_takes_nothing_up():
     """Its disk is full, and it releases everything. Until its loop is done, which is put off here, its core goes on with a lease
     that still runs: what it took then stayed there without a fence."""
     lingers = witnesses.compiled(TOP / "build" / "e2e", HARNESS / "lingers.c", ["-shared", "-fPIC", "-ldl"])
-    with Cluster(3) as cluster:
+    with Cluster(3, profile=SHORT_LEASE) as cluster:
         small, other = cluster["a"], cluster["b"]
         cluster.small_disk(small, 24 * 1024)
         small.start(before=("env", f"LD_PRELOAD={lingers}"))

@@ -3,8 +3,6 @@
 import os
 import signal
 
-import pytest
-
 from cluster import CONFLICT, DONE, FAILED, UNSAFE, wait_until
 from desk import SETTLE, other, show, states, status_of, vipctl, wait_state
 from scene import back
@@ -109,7 +107,6 @@ def test_maintenance_continues_when_the_foreground_vipctl_is_killed(scene, desk)
     assert set(states(row).values()) == {"done"}
 
 
-@pytest.mark.slow
 def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
     """The runner, the process that executes the maintenance commands, gets SIGKILL, as when its host
     fails. The maintenance pauses once that is detected, and does not guess the command's outcome."""

@@ -48,8 +48,7 @@ def check_campaigns(campaigns, say, *options):
     return "".join(text for _, text in ended)
 
 
-@pytest.mark.slow
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.limit(TIMEOUT_S + 60)
 def test_every_kind_of_fault(say):
     text = check_campaigns(SHORT_CAMPAIGNS, say, "--in-turn")
@@ -61,14 +60,12 @@ def test_every_kind_of_fault(say):
 
 
 @pytest.mark.release
-@pytest.mark.slow
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.limit(TIMEOUT_S + 60)
 def test_random_faults(say):
     check_campaigns(LONG_CAMPAIGNS, say)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(find_cgroup2() is None, reason="no cgroup v2 controller is mounted")
 def test_a_daemon_is_frozen_without_cgroup_v1():
     hide_v1 = '[ ! -d /sys/fs/cgroup/freezer ] || mount -t tmpfs none /sys/fs/cgroup/freezer; exec "$0" "$@"'
@@ -77,7 +74,6 @@ def test_a_daemon_is_frozen_without_cgroup_v1():
     assert code == 0 and "round 1: freeze" in text, violation_first(text)
 
 
-@pytest.mark.slow
 @pytest.mark.limit(TIMEOUT_S + 60)
 @pytest.mark.parametrize("arbiter", ["none", *ARBITERS])
 def test_a_pair_survives_random_faults(arbiter, say):
@@ -88,7 +84,6 @@ def test_a_pair_survives_random_faults(arbiter, say):
     say("; ".join(text.splitlines()[-2:]))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("nodes", ["3", "2"])
 def test_what_is_planted_is_found(nodes):
     code, text = nemesis("--selftest", "--seed", SEED, "--nodes", nodes)

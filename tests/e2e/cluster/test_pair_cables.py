@@ -8,7 +8,7 @@ import time
 import pytest
 
 import kernel
-from cluster import CALM, ip_batch, run, wait_until
+from cluster import CALM, SHORT_LEASE, ip_batch, run, wait_until
 from pairs import GATEWAY, Pair
 from waits import stays
 
@@ -96,10 +96,11 @@ def read_arp_times(capture):
 
 
 @pytest.mark.release
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.parametrize(("n_vips", "rate"), [(1, 0), (3, 0), (12, 5)])
+@pytest.mark.short_lease
 def test_a_takeover_sends_at_most_15_arp_frames_a_second(n_vips, rate, say):
-    with Pair("auto") as pair:
+    with Pair("auto", profile=SHORT_LEASE) as pair:
         a, b = pair.form()
         a.vipctl("settings", "set", f"announce.rate={rate}")
         vips = [pair.vip4(number).split("/")[0] for number in range(n_vips)]

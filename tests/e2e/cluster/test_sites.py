@@ -43,7 +43,6 @@ def run_story(seed, say, *options):
 
 
 @needs_hosts
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.release) for seed in OTHER_SEEDS)])
 def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
     text = run_story(seed, say, "--profile", "wan")
@@ -54,8 +53,7 @@ def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
 
 @needs_hosts
 @pytest.mark.release
-@pytest.mark.slow
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.parametrize("number", range(NEW_SEEDS_N))
 def test_a_new_seed_shows_no_new_violation(number, say):
     run_story(RUN_SEED + number, say)
@@ -73,7 +71,6 @@ def plant_second_holder(site, vip):
 
 @needs_hosts
 @pytest.mark.release
-@pytest.mark.slow
 def test_planted_faults_are_found():
     class Sabotage(story.PowerLoss):
         """Behind vipd's back, a firewall locks the client out, and a route disappears."""
@@ -106,8 +103,7 @@ def test_planted_faults_are_found():
 
 @needs_hosts
 @pytest.mark.release
-@pytest.mark.slow
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.parametrize("does_machine_stall", [False, True])
 def test_a_lost_lease_excuses_a_move_only_in_a_measured_stall(does_machine_stall, capsys):
     class Pause(story.Restart):

@@ -194,7 +194,6 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         wait_until(lambda: {row["name"]: row["status"] for row in cluster["a"].rows("node", "list")}["d"] == "up", "it is up")
 
 
-@pytest.mark.slow
 def test_held_addresses_are_converted_after_the_upgrade_without_a_gap(newer):
     lan, wan, wan6 = "10.77.1.1", "203.0.113.10", "2001:db8:1::10"
     with Cluster(3, profile=CALM) as cluster:

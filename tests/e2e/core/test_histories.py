@@ -9,7 +9,7 @@ import random
 import threading
 import time
 
-from cluster import DONE, NOT_FOUND, Cluster, wait_until
+from cluster import DONE, NOT_FOUND, SHORT_LEASE, Cluster, wait_until
 from histories import UNKNOWN, Operation, is_linearizable, find_lost_updates
 
 SECONDS = float(os.environ.get("HISTORY_SECONDS", "16"))
@@ -123,7 +123,7 @@ def inject_random_fault(cluster, luck):
 
 
 def test_client_histories_are_linearizable_under_faults(tmp_path, say):
-    with Cluster(5) as cluster:
+    with Cluster(5, profile=SHORT_LEASE) as cluster:
         cluster.start().wait_formed()
         for i in range(REGISTERS):
             cluster.any().vipctl("vip", "add", cluster.vip4(i), "--name", f"r{i}", "--disabled")

@@ -8,7 +8,7 @@ import pytest
 from cluster import CALM, PATIENCE_S, Cluster, wait_until
 
 # On a busy machine, a restart may outlast the lifetime of an address.
-pytestmark = [pytest.mark.release, pytest.mark.alone]
+pytestmark = [pytest.mark.release, pytest.mark.exclusive]
 
 LONG_LEASE = "{interval: 100ms, suspect: 19s, promise: 20s, margin: 50ms, election: 20s}"
 RECORDED_WITHIN_S = 2

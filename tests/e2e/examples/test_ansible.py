@@ -12,7 +12,6 @@ from machines import Machines
 
 pytestmark = [
     pytest.mark.weight(2),
-    pytest.mark.slow,
     pytest.mark.skipif(not shutil.which("ansible-playbook"), reason="Ansible is not installed"),
 ]
 

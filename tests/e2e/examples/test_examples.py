@@ -85,7 +85,6 @@ def check_to_its_end(whole):
     whole.assert_gone()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("example", TOURS)
 def test_an_example_shows_what_it_promises(example, say):
     environment = {"TOUR_TIMING": CALM} if example in NEED_ALL_NODES else ENVIRONMENTS.get(example, {})
@@ -96,7 +95,6 @@ def test_an_example_shows_what_it_promises(example, say):
 
 
 @pytest.mark.release
-@pytest.mark.slow
 @pytest.mark.parametrize("example", TOURS)
 def test_two_at_a_time(example):
     """One goes on to its end, while another one of its kind is interrupted. Neither disturbs the other, and nothing stays of them."""

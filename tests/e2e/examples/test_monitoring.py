@@ -68,7 +68,6 @@ def has_numeric_values(values):
 
 
 @installed
-@pytest.mark.slow
 def test_panels_and_rules_find_data_on_a_real_cluster():
     with Tour("monitoring", "--keep") as tour:
         assert tour.end() == 0, tour.text

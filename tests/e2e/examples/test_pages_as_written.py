@@ -11,8 +11,6 @@ import witness as witnesses
 from cluster import TOP, ip_batch, wait_until
 from machines import Machines
 
-pytestmark = pytest.mark.slow
-
 README = (TOP / "README.md").read_text()
 VIP = "10.1.0.50"
 

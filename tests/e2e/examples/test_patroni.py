@@ -8,8 +8,7 @@ from cluster import CALM
 from tour import Tour
 
 
-@pytest.mark.slow
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.limit(600)
 def test_doctor_is_content_and_no_writer_reaches_a_replica(say):
     with Tour("patroni", TOUR_TIMING=CALM) as tour:

@@ -7,8 +7,6 @@ import pytest
 from cluster import TOP, ip_batch, wait_until
 from machines import Machines
 
-pytestmark = pytest.mark.slow
-
 VIP = "10.1.0.50"
 
 

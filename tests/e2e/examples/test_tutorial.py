@@ -65,7 +65,6 @@ def run_block(host, block):
     return output
 
 
-@pytest.mark.slow
 @pytest.mark.limit(400)
 def test_every_step_of_the_tutorial_works():
     text = PAGE.read_text().replace("10.1.0.", "10.77.0.").replace("/24", "/16")

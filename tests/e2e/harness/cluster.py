@@ -11,10 +11,12 @@ of it goes on every way out. What an earlier run that was killed left behind is 
 """
 
 import atexit
+import collections
 import contextlib
 import json
 import os
 import pathlib
+import re
 import secrets
 import shutil
 import signal
@@ -26,6 +28,7 @@ import control
 import eternal
 import kernel
 import witness as witnesses
+from witness import SafetyViolation
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 HARNESS = TOP / "tests" / "e2e" / "harness"
@@ -41,15 +44,21 @@ LINKS_DELETED_AT_ONCE_MAX = 16
 PATIENCE_S = 120  # of whatever waits for the cluster
 REST_S = 0.1
 COMMAND_S = 120  # of a command that waits for nothing
-# Where a test is about something else than how fast it goes. With the default timing a machine that stands still for half a second
-# costs a lease, and rightly so: something moves that nobody asked for. Here it takes two and a half seconds.
+# The timing of a test that is not about the speed of a failover. A machine must stand still for two and a half seconds to end a lease.
 CALM = "{interval: 100ms, suspect: 2500ms, promise: 3s, margin: 20ms, election: 2600ms}"
+SHORT_LEASE = "default"  # It ends in a stall of half a second, so its tests have the marker short_lease.
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
+SANITIZER_REPORT = re.compile(r"^(?:==\d+==ERROR: |WARNING: ThreadSanitizer|\S+: runtime error: )", re.MULTILINE)
 
 UNFILTERED = "table inet vipd_e2e {}\ndelete table inet vipd_e2e\n"
 
 # Exit codes of vipctl
 DONE, FAILED, USAGE, UNSAFE, NO_QUORUM, TIMED_OUT, NOT_FOUND, CONFLICT = range(8)
 UNWANTED = 4  # of a vipd that the cluster cannot have: vipd(8)
+
+
+# What a failed test leaves of a cluster. `logs` has each node's log by its name, and `violations` describes crashes and second holders.
+Remains = collections.namedtuple("Remains", "prefix profile tails logs violations")
 
 
 class Timeout(AssertionError):
@@ -114,6 +123,7 @@ class Node:
         self.config = self.folder / "vipd.yaml"
         self.log = self.folder / "log"
         self.process = None
+        self.processes = []  # All daemons that have run as this node.
         self.extra = {}  # further keys of the configuration file
         self.cut = False  # by carry()
 
@@ -173,6 +183,7 @@ class Node:
                 stderr=log,
                 cwd=self.folder,
             )
+        self.processes.append(self.process)
         return self
 
     def signal(self, number):
@@ -207,6 +218,10 @@ class Node:
 
     def log_text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
+
+    def has_crashed(self):
+        is_killed = any(process.poll() in [-number for number in CRASH_SIGNALS] for process in self.processes)
+        return is_killed or SANITIZER_REPORT.search(self.log_text()) is not None
 
     # -- the command --
 
@@ -290,7 +305,7 @@ class Node:
 class Cluster:
     """n nodes, a client and a witness on one shared link (eth0).
 
-    profile     the cluster's timing: a name, or a map as in the configuration (CALM)
+    profile     the cluster's timing: a name, a map as in the configuration (default: CALM), or None for vipd's own default
     over_ipv6   the daemons speak IPv6 to each other
     separate    they speak over a network of their own (eth1), so that VIPs and cluster traffic fail apart
     founders    how many of the nodes are the founding voters (default: all)
@@ -298,10 +313,10 @@ class Cluster:
     """
 
     live = []  # those to be cleaned up, should the program end in their middle
-    last_words = []  # of those that a failure ended: (prefix, the ends of their logs)
+    failed = []  # The Remains of those that a failure has ended.
 
-    def __init__(self, n=3, profile="default", over_ipv6=False, separate=False, founders=None, name=None, names=NAMES):
-        self.prefix = f"vipd-e2e-{os.getpid()}-{secrets.token_hex(3)}"
+    def __init__(self, n=3, profile=CALM, over_ipv6=False, separate=False, founders=None, name=None, names=NAMES):
+        self.prefix = f"vipd-e2e-{secrets.token_hex(6)}"
         self.name = name or f"e2e-{secrets.token_hex(3)}"
         self.names = names
         self.profile, self.over_ipv6, self.separate = profile, over_ipv6, separate
@@ -338,7 +353,7 @@ class Cluster:
 
     def __exit__(self, failure, *_):
         if failure is not None:
-            Cluster.last_words.append((self.prefix, self.tails()))
+            Cluster.failed.append(self.collect_remains())
         self.close()
 
     # -- building and removing --
@@ -445,19 +460,12 @@ class Cluster:
             cluster.close()
 
     @staticmethod
-    def clean_up_after(pid):
-        """Removes what the clusters of a process left that was killed. Their daemons have died with it."""
-        prefix = f"vipd-e2e-{pid}-"
-        for netns in NAMESPACES.glob(f"{prefix}*"):
-            ip("netns", "del", netns.name, check=False)
-        folders = list(pathlib.Path(tempfile.gettempdir()).glob(f"{prefix}*"))
+    def thaw_all_disks():
+        """Lets the daemons of a killed worker die: a process that waits for a frozen file system cannot."""
         for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines():
-            mounted = pathlib.Path(line.split()[4])
-            if any(folder in mounted.parents for folder in folders):
-                run("fsfreeze", "-u", mounted, check=False)
-                run("umount", "-l", mounted, check=False)
-        for folder in folders:
-            shutil.rmtree(folder, ignore_errors=True)
+            mounted = line.split()[4]
+            if mounted.startswith(f"{tempfile.gettempdir()}/vipd-e2e-") and " - ext4 /dev/loop" in line:
+                run("fsfreeze", "-u", mounted, check=False)  # It fails if the file system is not frozen.
 
     # -- the daemons --
 
@@ -685,6 +693,16 @@ class Cluster:
                 self.filters[target.name] = text
 
     # -- for a failed test --
+
+    def collect_remains(self):
+        violations = [f"{node.name} has crashed" for node in self.nodes if node.has_crashed()]
+        for watching in self.witnesses:
+            try:
+                watching.assert_single()
+            except (SafetyViolation, RuntimeError, OSError) as error:  # An observer that has failed cannot rule out a second holder.
+                violations.append(str(error))
+        tails = "\n".join([self.tails(), *violations])
+        return Remains(self.prefix, self.profile, tails, {node.name: node.log_text() for node in self.nodes}, violations)
 
     def tails(self, lines=TAIL_LINES):
         """The ends of the daemons' logs and what the witnesses saw."""

@@ -1,10 +1,8 @@
 /* Makes about every second fdatasync() take up to 200 ms, followed by a short period of normal speed.
- * stalls.py preloads this library. A tmpfs is not slowed, because tests use one where writes must be fast. */
+ * stalls.py preloads this library. */
 
-#include <linux/magic.h>
 #include <stdint.h>
 #include <sys/random.h>
-#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -23,11 +21,8 @@ int fdatasync(int fd)
 {
     static _Thread_local int64_t due_ms;
     uint16_t draw[3];
-    struct statfs system;
-    int is_disk = fstatfs(fd, &system) == 0 && system.f_type != TMPFS_MAGIC;
 
-    if (is_disk && get_time_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw &&
-        draw[0] % 2 == 0) {
+    if (get_time_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw && draw[0] % 2 == 0) {
         usleep(draw[1] % SLOWEST_MS * 1000);
         due_ms = get_time_ms() + draw[2] % (SLOWEST_MS / 4);
     }

@@ -1,38 +1,73 @@
-"""Records when the machine stood still or the kernel's rtnl lock was busy, so that the report of a failed test can show it."""
+"""Records when the machine stood still, and when the kernel's rtnl lock was busy.
 
+The process that leads a run measures both. The workers read the stalls from a file, to which stalls.py adds those that it injects."""
+
+import collections
 import fcntl
+import os
+import pathlib
 import socket
 import struct
+import subprocess
+import sys
+import tempfile
 import threading
 import time
 
-INTERVAL_S = 0.1
-STALL_MIN_S = 0.3
+from sites import stall_meter
+from witness import spawn
+
+LOCK_INTERVAL_S = 0.1
+REPORTED_MIN_S = 0.3
 SIOCGIFTXQLEN, SIOCSIFTXQLEN = 0x8942, 0x8943
+
+Span = collections.namedtuple("Span", "start end")  # The times are those of the wall clock, as in vipd's log.
+
+
+def record_stall(stall):
+    with open(os.environ["E2E_STALL_LOG"], "a") as log:
+        log.write(f"{stall.start} {stall.end}\n")
+
+
+def read_stalls():
+    lines = pathlib.Path(os.environ["E2E_STALL_LOG"]).read_text().splitlines(keepends=True)
+    return [Span(*map(float, line.split())) for line in lines if line.endswith("\n")]
 
 
 class StallWatcher:
-    def __init__(self):
-        self.stalls = []  # Each is (what, start, end), on the monotonic clock.
-        threading.Thread(target=self._watch, daemon=True).start()
+    """Starts measuring. It must be created before the workers, which inherit the name of the file."""
 
-    def _watch(self):
+    def __init__(self):
+        self.lock_holds = []
+        handle, os.environ["E2E_STALL_LOG"] = tempfile.mkstemp(prefix="vipd-e2e-stalls-")
+        fcntl.fcntl(handle, fcntl.F_SETFL, os.O_APPEND)
+        # The meter has the daemons' priority where it may, so a busy processor is no stall for it either.
+        is_permitted = subprocess.run(["chrt", "--rr", "1", "true"], stderr=subprocess.DEVNULL).returncode == 0
+        priority = ["chrt", "--rr", "1"] if is_permitted else []
+        self.meter = spawn([*priority, sys.executable, "-I", stall_meter.__file__], stdout=handle, start_new_session=True)
+        os.close(handle)
+
+    def close(self):
+        self.meter.kill()
+        self.meter.wait()
+
+    def watch_lock(self):
+        threading.Thread(target=self._measure_lock, daemon=True).start()
+
+    def _measure_lock(self):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as handle:
             # Setting an interface's queue length to its current value takes the lock, and changes nothing.
             request = fcntl.ioctl(handle, SIOCGIFTXQLEN, struct.pack("40s", b"lo"))
             while True:
-                self._measure("a processor", time.sleep, INTERVAL_S)
-                self._measure("the rtnl lock", fcntl.ioctl, handle, SIOCSIFTXQLEN, request)
-
-    def _measure(self, what, function, *arguments):
-        start = time.monotonic()
-        function(*arguments)
-        end = time.monotonic()
-        if end - start >= STALL_MIN_S:
-            self.stalls.append((what, start, end))
+                time.sleep(LOCK_INTERVAL_S)
+                start = time.time()
+                fcntl.ioctl(handle, SIOCSIFTXQLEN, request)
+                if time.time() - start >= REPORTED_MIN_S:
+                    self.lock_holds.append(Span(start, time.time()))
 
     def describe_last(self, seconds):
-        """Returns a line for each stall in the last `seconds`."""
-        now = time.monotonic()
+        """Returns a line for each long wait in the last `seconds`."""
+        now = time.time()
+        waits = [(span, "a processor") for span in read_stalls()] + [(span, "the rtnl lock") for span in self.lock_holds]
         return "\n".join(f"{now - start:.1f} s before the end, a process waited {end - start:.1f} s for {what}."
-                         for what, start, end in self.stalls if end > now - seconds)
+                         for (start, end), what in sorted(waits) if end > now - seconds and end - start >= REPORTED_MIN_S)

@@ -1,49 +1,66 @@
-"""A pytest plugin that imitates a busy machine, on which the tests must also pass.
+"""A pytest plugin that imitates a busy machine, on which the tests must also pass. The environment variable STALLS enables it, and is
+its random seed.
 
-It freezes one daemon or all of them for up to half a second at random times, and also delays the test's own requests. The environment
-variable STALLS is the random seed:
-
-    STALLS=1 PYTHONPATH=tests/e2e/harness python3 -m pytest -p stalls tests/e2e/core/test_basic.py
-
-A stall can outlast a lease of the default timing, so VIPs move spontaneously in tests that do not use the timing CALM. Disks are slowed
-too (slow_disk.c), so a test can read the table while a decision of the leader is not yet written. STALLS=disks slows only the disks.
-"""
+It freezes one daemon or all of them for up to half a second at random times, and delays the test's own requests. Disks are slowed too
+(slow_disk.c), so a test can read the table while a decision of the leader is not yet written. STALLS=disks slows only the disks."""
 
 import contextlib
 import os
 import pathlib
 import random
+import secrets
 import threading
 import time
+
+import pytest
 
 import control
 import witness
 from cluster import TOP, Cluster, Node
+from ground import find_cgroup2
+from stall_watcher import Span, record_stall
 
-FREEZER = pathlib.Path("/sys/fs/cgroup/freezer")
 GAP_S, STALL_S = (0.02, 0.6), (0.02, 0.5)
+SHARE_OF_WHOLE_STALLS = 0.2
+SHARE_OF_DELAYED_REQUESTS = 0.3
 
 
 def is_daemon_running(node):
     """Returns whether the daemon runs and has not been stopped by its test."""
     with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The daemon may have just exited.
-        return node.running and node.state() != "T"
+        return node.process is not None and node.process.returncode is None and node.state() not in "TZ"
     return False
 
 
+def move_process(pid, group):
+    """Moves the process into a control group of version 2, and returns the one that it has left. Returns None if it has ended."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        lines = pathlib.Path(f"/proc/{pid}/cgroup").read_text().splitlines()
+        previous = next(line.removeprefix("0::/") for line in lines if line.startswith("0::/"))
+        (group / "cgroup.procs").write_text(str(pid))
+        return find_cgroup2() / previous
+    return None
+
+
+def freeze(pids, group, seconds):
+    """It uses a control group, because the tests themselves use SIGSTOP."""
+    homes = [home for home in (move_process(pid, group) for pid in pids) if home]
+    start = time.time()
+    record_stall(Span(start, start + seconds))  # A test may fail before the stall has ended.
+    (group / "cgroup.freeze").write_text("1")
+    time.sleep(seconds)
+    (group / "cgroup.freeze").write_text("0")
+    # A daemon may have started further processes in the group.
+    while homes and (members := (group / "cgroup.procs").read_text().split()):
+        for pid in members:
+            move_process(pid, homes[0])
+
+
 def freeze_daemons_randomly(group, draw, ended):
-    """Freezes random daemons until `ended` is set. It uses the cgroup freezer, because the tests themselves use SIGSTOP."""
     while not ended.wait(draw.uniform(*GAP_S)):
-        pids = [node.pid for cluster in list(Cluster.live) for node in cluster.nodes if is_daemon_running(node)]
-        chosen = pids if draw.random() < 0.2 else pids and [draw.choice(pids)]
-        for place in (group, FREEZER):
-            for pid in filter(None, chosen):
-                with contextlib.suppress(ProcessLookupError):
-                    (place / "cgroup.procs").write_text(str(pid))
-            if place is group:
-                (group / "freezer.state").write_text("FROZEN")
-                time.sleep(draw.uniform(*STALL_S))
-                (group / "freezer.state").write_text("THAWED")
+        pids = [node.process.pid for cluster in list(Cluster.live) for node in cluster.nodes if is_daemon_running(node)]
+        if pids:
+            freeze(pids if draw.random() < SHARE_OF_WHOLE_STALLS else [draw.choice(pids)], group, draw.uniform(*STALL_S))
 
 
 def add_random_delays(ask, draw):
@@ -52,7 +69,7 @@ def add_random_delays(ask, draw):
 
     def call_after_random_delay(*args, **kwargs):
         nonlocal due
-        if time.monotonic() > due and draw.random() < 0.3:
+        if time.monotonic() > due and draw.random() < SHARE_OF_DELAYED_REQUESTS:
             time.sleep(draw.uniform(*STALL_S))
             due = time.monotonic() + draw.uniform(*GAP_S)
         return ask(*args, **kwargs)
@@ -61,17 +78,25 @@ def add_random_delays(ask, draw):
 
 
 def add_slow_disk_preload(start):
+    """Wraps Node.start(). A node that its test has given a disk of its own keeps that disk's speed."""
     library = witness.compiled(TOP / "build" / "e2e", pathlib.Path(__file__).with_name("slow_disk.c"), ["-shared", "-fPIC"])
-    return lambda node, before=(), **more: start(node, ("env", f"LD_PRELOAD={library}", *before), **more)
+    preload = ("env", f"LD_PRELOAD={library}", "ASAN_OPTIONS=verify_asan_link_order=0")
+
+    def start_with_slow_disk(node, before=(), **options):
+        return start(node, before if node.data in node.cluster.mounts else (*preload, *before), **options)
+
+    return start_with_slow_disk
 
 
 def pytest_configure(config):
     Node.start = add_slow_disk_preload(Node.start)
     if os.environ["STALLS"] == "disks":
         return
+    if find_cgroup2() is None:
+        raise pytest.UsageError("STALLS needs control groups of version 2, which are not mounted")
     draw = random.Random(os.environ["STALLS"] + os.environ.get("PYTEST_XDIST_WORKER", ""))
     Node.vipctl_raw, control.ask = add_random_delays(Node.vipctl_raw, draw), add_random_delays(control.ask, draw)
-    group, ended = FREEZER / f"vipd-e2e-{os.getpid()}-stalls", threading.Event()
+    group, ended = find_cgroup2() / f"vipd-e2e-stalls-{secrets.token_hex(4)}", threading.Event()
     group.mkdir()
     thread = threading.Thread(target=freeze_daemons_randomly, args=(group, draw, ended), daemon=True)
     thread.start()

@@ -23,7 +23,7 @@ def times(request):
         file.write(f"{request.node.originalname} {start} {time.monotonic()}\\n")
 
 @pytest.mark.parametrize("number", range(2))
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_alone(number):
     time.sleep(0.2)
 

@@ -29,6 +29,10 @@ SOURCE = pathlib.Path(__file__).with_name("witness.c")
 SETPRIV = os.path.realpath(shutil.which("setpriv"))
 
 
+class SafetyViolation(AssertionError):
+    """Two nodes held an address, or an acknowledged change is lost. No stall of the machine excuses that."""
+
+
 def die_with_parent(by=signal.SIGKILL):
     """In a child between fork and exec: no process of the tests outlives them, whatever ends them. spawn() does that for less."""
     ctypes.CDLL(None).prctl(1, by)  # PR_SET_PDEATHSIG
@@ -41,10 +45,13 @@ def come_first():
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
 
 
+start_process = subprocess.Popen  # `pytest --without-daemons` replaces it.
+
+
 def spawn(command, by="KILL", first=False, **kwargs):
     """A Popen that does not outlive the thread that called this. Without a preexec_fn, for which all of the interpreter is copied: that
     costs the processor five times as much as to start a program. `first`: as come_first()."""
-    process = subprocess.Popen(["setpriv", "--pdeathsig", by, *map(str, command)], **kwargs)
+    process = start_process(["setpriv", "--pdeathsig", by, *map(str, command)], **kwargs)
     with contextlib.suppress(OSError):  # it has ended already
         while os.readlink(f"/proc/{process.pid}/exe") == SETPRIV:  # until then it would outlive its parent
             time.sleep(0.001)
@@ -336,10 +343,11 @@ class Witness:
         with self.lock:
             for seen in self.seen.values():
                 intervals, answers = seen.doubles()
-                assert not intervals and not answers, (
-                    f"{seen.address} was held twice for {total_ms(intervals):.1f} ms, {len(answers)} answers "
-                    f"inside of another's time; {seen.timeline(self.zero)}; first: {(intervals + answers)[0]}"
-                )
+                if intervals or answers:
+                    raise SafetyViolation(
+                        f"{seen.address} was held twice for {total_ms(intervals):.1f} ms, {len(answers)} answers "
+                        f"inside of another's time; {seen.timeline(self.zero)}; first: {(intervals + answers)[0]}"
+                    )
 
     def report(self):
         """One line an address."""

@@ -84,7 +84,7 @@ def over_and_back(cluster, witness, before, vip):
 
 @pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
 @pytest.mark.parametrize("length", ["/32", "/16"])
-@pytest.mark.alone  # It measures the gap.
+@pytest.mark.exclusive  # It measures the gap.
 def test_the_way_over(length, say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         vip = cluster.vip4(0).split("/")[0] + length

@@ -15,7 +15,7 @@ from witness import spawn
 VIP, ETCD_HOST = "10.77.1.1", "10.77.0.250"
 ENDPOINT = f"--control-plane-endpoint={VIP}:6443"
 WAIT_S = 240  # Three API servers start at once.
-pytestmark = [needs_kubernetes, pytest.mark.slow, pytest.mark.alone, pytest.mark.release]
+pytestmark = [needs_kubernetes, pytest.mark.exclusive, pytest.mark.release]
 
 
 @pytest.fixture

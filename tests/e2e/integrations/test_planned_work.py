@@ -10,7 +10,7 @@ from debian_servers import CONNECTIONS_PER_S, Haproxy, Nginx, Postgresql, Steady
 from systemd_hosts import CONTAINER, systemd_hosts
 from waits import stays
 
-pytestmark = [pytest.mark.release, pytest.mark.alone, pytest.mark.limit(600)]
+pytestmark = [pytest.mark.release, pytest.mark.exclusive, pytest.mark.limit(600)]
 
 VIP = "10.77.1.1"
 

@@ -172,7 +172,7 @@ def test_interface_that_moves_into_a_container_takes_no_program_along():
 
 
 @needs_tcx
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_restart_without_a_descriptor_store_loses_no_ping():
     with hold_vip(start_unprivileged, n_nodes=3) as node:
         guests = [f"link add veth{i} up master docker0 type veth peer name guest{i}" for i in range(40)]

@@ -50,7 +50,6 @@ def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which)
     wait_conflict_events(empty_cluster, "web", "defended", "yielded", "end")
 
 
-@pytest.mark.slow
 def test_address_conflict_ends_only_when_the_other_host_is_gone(empty_cluster):
     """An address conflict must not count as ended just because the other host sends no announcements, or
     because the owner's daemon restarts."""

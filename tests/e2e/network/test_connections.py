@@ -100,8 +100,7 @@ def test_sigterm_resets_too(clean):
     clean.wait_formed()
 
 
-@pytest.mark.alone
-@pytest.mark.slow
+@pytest.mark.exclusive
 def test_thousands_reset_without_a_longer_outage(clean, say):
     """1,000 idle connections: all are reset, and the VIP is away about as long as it is without any."""
     vip = clean.vip4(4)

@@ -129,7 +129,6 @@ def test_an_announced_vip_is_yielded(fresh):
     assert fences(fresh) == []
 
 
-@pytest.mark.slow
 def test_a_yielded_vip_comes_back(fresh):
     address = fresh.vip4(45)
     fresh.add_vip(address, "--name", "web", "--conflict", "yield")

@@ -6,7 +6,7 @@ import time
 import pytest
 
 import attached
-from cluster import CALM, NO_QUORUM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
+from cluster import CALM, NO_QUORUM, SHORT_LEASE, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
 ROUND_S = 53  # between two rounds of renewals, with 4000 VIPs
 DEV = "side0"
@@ -239,7 +239,7 @@ def test_a_mistyped_interface_is_told():
         wait_until(lambda: words in " ".join(made["c"].vipctl_raw("doctor").stdout.split()), "its doctor, by the node's own table")
 
 
-@pytest.mark.alone  # The 256 bridges keep the rtnl lock busy.
+@pytest.mark.exclusive  # The 256 bridges keep the rtnl lock busy.
 def test_networks_of_containers_displace_none():
     """Where the node's file names no interface 256 of them are looked at: not those of containers, made later, first."""
     with Cluster(1, profile=CALM) as made:
@@ -365,9 +365,10 @@ def test_another_host_has_a_nodes_own_address():
         wait_until(lambda: words not in " ".join(node.vipctl_raw("doctor").stdout.split()), "it is over")
 
 
+@pytest.mark.short_lease
 def test_a_network_that_is_gone_is_no_firewall():
     """Connections outlive it by a second or two, heartbeats do not. The doctor accused the firewalls."""
-    with Cluster(3, separate=True) as cluster:
+    with Cluster(3, separate=True, profile=SHORT_LEASE) as cluster:
         node = cluster["a"]
         node.extra["log"] = "info"
         cluster.start().wait_formed()

@@ -22,7 +22,7 @@ LOOP_STARTED_MESSAGE = "the event loop has started"
 LOOP_REQUEST_MESSAGE = "on the event loop"
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_held_rtnl_lock_causes_no_lease_loss():
     with Cluster(3, profile=TIMING) as cluster:
         cluster.start().wait_formed()
@@ -40,7 +40,7 @@ def test_held_rtnl_lock_causes_no_lease_loss():
             stays(lambda: not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster))
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
     with Cluster(3, profile=TIMING) as cluster:
         cluster.start().wait_formed()
@@ -56,7 +56,7 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
         stays(lambda: LEASE_LOST_MESSAGE not in owner.log_text()[logged:])
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
     """The test reads /proc/net/route, because that file does not wait for the lock."""
     gateway_in_proc = "FB004D0A"  # 10.77.0.251
@@ -71,7 +71,7 @@ def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
                 assert (gateway_in_proc in routes.read_text()) == is_expected
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_restarted_daemon_votes_while_the_rtnl_lock_delays_its_packet_fence():
     with Cluster(3, profile=LONG_LEASE) as cluster:
         cluster.start().wait_formed()

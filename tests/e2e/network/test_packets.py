@@ -52,7 +52,6 @@ def read_arp_requests(link):
             yield socket.inet_ntoa(frame[28:32]), socket.inet_ntoa(frame[38:42])
 
 
-@pytest.mark.slow
 def test_connection_attempts_to_absent_nodes_back_off():
     """Each connection attempt makes the host broadcast an ARP request to the whole subnet."""
     with Cluster(4, profile=CALM) as cluster:

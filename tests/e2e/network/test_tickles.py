@@ -140,7 +140,7 @@ def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluste
     say(f"all were reset {time.monotonic() - taken:.2f} s after the next owner had the VIP")
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster, sockets):
     a, b, _ = cluster
     add_vip(cluster, f"{VIP4}/16")

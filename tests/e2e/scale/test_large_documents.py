@@ -7,8 +7,6 @@ import pathlib
 import re
 import resource
 
-import pytest
-
 from cluster import CALM, DONE, FAILED, USAGE, Cluster, wait_until
 
 VIPS = 16384
@@ -97,7 +95,6 @@ def run_during_concurrent_changes(node, *command):
     return answer.result()
 
 
-@pytest.mark.slow
 def test_full_cluster_can_be_applied_exported_and_rolled_back(tmp_path):
     def write_vips_document(name, addresses):
         path = tmp_path / name

@@ -10,8 +10,7 @@ from cluster import CALM, Cluster, ip, wait_until
 VIPS_MAX = 16384
 
 
-@pytest.mark.alone
-@pytest.mark.slow
+@pytest.mark.exclusive
 @pytest.mark.limit(600)
 def test_sixty_four_nodes(say):
     with Cluster(64, profile=CALM) as cluster:
@@ -26,8 +25,7 @@ def test_sixty_four_nodes(say):
         cluster.wait_held(*vips, but=[leader.name])
 
 
-@pytest.mark.alone
-@pytest.mark.slow
+@pytest.mark.exclusive
 def test_as_many_vips_as_are_promised(say):
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
@@ -58,7 +56,6 @@ def life_s(node, bare):
     return next((info["valid_life_time"] for info in shown[0]["addr_info"] if info["local"] == bare), 0)
 
 
-@pytest.mark.slow
 def test_a_vip_that_comes_when_many_have_gone_is_renewed_in_time(say):
     """The more VIPs there are the longer each address lives, and the more rarely they are renewed."""
     with Cluster(1, profile=CALM) as cluster:
@@ -84,8 +81,7 @@ def events(cluster, kind):
     return [row for row in cluster.any().rows("history", "--limit", "100000") if row["kind"].startswith(kind)]
 
 
-@pytest.mark.alone
-@pytest.mark.slow
+@pytest.mark.exclusive
 @pytest.mark.limit(400)
 def test_a_node_with_thousands_of_vips_dies_and_runs_again(say):
     """At once: it has them still. Later: another node has them, and neither takes the other for a stranger."""

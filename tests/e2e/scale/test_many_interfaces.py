@@ -98,7 +98,7 @@ def get_doctor_output(node):
     return " ".join(node.vipctl_raw("doctor").stdout.split())
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.parametrize("own_addresses", [True, False], ids=["own-addresses", "no-addresses"])
 def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
     """If the routers have their own addresses in the VLANs, vipd selects the interfaces itself, and eth0

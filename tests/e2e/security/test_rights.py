@@ -294,7 +294,7 @@ def loop_work(node):
     return total["sum_us"], {bucket["le_us"]: total["value"] - bucket["value"] for bucket in buckets}
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_a_readers_documents_hold_up_no_loop():
     """Some hundred milliseconds of a processor for each that is judged, and as much for forty that are exported at once: a lease of the
     default timing has not much more."""
@@ -350,7 +350,7 @@ def readers_send_document(node, path, uids):
         yield readers
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_document_of_an_administrator_overtakes_those_of_readers(cluster):
     """The administrator is on a third node, and has the same uid as one of the readers."""
     leader = cluster.leader()
@@ -376,7 +376,7 @@ SLOW_DOCUMENTS = {
 }
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.parametrize("name", SLOW_DOCUMENTS)
 def test_document_that_would_take_minutes_to_parse_is_refused(cluster, name):
     path = cluster.folder / "slow.yaml"
@@ -410,7 +410,7 @@ assert all(msgpack.unpackb(one.recv(65536)[4:])["code"] == 0 for one in asked)
 """
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_readers_do_not_fill_the_connection_to_the_leader(cluster):
     """The link needs eight seconds for the reader's requests."""
     node = next(node for node in cluster if node is not cluster.leader())

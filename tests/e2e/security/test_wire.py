@@ -13,7 +13,7 @@ import time
 import pytest
 
 import witness as witnesses
-from cluster import HARNESS, TOP, Cluster, run, wait_until
+from cluster import HARNESS, SHORT_LEASE, TOP, Cluster, run, wait_until
 from measurements import memory
 
 NAMES = ["alder-node", "birch-node", "cedar-node"]
@@ -136,7 +136,7 @@ while time.monotonic() < end:
 """
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_strangers_stall_no_lease(cluster, say):
     """Datagrams repeated, turned round, changed and made up in the nodes' names, and connections that come to nothing: every
     node's lease is renewed all the time, nothing moves, the memory stays as it is and the log short."""
@@ -187,7 +187,7 @@ def flood():
 FLOOD_S = 3
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 @pytest.mark.parametrize("kind", ["noise", "forged", "replayed"])
 def test_a_flood_of_datagrams_costs_no_lease(cluster, flood, say, kind):
     """As many as this machine can send, at the leader, with the addresses of members: what has no session the kernel drops, and
@@ -341,9 +341,10 @@ for command in (0x1f, 0x24):  # ETHTOOL_STSO, ETHTOOL_SGSO
 """
 
 
+@pytest.mark.short_lease
 def test_a_path_that_loses_large_packets():
     """An interface's MTU is more than a switch bears. Heartbeats and small changes pass; the move of all that a dead node had is large."""
-    with Cluster(3) as cluster:
+    with Cluster(3, profile=SHORT_LEASE) as cluster:
         cluster.start().wait_formed()
         for node in cluster:
             node.exec(sys.executable, "-c", AS_ON_A_WIRE)

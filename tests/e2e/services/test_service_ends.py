@@ -175,7 +175,7 @@ def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
         wait_until(lambda: not subprocess.run(servers, capture_output=True, check=True).stdout, "the server is told")
 
 
-@pytest.mark.alone
+@pytest.mark.exclusive
 def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
     """On a busy host, the thread that probes the clients in order to reset them runs late. The VIP must
     not be released before then, because clients on the owner itself could no longer respond to the
