@@ -12,7 +12,7 @@ from other_hosts import wait_for_conflict, Rogue
 from pairs import Pair
 from releases import BUILD_S, RELEASE_0_5, build_vipd, finish_upgrade, upgrade_node
 
-pytestmark = pytest.mark.limit(BUILD_S + 60)
+pytestmark = [pytest.mark.release, pytest.mark.limit(BUILD_S + 60)]
 
 EARLIER = {"as_path": "short", "extensions": "off", "port": "179", "table": "main", "pair_voters": "one", "when_free": "on"}
 CURRENT = {"as_path": "long", "extensions": "on", "port": "7479", "table": "separate", "pair_voters": "both", "when_free": "off"}

@@ -5,7 +5,7 @@ import pytest
 from cluster import CALM, Cluster, wait_until
 from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
 
-pytestmark = pytest.mark.limit(BUILD_S + 60)
+pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 60)]
 
 
 @pytest.mark.parametrize("leader", ["a", "c"], ids=["new-leader", "old-leader"])

@@ -58,7 +58,6 @@ def finish_upgrade(*nodes):
     wait_until(has_newest_format, "the switch of the data format")
 
 
-if __name__ == "__main__":  # tests/run builds them in advance, because a compiler would disturb the tests that run beside it.
-    for release in (RELEASE_0_5, LAST_RELEASE):
-        with contextlib.suppress(pytest.skip.Exception):
-            print(build_vipd(release))
+if __name__ == "__main__":  # tests/run builds it at low priority, and the tests that need it have the marker `late`.
+    with contextlib.suppress(pytest.skip.Exception):
+        print(build_vipd(LAST_RELEASE))

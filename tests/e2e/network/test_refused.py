@@ -81,6 +81,7 @@ def test_refused_by_some(cluster, good):
         assert because[others[0].name] == "its kernel refused the address"
 
 
+@pytest.mark.late
 @pytest.mark.limit(BUILD_S + 60)
 def test_refusals_pass_between_versions_and_outlast_the_upgrade():
     old_vipd = build_vipd(LAST_RELEASE)

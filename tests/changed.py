@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""Prints the end-to-end tests that are new or changed since a commit, as arguments for pytest. Uncommitted work counts too.
+
+    changed.py [BASE]      The default is the commit at which this branch left its upstream, or HEAD.
+
+A change outside of the test functions, such as one of a fixture or a table, selects the whole file. A change of the harness selects
+nothing, because it concerns most tests: run `tests/run --all` for it.
+"""
+
+import ast
+import pathlib
+import re
+import subprocess
+import sys
+
+TEST_FILES = ":(glob)tests/e2e/**/test_*.py"
+HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.MULTILINE)
+
+
+def run_git(*arguments):
+    """Returns the output of git, or None if it fails. The tests run as root, also in another user's clone."""
+    done = subprocess.run(["git", "-c", f"safe.directory={pathlib.Path.cwd()}", *arguments], capture_output=True, text=True)
+    return done.stdout if done.returncode == 0 else None
+
+
+def list_changed_lines(base, path):
+    """Returns the numbers of the new and changed lines. A deletion counts as a change of the line before it."""
+    numbers = set()
+    for first, count in HUNK.findall(run_git("diff", "--unified=0", base, "--", path)):
+        numbers.update(range(int(first), int(first) + max(1, int(count or 1))))
+    return numbers
+
+
+def get_lines_of(statement):
+    first = min(node.lineno for node in [statement, *getattr(statement, "decorator_list", [])])
+    return set(range(first, statement.end_lineno + 1))
+
+
+def select_tests(path, changed_lines):
+    tests = []
+    for statement in ast.parse(pathlib.Path(path).read_text(), path).body:
+        if isinstance(statement, (ast.Import, ast.ImportFrom)) or not changed_lines & get_lines_of(statement):
+            continue
+        if not isinstance(statement, ast.FunctionDef) or not statement.name.startswith("test_"):
+            return [path]
+        tests.append(f"{path}::{statement.name}")
+    return tests
+
+
+def main():
+    default = run_git("merge-base", "HEAD", "@{upstream}") or "HEAD"
+    base = sys.argv[1] if len(sys.argv) > 1 else default.strip()
+    if run_git("rev-parse", "--verify", "--end-of-options", f"{base}^{{commit}}") is None:
+        sys.exit(f"changed.py: '{base}' is not a commit of this repository")
+    for path in run_git("ls-files", "--others", "--exclude-standard", "--", TEST_FILES).splitlines():
+        print(path)
+    for path in run_git("diff", "--name-only", "--no-renames", "--diff-filter=d", base, "--", TEST_FILES).splitlines():
+        for test in select_tests(path, list_changed_lines(base, path)):
+            print(test)
+
+
+if __name__ == "__main__":
+    main()
