@@ -14,7 +14,6 @@ from programs import clusters, side_by_side
 FAULT_S = 10
 FAULTS = ["killed", "stopped", "partitioned"]  # After these faults, the client still reaches the old owner.
 SYSTEMS = [lambda: outage.Vipd("auto"), lambda: outage.Keepalived(None), lambda: outage.Keepalived(0.02)]
-DEADLINE_S = outage.DEADLINE_S
 
 
 def measure_fault(system, fault):

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from cluster import CALM, FAILED, PORT, UNSAFE, Cluster, wait_until
+from cluster import CALM, FAILED, PATIENCE_S, PORT, UNSAFE, Cluster, wait_until
 from desk import SETTLE, Desk, BackgroundVipctl
 from rejected_programs import (
-    FENCE, VERIFIER_LINE, WAIT_S, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
+    FENCE, VERIFIER_LINE, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
 )
 from waits import eventually
 
@@ -125,7 +125,7 @@ def test_the_only_node_for_a_vip_does_not_hold_it_without_a_packet_fence():
 def test_a_host_without_a_packet_fence_does_not_become_a_member():
     with Cluster(1) as cluster:
         start_with_rejected_program(cluster["a"], FENCE)
-        assert cluster["a"].process.wait(WAIT_S) == UNFIT
+        assert cluster["a"].process.wait(PATIENCE_S) == UNFIT
         eventually(lambda: re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text()))
 
 
