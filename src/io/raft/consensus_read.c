@@ -80,15 +80,20 @@ static void append_read_barrier(struct consensus *c)
     }
 }
 
-uint64_t consensus_read_begin(struct consensus *c)
+static void request_read_confirmation(struct consensus *c)
 {
-    c->read_round++;
     if (c->reads) {
         send_read_requests(c);
         update_confirmed_read_round(c); /* A single voter is a majority by itself. */
     } else {
         append_read_barrier(c);
     }
+}
+
+uint64_t consensus_read_begin(struct consensus *c)
+{
+    c->read_round++;
+    request_read_confirmation(c);
     return c->read_round;
 }
 
@@ -108,9 +113,12 @@ void consensus_read_applied(struct consensus *c)
 {
     if (c->read_barrier != 0 && c->applied >= c->read_barrier) {
         c->read_barrier = 0;
-        c->read_confirmed = c->read_barrier_round;
+        /* If the data format was raised meanwhile, messages may have confirmed later rounds. */
+        c->read_confirmed = MAX(c->read_confirmed, c->read_barrier_round);
         c->read_news = true;
-        append_read_barrier(c);
+        if (c->read_confirmed < c->read_round) {
+            request_read_confirmation(c);
+        }
     }
 }
 
