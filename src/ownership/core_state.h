@@ -491,6 +491,7 @@ struct core
         uint64_t barrier;      /* index of its first entry, 0 = not appended yet (L6) */
         time_ns try_at;        /* after a refused proposal: not before */
         time_ns calm_at; /* no evening out before */
+        bool rebalances; /* whether the planner was last allowed to even out */
         bool uneven;     /* ... though there is something to even out */
         time_ns awaited_by; /* a VIP that nobody has waits until then for a node that it prefers; 0 = none does */
         uint64_t purged; /* table->changed when tombstones were last looked at */

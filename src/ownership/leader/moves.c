@@ -34,6 +34,11 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
         core->lead.usable = input->usable;
         core->due.plan = true;
     }
+    /* The end of a maintenance allows evening out again, but does not count as a change of the table. */
+    if (input->rebalance && !core->lead.rebalances) {
+        core->due.plan = true;
+    }
+    core->lead.rebalances = input->rebalance;
     if (doubt_collect_from_nodes(core, now)) {
         core->due.plan = true;
     }
