@@ -6,11 +6,16 @@
 
 #include "sim.h"
 
-#define PATIENCE_NS (40 * 1000 * MS) /* of calm: a turn takes its times-out at most, an unsafe one ten seconds */
+/* The longest wait in ownership/leader/maintenance.c is that for an unsafe turn. begin() sets shorter timeouts. */
+#define UNSAFE_TURN_NS (10000 * MS * 100 / 99) /* on a clock that is 1 % slow */
+#define LOOK_INTERVAL_NS (4 * 500 * MS)        /* The leader looks at a waiting turn every four intervals of `wan`. */
+#define COMMIT_NS (100 * MS)                   /* After the faults, a few messages and disk writes take less. */
+#define UNCHANGED_MAX_NS (UNSAFE_TURN_NS + LOOK_INTERVAL_NS + COMMIT_NS)
 
 static struct
 {
-    uint64_t calm_since;
+    uint64_t term, changed;   /* the leader's term, and the last entry that has changed the maintenance */
+    uint64_t unchanged_since; /* since when both are the same */
     bool resumed, over;
 } keeper;
 
@@ -76,12 +81,35 @@ static void meddle(struct maintenance_command *c, const struct sim_node *node)
     }
 }
 
+/* Checks that the leader ends each wait in time. A new leader waits anew, and begins only once it has no entry left to
+ * commit. The final checks bound the total time, including the elections. */
+static void check_progress(const struct sim_node *leader)
+{
+    const struct maintenance *m = &leader->table->maintenance;
+    uint64_t term = consensus_term(leader->consensus);
+
+    if (leader->lost) {
+        return;
+    }
+    if (term != keeper.term || m->changed != keeper.changed) {
+        if (consensus_last_index(leader->consensus) == leader->table->applied) {
+            keeper.term = term;
+            keeper.changed = m->changed;
+            keeper.unchanged_since = world.now;
+        }
+        return;
+    }
+    if (world.now - keeper.unchanged_since > UNCHANGED_MAX_NS) {
+        world_violated(VIOLATION_LIVENESS, "a maintenance neither advances nor stops: step %d of %d is %s", m->at, m->n_steps,
+                       m->at == SLOT_NONE ? "none" : step_state_text(m->steps[m->at].state));
+    }
+}
+
 /* In the end: to its end, or until it stops again; then it is aborted. */
 static bool finish(struct maintenance_command *c, const struct sim_node *node)
 {
     const struct maintenance *m = &node->table->maintenance;
 
-    keeper.calm_since = keeper.calm_since != 0 ? keeper.calm_since : world.now;
     if (!maintenance_is_open(m)) {
         world.stats->maintained += m->state == MAINTENANCE_DONE;
         keeper.over = true;
@@ -90,10 +118,7 @@ static bool finish(struct maintenance_command *c, const struct sim_node *node)
     if (m->state == MAINTENANCE_RUNNING) {
         go_on(c, node, true);
         c->node_run = 0; /* no restart will be seen any more */
-        if (world.now - keeper.calm_since > PATIENCE_NS) {
-            world_violated(VIOLATION_LIVENESS, "a maintenance neither ends nor stops: step %d of %d is %s", m->at, m->n_steps,
-                           m->at == SLOT_NONE ? "none" : step_state_text(m->steps[m->at].state));
-        }
+        check_progress(node);
         return true;
     }
     c->op = keeper.resumed ? MAINTENANCE_ABORT : MAINTENANCE_RESUME;
