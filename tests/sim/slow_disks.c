@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "sim.h"
+#include "table/timing.h"
 
 #define VIPS_N 6
 /* This additional VIP is restricted to one host, and must be held whenever the cluster is idle. */
@@ -79,6 +80,7 @@ static struct
     uint64_t phase_at; /* when the phase began */
     uint64_t busy_at;  /* when the cluster last had something to do */
     uint64_t held_at[VIPS_N];
+    uint64_t down_at[SIM_NODES]; /* when a round last found the host's daemon not started, or 0 */
 } state;
 
 static void choose_disk_latencies(void)
@@ -276,7 +278,9 @@ static void restart_node_once_restart_is_announced(void)
     /* Like the real daemon, the node waits at most COVER_MAX_NS for its longer lease. */
     bool has_waited = core_restart_has_longer_lease(node->core, clock_own(node)) ||
                       world.now > state.phase_at + COVER_MAX_NS;
-    if (core_restart_is_known(node->core, clock_own(node)) && has_waited) {
+    /* The real daemon exits from a timer, so the kernel has the lease that the core knows. */
+    bool has_executed_actions = node->next_action == node->actions->n;
+    if (core_restart_is_known(node->core, clock_own(node)) && has_waited && has_executed_actions) {
         node_crash(node);
         faults_restart(node, RESTART_NS);
         enter_phase(PHASE_RECOVERING);
@@ -319,9 +323,39 @@ static bool round_forbids_outage(void)
     return false;
 }
 
+static void record_stopped_daemons(void)
+{
+    for (int i = 0; i < world.n; i++) {
+        if (state.n_rounds > 0 && (!world.nodes[i].alive || world.nodes[i].phase != STARTED)) {
+            state.down_at[i] = world.now;
+        }
+    }
+}
+
+/*
+ * Returns how long the timeouts may delay the recovery. With `timing: auto`, a restarted voter assumes that
+ * it has just promised the longest lease (rule V2), and a failover waits for the end of that promise.
+ */
+static uint64_t get_timeouts_max_ns(void)
+{
+    uint64_t until = state.phase_at + (1000 + 6ull * world.timing.election_ms) * MS;
+    bool is_failover = state.kind == ROUND_KILL_LEADER || state.kind == ROUND_KILL_FOLLOWER ||
+                       state.kind == ROUND_COLD_START;
+
+    for (int i = 0; i < world.n && world.automatic && is_failover; i++) {
+        const struct sim_node *node = &world.nodes[i];
+        if (node->alive && state.down_at[i] != 0) {
+            /* The clock that measures the promise may be 1 % slow. */
+            uint64_t promise_ns = timing_get_ceiling_ms(node->table) * MS * 100 / 99;
+            until = MAX(until, state.down_at[i] + POLL_NS + promise_ns);
+        }
+    }
+    return until - state.phase_at;
+}
+
 static void check_cluster_recovers_in_time(const struct sim_node *leader)
 {
-    uint64_t timers_ns = (1000 + 6ull * world.timing.election_ms) * MS;
+    uint64_t timers_ns = get_timeouts_max_ns();
     uint64_t bound_ns = timers_ns + ROUNDS[state.kind].syncs_max * state.sync_ns;
 
     if (round_forbids_outage()) {
@@ -350,6 +384,7 @@ void slow_disks_handle_timer(void)
 {
     const struct sim_node *leader = oracle_leader();
 
+    record_stopped_daemons();
     switch (state.phase) {
     case PHASE_ADDING:
         add_vips_until_all_exist(leader);
