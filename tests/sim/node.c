@@ -710,6 +710,7 @@ void node_open(struct sim_node *node, int slot)
             abort();
         }
     }
+    table_init(node->table); /* It is read before the first start, and must not be that of the previous seed. */
     node->checked.datagram = node->datagram + 1;
 }
 
