@@ -379,6 +379,7 @@ bool pair_begin_final_test(void)
         return false;
     }
     memset(state.has_no_uplink, 0, sizeof state.has_no_uplink);
+    world.slow_kernel = false; /* The time limits of the test do not allow for late additions. */
     state.chosen = (int)chance_below(&state.chance, 2);
     state.last_change = (enum last_change)chance_below(&state.chance, LAST_CHANGE_TIMING + 1);
     state.final_since = world.now;
