@@ -249,7 +249,7 @@ void client_timer(int s)
     world_at(world.now + pause, TIMER_SESSION, -1)->a = (uint64_t)s;
 }
 
-static void done(int s, const struct outcome *outcome)
+static void done(const struct sim_node *node, int s, const struct outcome *outcome)
 {
     int address = client.sessions[s].address;
     bool doubtful = client.exists[address] == DOUBTFUL;
@@ -267,7 +267,7 @@ static void done(int s, const struct outcome *outcome)
     }
     world.stats->changes++;
     if (client.sessions[s].kind != OP_TRANSFER) {
-        reader_check_change_reply(client.sessions[s].request, outcome);
+        reader_check_change_reply(node, client.sessions[s].request, outcome);
     }
     switch (client.sessions[s].kind) {
     case OP_ADD:
@@ -300,11 +300,11 @@ static void done(int s, const struct outcome *outcome)
     }
 }
 
-static void deliver(int s, uint64_t request, const struct outcome *outcome)
+static void deliver(const struct sim_node *node, int s, uint64_t request, const struct outcome *outcome)
 {
     if (client.sessions[s].active && client.sessions[s].request == request &&
         (world.calm || !chance_permille(chance_of(s), world.loss + 20))) {
-        done(s, outcome);
+        done(node, s, outcome);
     }
 }
 
@@ -518,7 +518,7 @@ void client_request(struct sim_node *node, const struct input *input)
         if (consensus_transfer(node->consensus, 0, clock_own(node) / MS) < 0) {
             node_stop(node);
         }
-        deliver(s, input->request, &outcome);
+        deliver(node, s, input->request, &outcome);
         return;
     }
     if (!fill(node, s)) {
@@ -526,7 +526,7 @@ void client_request(struct sim_node *node, const struct input *input)
         if (world.calm || s == SESSIONS || client.sessions[s].kind >= OP_NODE_ADD ||
             client.exists[client.sessions[s].address] != PRESENT) {
             struct outcome outcome = {.code = OUTCOME_NOT_FOUND};
-            deliver(s, input->request, &outcome);
+            deliver(node, s, input->request, &outcome);
         }
         return;
     }
@@ -566,7 +566,7 @@ void client_outcome(struct sim_node *node, uint64_t token, const struct outcome 
         return;
     }
     if (outcome->code != OUTCOME_STALE && outcome->code != OUTCOME_NO_QUORUM) {
-        deliver(call->session, call->request, outcome);
+        deliver(node, call->session, call->request, outcome);
     }
     call->token = 0;
 }
@@ -579,7 +579,7 @@ void client_applied(struct sim_node *node, uint64_t index, uint64_t request, con
             continue;
         }
         if (call->request == request && outcome->code != OUTCOME_STALE) {
-            deliver(call->session, request, outcome);
+            deliver(node, call->session, request, outcome);
         }
         call->token = 0;
     }

@@ -102,7 +102,7 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
     uint64_t request = command.request;
     command.request = RULE(REPEAT_ONCE) ? request : 0;
     table_apply(node->table, index, &command, &outcome);
-    reader_check_applied_request(index, request, &outcome);
+    reader_check_applied_request(node, index, request, &outcome);
     outcome.index = RULE(REPEAT_INDEX) || outcome.index == 0 ? outcome.index : index;
     if (!world.scripted && node->replica.caught_up && outcome.code == OUTCOME_DONE &&
         (node->table->timing_change.index == index || command.type == COMMAND_TIMING_DONE ||

@@ -192,7 +192,7 @@ enum input_kind
     INPUT_LINKS,
     INPUT_ARP,     /* somebody announced an address */
     INPUT_REQUEST, /* a client */
-    INPUT_READ,    /* one that reads; `request`: the index that it knows of */
+    INPUT_READ,    /* one that reads; `request`: the index that it knows of, after `status` takeovers */
     INPUT_TERM,    /* SIGTERM */
     INPUT_REACHED, /* there is a connection to a peer */
     INPUT_LOST,    /* and none any more */
@@ -662,12 +662,14 @@ bool keeper_over(void); /* calm: nothing is under way any more */
 
 /* reader.c */
 void reader_start_mode(void);
+/* Forgets the changes after the log index `applied`, which a takeover may lose. */
+void reader_begin_epoch(uint64_t applied);
 void reader_send_read(void);
 void reader_handle_read(struct sim_node *node, const struct input *input);
 void reader_confirm_round(struct sim_node *node, uint64_t round);
 void reader_reply_to_pending_reads(struct sim_node *node); /* whether something can be answered now */
-void reader_check_applied_request(uint64_t index, uint64_t request, const struct outcome *outcome);
-void reader_check_change_reply(uint64_t request, const struct outcome *outcome);
+void reader_check_applied_request(const struct sim_node *node, uint64_t index, uint64_t request, const struct outcome *outcome);
+void reader_check_change_reply(const struct sim_node *node, uint64_t request, const struct outcome *outcome);
 
 /* faulty.c */
 void faulty_choose_member(void);
@@ -762,5 +764,9 @@ struct options
 void run_choose_timing(struct chance *c, struct timing *t);
 enum violation run_seed(uint64_t seed, const struct options *options, struct schedule *schedule, bool planned,
                         struct sim_stats *stats);
+
+/* modes.c */
+/* Returns whether the chosen modes can run together. If they cannot, prints the reason. */
+bool modes_validate(const struct options *options);
 
 #endif

@@ -142,6 +142,7 @@ void takeovers_handle_input(struct sim_node *node)
     world_note("begins an epoch", node->slot, epoch, state.off);
     world.stats->takeovers++;
     memset(world.digests, 0, sizeof world.digests);
+    reader_begin_epoch(node->table->applied);
     state.epoch = epoch;
     state.phase = PHASE_TAKING_OVER;
 }
