@@ -409,6 +409,9 @@ int main(int argc, char **argv)
             return 2;
         }
     }
+    if (!modes_validate(&options)) {
+        return 2;
+    }
     if (trace != 0) {
         struct sim_stats stats = {0};
         options.trace = true;
