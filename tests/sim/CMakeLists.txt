@@ -77,10 +77,13 @@ set_tests_properties(sim_pair sim_pair_restarts PROPERTIES COST 40)
 add_test(NAME sim_long_leases COMMAND sim --long-leases --faults 100 --seeds 1..80)
 set_tests_properties(sim_long_leases PROPERTIES COST 40)
 # Hosts are switched off, an administrator takes over, and they return.
-add_test(NAME sim_takeovers COMMAND sim --takeovers --long-leases --faults 60 --seeds 1..6)
-add_test(NAME sim_takeovers_pair COMMAND sim --takeovers --pair --faults 60 --seeds 1..6)
-# The lease of this seed is shorter than two heartbeat intervals.
-add_test(NAME sim_pair_short_lease COMMAND sim --takeovers --pair --faults 60 --seeds 100)
+# The pair of seed 100 has a lease that is shorter than two heartbeat intervals.
+foreach(first 1 101)
+  math(EXPR last "${first} + 99")
+  add_test(NAME sim_takeovers_${first} COMMAND sim --takeovers --long-leases --faults 60 --seeds ${first}..${last})
+  add_test(NAME sim_takeovers_pair_${first} COMMAND sim --takeovers --pair --faults 60 --seeds ${first}..${last})
+  set_tests_properties(sim_takeovers_${first} sim_takeovers_pair_${first} PROPERTIES COST 40)
+endforeach()
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)
@@ -91,6 +94,39 @@ set_tests_properties(sim_answers PROPERTIES COST 50)
 # One member tells wrong things.
 add_test(NAME sim_faulty COMMAND sim --faulty --seeds 1..16)
 set_tests_properties(sim_faulty PROPERTIES COST 20)
+# The modes combine. Each row has a name and the options. Together, the rows cover every pair of modes that modes.c accepts.
+set(most "--maintenance --slow-kernel --restarts --long-leases --answers --faults 30")
+foreach(row
+    "most                  ${most} --auto --reach --seeds 1..8"
+    "most_takeovers        ${most} --auto --reach --takeovers --seeds 1..8"
+    "most_pair             ${most} --auto --reach --pair --seeds 1..12"
+    "most_pair_takeovers   ${most} --auto --pair --takeovers --seeds 1..18"
+    "takeovers_answers     --takeovers --answers --faults 60 --seeds 1..20"
+    "faulty                --faulty --auto --answers --maintenance --reach --faults 30 --seeds 3..5"
+    "loss                  --loss 10 --seconds 20 --auto --answers --maintenance --reach --seeds 1..2"
+    "survival              --survival --auto --answers --seeds 1..40"
+    "stalls                --stalls --auto --answers --seeds 1"
+    # Seeds 6, 12 and 13 wait for a restarted voter's longest promise. Seed 20 restarts a node just as it gets its lease.
+    "auto_slow_disks       --slow-disks --auto --seeds 6..20"
+    # Clients read while the data format rises, which must not start an endless series of barrier entries.
+    "slow_disks_answers    --slow-disks --answers --seeds 1..3"
+    # A leader whose disk hangs is replaced, and then an unsafe turn is waited for twice.
+    "auto_maintenance      --auto --maintenance --seeds 478"
+    # A maintenance is aborted, and nothing else changes. The VIPs must be evened out then.
+    "aborted_maintenance   ${most} --reach --pair --takeovers --seeds 90"
+    # The kernel would delay additions for longer than the final test of a pair allows.
+    "pair_slow_kernel      ${most} --pair --takeovers --seeds 159")
+  separate_arguments(row)
+  list(REMOVE_ITEM row "")
+  list(POP_FRONT row name)
+  add_test(NAME sim_combined_${name} COMMAND sim ${row})
+endforeach()
+foreach(modes "slow-disks;survival" "stalls;maintenance" "faulty;slow-kernel" "loss=10;pair")
+  list(GET modes 0 first)
+  list(GET modes 1 second)
+  add_test(NAME sim_refuses_${second} COMMAND sim --${first} --${second} --seeds 1)
+  set_tests_properties(sim_refuses_${second} PROPERTIES PASS_REGULAR_EXPRESSION "cannot be combined with --${second}, because")
+endforeach()
 # Four hours in which every fifth packet is lost, and nobody dies: nobody is fenced.
 add_test(NAME sim_loss COMMAND sim --loss 20 --seconds 600 --seeds 1..28)
 set_tests_properties(sim_loss PROPERTIES COST 40)
