@@ -2,7 +2,7 @@
 #define VIPD_TESTS_FUZZ_FUZZ_H
 
 /* What every fuzz target shares. A target is one file target_NAME.c with the function below; it is linked either with
- * libFuzzer (tests/fuzz/run) or with replay.c, which feeds it the files of corpus/NAME (tests/run). */
+ * libFuzzer (tests/fuzz/run) or with replay.c, which feeds it the generated seeds and the files of corpus/NAME (tests/run). */
 
 #include <stddef.h>
 #include <stdint.h>

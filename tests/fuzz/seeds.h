@@ -1,7 +1,7 @@
 #ifndef VIPD_TESTS_FUZZ_SEEDS_H
 #define VIPD_TESTS_FUZZ_SEEDS_H
 
-/* What the files of corpus/ are made of; see seeds.c. */
+/* What the generated seeds are made of; see seeds.c. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 #include "base/addr.h"
 #include "base/base.h"
 
-/* One seed: the file corpus/TARGET/seed-NAME. */
+/* One seed: the file TARGET/seed-NAME. */
 void seed(const char *target, const char *name, const void *bytes, size_t len);
 /* Ends the program unless `good`: a seed that cannot be made is a bug of this generator. */
 void seed_need(bool good, const char *what);
