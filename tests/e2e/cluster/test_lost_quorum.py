@@ -4,21 +4,17 @@ import json
 
 import pytest
 
-from cluster import CALM, HARNESS, NOT_FOUND, TOP, UNSAFE, Cluster, ip_batch, wait_until
+from cluster import CALM, HARNESS, NOT_FOUND, TOP, UNSAFE, Cluster, wait_until
 from pairs import WAIT_S, Pair
+from stories import cut_power, restore_power
 from witness import compiled
 
 YIELDED = 1  # the exit status after which systemd restarts the daemon
 
 
-def power_off(node, vip):
-    Pair.power_off(node)
-    ip_batch([f"addr flush to {vip.split('/')[0]}/32"], node.netns)
-
-
 def power_on_with_logged_syncs(node):
     library = compiled(TOP / "build" / "e2e", HARNESS / "logged_syncs.c", ["-shared", "-fPIC"])
-    node.carry(True)
+    restore_power([node])
     node.start(before=("env", f"LD_PRELOAD={library}"))
 
 
@@ -56,10 +52,9 @@ def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
         vip, lost = cluster.vip4(0), cluster.vip4(1)
         cluster.add_vip(vip, "--prefer", "b")
         wait_until(lambda: b.has(vip), "b has stored the VIP")
-        power_off(b, vip)
+        cut_power([b])
         cluster.wait_formed().add_vip(lost)
-        for node in (a, c):
-            power_off(node, vip)
+        cut_power([a, c])
         Pair.power_on(b)
 
         wait_for_advice(b, "vipctl takeover a c")
@@ -89,7 +84,7 @@ def test_the_survivor_with_the_newest_log_takes_over_and_the_last_voter_yields()
         cluster.wait_formed().add_vip(vip)
         assert b.terminate() == 0
         cluster.add_vip(lost)
-        power_off(a, vip)
+        cut_power([a])
         b.start()
         c.start()
 
@@ -114,9 +109,9 @@ def test_a_takeover_by_hand_wins_against_an_arbiters():
         vip, later = pair.vip4(0), pair.vip4(1)
         pair.add_vip(vip)
         pair.move(vip, b)
-        power_off(b, vip)
+        cut_power([b])
         wait_until(lambda: a.has(vip), "a takes over")
-        power_off(a, vip)
+        cut_power([a])
         pair.power_on(b)
         wait_for_advice(b, "vipctl takeover a")
         b.vipctl("takeover", "a")
@@ -159,11 +154,11 @@ def test_a_node_that_missed_its_demotion_advises_a_takeover_and_notifies(keeps_r
         if keeps_running:
             cluster.isolate("a")
         else:
-            power_off(a, vip)
+            cut_power([a])
         cluster.wait_held(vip, but=["a"])
         read_unknown = add_receiver(cluster, b, "unknown")
         assert c.terminate() == 0  # This makes b the only voter.
-        power_off(b, vip)
+        cut_power([b])
         if keeps_running:
             cluster.heal()
         else:

@@ -3,7 +3,7 @@
 import shutil
 import time
 
-from cluster import DONE, ip_batch, wait_until
+from cluster import DONE, wait_until
 from pairs import WAIT_S, Pair
 from waits import stays
 
@@ -25,7 +25,6 @@ def let_both_take_over(pair):
     take_over(a, b)
     assert pair.wait_held(vip) == [a]
     pair.power_off(a)
-    ip_batch([f"addr flush to {vip.split('/')[0]}/32"], a.netns)
     pair.power_on(b)
     take_over(b, a)
     assert pair.wait_held(vip) == [b]
@@ -49,7 +48,7 @@ def test_a_removed_only_voter_never_holds_a_vip_again():
 
             # As in a boot, the daemon starts before the network.
             a.link("down")
-            a.start()
+            pair.power_on(a)
             assert_takes_no_vip(a, vip)
             a.link("up")
             assert a.process.wait(WAIT_S) == UNWANTED

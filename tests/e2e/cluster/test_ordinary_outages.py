@@ -1,104 +1,16 @@
 """Takes clusters with default settings through the faults of docs/repair/quorum.md. After each, a client must be served again, either
 without a person, or after the commands that `vipctl status` prints. Node a owns the VIP at first.
 
-The sleeps are part of the stories: they are the lengths of faults, and the time until a person arrives."""
-
-import signal
-import time
+harness/stories.py has the verbs of the stories."""
 
 import pytest
 
-from cluster import DONE, UNSAFE, Cluster, ip_batch, wait_until
-from pairs import WAIT_S, Pair
+from cluster import DONE, UNSAFE, Cluster, wait_until
+from pairs import Pair
 from restarts import client_can_ping
+from stories import SWITCHED_GATEWAY, DaemonStage
 
 pytestmark = pytest.mark.release
-
-GATEWAY = "10.77.0.249"
-SETTLE_S = 4  # This outlasts a lease and an arbiter's takeover.
-REBOOT_S = 5
-REPAIR_S = 13  # The other nodes have long leases by then.
-
-
-class Site:
-    """Each public method is a step of a story. `names` has one letter for each node."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.vip = cluster.vip4(0).split("/")[0]
-
-    def _set_ports(self, names, state):
-        ip_batch([f"link set p-{name} {state}" for name in names], self.cluster.bridge)
-
-    def wait(self, seconds=SETTLE_S):
-        time.sleep(float(seconds))
-
-    def unplug(self, names):
-        self._set_ports(names, "down")
-
-    def plug(self, names):
-        self._set_ports(names, "up")
-        wait_until(lambda: all(self.cluster[name].forwards() for name in names), "the switch forwards")
-
-    def cut_power(self, names):
-        running = [self.cluster[name] for name in names if self.cluster[name].running]
-        for node in running:
-            node.signal(signal.SIGSTOP)
-        self.unplug(names)
-        for node in running:
-            node.kill()
-            node.exec("ip", "addr", "flush", "to", self.vip, check=False)  # The address may expire at this moment.
-
-    def shut_down(self, names, apart_s=0):
-        for name in names:
-            self.cluster[name].signal(signal.SIGTERM)
-            self.wait(apart_s)
-        for name in names:
-            self.cluster[name].process.wait(WAIT_S)
-        self.unplug(names)
-
-    def boot(self, names):
-        self.plug(names)
-        self.cluster.start(*names)
-
-    def reboot(self, names):
-        self.shut_down(names)
-        self.wait(REBOOT_S)
-        self.boot(names)
-
-    def repair(self, name):
-        self.cut_power(name)
-        self.wait(REPAIR_S)
-
-    def kill(self, name):
-        self.cluster[name].kill()
-
-    def stall(self, name, seconds):
-        self.cluster[name].stop()
-        self.wait(seconds)
-        self.cluster[name].cont()
-
-    def upgrade(self, name):
-        self.cluster[name].signal(signal.SIGUSR2)
-        self.cluster[name].process.wait(WAIT_S)
-        self.cluster[name].start()
-
-    def firewall(self, name):
-        self.cluster.isolate(name, everything=True)
-
-    def gateway(self, state):
-        ip_batch([f"addr {'add' if state == 'on' else 'del'} {GATEWAY}/32 dev eth0"], self.cluster.client)
-
-    def arbiter(self, state):
-        self.gateway(state)
-        shared, away = self.cluster.folder / "shared", self.cluster.folder / "away"
-        source, target = (away, shared) if state == "on" else (shared, away)
-        if source.exists():
-            source.rename(target)
-
-    def vipctl(self, *words):
-        self.cluster["a"].vipctl(*words)
-
 
 AUTO = []
 TAKE = ["takeover a"]
@@ -119,7 +31,7 @@ PAIR_ROWS = {
     "death-without-switch": ("arbiter off; unplug ab; wait 2; cut_power a; wait 2; plug b; arbiter on", TAKE, TAKE, AUTO),
     "death-without-arbiter": ("arbiter off; cut_power b; wait 3; arbiter on", AUTO, TAKE_B, AUTO),
     "survivor-stalls": ("cut_power b; wait; stall a 0.7", AUTO, AUTO, AUTO),
-    "survivor-upgrades": ("cut_power b; wait; upgrade a", TAKE_B, AUTO, AUTO),
+    "survivor-upgrades": ("cut_power b; wait; restart a", TAKE_B, AUTO, AUTO),
     "survivor-reboots": ("cut_power b; wait; reboot a", TAKE_B, AUTO, AUTO),
     "both-reboot": ("reboot ab", AUTO, AUTO, AUTO),
     "blackout": ("cut_power ab; boot b", TAKE, TAKE, AUTO),
@@ -154,18 +66,18 @@ def find_advice(node):
     return None
 
 
-def follow_advice(site, expected):
+def follow_advice(stage, vip, expected):
     """Acts as a person who arrives a little later, until the client is served. Returns the commands."""
-    cluster = site.cluster
+    cluster = stage.network
     node = cluster["b"] if cluster["b"].running else cluster["a"]
     commands = []
 
     def look():
-        if client_can_ping(cluster, site.vip):
+        if client_can_ping(cluster, vip):
             return "served"
         return len(commands) < len(expected) and find_advice(node)
 
-    site.wait()
+    stage.wait()
     while (command := wait_until(look, f"service or advice after {commands}", every=0.2)) != "served":
         done = node.vipctl_raw(*command.split())
         if done.returncode == UNSAFE and "add --force" in " ".join(node.vipctl_raw("status").stdout.split()):
@@ -177,19 +89,18 @@ def follow_advice(site, expected):
     return commands
 
 
-def play(site, story, expected, say):
-    cluster = site.cluster
+def play(stage, story, expected, say):
+    cluster = stage.network
+    vip = cluster.vip4(0).split("/")[0]
     cluster.add_vip(cluster.vip4(0))
-    cluster.move(site.vip, cluster["a"])
-    wait_until(lambda: all(cluster.vip(site.vip, at=node)["owner"] == "a" for node in cluster), "all know the owner")
-    with cluster.witness(site.vip, period_ms=10) as witness:
-        cluster.wait_served(witness, site.vip)
-        for step in story.split(";"):
-            verb, *arguments = step.split()
-            getattr(site, verb)(*arguments)
-        commands = follow_advice(site, expected)
-        wait_until(lambda: witness.answering(site.vip), "the observer gets a reply")
-        say(f"{commands}, longest outage {witness.of(site.vip).outage_ms():.0f} ms")
+    cluster.move(vip, cluster["a"])
+    wait_until(lambda: all(cluster.vip(vip, at=node)["owner"] == "a" for node in cluster), "all know the owner")
+    with cluster.witness(vip, period_ms=10) as witness:
+        cluster.wait_served(witness, vip)
+        stage.play(story)
+        commands = follow_advice(stage, vip, expected)
+        wait_until(lambda: witness.answering(vip), "the observer gets a reply")
+        say(f"{commands}, longest outage {witness.of(vip).outage_ms():.0f} ms")
         witness.assert_single()
     assert commands == expected
 
@@ -198,15 +109,15 @@ def play(site, story, expected, say):
 @pytest.mark.parametrize("row", PAIR_ROWS)
 def test_two_machines(row, arbiter, say):
     story, *commands = PAIR_ROWS[row]
-    with Pair(arbiter, GATEWAY, profile=None) as pair:
-        site = Site(pair)
-        site.gateway("on")
+    with Pair(arbiter, SWITCHED_GATEWAY, profile=None) as pair:
+        stage = DaemonStage(pair)
+        stage.gateway("on")
         pair.form()
-        play(site, story, commands[ARBITERS.index(arbiter)], say)
+        play(stage, story, commands[ARBITERS.index(arbiter)], say)
 
 
 @pytest.mark.parametrize("row", THREE_ROWS)
 def test_three_machines(row, say):
     story, expected = THREE_ROWS[row]
     with Cluster(3, profile=None) as cluster:
-        play(Site(cluster.start().wait_formed()), story, expected, say)
+        play(DaemonStage(cluster.start().wait_formed()), story, expected, say)

@@ -4,6 +4,7 @@ import contextlib
 import shutil
 import subprocess
 
+import stories
 from cluster import TOP, Cluster, ip_batch, run, wait_until
 from witness import spawn
 
@@ -67,6 +68,17 @@ class Pair(Cluster):
             self.etcd.wait()
             self.etcd = None
 
+    def set_arbiter_storage(self, is_available):
+        """Takes the shared folder or etcd away, or brings it back with its contents."""
+        away = self.folder / "away"
+        source, target = (away, self.shared_folder) if is_available else (self.shared_folder, away)
+        if source.exists():
+            source.rename(target)
+        if not is_available:
+            self.stop_etcd()
+        elif self.arbiter == "etcd" and self.etcd is None:
+            self.start_etcd()
+
     def close(self):
         with contextlib.suppress(Exception):
             self.stop_etcd()
@@ -88,11 +100,10 @@ class Pair(Cluster):
 
     @staticmethod
     def power_off(node):
-        """From now on the node's kernel answers nothing, and its daemon is gone."""
-        node.carry(False)
-        node.kill()
+        """Does what the verb `cut_power` does, for a test that is no story."""
+        stories.cut_power([node])
 
     @staticmethod
     def power_on(node):
-        node.carry(True)
+        stories.restore_power([node])
         node.start()
