@@ -1,23 +1,26 @@
 """The nemesis in short, and that it finds what it looks for. In long: tests/nemesis --rounds 200."""
 
 import os
+import random
 import re
 
 import pytest
 
+import pair_faults
 from faults import KINDS
 from ground import find_cgroup2
 from nemesis_runs import TIMEOUT_S, begin, end, nemesis, violation_first
 from pairs import ARBITERS
 from seeds import RUN_SEED
+from stories import DaemonStage, split_story
 
 # (rounds, seed, nodes, profile), each in a process of its own, and for about as long
 SHORT_CAMPAIGNS = [(32, 25, 3, "default"), (28, 26, 5, "fast")]
 LONG_CAMPAIGNS = [(54, RUN_SEED, 3, "default"), (54, RUN_SEED + 2, 3, "default"), (46, RUN_SEED + 1, 5, "fast"), (46, RUN_SEED + 3, 5, "fast")]
 SEED = "25"
 PAIR_ROUNDS = 10
-# Each seed has several power losses, so that a takeover does not depend on one of them.
-PAIR_SEEDS = {"none": "13", "shared-folder": "17", "etcd": "8", "gateway": "22"}
+# Each seed has several rounds that wait for a takeover, and also a pause and a partition.
+PAIR_SEEDS = {"none": "1314", "shared-folder": "665", "etcd": "4780", "gateway": "3880"}
 
 
 def run_together(campaigns, options):
@@ -88,6 +91,27 @@ def test_a_pair_survives_random_faults(arbiter, say):
 def test_what_is_planted_is_found(nodes):
     code, text = nemesis("--selftest", "--seed", SEED, "--nodes", nodes)
     assert code == 0 and "selftest: all found" in text, text
+
+
+def test_a_drawn_story_is_a_line_for_the_table_of_outages():
+    kinds = list(pair_faults.KINDS.values())
+    drawn = [pair_faults.draw_story(random.Random(seed), "none", kinds) for seed in range(2000)]
+    assert {name for names, _ in drawn for name in names} == set(pair_faults.KINDS)
+    for _, story in drawn:
+        steps = split_story(DaemonStage.check(story, "ab"))
+        assert [word for word, _ in steps].count("take_over_from") <= 1, story
+
+
+def test_a_failure_prints_the_command_that_repeats_its_story():
+    story = "wait 0.1; take_over_from a"  # The step fails, because that host is not off.
+    code, text = nemesis("--nodes", "2", "--story", story)
+    assert code == 1 and "only from a host that is off" in text, text
+    assert re.search(rf'^once more: tests/nemesis .*--nodes 2 .*--story "{story}"$', text, re.MULTILINE), text
+
+
+def test_a_misspelt_story_is_refused():
+    code, text = nemesis("--nodes", "2", "--story", "cut_power a; bot a")
+    assert code == 2 and "'bot a' has no known verb" in text, text
 
 
 def test_a_wrong_argument_is_told():

@@ -12,6 +12,7 @@ from ground import FREEZER, MEMORY, Ground
 BULK_N = 100  # VIPs that are added and deleted at once, so that the log grows
 BULK = "10.77.200."
 ORDER_S = 2  # how long vipctl tries
+TWO_FAULTS_CHANCE = 0.35  # This share of the rounds has a second fault.
 ENDS_S = 30  # a daemon that was told to
 
 

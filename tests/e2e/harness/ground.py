@@ -165,10 +165,11 @@ class Ground(Cluster):
         wait_until(lambda: self._is_frozen(node), f"{node.name} frozen")
         self.frozen_nodes.add(node)
 
-    def thaw(self):
-        for node in list(self.frozen_nodes):
+    def thaw(self, only=None):
+        """Thaws all frozen daemons, or only that of one node."""
+        for node in [node for node in self.frozen_nodes if only in (None, node)]:
             self._set_frozen(node, False)
-        self.frozen_nodes.clear()
+            self.frozen_nodes.remove(node)
 
     def starve(self, node, spare):
         """Leaves the node's daemon `spare` bytes, and somebody who wants them, too."""

@@ -1,247 +1,286 @@
-"""The cluster and the faults of `tests/nemesis --nodes 2`.
+"""The cluster of `tests/nemesis --nodes 2`, and the stories that the nemesis draws for it in the vocabulary of stories.py.
 
-Every fault keeps the assumption of each arbiter (docs/design/pairs.md). A program's storage is never lost. Two nodes that both reach
-the gateway always answer each other's ARP requests. A person takes over only from a host that is off, and only once in a round.
+Every story keeps the assumption of each arbiter (docs/design/pairs.md). A program's storage is never lost. Two nodes that both reach
+the gateway always answer each other's ARP requests. A person takes over only from a host that is off, and only once in a story.
 """
 
-import signal
-import time
-
-import faults
-import kernel
-from cluster import DONE, PATIENCE_S, ip, ip_batch
+from faults import TWO_FAULTS_CHANCE, Freeze
 from ground import Ground
-from pairs import GATEWAY, Pair
+from pairs import Pair
+from stories import SWITCHED_GATEWAY, DaemonStage, split_story
 
-PERSON_TRIES_S = 3
-PERSON_RETRY_S = 0.1
+NAMES = "ab"
+PERSON_CHANCE = 0.8
+HOLD_S = (0.7, 2.2)
+POWER_HOLD_S = (0.2, 2.5)  # The host returns before, during or after the takeover.
+BOTH_HOLD_S = (0.5, 3.5)  # A restarted node asks its arbiter after two seconds.
+PAUSE_HOLD_S = (1.0, 3.0)
+TAKEOVER_S = 15
+KINDS = {}
 
 
 class PairGround(Pair, Ground):
-    """A pair with everything that the faults of `faults` need, and with hosts that lose power."""
+    """A pair with the guests and the control groups of a Ground."""
 
     def __init__(self, arbiter, rng, **options):
-        self.powered_off = set()
-        self.has_person_acted = False
-        super().__init__(arbiter, rng=rng, **options)
+        super().__init__(arbiter, SWITCHED_GATEWAY, rng=rng, **options)
 
     def form(self):
+        GroundStage(self).gateway("on")
         super().form()
         for node in self:
             self.enter_cgroups(node)
         return self
 
-    def awake(self):
-        """Leaves out a daemon that has received SIGTERM, because it may end before the next signal reaches it."""
-        return [node for node in super().awake() if node not in self.terminated]
-
-    @staticmethod
-    def is_plugged(node):
-        return not node.cut and kernel.links(node.netns)["eth0"].up
-
-    @staticmethod
-    def restore_default_route(node):
-        """The kernel deletes the route when the link goes down. On a real host, the network manager adds it again."""
-        ip_batch([f"route replace default via {GATEWAY}"], node.netns)
-
-    def cut_power(self, node):
-        """Cuts the node off, kills its daemon, and deletes its VIPs, which a host does not have after a boot."""
-        self.may_end.add(node)
-        self.powered_off.add(node)
-        node.carry(False)
-        node.process.kill()
-        node.process.wait(PATIENCE_S)
-        vips = [address for address in node.addresses("eth0") - {node.ip4, node.ip6} if not address.startswith("fe80:")]
-        commands = "".join(f"addr flush dev eth0 to {vip}\n" for vip in vips)
-        ip("-n", node.netns, "-force", "-batch", "-", input=commands, check=False)  # A VIP may expire at this moment.
-
-    def restore_power(self, node):
-        if node in self.powered_off:
-            self.powered_off.remove(node)
-            node.carry(True)
-            self.start_node(node)
-
-    def take_over_by_hand(self, failed):
-        """Without an arbiter, a person runs `vipctl takeover` at the other node. Returns whether the command succeeded.
-
-        A second takeover in one round could go back to a table from before the first one, and a person would know that."""
-        survivor = self.other(failed)
-        if self.arbiter != "none" or self.has_person_acted:
-            return False
-        assert failed in self.powered_off
-        self.has_person_acted = True
-        deadline = time.monotonic() + PERSON_TRIES_S
-        while survivor in self.awake() and time.monotonic() < deadline:
-            if survivor.vipctl_raw("takeover", failed.name, "--timeout", f"{faults.ORDER_S}s").returncode == DONE:
-                return True
-            time.sleep(PERSON_RETRY_S)
-        return False
-
     def find_yielded(self):
         """Returns the node that has saved its configuration because both nodes took over, or None."""
         return next((node for node in self if any(node.data.glob("split-brain-*.yaml"))), None)
 
-    def mend(self):
-        for node in self:
-            self.restore_power(node)
-        self.has_person_acted = False
-        return super().mend()
+
+class GroundStage(DaemonStage):
+    """Keeps the daemons of a Ground in their control groups."""
+
+    def _start_daemon(self, node):
+        self.network.start_node(node)
+
+    def _set_frozen(self, name, is_frozen):
+        if is_frozen:
+            self.network.freeze(self.network[name])
+        else:
+            self.network.thaw(self.network[name])
 
 
-class PairFault(faults.Fault):
-    """A fault that needs a victim with a working link. Setting a link down and up would undo the state of its bridge port."""
+class Draft:
+    """A story while it is drawn. It depends only on the random numbers, so a seed always gives the same line."""
 
-    def victim(self):
-        node = super().victim()
-        return node if node is not None and self.ground.is_plugged(node) else None
+    def __init__(self, rng, arbiter):
+        self.rng = rng
+        self.has_arbiter = arbiter != "none"
+        self.may_call_person = not self.has_arbiter
+        self.steps = []
+        self.time_s = 0  # This is the sum of the waits so far.
+        self.awake = set(NAMES)  # The daemons of these nodes run, and react to signals.
+        self.connected = set(NAMES)
 
-    def pause(self, longest_s):
-        """Sleeps for a random time, so that the next step meets the nodes in another state in each round."""
-        time.sleep(self.rng.uniform(0, longest_s))
+    def add(self, story):
+        self.steps.append(story)
+        for word, arguments in split_story(story):
+            if word in ("cut_power", "shut_down", "terminate", "kill", "suspend", "pause", "freeze"):
+                self.awake.difference_update(arguments[0])
+            elif word in ("boot", "start"):
+                self.awake.update(arguments[0])
+            elif word in ("link", "port") and arguments[1] == "off":
+                self.connected.discard(arguments[0])
+            elif word in ("link", "port"):
+                self.connected.add(arguments[0])
+
+    def wait(self, seconds):
+        if round(seconds, 2) <= 0:
+            return
+        self.time_s += seconds
+        if self.steps and self.steps[-1].startswith("wait "):
+            seconds += float(self.steps.pop().removeprefix("wait "))
+        self.add(f"wait {seconds:.2f}")
+
+    def wait_up_to(self, seconds):
+        """The next step then meets the nodes in another state in each story."""
+        self.wait(self.rng.uniform(0, seconds))
 
     def call_person(self, failed):
-        """Returns the words for the round's description."""
-        if self.rng.random() < 0.8 and self.ground.take_over_by_hand(failed):
-            return f", a person takes over from {failed.name}"
-        return ""
+        """Without an arbiter, a person may take over. A second takeover could go back to a table from before the first one."""
+        if self.may_call_person and self.rng.random() < PERSON_CHANCE:
+            self.may_call_person = False
+            if self.awake:
+                self.add(f"take_over_from {failed}")
+
+    def boot_one(self):
+        first, second = self.rng.sample(NAMES, 2)
+        self.add(f"boot {first}")
+        self.call_person(second)
 
 
-class PowerLoss(PairFault, faults.OnOne):
-    """One host loses power, and returns before, during or after the takeover."""
+class Kind:
+    """A kind of fault, and the decorator of the function that draws it.
 
-    kind = "power-loss"
-    weight = 10
-    hold_s = (0.2, 2.5)
+    That function gets the Draft and `n_victims` names of nodes whose daemons run. It adds the steps that begin the fault, and returns
+    the step that ends it, or None if the fault lasts until `mend`."""
 
-    def do(self, node):
-        self.ground.cut_power(node)
-        return self.call_person(node)
+    by_name = False
 
-    def relent(self):
-        self.ground.restore_power(self.node)
+    def __init__(self, weight, hold_s=HOLD_S, n_victims=1, needs_links=False, missing=lambda: None):
+        self.weight, self.hold_s, self.n_victims, self.needs_links, self.missing = weight, hold_s, n_victims, needs_links, missing
 
-
-class Reboot(PowerLoss):
-    """One host is shut down in order, and boots again."""
-
-    kind = "reboot"
-    weight = 3
-
-    def do(self, node):
-        node.terminate()
-        self.ground.cut_power(node)
+    def __call__(self, draw):
+        self.draw, self.kind = draw, draw.__name__.removeprefix("draw_").replace("_", "-")
+        KINDS[self.kind] = self
+        return draw
 
 
-class PowerLossInShutdown(PowerLoss):
-    """One host loses power while its daemon hands its VIPs and its vote over."""
-
-    kind = "power-loss-in-shutdown"
-    weight = 3
-
-    def do(self, node):
-        node.signal(signal.SIGTERM)
-        self.pause(0.05)
-        return super().do(node)
+@Kind(7, POWER_HOLD_S, needs_links=True)
+def draw_power_loss(draft, name):
+    draft.add(f"cut_power {name}")
+    draft.call_person(name)
+    return f"boot {name}"
 
 
-class OnBoth(PairFault):
-    """A fault of both nodes, which needs both of them intact. Whatever is still off returns at the end of the round."""
-
-    hold_s = (0.5, 3.5)  # A restarted node asks its arbiter after two seconds.
-
-    def strike(self):
-        first = self.victim()
-        if first is None:
-            return None
-        second = self.ground.other(first)
-        if second not in self.ground.awake() or not self.ground.is_plugged(second):
-            return None
-        self.touched = {first, second}
-        self.ground.may_end |= self.touched
-        return f"{self.kind} {first.name}, {second.name}{self.do(first, second)}"
-
-    def return_one(self):
-        node = self.rng.choice(self.ground.nodes)
-        self.ground.restore_power(node)
-        return f", {node.name} returns first{self.call_person(self.ground.other(node))}"
+@Kind(4, (0, 0.5), n_victims=2, needs_links=True)
+def draw_failover(draft, failed, survivor):
+    """The host returns only after the takeover, however long the leases have become."""
+    ending = draw_power_loss(draft, failed)
+    if draft.has_arbiter:
+        draft.add(f"await_takeover {survivor} {TAKEOVER_S}")
+    return ending
 
 
-class PowerLossInTurn(OnBoth):
+@Kind(3, POWER_HOLD_S, needs_links=True)
+def draw_reboot(draft, name):
+    draft.add(f"shut_down {name}")
+    return f"boot {name}"
+
+
+@Kind(3, POWER_HOLD_S, needs_links=True)
+def draw_power_loss_in_shutdown(draft, name):
+    """The host loses power while its daemon hands its VIPs and its vote over."""
+    draft.add(f"terminate {name}")
+    draft.wait_up_to(0.05)
+    return draw_power_loss(draft, name)
+
+
+@Kind(6, BOTH_HOLD_S, n_victims=2, needs_links=True)
+def draw_power_loss_in_turn(draft, first, second):
     """The second host loses power after it may have taken over. The node that returns first may have an outdated table."""
-
-    kind = "power-loss-in-turn"
-    weight = 6
-
-    def do(self, first, second):
-        self.ground.cut_power(first)
-        words = self.call_person(first)
-        self.pause(2)
-        self.ground.cut_power(second)
-        return words + self.return_one()
+    draw_power_loss(draft, first)
+    draft.wait_up_to(2)
+    draft.add(f"cut_power {second}")
+    draft.boot_one()
 
 
-class PowerLossOfBoth(OnBoth):
-    kind = "power-loss-both"
-    weight = 3
-
-    def do(self, first, second):
-        self.ground.cut_power(first)
-        self.ground.cut_power(second)
-        return self.return_one()
+@Kind(3, BOTH_HOLD_S, n_victims=2, needs_links=True)
+def draw_power_loss_both(draft, first, second):
+    draft.add(f"cut_power {first}{second}")
+    draft.boot_one()
 
 
-class ShutdownOfBoth(OnBoth):
-    """Both hosts are shut down in order. The second one may begin while the first one hands its vote over."""
-
-    kind = "shutdown-both"
-    weight = 3
-
-    def do(self, first, second):
-        first.signal(signal.SIGTERM)
-        self.pause(0.5)
-        second.signal(signal.SIGTERM)
-        for node in (first, second):
-            node.process.wait(PATIENCE_S)
-            self.ground.cut_power(node)
-        return self.return_one()
+@Kind(3, BOTH_HOLD_S, n_victims=2, needs_links=True)
+def draw_shutdown_both(draft, first, second):
+    """The second shutdown may begin while the first node hands its vote over."""
+    draft.add(f"shut_down {first}{second} {draft.rng.uniform(0, 0.5):.2f}")
+    draft.boot_one()
 
 
-class KillInTurn(OnBoth):
-    """Both daemons are killed, and start again in any order. Their hosts answer ARP requests all the time."""
-
-    kind = "kill-in-turn"
-    weight = 4
-
-    def do(self, first, second):
-        first.kill()
-        self.pause(1.5)
-        second.kill()
-        node = self.rng.choice(self.ground.nodes)
-        self.ground.start_node(node)
-        return f", {node.name} starts first"
+@Kind(4, BOTH_HOLD_S, n_victims=2, needs_links=True)
+def draw_kill_in_turn(draft, first, second):
+    """The daemons start again in any order. Their hosts answer ARP requests all the time."""
+    draft.add(f"kill {first}")
+    draft.wait_up_to(1.5)
+    draft.add(f"kill {second}; start {draft.rng.choice(NAMES)}")
 
 
-class LinkDown(PairFault, faults.LinkDown):
-    def relent(self):
-        super().relent()
-        self.ground.restore_default_route(self.node)
+@Kind(2, needs_links=True)
+def draw_link_down(draft, name):
+    draft.add(f"link {name} off")
+    return f"link {name} on"
 
 
-class LinkFlaps(PairFault, faults.LinkFlaps):
-    def do(self, node):
-        words = super().do(node)
-        self.ground.restore_default_route(node)
-        return words
+@Kind(1, needs_links=True)
+def draw_link_flaps(draft, name):
+    for state in ("off", "on") * draft.rng.randint(2, 5):
+        draft.add(f"link {name} {state}")
+        draft.wait_up_to(0.2)
 
 
-class PortDead(PairFault, faults.PortDead):
-    weight = 4
+@Kind(4, needs_links=True)
+def draw_port_dead(draft, name):
+    draft.add(f"port {name} off")
+    return f"port {name} on"
 
 
-KINDS = {
-    fault.kind: fault
-    for fault in (PowerLoss, Reboot, PowerLossInShutdown, PowerLossInTurn, PowerLossOfBoth, ShutdownOfBoth, KillInTurn,
-                  LinkDown, LinkFlaps, PortDead, faults.Kill, faults.CrashLoop, faults.KillAll, faults.Terminate,
-                  faults.RestartKeeping, faults.Stop, faults.StopShortly, faults.StopAll, faults.Freeze,
-                  faults.Partition, faults.PartitionOneWay, faults.Loss, faults.Calm)
-}  # fmt: skip
+@Kind(4)
+def draw_kill(draft, name):
+    draft.add(f"kill {name}; start {name}" if draft.rng.random() < 0.4 else f"kill {name}")
+
+
+@Kind(2)
+def draw_crash_loop(draft, name):
+    """The daemon is killed again and again, at any moment of its start."""
+    for _ in range(draft.rng.randint(2, 6)):
+        draft.add(f"kill {name}; start {name}")
+        draft.wait_up_to(0.15)
+
+
+@Kind(2, n_victims=2)
+def draw_kill_all(draft, first, second):
+    draft.add(f"kill {first}{second}")
+
+
+@Kind(1)
+def draw_terminate(draft, name):
+    draft.add(f"terminate {name}")
+
+
+@Kind(3)
+def draw_restart_keeping(draft, name):
+    draft.add(f"restart {name}" if draft.rng.random() < 0.7 else f"suspend {name}")
+
+
+@Kind(4, PAUSE_HOLD_S)
+def draw_stop(draft, name):
+    draft.add(f"pause {name}")
+    return f"resume {name}"
+
+
+@Kind(4, (0.3, 0.9))
+def draw_stop_shortly(draft, name):
+    """The daemon wakes when the other one has just taken over, or is about to."""
+    return draw_stop(draft, name)
+
+
+@Kind(1, n_victims=2)
+def draw_stop_all(draft, first, second):
+    return draw_stop(draft, first + second)
+
+
+@Kind(3, PAUSE_HOLD_S, missing=Freeze.missing)
+def draw_freeze(draft, name):
+    draft.add(f"freeze {name}")
+    return f"thaw {name}"
+
+
+@Kind(3)
+def draw_partition(draft, name):
+    draft.add(f"{draft.rng.choice(['partition', 'firewall'])} {name}")
+
+
+@Kind(3)
+def draw_partition_one_way(draft, name):
+    draft.add(f"mute {name}")
+
+
+@Kind(3, (1.5, 3.0), n_victims=0)
+def draw_loss(draft):
+    draft.add(f"lose {draft.rng.randint(5, 30)}")
+
+
+@Kind(2, n_victims=0)
+def draw_changes_only(_draft):
+    """Nothing happens but the users' changes."""
+
+
+def draw_story(rng, arbiter, kinds, first_kind=None):
+    """Returns the names of the one or two faults that it has drawn from `kinds`, and their story. The story ends with `mend`."""
+    draft, drawn, endings = Draft(rng, arbiter), [], []
+    chosen = rng.choices(kinds, [kind.weight for kind in kinds], k=2 if rng.random() < TWO_FAULTS_CHANCE else 1)
+    for kind in [first_kind or chosen[0], *chosen[1:]]:
+        candidates = sorted(draft.awake & draft.connected if kind.needs_links else draft.awake)
+        if len(candidates) < kind.n_victims:
+            continue
+        if drawn:
+            draft.wait_up_to(0.6)
+        ending = kind.draw(draft, *rng.sample(candidates, kind.n_victims))
+        endings.append((draft.time_s + rng.uniform(*kind.hold_s), ending))
+        drawn.append(kind.kind)
+    for time_s, ending in sorted(endings, key=lambda entry: entry[0]):
+        draft.wait(time_s - draft.time_s)
+        if ending is not None:
+            draft.add(ending)
+    return drawn, "; ".join([*draft.steps, "mend"])
