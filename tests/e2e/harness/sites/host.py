@@ -102,10 +102,6 @@ class Host(SystemdHost):
         wait_until(has_booted, f"{self.name} has booted", every=0.2)
         self.run("journalctl", "--flush")  # From here on, the journal survives a power loss.
 
-    def set_cable(self, state):
-        """Sets the switch's port for the VIPs' network "up" or "down"."""
-        ip("-n", self.node.cluster.bridge, "link", "set", f"p-{self.name}", state)
-
     def read_network(self):
         """Returns the host's IPv4 addresses, routes and rules, and its qdiscs, as a set of (kind, description)."""
 

@@ -12,6 +12,7 @@ from sites import stall_meter
 from sites.client import Client, Clock
 from sites.host import Host
 from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State
+from stories import Stage, disconnect
 from witness import spawn
 
 WEBHOOK_PORT, SMTP_PORT = 8080, 8025
@@ -20,13 +21,13 @@ VIPD_UID = 900
 ARBITER_FOLDER = "/mnt/vipd-arbiter"
 
 
-class Site:
+class Site(Stage):
     """The hosts, the client, the pager and the observer. The ExitStack `stack` removes them."""
 
     def __init__(self, plan, stack):
         self.plan, self.stack, self.state = plan, stack, State(plan)
         options = {"names": plan.nodes, "separate": plan.has_cluster_network}
-        self.network = stack.enter_context(Pair(plan.arbiter, **options) if plan.arbiter else Cluster(len(plan.nodes), **options))
+        super().__init__(stack.enter_context(Pair(plan.arbiter, **options) if plan.arbiter else Cluster(len(plan.nodes), **options)))
         self.hosts = {node.name: Host(node, plan) for node in self.network}
         for host in self.hosts.values():
             stack.callback(host.power_off)
@@ -156,7 +157,7 @@ class Site:
         for observer in self.observers[:-1]:
             observer.stop()
 
-    def boot(self, names):
+    def _boot(self, names):
         for name in names:
             self.hosts[name].renew_namespace()
         self._renew_observer()
@@ -165,18 +166,25 @@ class Site:
         for name in names:
             self.hosts[name].wait_booted()
 
-    def cut_power(self, names):
-        """All the hosts fall silent at one instant, before any daemon can notice."""
-        ip_batch([f"link set {port} nomaster" for name in names for *_, port, _ in self.hosts[name].links], self.network.bridge)
+    def _cut_power(self, names):
+        disconnect(self.get_nodes(names))
         for name in names:
             self.hosts[name].power_off()
 
-    def shut_down(self, name):
-        host = self.hosts[name]
+    def _begin_shutdown(self, name):
         # This is what `poweroff` asks of systemd. The shutdown may end the command itself.
-        host.run("systemctl", "start", "--no-block", "--job-mode=replace-irreversibly", "poweroff.target", check=False)
-        host.process.wait(PATIENCE_S)
-        self.cut_power([name])
+        if name not in self.off:
+            self.hosts[name].run("systemctl", "start", "--no-block", "--job-mode=replace-irreversibly", "poweroff.target", check=False)
+
+    def _wait_for_shutdown(self, name):
+        if name not in self.off:
+            self.hosts[name].process.wait(PATIENCE_S)
+
+    def _signal(self, name, number):
+        self.hosts[name].systemctl("kill", f"--signal={number.name}", "vipd")
+
+    def _restart(self, name):
+        self.hosts[name].systemctl("restart", "vipd")
 
     def end_hang(self):
         for host in self.hosts.values():

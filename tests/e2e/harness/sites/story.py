@@ -1,4 +1,6 @@
-"""The steps of which a story is drawn. A fault stays until a later step happens to mend it."""
+"""The steps of which a story is drawn. A fault stays until a later step happens to mend it.
+
+A fault of a host or of the network is a line in the vocabulary of stories.py. The steps that need servers or systemd are only here."""
 
 import concurrent.futures
 
@@ -15,6 +17,7 @@ class Step:
 
     kind = None
     text = None
+    line = None  # A step without a line has its own perform().
     weight = 2
     is_planned = False  # The step must not harm the client.
     is_fault_of_vip = False  # The step must not disturb any VIP but its own.
@@ -27,7 +30,11 @@ class Step:
         self.vip = rng.choice(state.plan.vips)
 
     def __str__(self):
-        return self.text.format(**vars(self))
+        line = f" ({self.format_line()})" if self.line else ""
+        return self.text.format(**vars(self)) + line
+
+    def format_line(self):
+        return self.line.format(**vars(self))
 
     def is_possible(self, state):
         """It is asked when the story is drawn, and again before the step, because following vipd's advice changes the state too."""
@@ -35,7 +42,7 @@ class Step:
 
     def perform(self, site):
         """Returns False if vipd has refused the step."""
-        raise NotImplementedError
+        site.play(self.format_line())
 
     def record(self, state):
         """Notes the step's lasting effect."""
@@ -43,13 +50,11 @@ class Step:
 
 class PowerLoss(Step):
     kind, text = "power-loss", "{node} loses power"
+    line = "cut_power {node}"
     weight = 6
 
     def is_possible(self, state):
         return self.node in state.running and state.reachable != [self.node]
-
-    def perform(self, site):
-        site.cut_power([self.node])
 
     def record(self, state):
         state.switch_off([self.node])
@@ -57,46 +62,37 @@ class PowerLoss(Step):
 
 class Shutdown(PowerLoss):
     kind, text = "shutdown", "{node} is shut down"
+    line = "shut_down {node}"
     weight = 3
-
-    def perform(self, site):
-        site.shut_down(self.node)
 
 
 class Boot(Step):
     kind, text = "boot", "{node} boots"
+    line = "boot {node}"
     weight = 6
     effect_s = 4
 
     def is_possible(self, state):
         return self.node in state.off
 
-    def perform(self, site):
-        site.boot([self.node])
-
     def record(self, state):
         state.off.remove(self.node)
 
 
 class Blackout(Step):
-    kind, text = "blackout", "all hosts lose power"
+    kind, text = "blackout", "all hosts lose power, and it returns for some"
+    line = "cut_power {everyone}; boot {returning}"
     weight = 1
     effect_s = Boot.effect_s
 
     def __init__(self, rng, state):
         super().__init__(rng, state)
         names = state.plan.nodes
-        self.returning = sorted(rng.sample(names, rng.randint(1, len(names))))
-
-    def __str__(self):
-        return f"{super().__str__()}; power returns for {', '.join(self.returning)}"
+        self.everyone = "".join(names)
+        self.returning = "".join(sorted(rng.sample(names, rng.randint(1, len(names)))))
 
     def is_possible(self, state):
         return True
-
-    def perform(self, site):
-        site.cut_power(site.state.running)
-        site.boot(self.returning)
 
     def record(self, state):
         state.switch_off(state.plan.nodes)
@@ -104,27 +100,25 @@ class Blackout(Step):
 
 
 class BlackoutWithUps(Blackout):
-    kind, text = "ups", "a UPS shuts all hosts down, {node} last"
+    kind, text = "ups", "a UPS shuts all hosts down, {node} last, and power returns for some"
+
+    def __init__(self, rng, state):
+        super().__init__(rng, state)
+        order = sorted(state.running, key=lambda name: name == self.node)
+        self.line = "".join(f"shut_down {name}; " for name in order) + "boot {returning}"
 
     def is_possible(self, state):
         return self.node in state.running
 
-    def perform(self, site):
-        for name in sorted(site.state.running, key=lambda name: name == self.node):
-            site.shut_down(name)
-        site.boot(self.returning)
-
 
 class Unplug(Step):
     kind, text = "unplug", "the cable of {node} to the VIPs' network is pulled"
+    line = "unplug {node}"
     may_follow_hang = True
     effect_s = 4
 
     def is_possible(self, state):
         return self.node in state.reachable and len(state.reachable) > 1
-
-    def perform(self, site):
-        site.hosts[self.node].set_cable("down")
 
     def record(self, state):
         state.unplugged.add(self.node)
@@ -132,14 +126,12 @@ class Unplug(Step):
 
 class Plug(Step):
     kind, text = "plug", "the cable of {node} is plugged in"
+    line = "plug {node}"
     weight = 4
     effect_s = Boot.effect_s
 
     def is_possible(self, state):
         return self.node in state.unplugged
-
-    def perform(self, site):
-        site.hosts[self.node].set_cable("up")
 
     def record(self, state):
         state.unplugged.remove(self.node)
@@ -147,14 +139,12 @@ class Plug(Step):
 
 class Restart(Step):
     kind, text = "restart", "vipd is restarted on {node}"
+    line = "restart {node}"
     weight = 1
     effect_s = Boot.effect_s
 
     def is_possible(self, state):
         return self.node in state.running
-
-    def perform(self, site):
-        site.hosts[self.node].systemctl("restart", "vipd")
 
 
 class Break(Step):
@@ -342,8 +332,7 @@ class Mend(Step):
         site.end_hang()
         for vip, name in state.broken:
             site.hosts[name].deploy_server(vip, is_valid=True)
-        for name in state.unplugged:
-            site.hosts[name].set_cable("up")
+        site.plug(state.unplugged)
         site.boot(sorted(state.off))
         # A node that has missed a takeover may lead by itself until it meets the others, and would then discard these commands.
         site.clock.wait(lambda: have_one_leader(site), ELECTION_S)
