@@ -5,12 +5,11 @@ harness/stories.py has the verbs of the stories."""
 
 import pytest
 
-from cluster import DONE, UNSAFE, Cluster, wait_until
+from cluster import DONE, PATIENCE_S, UNSAFE, Cluster, SafetyViolation, Timeout, wait_until
 from pairs import Pair
 from restarts import client_can_ping
 from stories import SWITCHED_GATEWAY, DaemonStage
-
-pytestmark = pytest.mark.release
+from waits import eventually
 
 AUTO = []
 TAKE = ["takeover a"]
@@ -55,6 +54,25 @@ THREE_ROWS = {
     "death-in-repair": ("repair c; cut_power a", ["takeover a c"]),
     "reboot-and-death-in-repair": ("repair c; reboot b; wait; cut_power a; boot c", TAKE),
 }
+# CI runs these rows with the default timing. The other ones are left to `tests/run --release`.
+PAIR_ROWS_IN_CI = {("owner-dies", arbiter) for arbiter in [*ARBITERS, "etcd"]}
+THREE_ROWS_IN_CI = {"owner-dies"}
+
+
+def list_pair_cases():
+    for row, (story, *commands) in PAIR_ROWS.items():
+        expected = dict(zip(ARBITERS, commands, strict=True))
+        if (row, "etcd") in PAIR_ROWS_IN_CI:
+            expected["etcd"] = expected["shared-folder"]
+        for arbiter in expected:
+            marks = [] if (row, arbiter) in PAIR_ROWS_IN_CI else [pytest.mark.release]
+            yield pytest.param(arbiter, DaemonStage.check(story, "ab"), expected[arbiter], id=f"{row}-{arbiter}", marks=marks)
+
+
+def list_three_cases():
+    for row, (story, expected) in THREE_ROWS.items():
+        marks = [] if row in THREE_ROWS_IN_CI else [pytest.mark.release]
+        yield pytest.param(DaemonStage.check(story, "abc"), expected, id=row, marks=marks)
 
 
 def find_advice(node):
@@ -79,14 +97,21 @@ def follow_advice(stage, vip, expected):
 
     stage.wait()
     while (command := wait_until(look, f"service or advice after {commands}", every=0.2)) != "served":
-        done = node.vipctl_raw(*command.split())
+        done = node.vipctl_raw(*command.split(), "--timeout", f"{PATIENCE_S // 2}s")
         if done.returncode == UNSAFE and "add --force" in " ".join(node.vipctl_raw("status").stdout.split()):
             commands.append(command)  # The named host still answers.
             command += " --force"
-            done = node.vipctl_raw(*command.split())
+            done = node.vipctl_raw(*command.split(), "--timeout", f"{PATIENCE_S // 2}s")
         assert done.returncode == DONE, f"{command}: {done.stderr}\n{node.vipctl_raw('status').stdout}"
         commands.append(command)
     return commands
+
+
+def check_vip_is_kept(cluster, vip):
+    try:
+        eventually(lambda: cluster.vip(vip), what="the VIP is in the table")
+    except Timeout:
+        raise SafetyViolation(f"{vip} was acknowledged, and is not in the table of {cluster.any().name}") from None
 
 
 def play(stage, story, expected, say):
@@ -98,26 +123,34 @@ def play(stage, story, expected, say):
     with cluster.witness(vip, period_ms=10) as witness:
         cluster.wait_served(witness, vip)
         stage.play(story)
-        commands = follow_advice(stage, vip, expected)
+        try:
+            commands = follow_advice(stage, vip, expected)
+        finally:
+            check_vip_is_kept(cluster, vip)  # A stall may excuse a VIP that stays down, but not one that is lost.
         wait_until(lambda: witness.answering(vip), "the observer gets a reply")
         say(f"{commands}, longest outage {witness.of(vip).outage_ms():.0f} ms")
         witness.assert_single()
     assert commands == expected
 
 
-@pytest.mark.parametrize("arbiter", ARBITERS)
-@pytest.mark.parametrize("row", PAIR_ROWS)
-def test_two_machines(row, arbiter, say):
-    story, *commands = PAIR_ROWS[row]
+@pytest.mark.short_lease
+@pytest.mark.parametrize(("arbiter", "story", "expected"), list(list_pair_cases()))
+def test_two_machines(arbiter, story, expected, say):
     with Pair(arbiter, SWITCHED_GATEWAY, profile=None) as pair:
         stage = DaemonStage(pair)
         stage.gateway("on")
         pair.form()
-        play(stage, story, commands[ARBITERS.index(arbiter)], say)
+        play(stage, story, expected, say)
 
 
-@pytest.mark.parametrize("row", THREE_ROWS)
-def test_three_machines(row, say):
-    story, expected = THREE_ROWS[row]
+@pytest.mark.short_lease
+@pytest.mark.parametrize(("story", "expected"), list(list_three_cases()))
+def test_three_machines(story, expected, say):
     with Cluster(3, profile=None) as cluster:
         play(DaemonStage(cluster.start().wait_formed()), story, expected, say)
+
+
+@pytest.mark.parametrize("story", ["cut_pwoer a", "boot c", "boot", "boot a b", "repair ab", "wait a", "gateway of", "wait;", "play a"])
+def test_a_misspelt_story_is_rejected(story):
+    with pytest.raises(ValueError):
+        DaemonStage.check(story, "ab")
