@@ -1,15 +1,59 @@
-"""Takes clusters with default settings through the faults of docs/repair/quorum.md. After each, a client must be served again, either
+"""Takes clusters through the faults of docs/repair/quorum.md. After each, a client must be served again, either
 without a person, or after the commands that `vipctl status` prints. Node a owns the VIP at first.
 
-harness/stories.py has the verbs of the stories."""
+harness/stories.py has the verbs of the stories, and the class Outage adds those that state an expectation."""
 
 import pytest
 
-from cluster import DONE, PATIENCE_S, UNSAFE, Cluster, SafetyViolation, Timeout, wait_until
+from cluster import CALM, DONE, PATIENCE_S, UNSAFE, Cluster, SafetyViolation, Timeout, wait_until
 from pairs import Pair
 from restarts import client_can_ping
-from stories import SWITCHED_GATEWAY, DaemonStage
-from waits import eventually
+from stories import SWITCHED_GATEWAY, DaemonStage, split_story, verb
+from waits import eventually, stays
+
+VIP = "10.77.1.1"
+
+
+class Outage(DaemonStage):
+    """A cluster with one VIP, and with an observer of that VIP once the story has begun."""
+
+    witness = None
+
+    @verb
+    def move(self, name):
+        """Moves the VIP. That node has then applied all earlier changes."""
+        self.network.move(VIP, self.network[name])
+
+    @verb
+    def expect_holder(self, name):
+        node = self.network[name]
+        eventually(lambda: (self.network.owner(VIP, at=node), self.witness.answering(VIP)), (node, [name]))
+
+    @verb
+    def expect_answer(self, name):
+        """The node alone answers for the VIP. It need not have a quorum."""
+        eventually(lambda: self.witness.answering(VIP), [name])
+
+    @verb
+    def expect_expiry(self):
+        wait_until(lambda: not self.witness.answering(VIP) and not any(node.has(VIP) for node in self.network), "the address expires")
+
+    @verb
+    def expect_only_voter(self, name):
+        eventually(lambda: self.list_voters(name), [name])
+
+    @verb
+    def expect_takeover(self, name):
+        eventually(lambda: [row["kind"] for row in self.network[name].rows("history")], lambda kinds: "takeover" in kinds, every=0.1)
+
+    @verb
+    def expect_lease_kept(self, name):
+        stays(lambda: "lease-lost" not in self.network[name].log_text())
+
+    @verb
+    def expect_pair(self):
+        self.network.wait_paired()
+
 
 AUTO = []
 TAKE = ["takeover a"]
@@ -54,6 +98,16 @@ THREE_ROWS = {
     "death-in-repair": ("repair c; cut_power a", ["takeover a c"]),
     "reboot-and-death-in-repair": ("repair c; reboot b; wait; cut_power a; boot c", TAKE),
 }
+ADD_UNSTARTED = "vipctl node add c 10.77.0.241:7400"
+# These rows of a pair are not about the timing, so they have the timing CALM. Each has its arbiters, a story, and the commands.
+CALM_ROWS = {
+    "other-dies": ("shared-folder gateway", "cut_power b; expect_takeover a; expect_holder a; expect_lease_kept a", AUTO),
+    "survivor-pauses": ("none", "cut_power b; pause a; expect_expiry; resume a; expect_answer a", AUTO),
+    "owner-sets-link-down": ("shared-folder", "expect_pair; link a off; expect_holder b", AUTO),
+    "advice-names-third": ("none", f"{ADD_UNSTARTED}; move b; move a; cut_power a", ["takeover a c"]),
+    "drained-with-third": ("gateway", f"{ADD_UNSTARTED}; vipctl drain b --wait; cut_power a; expect_only_voter b", UNDRAIN),
+    "pairs-again-with-third": ("auto", f"{ADD_UNSTARTED}; terminate b; expect_only_voter a; start b; expect_pair", AUTO),
+}
 # CI runs these rows with the default timing. The other ones are left to `tests/run --release`.
 PAIR_ROWS_IN_CI = {("owner-dies", arbiter) for arbiter in [*ARBITERS, "etcd"]}
 THREE_ROWS_IN_CI = {"owner-dies"}
@@ -66,13 +120,19 @@ def list_pair_cases():
             expected["etcd"] = expected["shared-folder"]
         for arbiter in expected:
             marks = [] if (row, arbiter) in PAIR_ROWS_IN_CI else [pytest.mark.release]
-            yield pytest.param(arbiter, DaemonStage.check(story, "ab"), expected[arbiter], id=f"{row}-{arbiter}", marks=marks)
+            yield pytest.param(arbiter, Outage.check(story, "ab"), expected[arbiter], id=f"{row}-{arbiter}", marks=marks)
+
+
+def list_calm_cases():
+    for row, (arbiters, story, expected) in CALM_ROWS.items():
+        for arbiter in arbiters.split():
+            yield pytest.param(arbiter, Outage.check(story, "ab"), expected, id=f"{row}-{arbiter}")
 
 
 def list_three_cases():
     for row, (story, expected) in THREE_ROWS.items():
         marks = [] if row in THREE_ROWS_IN_CI else [pytest.mark.release]
-        yield pytest.param(DaemonStage.check(story, "abc"), expected, id=row, marks=marks)
+        yield pytest.param(Outage.check(story, "abc"), expected, id=row, marks=marks)
 
 
 def find_advice(node):
@@ -84,18 +144,17 @@ def find_advice(node):
     return None
 
 
-def follow_advice(stage, vip, expected):
-    """Acts as a person who arrives a little later, until the client is served. Returns the commands."""
+def follow_advice(stage, expected):
+    """Acts as a person until the client is served. Returns the commands."""
     cluster = stage.network
     node = cluster["b"] if cluster["b"].running else cluster["a"]
     commands = []
 
     def look():
-        if client_can_ping(cluster, vip):
+        if client_can_ping(cluster, VIP):
             return "served"
         return len(commands) < len(expected) and find_advice(node)
 
-    stage.wait()
     while (command := wait_until(look, f"service or advice after {commands}", every=0.2)) != "served":
         done = node.vipctl_raw(*command.split(), "--timeout", f"{PATIENCE_S // 2}s")
         if done.returncode == UNSAFE and "add --force" in " ".join(node.vipctl_raw("status").stdout.split()):
@@ -107,50 +166,61 @@ def follow_advice(stage, vip, expected):
     return commands
 
 
-def check_vip_is_kept(cluster, vip):
+def check_vip_is_kept(cluster):
     try:
-        eventually(lambda: cluster.vip(vip), what="the VIP is in the table")
+        eventually(lambda: cluster.vip(VIP), what="the VIP is in the table")
     except Timeout:
-        raise SafetyViolation(f"{vip} was acknowledged, and is not in the table of {cluster.any().name}") from None
+        raise SafetyViolation(f"{VIP} was acknowledged, and is not in the table of {cluster.any().name}") from None
 
 
 def play(stage, story, expected, say):
     cluster = stage.network
-    vip = cluster.vip4(0).split("/")[0]
-    cluster.add_vip(cluster.vip4(0))
-    cluster.move(vip, cluster["a"])
-    wait_until(lambda: all(cluster.vip(vip, at=node)["owner"] == "a" for node in cluster), "all know the owner")
-    with cluster.witness(vip, period_ms=10) as witness:
-        cluster.wait_served(witness, vip)
+    cluster.add_vip(f"{VIP}/16")
+    cluster.move(VIP, cluster["a"])
+    wait_until(lambda: all(cluster.vip(VIP, at=node)["owner"] == "a" for node in cluster), "all know the owner")
+    with cluster.witness(VIP, period_ms=10) as witness:
+        cluster.wait_served(witness, VIP)
+        stage.witness = witness
         stage.play(story)
+        if not split_story(story)[-1][0].startswith("expect_"):
+            stage.wait()  # A person arrives a little later, when the fault has had its effect.
         try:
-            commands = follow_advice(stage, vip, expected)
+            commands = follow_advice(stage, expected)
         finally:
-            check_vip_is_kept(cluster, vip)  # A stall may excuse a VIP that stays down, but not one that is lost.
-        wait_until(lambda: witness.answering(vip), "the observer gets a reply")
-        say(f"{commands}, longest outage {witness.of(vip).outage_ms():.0f} ms")
+            check_vip_is_kept(cluster)  # A stall may excuse a VIP that stays down, but not one that is lost.
+        wait_until(lambda: witness.answering(VIP), "the observer gets a reply")
+        say(f"{commands}, longest outage {witness.of(VIP).outage_ms():.0f} ms")
         witness.assert_single()
     assert commands == expected
 
 
-@pytest.mark.short_lease
-@pytest.mark.parametrize(("arbiter", "story", "expected"), list(list_pair_cases()))
-def test_two_machines(arbiter, story, expected, say):
-    with Pair(arbiter, SWITCHED_GATEWAY, profile=None) as pair:
-        stage = DaemonStage(pair)
+def play_in_pair(arbiter, profile, story, expected, say):
+    with Pair(arbiter, SWITCHED_GATEWAY, profile=profile) as pair:
+        stage = Outage(pair)
         stage.gateway("on")
         pair.form()
         play(stage, story, expected, say)
 
 
 @pytest.mark.short_lease
+@pytest.mark.parametrize(("arbiter", "story", "expected"), list(list_pair_cases()))
+def test_two_machines(arbiter, story, expected, say):
+    play_in_pair(arbiter, None, story, expected, say)
+
+
+@pytest.mark.parametrize(("arbiter", "story", "expected"), list(list_calm_cases()))
+def test_two_calm_machines(arbiter, story, expected, say):
+    play_in_pair(arbiter, CALM, story, expected, say)
+
+
+@pytest.mark.short_lease
 @pytest.mark.parametrize(("story", "expected"), list(list_three_cases()))
 def test_three_machines(story, expected, say):
     with Cluster(3, profile=None) as cluster:
-        play(DaemonStage(cluster.start().wait_formed()), story, expected, say)
+        play(Outage(cluster.start().wait_formed()), story, expected, say)
 
 
 @pytest.mark.parametrize("story", ["cut_pwoer a", "boot c", "boot", "boot a b", "repair ab", "wait a", "gateway of", "wait;", "play a"])
 def test_a_misspelt_story_is_rejected(story):
     with pytest.raises(ValueError):
-        DaemonStage.check(story, "ab")
+        Outage.check(story, "ab")

@@ -1,4 +1,6 @@
-"""Tests a cluster of two nodes: what each keeps when the other one fails, takeovers by a person and by each arbiter, and the return."""
+"""Tests a cluster of two nodes: what each keeps when the other one fails, takeovers by a person and by each arbiter, and the return.
+
+A test that needs only a story and the commands of `vipctl status` is a row of test_ordinary_outages.py."""
 
 import time
 
@@ -63,19 +65,6 @@ def test_a_node_keeps_its_vips_while_the_other_one_is_down():
         stays(lambda: "lease-lost" not in survivor.log_text())
 
 
-def test_the_survivor_serves_again_after_a_pause():
-    with Pair(profile=CALM) as pair:
-        a, b = pair.form()
-        vip = add_vip_on(pair, 0, a)
-        with pair.witness(vip) as witness:
-            pair.wait_served(witness, vip)
-            pair.power_off(b)
-            a.stop()
-            wait_until(lambda: witness.answering(vip) == [] and not a.has(vip), "the address expires")
-            a.cont()
-            wait_until(lambda: witness.answering(vip) == ["a"], "a answers again")
-
-
 def test_a_paused_node_learns_of_a_forced_takeover_before_it_serves():
     with Pair(profile=CALM) as pair:
         a, b = pair.form()
@@ -90,18 +79,6 @@ def test_a_paused_node_learns_of_a_forced_takeover_before_it_serves():
             a.cont()
             pair.wait_paired()
             witness.assert_never_on_two()
-
-
-def test_the_advice_names_a_third_node_that_has_not_started():
-    with Pair(profile=CALM) as pair:
-        a, b = pair.form()
-        vip = add_vip_on(pair, 0, a)
-        a.vipctl("node", "add", "c", UNSTARTED)
-        add_vip_on(pair, 1, b)  # b has then applied the new member.
-        pair.power_off(a)
-        wait_for_status(b, "vipctl takeover a c")
-        b.vipctl("takeover", "a", "c", "--timeout", "30s")
-        assert pair.wait_held(vip) == [b]
 
 
 def test_a_person_takes_over_and_the_other_node_returns():
@@ -207,40 +184,6 @@ def test_each_node_takes_over_when_the_other_one_loses_power(arbiter, say):
                 pair.wait_paired()
             witness.assert_single()
             say(f"longest outage {witness.of(vip).outage_ms():.0f} ms")
-
-
-def test_a_drained_node_takes_over_although_a_third_node_was_added():
-    with Pair("gateway", profile=CALM) as pair:
-        a, b = pair.form()
-        vip = add_vip_on(pair, 0, a)
-        a.vipctl("node", "add", "c", UNSTARTED)
-        a.vipctl("drain", "b", "--wait")
-        pair.power_off(a)
-        wait_until(lambda: get_voters(b) == {"b"}, "b takes over", every=0.1)
-        wait_for_status(b, "vipctl undrain b")
-        b.vipctl("undrain", "b")
-        assert pair.wait_held(vip) == [b]
-
-
-def test_a_pair_forms_again_although_a_third_node_has_never_started():
-    with Pair("auto", profile=CALM) as pair:
-        a, b = pair.form()
-        a.vipctl("node", "add", "c", UNSTARTED)
-        b.terminate()
-        wait_until(lambda: get_voters(a) == {"a"}, "a is the only voter")
-        b.start()
-        pair.wait_paired()
-
-
-@pytest.mark.parametrize("arbiter", ["shared-folder", "gateway"])
-def test_the_owner_keeps_its_vip_when_the_other_node_loses_power(arbiter):
-    with Pair(arbiter, profile=CALM) as pair:
-        a, b = pair.form()
-        vip = add_vip_on(pair, 0, a)
-        pair.power_off(b)
-        wait_until(lambda: "takeover" in get_event_kinds(a), "a takes over", every=0.1)
-        assert pair.wait_held(vip) == [a]
-        stays(lambda: "lease-lost" not in a.log_text())
 
 
 @pytest.mark.parametrize("arbiter", ["shared-folder", "gateway"])
@@ -404,15 +347,6 @@ def test_the_setting_is_part_of_the_document():
         a.vipctl("settings", "set", "arbiter=none")
         assert a.vipctl("settings")["arbiter"] == ""
         assert "arbiter: none" in a.vipctl_raw("export").stdout
-
-
-def test_an_owner_without_a_link_leaves_the_lock_to_the_other_node():
-    with Pair("shared-folder", profile=CALM) as pair:
-        a, b = pair.form()
-        vip = add_vip_on(pair, 0, a)
-        pair.wait_paired()
-        a.link("down")
-        wait_until(lambda: b.has(vip), "b takes over")
 
 
 # ---------------------------------------------------------------- A wrong word
