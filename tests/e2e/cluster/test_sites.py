@@ -35,10 +35,18 @@ pytestmark = [pytest.mark.weight(2), pytest.mark.limit(TIMEOUT_S + 60)]
 needs_hosts = pytest.mark.skipif(not all(map(shutil.which, ["systemd-nspawn", "nginx"])), reason="packages are missing: tests/install all")
 
 
+def skip_if_inconclusive(text):
+    """A story whose violations a stall explains has neither passed nor failed."""
+    violations = re.findall(r"^  inconclusive: (.*)", text, re.MULTILINE)
+    if violations:
+        pytest.skip(f"inconclusive: {'; '.join(violations)}")
+
+
 def run_story(seed, say, *options):
     code, text = nemesis("--site", "--seed", str(seed), *options)
     assert code == 0, violation_first(text)
-    say("\n".join([text.splitlines()[-1], *re.findall(r"^  (?:stall|inconclusive): .*", text, re.MULTILINE)]))
+    say("\n".join([text.splitlines()[-1], *re.findall(r"^  stall: .*", text, re.MULTILINE)]))
+    skip_if_inconclusive(text)
     return text
 
 
@@ -138,6 +146,12 @@ def test_a_stall_explains_only_a_fence_that_fits_its_time_and_length():
     assert not find_causing_stall_ms(fence, [(97, 98), (99.9, 99.95), (100.1, 101)])
     assert not find_causing_stall_ms({**fence, "cause": "shut-down"}, [stall])
     assert not find_causing_stall_ms({**fence, "kind": "move"}, [stall])
+
+
+def test_a_story_with_an_excused_violation_is_no_pass():
+    skip_if_inconclusive("step 1, at 9 s: a boots\n  stall: the machine stood still for 1600 ms\n")
+    with pytest.raises(pytest.skip.Exception, match="^inconclusive: status: web is not served$"):
+        skip_if_inconclusive("  stall: the machine stood still for 1600 ms\n  inconclusive: status: web is not served\n")
 
 
 def test_seeds_draw_every_shape_feature_and_step():

@@ -15,7 +15,8 @@ REQUEST_EVERY_S, REQUEST_TIMEOUT_S = 0.1, 0.9
 
 class Clock:
     """Counts the seconds in which the machine keeps up. Each tick runs a process, as hooks, units and notifications do, and a late tick
-    counts no more than a punctual one. A deadline thus grows on a machine that stalls or is overloaded, but not for a slow vipd."""
+    counts no more than a punctual one. A deadline thus grows on a machine that stalls or is overloaded, but not for a slow vipd.
+    A tick must not take the kernel's rtnl lock, because vipd itself may be holding that."""
 
     def __init__(self):
         self.now = 0.0
@@ -28,7 +29,6 @@ class Clock:
         while not self.ended.is_set():
             start = time.monotonic()
             subprocess.run(["sleep", str(TICK_S)], check=False)
-            socket.if_nameindex()  # This waits for the rtnl lock, which all namespaces share.
             took = time.monotonic() - start
             self.now += min(took, TICK_MAX_S)
             self.delays.append((time.monotonic(), took - TICK_S))
