@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import functools
 import os
 import pathlib
 import shutil
@@ -14,13 +15,13 @@ from cluster import PATIENCE_S, TOP, run, wait_until
 
 RELEASE_0_5 = "8450897f"
 LAST_RELEASE = "3db4ff18"
-BUILD_S = 600
+BUILD_S = 1200  # A test may wait this long for the build, which has to share the processors with other tests.
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
 
 
 def build_vipd(commit):
-    """Returns the path of the commit's vipd, which is built only once. Skips the test if the commit is missing."""
+    """Returns the path of the commit's vipd, which is built only once, with its vipctl. Skips the test if the commit is missing."""
     vipd = CACHE / commit / "vipd"
     vipd.parent.mkdir(parents=True, exist_ok=True)
     with open(CACHE / f"{commit}.lock", "w", encoding="utf-8") as lock:
@@ -30,10 +31,12 @@ def build_vipd(commit):
         if not shutil.which("git") or run(*GIT, "cat-file", "-e", f"{commit}^{{commit}}", check=False).returncode != 0:
             pytest.skip(f"the git history with the release {commit} is not available")
         with tempfile.TemporaryDirectory(dir=CACHE) as folder:
-            run(*GIT, "archive", "-o", f"{folder}/source.tar", commit)
-            run("tar", "-xf", "source.tar", cwd=folder)
-            run("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0 -w", cwd=folder)
-            run("ninja", "-C", "build", "-j2", "vipd", cwd=folder, timeout=BUILD_S)
+            step = functools.partial(run, cwd=folder, timeout=None)  # At low priority, the build may get no processor for long.
+            step(*GIT, "archive", "-o", f"{folder}/source.tar", commit)
+            step("tar", "-xf", "source.tar")
+            step("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0 -w")
+            step("ninja", "-C", "build", "-j2", "vipd", "vipctl")
+            os.replace(f"{folder}/build/vipctl", vipd.with_name("vipctl"))
             os.replace(f"{folder}/build/vipd", vipd)
     return vipd
 
