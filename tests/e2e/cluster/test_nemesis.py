@@ -15,12 +15,13 @@ from seeds import RUN_SEED
 from stories import DaemonStage, split_story
 
 # (rounds, seed, nodes, profile), each in a process of its own, and for about as long
-SHORT_CAMPAIGNS = [(32, 25, 3, "default"), (28, 26, 5, "fast")]
-LONG_CAMPAIGNS = [(54, RUN_SEED, 3, "default"), (54, RUN_SEED + 2, 3, "default"), (46, RUN_SEED + 1, 5, "fast"), (46, RUN_SEED + 3, 5, "fast")]
+SHORT_CAMPAIGNS = [(32, 25, 3, "auto"), (28, 26, 5, "fast")]
+LONG_CAMPAIGNS = [(54, RUN_SEED, 3, "auto"), (54, RUN_SEED + 2, 3, "default"), (46, RUN_SEED + 1, 5, "fast"), (46, RUN_SEED + 3, 5, "fast")]
 SEED = "25"
 PAIR_ROUNDS = 10
 # Each seed has several rounds that wait for a takeover, and also a pause and a partition.
 PAIR_SEEDS = {"none": "1314", "shared-folder": "665", "etcd": "4780", "gateway": "3880"}
+PAIR_PROFILES = {"none": "default", "shared-folder": "auto", "etcd": "default", "gateway": "auto"}
 
 
 def run_together(campaigns, options):
@@ -80,7 +81,8 @@ def test_a_daemon_is_frozen_without_cgroup_v1():
 @pytest.mark.limit(TIMEOUT_S + 60)
 @pytest.mark.parametrize("arbiter", ["none", *ARBITERS])
 def test_a_pair_survives_random_faults(arbiter, say):
-    code, text = nemesis("--nodes", "2", "--arbiter", arbiter, "--rounds", str(PAIR_ROUNDS), "--seed", PAIR_SEEDS[arbiter])
+    pair = ["--nodes", "2", "--arbiter", arbiter, "--profile", PAIR_PROFILES[arbiter]]
+    code, text = nemesis(*pair, "--rounds", str(PAIR_ROUNDS), "--seed", PAIR_SEEDS[arbiter])
     assert code == 0, violation_first(text)
     assert re.search(rf"^rounds {PAIR_ROUNDS}, .*double ownership 0 ms", text, re.MULTILINE), text
     assert re.search(r"^takeovers [1-9]", text, re.MULTILINE), text
