@@ -20,10 +20,11 @@ from sites.site import Site
 from sites.violations import RULES, Violation, read_known
 from nemesis_runs import TIMEOUT_S, nemesis, violation_first
 
-FIXED_SEEDS = [
-    44466,  # Two nodes and a witness: a unit is broken on the passive node, and the active one is drained.
-    4940,  # A pair: a node is replaced, a UPS shuts both down, and only the first one boots.
-]
+# CI runs these seeds, each with its timing.
+FIXED_SEEDS = {
+    427417: "wan",  # Two nodes and a witness: a unit is broken on the passive node, the active one is drained, and a firewall follows.
+    357751: "auto",  # A pair: a node is replaced, a UPS shuts both down, only the first one boots, and its daemon pauses twice.
+}
 # These cost too much for CI. Each tells the story of a fault that vipd has had, except 63, which has mode dnat and a wide range of ports.
 RELEASE_SEEDS = {63, 1767, 10149, 10649, 16330, 104381, 134425}
 PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are on a.
@@ -53,7 +54,7 @@ def run_story(seed, say, *options):
 @needs_hosts
 @pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.release) for seed in OTHER_SEEDS)])
 def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
-    text = run_story(seed, say, "--profile", "wan")
+    text = run_story(seed, say, "--profile", FIXED_SEEDS.get(seed, "wan"))
     missed = [name for name, entry in KNOWN.items() if entry["seed"] == seed and f"  known as {name}:" not in text]
     has_stalled = "  stall: " in text  # A VIP may then have left the node that the story strikes.
     assert not missed or has_stalled, f"if {missed} is fixed, delete it from tests/known-violations.toml\n{text}"
@@ -161,7 +162,14 @@ def test_seeds_draw_every_shape_feature_and_step():
     assert {plan.fence for plan, _ in drawn} == {"kernel", "nftables"}
     assert any(vip.features >= {"check", "unit"} for plan, _ in drawn for vip in plan.vips), "no check has the scope owner"
     assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == {*FEATURE_CHANCES, *SERVICE_FEATURE_CHANCES}
-    assert {type(step) for _, steps in drawn for step in steps} == {*story.KINDS, story.Mend}
+    assert {type(step) for _, steps in drawn for step in steps} == {*story.KINDS, *story.KINDS_AFTER_SILENCE, story.Mend}
+
+
+def test_the_lines_of_a_story_have_known_verbs():
+    for plan, steps in map(draw, range(200)):
+        for step in steps:
+            if step.line:
+                Site.check(step.format_line(), plan.nodes)
 
 
 def test_an_entry_covers_only_its_rules_in_its_circumstances():

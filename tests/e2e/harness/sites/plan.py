@@ -100,6 +100,7 @@ class State:
     def __init__(self, plan):
         self.plan = plan
         self.off, self.unplugged, self.drained = set(), set(), set()
+        self.partitioned = set()  # A firewall drops vipd's packets between this node and the others.
         self.broken = set()  # It has (VIP, node) for each server that cannot start.
         self.hanging = None  # The hook or unit of this VIP hangs when a node releases the VIP.
 
@@ -110,6 +111,10 @@ class State:
     @property
     def reachable(self):
         return [name for name in self.running if name not in self.unplugged]
+
+    @property
+    def connected(self):
+        return [name for name in self.reachable if name not in self.partitioned]
 
     def list_able_nodes(self, vip):
         """Returns the nodes on which the client would be served if they had the address."""

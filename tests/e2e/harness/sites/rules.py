@@ -8,7 +8,7 @@ import kernel
 from cluster import ip
 from sites.client import fetch_page
 from sites.plan import DNAT_PORT
-from sites.story import Mend, PowerLoss
+from sites.story import Mend
 from sites.violations import Violation
 
 FAILOVER_S = 11  # A default check fails within 7 s, and the slowest timing needs 3 s for a failover.
@@ -41,13 +41,17 @@ class Referee:
         self.down = set()  # These VIPs have stayed down, and the reports of their outages have been checked.
         self.acknowledged = set()
         self.has_person_taken_over = False
+        self.old_notifications_n = 0  # These cannot report the outage of the current step.
 
     def run_step(self, step):
         site = self.site
-        start, notified = self.clock.now, len(site.read_notifications())
+        start = self.clock.now
+        if not self.state.partitioned:  # A node reports the loss of its quorum once, even if it loses its VIPs only in a later step.
+            self.old_notifications_n = len(site.read_notifications())
         holders = {vip: site.find_holder(vip) for vip in self.vips if vip not in self.down}
         hanging = self.state.hanging
-        was_redundant = step.kind == PowerLoss.kind and self._promises_redundancy()
+        was_redundant = step.is_failure_of_node and self._promises_redundancy()
+        must_recover = step.is_passing and site.console.read_status().get("node_quorum")
         self.steps.append(step)
         if step.perform(site) is False:
             print("  vipd has refused or stopped it")
@@ -70,14 +74,19 @@ class Referee:
             if step.is_fault_of_vip and vip != step.vip and (outages[vip] > MOVE_S or site.find_holder(vip) != holder):
                 self._report("independence", vip, f"a fault of {step.vip} has moved or interrupted {vip}")
             if vip in self.down:
-                self._check_notified(vip, notified)
+                self._check_notified(vip, self.old_notifications_n)
             if vip in self.down and was_redundant:
                 self._report_lost_redundancy(vip)
+            if vip in self.down and must_recover and not self._has_broken_server(vip):
+                self._report("recovery", vip, f"the fault has passed, but {vip} stays down")
         self._check_status()
         self._check_advice()
         self._check_one_holder()
         self._check_running_hosts()
         self._make_change()
+
+    def _has_broken_server(self, vip):
+        return any(broken == vip for broken, _ in self.state.broken)
 
     def _report(self, rule, vip, text, *more_facts):
         state, plan = self.state, self.site.plan
@@ -87,8 +96,9 @@ class Referee:
             "long-leases": status.get("long_leases"),
             "node-off": state.off,
             "node-unplugged": state.unplugged,
+            "node-partitioned": state.partitioned,
             "node-drained": state.drained,
-            "server-broken": any(broken == vip for broken, _ in state.broken),
+            "server-broken": self._has_broken_server(vip),
             "manual-takeover": self.has_person_taken_over,
             f"arbiter:{plan.arbiter}": plan.arbiter,
         }
@@ -117,17 +127,18 @@ class Referee:
     # Truth
 
     def _promises_redundancy(self):
-        """A status counts only once vipd has had the time to notice every host that is off."""
+        """A status counts only once vipd has had the time to notice every host that is off or behind a firewall."""
+        missing = self.state.off | self.state.partitioned
 
         def knows_who_is_off():
             rows = self.site.console.read_status().get("nodes", [])
-            return not any(row["name"] in self.state.off and row["status"] in ("up", "drained") for row in rows)
+            return not any(row["name"] in missing and row["status"] in ("up", "drained") for row in rows)
 
         self.clock.wait(knows_who_is_off, FAILOVER_S)
         return self.site.console.read_status().get("survives")
 
     def _report_lost_redundancy(self, vip):
-        if "unit" in vip.features and not self.state.list_able_nodes(vip):
+        if "unit" in vip.features and set(self.state.list_able_nodes(vip)) <= self.state.partitioned:
             return  # Nobody can know that a unit will fail before it is started.
         self._report("redundancy", vip, f"status said that any one node can fail, but {vip} stays down")
 
@@ -149,6 +160,11 @@ class Referee:
     def _check_advice(self):
         curable = {vip for vip in self.down if self.state.list_able_nodes(vip)}
         remaining, tried = curable, {}
+        if remaining and self.state.partitioned:
+            print("  the person repairs the firewall")  # docs/repair/quorum.md puts that before a takeover.
+            self.site.heal()
+            self.state.partitioned.clear()
+            remaining = self._wait_served(remaining, FAILOVER_S)
         for _ in range(ADVICE_ROUNDS):
             if not remaining or not self._follow_advice(min(remaining, key=str), tried):
                 break

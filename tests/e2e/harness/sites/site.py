@@ -144,7 +144,7 @@ class Site(Stage):
     @property
     def console(self):
         """The host on which the administrator types."""
-        return self.hosts[self.state.reachable[0]]
+        return self.hosts[(self.state.connected or self.state.reachable)[0]]
 
     @staticmethod
     def join(host, token, *options):

@@ -7,6 +7,8 @@ import concurrent.futures
 from sites.plan import WITNESS, State
 
 STEPS_MIN, STEPS_MAX = 2, 6
+SILENCE_CHANCE, SILENCE_STEPS_MAX = 0.5, 3
+PAUSES_S = [0.1, 0.7, 4]  # They outlast the shortest lease, that of the profile default, and the longest one.
 CHECK_VERDICT_S = 8  # A default check has reached a new verdict by then.
 REMOVAL_S = 15
 ELECTION_S = 15
@@ -21,6 +23,8 @@ class Step:
     weight = 2
     is_planned = False  # The step must not harm the client.
     is_fault_of_vip = False  # The step must not disturb any VIP but its own.
+    is_failure_of_node = False  # No VIP may stay down if the status has said that any one node can fail.
+    is_passing = False  # The fault ends with the step, so a cluster that had a quorum must serve again without a person.
     may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
     effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
 
@@ -52,6 +56,7 @@ class PowerLoss(Step):
     kind, text = "power-loss", "{node} loses power"
     line = "cut_power {node}"
     weight = 6
+    is_failure_of_node = True
 
     def is_possible(self, state):
         return self.node in state.running and state.reachable != [self.node]
@@ -64,6 +69,7 @@ class Shutdown(PowerLoss):
     kind, text = "shutdown", "{node} is shut down"
     line = "shut_down {node}"
     weight = 3
+    is_failure_of_node = False
 
 
 class Boot(Step):
@@ -145,6 +151,49 @@ class Restart(Step):
 
     def is_possible(self, state):
         return self.node in state.running
+
+
+class Pause(Step):
+    kind, text = "pause", "vipd stands still on {node}"
+    line = "stall {node} {seconds}"
+    weight = 6
+    is_passing = True
+    effect_s = Boot.effect_s
+
+    def __init__(self, rng, state):
+        super().__init__(rng, state)
+        self.seconds = rng.choice(PAUSES_S)
+
+    def is_possible(self, state):
+        return self.node in state.running
+
+
+class Partition(Step):
+    kind, text = "partition", "a firewall separates vipd on {node} from the others"
+    line = "partition {node}"
+    weight = 6
+    is_failure_of_node = True
+    effect_s = 6  # The node serves until the longest lease has ended.
+
+    def is_possible(self, state):
+        return self.node in state.reachable and len(state.reachable) > 1 and not state.partitioned
+
+    def record(self, state):
+        state.partitioned.add(self.node)
+
+
+class Heal(Step):
+    kind, text = "heal", "the firewall is repaired"
+    line = "heal"
+    weight = 4
+    is_passing = True
+    effect_s = Boot.effect_s
+
+    def is_possible(self, state):
+        return bool(state.partitioned)
+
+    def record(self, state):
+        state.partitioned.clear()
 
 
 class Break(Step):
@@ -330,6 +379,7 @@ class Mend(Step):
     def perform(self, site):
         state = site.state
         site.end_hang()
+        site.heal()
         for vip, name in state.broken:
             site.hosts[name].deploy_server(vip, is_valid=True)
         site.plug(state.unplugged)
@@ -342,12 +392,27 @@ class Mend(Step):
             site.console.try_vipctl("undrain", name)
 
     def record(self, state):
-        for faults in (state.off, state.unplugged, state.drained, state.broken):
+        for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.broken):
             faults.clear()
 
 
 KINDS = [PowerLoss, Shutdown, Boot, Blackout, BlackoutWithUps, Unplug, Plug, Restart, Break, BreakEverywhere, Repair, Hang, Drain, Undrain,
          Maintenance, BadMaintenance, Replace]  # fmt: skip
+# In these faults a daemon falls silent while its host still answers. They begin the second part of a story, which has no planned work
+# and no boots: a host would boot without the firewall's rules.
+SILENCE_KINDS = [Pause, Partition]
+KINDS_AFTER_SILENCE = [*SILENCE_KINDS, Heal, PowerLoss, Restart]
+
+
+def draw_step(rng, state, kinds):
+    """Returns a step that is possible, and records it in the state."""
+    while True:
+        (kind,) = rng.choices(kinds, [kind.weight for kind in kinds])
+        step = kind(rng, state)
+        if step.is_possible(state) and (step.may_follow_hang or not state.hanging):
+            state.hanging = None
+            step.record(state)
+            return step
 
 
 def draw_story(rng, plan):
@@ -355,10 +420,8 @@ def draw_story(rng, plan):
     state, story = State(plan), []
     length = rng.randint(STEPS_MIN, STEPS_MAX)
     while len(story) < length or state.hanging:
-        (kind,) = rng.choices(KINDS, [kind.weight for kind in KINDS])
-        step = kind(rng, state)
-        if step.is_possible(state) and (step.may_follow_hang or not state.hanging):
-            state.hanging = None
-            step.record(state)
-            story.append(step)
+        story.append(draw_step(rng, state, KINDS))
+    if rng.random() < SILENCE_CHANCE:
+        story.append(draw_step(rng, state, SILENCE_KINDS))
+        story += [draw_step(rng, state, KINDS_AFTER_SILENCE) for _ in range(rng.randrange(SILENCE_STEPS_MAX))]
     return [*story, Mend(rng, state)]
