@@ -81,6 +81,8 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
 /* Returns the obstacles between the VIP and its owner. The owner knows of them a moment before the table. */
 struct obstacles core_get_vip_obstacles(const struct core *core, int vip);
 enum node_state core_node_state(const struct core *core, int node, time_ns now);
+/* Returns whether another node's heartbeats arrive, and say that it has given up its lease because it receives none from a majority. */
+bool core_node_only_sends(const struct core *core, int node, time_ns now);
 /* Whether the VIP is reached where it is now, by the word of the nodes that ask it (reach.c). */
 enum reached
 {

@@ -87,8 +87,9 @@ static const struct value *report_of(const void *ud, int node)
     const struct view_source *r = ud;
     const struct node_report *report = &r->reports[node];
     enum node_state state = core_node_state(r->context->core, node, daemon_now());
+    bool is_heard = (state != NODE_STATE_DOWN && state != NODE_STATE_FENCED) || core_node_only_sends(r->context->core, node, daemon_now());
 
-    return state != NODE_STATE_DOWN && state != NODE_STATE_FENCED && report->id == r->context->table->nodes[node].id ? report->args : NULL;
+    return is_heard && report->id == r->context->table->nodes[node].id ? report->args : NULL;
 }
 
 static unsigned count(struct view_source *r)

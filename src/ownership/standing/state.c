@@ -124,6 +124,16 @@ enum node_state core_node_state(const struct core *core, int node, time_ns now)
     return NODE_STATE_UP;
 }
 
+bool core_node_only_sends(const struct core *core, int node, time_ns now)
+{
+    const struct hearing *h = &core->hearing[node];
+
+    if (node == core->slot || !h->heard || core_silent(core, node, now)) {
+        return false;
+    }
+    return h->last.returns && core_peer_misses_majority(core, node);
+}
+
 uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now)
 {
     if (node == core->slot) {

@@ -29,6 +29,7 @@ static void add_absence(const struct core *core, struct node_connection connecti
     }
     add_if(list, CONDITION_SHUT_DOWN, member->leaving);
     add_if(list, CONDITION_UDP_BLOCKED, connection.is_established);
+    add_if(list, CONDITION_NO_REPLIES, core_node_only_sends(core, list->node, now));
     conditions_add(list, CONDITION_HEARTBEAT_TIMEOUT, "");
 
     /* An admitted node has been silent only for a moment, and its time is that of its admission. */

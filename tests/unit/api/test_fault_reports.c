@@ -10,6 +10,7 @@
 #define C_FAILED_WITH_WEB "critical: [prod] DOWN: 1 VIP is not held by any node; node c failed"
 #define NO_QUORUM "critical: [prod] node a has no quorum: VIPs may be down"
 #define UNREACHABLE "critical: [prod] VIP web is unreachable, although c holds it"
+#define FOUNDING_MS "1700000000000"
 
 /* The VIP web cannot leave c, and the probes of a and b get no reply. */
 #define WEB_IS_SILENT "limit c web; probe ab silent; wait 2s"
@@ -72,12 +73,18 @@ static const struct report_case CASES[] = {
      .notification = NO_QUORUM,
      .replies = {{"status", {"held=0 moving=0 unheld=0 disabled=0 unknown=2"}},
                  {"vip.list", {"name=web *state=unknown *cause=no-quorum"}},
-                 {"node.list", {"name=c *status=unknown *cause=no-quorum"}}}},
+                 {"node.list", {"name=c *status=unknown *cause=no-quorum", "name=a *since_ms=" FOUNDING_MS,
+                                "!status=unknown *since_ms=" FOUNDING_MS}}}},
     {"a node whose UDP does not arrive has not crashed", "drop_udp_from c", .causes = "udp-blocked",
      .problems = {"node c is down since *connected by TCP, but its UDP heartbeats do not arrive", "allow UDP to and from 10.0.0.3:7400"},
      .notification = C_FAILED},
-    {"a node that receives no UDP", "drop_udp_to c", .causes = "node-cannot-receive",
-     .problems = {"node c can send heartbeats, but receives no replies", "UDP to it is not blocked", "vipctl doctor  # on c"}},
+    {"a node that receives no UDP", "limit ab web; drop_udp_to c", .causes = "node-cannot-receive",
+     .problems = {"node c can send heartbeats, but receives no replies", "UDP to it is not blocked", "vipctl doctor  # on c",
+                  "a failure of any one of a and b would cause an outage"}},
+    {"a VIP's owner that receives no UDP is fenced, but has not crashed", "drop_udp_to c", .causes = "node-cannot-receive",
+     .problems = {"node c can send heartbeats, but receives no replies", "UDP to it is not blocked", "!no heartbeats"},
+     .notification = C_FAILED,
+     .replies = {{"node.list", {"name=c *status=down *why=sends heartbeats, but receives no replies *cause=no-lease"}}}},
     {"this node receives no UDP, and needs no recovery", "drop_udp_from bc", .causes = "no-quorum udp-blocked udp-blocked",
      .problems = {"b and c are running", "check this node's firewall first", "!--recover", "!takeover"},
      .notification = NO_QUORUM},
@@ -166,6 +173,7 @@ static const struct report_case CASES[] = {
     {"the owner of an unreachable VIP crashes", "probe c no-route; " WEB_IS_SILENT "; kill c", .causes = "node-down vip-unheld",
      .problems = {"!c has no route back"}, .notification = C_FAILED_WITH_WEB},
     {"a node whose UDP did not arrive crashes", "drop_udp_from c; kill c", .causes = "node-down", .notification = C_FAILED},
+    {"a node that received no UDP crashes", "drop_udp_to c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a stopped and a crashed node", "stop b; kill c", .causes = "no-quorum", .notification = NO_QUORUM},
     {"a crashed node and one whose UDP does not arrive", "kill b; drop_udp_from c", .causes = "no-quorum udp-blocked",
      .problems = {"because c is running", "node c is connected by TCP", "!--recover"}, .notification = NO_QUORUM},

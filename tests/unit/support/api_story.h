@@ -62,7 +62,7 @@ static inline void story_run_peer(struct story *story, int slot)
         .applied = table->applied,
         .released = table->applied,
         .held = table->applied,
-        .lease_ms = has_bit(story->deaf, slot) ? 0 : 400,
+        .lease_ms = 400,
         .leader = 1,
         .checks = table->checks_index,
         .passing = !has_bit(story->failing, slot),
@@ -74,6 +74,12 @@ static inline void story_run_peer(struct story *story, int slot)
         .reaches = {{.vip = (uint16_t)story_find_web(story), .reach = (uint8_t)story->reach[slot]}},
     };
 
+    if (has_bit(story->deaf, slot)) {
+        beat.lease_ms = 0;
+        beat.held = 0;
+        beat.returns = true;
+        beat.missing = table->voters & ~(1ull << slot);
+    }
     cluster_step(cluster, (struct event){.type = EV_HEARTBEAT, .heartbeat = &beat});
     if (has_bit(story->deaf, slot)) {
         return;
