@@ -2,29 +2,22 @@
 test_operators_day.py tests the troubleshooting of each fault as a whole."""
 
 import re
+import secrets
 
 import pytest
-from cluster import CALM, Cluster, wait_until
+
+from cluster import FAILED, PORT, Cluster, wait_until
+from fault_reports import expect_reply, read_json, read_text
+from waits import eventually
 
 
 @pytest.fixture
 def cluster():
-    with Cluster(3, profile=CALM) as made:
+    with Cluster(3) as made:
         made.start().wait_formed()
         for number, name in enumerate(("web", "db")):
             made["a"].vipctl("vip", "add", made.vip4(number), "--name", name, "--wait")
         yield made
-
-
-def run_vipctl_unwrapped(node, *command):
-    return " ".join(node.vipctl_raw(*command).stdout.split())
-
-
-def wait_problem_effects(node):
-    """Waits until the status says that the cluster would not survive the loss of some node. Returns the
-    "effect" string of each reported problem, keyed by the problem's node."""
-    status = wait_until(lambda: (now := node.vipctl("status"))["survives"] is False and now, "a loss is not survived")
-    return {problem.get("node"): problem.get("effect") for problem in status["problems"]}
 
 
 def test_history_lists_only_attributes_that_really_changed(cluster):
@@ -36,46 +29,61 @@ def test_history_lists_only_attributes_that_really_changed(cluster):
     rows = [row for row in a.rows("history", "--vip", "db") if row["kind"] == "vip-set"]
     assert [row["changed"] for row in rows] == [["nodes", "prefer"], ["nodes"], ["pinned"], ["pinned"]]
     assert [row.get("pinned") for row in rows] == [None, None, "a", ""]
-    assert re.search(r"nodes, prefer .* pinned to a .* unpinned", run_vipctl_unwrapped(a, "history", "--vip", "db"))
+    assert re.search(r"nodes, prefer .* pinned to a .* unpinned", read_text(a, "history", "--vip", "db"))
 
 
-def test_drain_is_blamed_only_for_risks_that_undraining_would_remove(cluster):
+def test_status_names_the_vips_that_depend_on_one_node(cluster):
     a = cluster["a"]
     for name in ("web", "db"):
         a.vipctl("vip", "set", name, "--nodes", "c", "--wait")
     a.vipctl("drain", "a", "--wait")
-    assert wait_problem_effects(a) == {"a": None}
-    assert "if c fails, no node can hold web, db" in run_vipctl_unwrapped(a, "status")
-    a.vipctl("drain", "b", "--wait")
-    a.vipctl("vip", "set", "web", "--nodes", "b,c")
-    effect = "until the node is undrained, a failure of c would cause an outage: no other node can hold web"
-    assert wait_problem_effects(a) == {"a": None, "b": effect}
+    expect_reply(a, "status", ["if c fails, no node can hold web, db"])
 
 
 def test_check_show_includes_the_output_from_other_nodes(cluster):
     cluster["a"].vipctl("check", "add", "shop", "--tcp", "127.0.0.1:9", "--every", "200ms")
-    assert "no node runs it" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop")
+    assert "no node runs it" in read_text(cluster["a"], "check", "show", "shop")
     cluster["a"].vipctl("vip", "set", "web", "--require", "shop", "--force")
-    wait_until(lambda: "b fails: connection refused" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop"),
+    wait_until(lambda: "b fails: connection refused" in read_text(cluster["a"], "check", "show", "shop"),
                "it has b's output")
 
 
 def test_aborted_maintenance_reports_the_failed_node(cluster):
     a = cluster["a"]
     assert a.vipctl_raw("maintenance", "run", "--yes", "--nodes", "b", "--", "false").returncode != 0
-    assert "the maintenance is stopped at node b: the command exited with status 1" in run_vipctl_unwrapped(a, "status")
+    assert "the maintenance is stopped at node b: the command exited with status 1" in read_text(a, "status")
     a.vipctl("maintenance", "abort")
-    assert re.search(r"0 of 1 nodes .* b failed", run_vipctl_unwrapped(a, "maintenance", "status"))
+    assert re.search(r"0 of 1 nodes .* b failed", read_text(a, "maintenance", "status"))
 
 
-def test_no_stale_state_is_shown_for_an_unreachable_node(cluster):
-    a, c = cluster["a"], cluster["c"]
-    c.link("down")
-    wait_until(lambda: a.vipctl("node", "show", "c")["membership"] == "cleared", "c is down, and its promises have ended")
-    assert "eth0 (state unknown)" in run_vipctl_unwrapped(a, "node", "show", "c")
-    assert "c is down and cannot hold VIPs: no heartbeats" in run_vipctl_unwrapped(a, "explain", "node", "c")
-    wait_until(lambda: not c.vipctl("status")["node_quorum"], "c knows that it is alone")
-    assert "eth0 down" in run_vipctl_unwrapped(c, "node", "show", "c")
-    assert run_vipctl_unwrapped(c, "doctor").count("interface eth0") == 1
-    added_ms = max(row["since_ms"] for row in c.rows("vip", "list"))
-    assert all(row["since_ms"] > added_ms for row in c.rows("node", "list") if row["status"] == "unknown")
+def test_a_missing_hook_has_the_same_cause_for_every_node(cluster):
+    cluster["a"].vipctl("vip", "set", "web", "--hook", "after-take=missing")
+    expect_reply(cluster["a"], "status", [{"cause": "hook-failing", "node": node.name} for node in cluster])
+
+
+def test_doctor_reports_a_key_file_that_still_begins_with_the_old_key(cluster):
+    def list_key_problems(node):
+        return [line for line in node.vipctl_raw("doctor").stdout.splitlines() if line.startswith("!!") and "key" in line]
+
+    a, new_key = cluster["a"], secrets.token_hex(32) + "\n"
+    cluster.key.write_text(cluster.key.read_text() + new_key)
+    assert not list_key_problems(a)
+    a.vipctl("key", "rotate")
+    assert all(list_key_problems(node) for node in cluster)
+    answer = a.vipctl("doctor", code=FAILED)
+    assert not answer["healthy"] and (answer["rows"][0]["check"], answer["rows"][0]["ok"]) == ("key", False)
+    cluster.key.write_text(new_key)
+    assert not list_key_problems(a)
+
+
+def test_a_firewall_that_drops_udp_since_the_first_start_is_named_on_both_sides():
+    def list_causes(*nodes):
+        return {row["cause"] for node in nodes for row in read_json(node, "doctor").get("rows", [])}
+
+    with Cluster(3) as cluster:
+        a, b, c = cluster
+        chain = "add table inet f; add chain inet f i { type filter hook input priority 0; }"
+        a.exec("nft", f"{chain}; add rule inet f i udp dport {PORT} drop")
+        cluster.start()
+        eventually(lambda: list_causes(a), lambda causes: "udp-blocked" in causes, "the cause on the blocked node")
+        eventually(lambda: list_causes(b, c), lambda causes: "node-cannot-receive" in causes, "the cause on the other nodes")

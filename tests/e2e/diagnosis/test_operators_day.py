@@ -1,247 +1,245 @@
-"""Tests troubleshooting from an operator's view. For each fault, one command on any running node must
-state the cause and suggest what to type. The web page must do the same, on a desktop and on a phone.
+"""Tests troubleshooting from an operator's view. For each fault, one command on any running node must state the cause and suggest what
+to type. The web page, the metrics and a notification must report it too.
 
-Each row of FAULTS is injected into a cluster of three nodes, and into one of twelve nodes, most of
-which do not vote."""
+Each row of FAULTS gets a new cluster (harness/shop.py), and harness/fault_reports.py explains the columns. Further wording, and
+combinations of faults, belong in tests/unit/api/test_fault_reports.c."""
 
-import contextlib
-import json
-import os
 import time
 
 import pytest
 
 import browser as chromium
-import scenes
-from cluster import CALM, DONE, FAILED, VIPCTL, Cluster, wait_until
-from other_hosts import MAC, Rogue
-from web_page import get_page_text
-
-VIPS = [f"web{number}" for number in range(6)]
+from fault_reports import (Fault, Problem, expect_page, expect_problems, expect_reply, expect_reports, list_objects, list_phrases,
+                           read_json, read_text)  # fmt: skip
+from other_hosts import MAC
+from shop import VIPS, Shop
+from waits import eventually
 
 pytestmark = pytest.mark.weight(2)
 
+LARGE = 12  # Among so many nodes, c does not vote.
+BOTH_SIZES = (3, LARGE)
+C_IS_DOWN = 'vipd_node_up{node="c"} 0'
+C_IS_UP = 'vipd_node_up{node="c"} 1'
 
-def run_vipctl_unwrapped(node, command="status"):
-    """Returns the output of a vipctl command as a single line."""
-    return " ".join(node.vipctl_raw(command).stdout.split())
+SILENT = Problem("node-down", "node c is down since", "no heartbeats", "journalctl -u vipd # on c", node="c")
+ALONE = Problem("no-quorum", "c has no quorum since", "voters, and needs", "the VIPs may be up there", "firewalls must allow TCP and UDP")
+DRAINED = Problem("node-drained", "node c is drained since", "by uid 0 on a", "vipctl undrain c", node="c")
+ISOLATED = Problem("link-isolated", "node c is unreachable on eth0 since", "it gets no VIPs on that interface", node="c")
+UNREACHABLE = Problem("vip-unreachable", "VIPs of c are held, but unreachable", "vipctl explain vip other1", node="c")
+FAILS_ON_C = Problem("check-failing", "check shop fails on c since", "connection refused", "VIP web", "vipctl check show shop", node="c")
+FAILS_EVERYWHERE = Problem("check-failing", "check shop fails on every node since", "connection refused", "VIP web")
+CONFLICT = Problem("address-conflict", "VIP web has an address conflict", f"host {MAC}", "vipd defends it", "vipctl explain vip web")
+CANNOT_RECEIVE = Problem("node-cannot-receive", "node c can send heartbeats, but receives no replies", node="c")
 
 
-def doctor_passes_on_all_nodes(nodes):
-    return {node.vipctl_raw("doctor").returncode for node in nodes} == {DONE}
+def fails_only(cause):
+    """Accepts a reply of `explain node` in which the node violates no other requirement."""
+    return lambda reply: [row["cause"] for row in reply["checks"] if not row["ok"]] == [cause]
 
 
-@contextlib.contextmanager
-def start_optional_browser():
+def has_only_unknown_checks(explanation):
+    return [(row["cause"], row["ok"]) for row in explanation["checks"] if "shop" in row["text"]] == [("check-unknown", False)]
+
+
+def has_web_reachable_on_another_node(vips):
+    return any(row.get("name") == "web" and row["owner"] != "c" and row["reached"] for row in list_objects(vips))
+
+
+def names_eth0_once(doctor):
+    return sum("interface eth0" in row["text"] for row in doctor["rows"]) == 1
+
+
+def dates_unknown_nodes_by_their_loss(status):
+    """A node that is cut off must show when it lost the others, and not when they joined. A lease lasts longer than a second."""
+    joined_ms = next(row["since_ms"] for row in status["nodes"] if row["name"] == "c")
+    return [row["since_ms"] > joined_ms + 1000 for row in status["nodes"] if row["status"] == "unknown"] == [True, True]
+
+
+def blames_udp_and_advises_no_recovery(doctor):
+    causes = [row["cause"] for row in doctor["rows"]]
+    quorum = str([row for row in doctor["rows"] if row["cause"] == "no-quorum"])
+    return causes.count("udp-blocked") == 2 and "a and b are running" in quorum and "--recover" not in quorum
+
+
+FAULTS = {
+    "dead node": Fault(
+        "vipctl vip set other1 --nodes c --wait; kill c", "start c; vipctl vip set other1 --nodes all", sizes=BOTH_SIZES,
+        others=[SILENT, Problem("vip-unheld", "VIP other1 is not held by any node", vip="other1")],
+        replies={"a: vip list": [{"name": "web", "state": "held", "cause": "node-failed"}, {"name": "other1", "cause": "owner-fenced"}],
+                 "a: status": [lambda status: [(row["name"], row["cause"]) for row in status["unheld"]] == [("other1", "owner-fenced")]],
+                 "a: node list": [{"name": "c", "cause": "heartbeat-timeout"}],
+                 "a: explain vip other1": [{"node": "a", "cause": "not-in-nodes"}],
+                 "a: history": [{"kind": "fence", "subject": "c", "cause": "heartbeat-timeout"},
+                                {"kind": "move", "subject": "web", "cause": "node-failed"}]},
+        metrics=[C_IS_DOWN, 'vipd_vips{state="unheld"} 1'], notification="critical firing [prod] DOWN: 1 VIP is not held by any node"),
+    "stopped node": Fault(
+        "terminate c", "start c",
+        others=[Problem("node-stopped", "node c is down since", "shut down cleanly", "systemctl start vipd # on c", node="c")],
+        replies={"a: explain node c": [{"name": "c", "cause": "shut-down"}]},
+        metrics=[C_IS_DOWN]),
+    "firewall between the nodes": Fault(
+        "partition c", "heal", sizes=BOTH_SIZES,
+        others=[SILENT], own=[ALONE],
+        replies={"a: explain node c": [has_only_unknown_checks]},
+        metrics=[C_IS_DOWN], notification="node c failed"),
+    "firewall drops UDP in both directions": Fault(
+        "drop_udp c input output", "allow_udp c; start c",
+        others=[Problem("udp-blocked", "node c is down since", "connected by TCP", "allow UDP", node="c")],
+        own=[Problem("udp-blocked", "connected by TCP", "allow UDP", node="c")],
+        metrics=[C_IS_DOWN], notification="node c failed",
+        then=Fault("kill c", "", others=[SILENT])),
+    "firewall drops incoming UDP": Fault(
+        "drop_udp c input", "allow_udp c",
+        others=[CANNOT_RECEIVE], own=[CANNOT_RECEIVE],
+        replies={"c: doctor": [blames_udp_and_advises_no_recovery]},
+        metrics=[C_IS_DOWN, "vipd_survives 0"], notification="node c failed"),
+    "interface for VIPs down": Fault(
+        "run c ip link set eth0 down", "run c ip link set eth0 up", release_sizes=[LARGE],
+        others=[Problem("interface-unusable", "node c: interface eth0 is down", node="c"),
+                Problem("node-links-down", "node c cannot hold VIPs", node="c")],
+        own=[Problem("interface-unusable", "interface eth0 is down")],
+        replies={"a: explain node c": [{"can_hold": False, "cause": "interface-down"}]},
+        metrics=[C_IS_UP], notification="an interface of c failed"),
+    "interface of the cluster down": Fault(
+        "run c ip link set eth1 down", "run c ip link set eth1 up", release_sizes=[LARGE],
+        others=[SILENT],
+        own=[Problem("cluster-link-down", "interface eth1 of c is down", "ip link set eth1 up", command="ip link set eth1 up"), ALONE],
+        metrics=[C_IS_DOWN], notification="node c failed"),
+    "only cable pulled, then its interface disabled": Fault(
+        "unplug c", "run c ip link set eth0 up; plug c", separate=False,
+        others=[SILENT], own=[Problem("cluster-link-down", "it has no carrier", command="ip link show eth0")],
+        replies={"a: node show c": ["eth0 (state unknown)"],
+                 "a: explain node c": ["c is down and cannot hold VIPs: no heartbeats"]},
+        metrics=[C_IS_DOWN], notification="node c failed",
+        then=Fault("run c ip link set eth0 down", "",
+                   others=[SILENT], own=[Problem("cluster-link-down", "interface eth0 of c is down", command="ip link set eth0 up")],
+                   replies={"c: node show c": ["eth0 down"], "c: doctor": [names_eth0_once],
+                            "c: status": [{"node_quorum": False}, dates_unknown_nodes_by_their_loss]})),
+    "network for VIPs dead, link up": Fault(
+        "vipctl vip set other1 --nodes c --wait; vipctl vip add fd77::1:1/64 --name six --nodes c --wait; port c off", "port c on",
+        sizes=BOTH_SIZES, others=[ISOLATED, UNREACHABLE], own=[ISOLATED, UNREACHABLE],
+        replies={"a: explain node c": [{"cause": "dead-link", "ok": False}],
+                 "a: vip list": [{"name": "other1", "state": "held", "reached": False}, {"name": "six", "state": "held", "reached": False},
+                                 has_web_reachable_on_another_node]},
+        metrics=[C_IS_UP, 'vipd_vip_reached{vip="other1"} 0'], notification="VIP other1 is unreachable, although c holds it"),
+    "drain that nobody ended": Fault(
+        "vipctl drain c", "vipctl undrain c", release_sizes=[LARGE],
+        others=[DRAINED], own=[DRAINED],
+        replies={"a: node list": [{"name": "c", "cause": "drained"}],
+                 "a: explain node c": [{"can_hold": False, "cause": "drained"}, fails_only("drained")]},
+        metrics=[C_IS_UP]),
+    "check fails on one node": Fault(
+        "fail_check c", "pass_check", sizes=BOTH_SIZES,
+        others=[FAILS_ON_C], own=[FAILS_ON_C],
+        replies={"a: explain vip web": [{"node": "c", "cause": "check-fails"}], "c: metrics": ['vipd_check_up{check="shop"} 0']},
+        metrics=['vipd_vip_serving{vip="web"} 1'], notification="check shop fails on c"),
+    "check fails on all nodes": Fault(
+        "fail_check", "pass_check", release_sizes=[LARGE],
+        others=[FAILS_EVERYWHERE], own=[FAILS_EVERYWHERE],
+        metrics=['vipd_vip_serving{vip="web"} 0'], notification="check shop fails on"),
+    "full disk": Fault(
+        "fill_disk", "free_disk", sizes=BOTH_SIZES,
+        others=[Problem("disk-full", "node c: the disk is almost full", "MB are left for", "df -h", node="c")],
+        own=[Problem("disk-full", "the disk is almost full", "df -h")]),
+    # A conflict ends by itself only after half a minute, which network/test_claims.py waits for.
+    "another host has the address": Fault(
+        "conflict on", "conflict off; vipctl vip disable web --wait; vipctl vip enable web --wait", release_sizes=[LARGE],
+        others=[CONFLICT], own=[CONFLICT],
+        replies={"a: explain vip web": [MAC]},
+        notification=f"address conflict on VIP web: host {MAC}"),
+}  # fmt: skip
+
+
+@pytest.fixture(scope="module")
+def chrome():
     """Yields a running browser, or None if no browser is installed."""
     if chromium.describe_missing_browser():
         yield None
     else:
-        with chromium.start_browser() as chrome:
-            yield chrome
+        with chromium.start_browser() as running:
+            yield running
 
 
-def assert_page_shows(cluster, node, words):
-    """Asserts that the node's web page shows all the words, and that nothing is wider than the window."""
-    if cluster.chrome is None:
+def skip_without_browser(chrome):
+    if chrome is None:
         pytest.skip(f"the commands say it; the page was not looked at: {chromium.describe_missing_browser()}")
-    with scenes.Web(VIPCTL, node.control) as web:
-        for width in (1280, 390):
-            chromium.set_viewport(cluster.chrome, width, 800)
-            cluster.chrome.get(web.url)
-            wait_until(lambda: all(word in get_page_text(cluster.chrome) for word in words),
-                       f"the page of {node.name} has {words}, {width} wide")  # fmt: skip
-            assert cluster.chrome.execute_script("return document.documentElement.scrollWidth") <= width
 
 
-def join_node(cluster, node):
-    node.extra["join"] = json.dumps([founder.endpoint for founder in cluster.founders])
-    node.write_config()
-    cluster.founders[0].vipctl("node", "add", node.name, node.endpoint)
-    node.start()
+def list_cases():
+    for name, fault in FAULTS.items():
+        yield from (pytest.param(size, name) for size in fault.sizes)
+        yield from (pytest.param(size, name, marks=pytest.mark.release) for size in fault.release_sizes)
 
 
-@pytest.fixture(scope="module", params=[3, 12])
-def cluster(request):
-    with Cluster(request.param, founders=3, profile=CALM, separate=True) as made, start_optional_browser() as made.chrome:
-        made.scripts = made.folder / "checks.d"
-        made.scripts.mkdir(mode=0o755)
-        broken = f"{made.folder}/$VIPD_NODE/broken"
-        (made.scripts / "shop").write_text(f"#!/bin/sh\n[ ! -e {broken} ] || {{ echo connection refused; exit 1; }}\n")
-        (made.scripts / "shop").chmod(0o755)
-        made.inbox = made.folder / "inbox"
-        (made.scripts / "page").write_text(f'#!/bin/sh\necho "$VIPD_SEVERITY $VIPD_STATUS $VIPD_TITLE" >> {made.inbox}\n')
-        (made.scripts / "page").chmod(0o755)
-        for node in made:
-            node.extra |= {"checks-dir": made.scripts, "hooks-dir": made.scripts}
-        made.small_disk(made.nodes[-1], 64 << 10)
-        made.start(*(node.name for node in made.founders)).wait_formed()
-        for node in made.nodes[3:]:
-            join_node(made, node)
-        made.wait_formed()
-        made.any().vipctl("check", "add", "shop", "--exec", "shop", "--every", "1s")
-        for number, name in enumerate(VIPS):
-            made.any().vipctl("vip", "add", made.vip4(number), "--name", name, *(["--require", "shop"] if number == 0 else []))
-        made.wait_held(*VIPS)
-        made.rogue = Rogue(made)
-        yield made
+@pytest.mark.parametrize("size, name", list_cases())
+def test_every_reader_reports_the_fault(size, name, chrome, say):
+    fault = FAULTS[name]
+    with Shop(size, fault.separate) as shop:
+        for stage in filter(None, (fault, fault.then)):
+            shop.play(stage.story)
+            say(expect_reports(shop, chrome, stage))
+        shop.play(fault.mend)
+        shop.wait_healthy()
+    skip_without_browser(chrome)
 
 
-def test_a_healthy_cluster_is_healthy_on_every_node(cluster):
-    wait_until(lambda: doctor_passes_on_all_nodes(cluster), "no doctor finds anything")
+def test_a_healthy_cluster_is_healthy_on_every_node():
+    with Shop() as shop:
+        a = shop.network["a"]
+        expect_reply(a, "status", ["Cluster prod: healthy", "Redundancy: OK"])
+        assert "log index" not in read_text(a, "status")
+        assert "log index" in read_text(a, "status", "-o", "wide")
+        for node in shop.network:
+            assert all(row["cause"] for row in read_json(node, "doctor")["rows"])
+        expect_reply(a, "metrics", ["vipd_warnings 0", "vipd_survives 1"])
 
 
-# Each of the following functions injects a fault, and returns a function that repairs it.
-
-
-def kill_node(cluster, node):
-    node.kill()
-    return node.start
-
-
-def isolate_node(cluster, node):
-    cluster.isolate(node.name)
-    return cluster.heal
-
-
-def drain_node(cluster, node):
-    node.vipctl("drain", node.name)
-    return lambda: node.vipctl("undrain", node.name)
-
-
-def take_vip_link_down(cluster, node):
-    node.link("down")
-    return lambda: node.link("up")
-
-
-def take_cluster_link_down(cluster, node):
-    node.link("down", "eth1")
-    return lambda: node.link("up", "eth1")
-
-
-def block_switch_port(cluster, node):
-    """Makes the node's switch port drop everything while the link stays up."""
-    node.carry(False)
-    return lambda: node.carry(True)
-
-
-def make_health_check_fail(cluster, *nodes):
-    for node in nodes:
-        (node.folder / "broken").touch()
-    return lambda: [(node.folder / "broken").unlink() for node in nodes]
-
-
-def make_health_check_fail_on_all_nodes(cluster, node):
-    return make_health_check_fail(cluster, *cluster)
-
-
-def start_address_conflict(cluster, node):
-    """Makes another host announce the address of the VIP web1 continuously."""
-    claimed = cluster.rogue.announces(cluster.vip4(1).split("/")[0])
-    claimed.__enter__()
-    return lambda: claimed.__exit__(None, None, None)
-
-
-def fill_disk(cluster, node):
-    """Fills the disk of the node's data directory, leaving 4 MiB."""
-    disk = os.statvfs(node.data)
-    filler = node.data / "filler"
-    with open(filler, "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, disk.f_bavail * disk.f_frsize - (4 << 20))
-    return filler.unlink
-
-
-# Each row has the fault to inject into the last node, the messages expected on every other node, and the
-# messages expected on the faulty node if it is still running.
-FAULTS = {
-    "dead node": (kill_node, ["node {node} is down since", "no heartbeats", "journalctl -u vipd # on {node}"], None),
-    "link of the cluster cut": (isolate_node, ["node {node} is down since", "no heartbeats"],
-                                ["{node} has no quorum since", "voters, and needs", "the VIPs may be up there"]),
-    "interface for VIPs down": (
-        take_vip_link_down, ["node {node}: interface eth0 is down", "node {node} cannot hold VIPs"], ["interface eth0 is down"]),
-    "interface of the cluster down": (take_cluster_link_down, ["node {node} is down since"],
-                                      ["interface eth1 of {node} is down", "ip link set eth1 up", "{node} has no quorum since"]),
-    "network for VIPs dead, link up": (
-        block_switch_port, ["node {node} is unreachable on eth0 since", "it gets no VIPs on that interface"], []),
-    "drain that nobody ended": (drain_node, ["node {node} is drained since", "by uid 0 on {node}", "vipctl undrain {node}"], []),
-    "check fails on one node": (make_health_check_fail,
-                                ["check shop fails on {node} since", "connection refused", "web0", "vipctl check show shop"],
-                                []),
-    "check fails on all nodes": (make_health_check_fail_on_all_nodes,
-                                 ["check shop fails on every node since", "connection refused", "web0"], []),
-    "full disk": (fill_disk, ["node {node}: the disk is almost full", "MB are left for", "df -h"], ["the disk is almost full", "df -h"]),
-    "another host has the address": (
-        start_address_conflict, ["VIP web1 has an address conflict", f"host {MAC}", "vipd defends it", "vipctl explain vip web1"], []),
-}  # fmt: skip
-
-
-@pytest.mark.parametrize("row", FAULTS.values(), ids=FAULTS.keys())
-def test_status_doctor_and_page_state_the_cause_of_each_fault(cluster, row, say):
-    fault, wanted, own = row
-    node, others = cluster.nodes[-1], [cluster.nodes[0], cluster.nodes[-2]]
-    end = fault(cluster, node)
-    try:
-        for at, words in [*((other, wanted) for other in others), *([] if own is None else [(node, own or wanted)])]:
-            words = [word.format(node=node.name) for word in words]
-            for command in ("status", "doctor"):
-                wait_until(lambda: all(word in run_vipctl_unwrapped(at, command) for word in words),
-                           f"{command} on {at.name} says {words}")
-            assert at.vipctl_raw("doctor").returncode == FAILED
-        problems = [row for row in others[0].vipctl("status")["problems"] if row["cause"] != "vip-not-serving"]
-        say(problems[0]["text"])
-        assert problems[0]["text"].startswith(wanted[0].format(node=node.name)), "the cause comes first"
-        assert_page_shows(cluster, others[0], [word.format(node=node.name) for word in wanted])
-        if own:
-            assert_page_shows(cluster, node, [word.format(node=node.name) for word in own])
-    finally:
-        end()
-    cluster.wait_formed()
-    wait_until(lambda: doctor_passes_on_all_nodes(cluster), "it is over")
-
-
-def test_lost_majority_is_recorded_as_an_outage(cluster, say):
+@pytest.mark.parametrize("size", BOTH_SIZES)
+def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
     """During the outage the remaining node reports that it has no majority. Afterwards every node reports
     when the outage began, how long it lasted and how many VIPs it affected."""
-    left, lost = cluster.nodes[0], cluster.nodes[1:]
-    left.vipctl("notify", "add", "pager", "--exec", "page")
-    before = {row["name"]: row["state_since_ms"] for row in left.rows("vip", "list")}
-    first_killed = time.time() * 1000
-    for node in lost:
-        node.kill()
-    killed = time.time() * 1000
-    words = [f"{left.name} has no quorum since", "it reaches 1 of 3 voters, and needs 2", "all VIPs are down", "vipd --recover"]
-    wait_until(lambda: all(word in run_vipctl_unwrapped(left) for word in words), "it says so")
-    assert {row["state"] for row in left.rows("vip", "list")} == {"unknown"}
-    assert left.vipctl("status")["vips"]["unheld"] == 0
-    assert_page_shows(cluster, left, words)
-    time.sleep(max(0, killed / 1000 + 3 - time.time()))  # The outage lasts at least three seconds.
-    for node in lost:
-        node.start()
-    cluster.wait_formed()
-    cluster.wait_held(*VIPS)
+    with Shop(size) as shop:
+        cluster = shop.network
+        left, lost = cluster["a"], "".join(node.name for node in cluster.nodes[1:])
+        before = {row["name"]: row["state_since_ms"] for row in left.rows("vip", "list")}
+        first_killed = time.time() * 1000
+        shop.kill(lost)
+        killed = time.time() * 1000
+        problems = [Problem("no-quorum", "a has no quorum since", "it reaches 1 of 3 voters, and needs 2", "all VIPs are down",
+                            "vipd --recover")]  # fmt: skip
+        expect_problems(left, problems)
+        assert {row["state"] for row in left.rows("vip", "list")} == {"unknown"}
+        assert left.vipctl("status")["vips"]["unheld"] == 0
+        expect_reply(left, "metrics", ["vipd_quorum 0"])
+        expect_page(chrome, left, list_phrases(problems))
+        time.sleep(max(0, killed / 1000 + 3 - time.time()))  # The outage lasts at least three seconds.
+        shop.start(lost)
+        cluster.wait_formed()
+        cluster.wait_held(*VIPS)
 
-    def find_outage_events():
-        """A VIP whose owner starts more than a second after the others gets an event of its own."""
-        events = [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage" and row["cause"] != "not-serving"]
-        return events if sum(event["vips"] for event in events) == len(VIPS) else None
+        def list_outages():
+            return [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage" and row["cause"] != "not-serving"]
 
-    events = wait_until(find_outage_events, "the history has the outage of every VIP")
-    for event in events:
-        say(event["text"])
-        assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
-    assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
-    for node in (left, lost[-1]):
-        assert "no quorum from" in node.vipctl_raw("events", "--limit", "0").stdout
-    n_outages = sum(row["kind"] == "outage" for row in left.rows("history", "--limit", "1000"))
-    assert_page_shows(cluster, left, ["no quorum from", f"Outages, last day {n_outages}"])
-    assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "web3"))
+        # A VIP whose owner starts more than a second after the others gets an event of its own.
+        events = eventually(list_outages, lambda rows: sum(row["vips"] for row in rows) == len(VIPS), "an outage of every VIP")
+        for event in events:
+            say(event["text"])
+            assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
+        assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
+        for node in (left, cluster["c"]):
+            expect_reply(node, "events --limit 0", ["no quorum from"])
+        n_outages = sum(row["kind"] == "outage" for row in left.rows("history", "--limit", "1000"))
+        expect_page(chrome, left, ["no quorum from", f"Outages, last day {n_outages}"])
+        assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "other3"))
 
-    def read_messages_of_leader():
-        """If the outage was long enough, the remaining node has also reported its own quorum."""
-        return [line for line in cluster.inbox.read_text().splitlines() if f"node {left.name} has " not in line]
+        def list_titles_of_leader():
+            """If the outage was long enough, the remaining node has also reported its own quorum."""
+            titles = [line.partition(" {")[0] for line in shop.list_messages()]
+            return [title for title in titles if "node a has " not in title]
 
-    wait_until(lambda: cluster.inbox.exists() and len(read_messages_of_leader()) >= 2, "two messages")
-    first, second = read_messages_of_leader()[:2]
-    assert first.startswith("critical firing") and "not held by any node" in first, first
-    assert second.startswith("critical resolved"), second
-    wait_until(lambda: doctor_passes_on_all_nodes(cluster), "it is over")
+        first, second, *_ = eventually(list_titles_of_leader, lambda titles: len(titles) >= 2, "two messages")
+        assert first.startswith("critical firing") and "not held by any node" in first, first
+        assert second.startswith("critical resolved"), second
+        shop.wait_healthy()
+    skip_without_browser(chrome)

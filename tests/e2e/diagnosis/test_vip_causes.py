@@ -1,4 +1,5 @@
-"""Rows of VIPs, nodes, backends and events carry a stable `cause` next to each message for people."""
+"""Rows of VIPs, nodes, backends and events carry a stable `cause` next to each message for people.
+test_operators_day.py has the causes that follow from the faults of a node."""
 
 import json
 
@@ -18,15 +19,6 @@ def add_held_vip(cluster, number, name, *options):
     cluster.any().vipctl("vip", "add", cluster.vip4(number), "--name", name, *options, "--wait")
 
 
-def node_row(cluster, name):
-    return next(row for row in cluster.any().rows("node", "list") if row["name"] == name)
-
-
-def event_causes(cluster, kind, subject):
-    rows = cluster.any().rows("history")
-    return [row.get("cause") for row in rows if (row["kind"], row["subject"]) == (kind, subject)]
-
-
 def list_explained_objects(value):
     """Returns every object in the JSON `value` that has a non-empty `why` or `because`."""
     if isinstance(value, list):
@@ -44,22 +36,6 @@ def list_messages_without_cause(node, commands):
         assert "error" not in answer, (command, answer)
         missing += [(command, row.get("why") or row["because"]) for row in list_explained_objects(answer) if not row.get("cause")]
     return missing
-
-
-def test_healthy_rows_have_no_cause(cluster):
-    add_held_vip(cluster, 1, "calm")
-    assert "cause" not in cluster.vip("calm")
-    assert node_row(cluster, "a")["cause"] is None
-    assert event_causes(cluster, "move", "calm") == ["placed"]
-
-
-def test_drained_node_has_cause(cluster):
-    cluster.any().vipctl("drain", "c", "--wait")
-    assert node_row(cluster, "c")["cause"] == "drained"
-    explanation = cluster.any().vipctl("explain", "node", "c")
-    assert explanation["cause"] == "drained"
-    assert [row["cause"] for row in explanation["checks"] if not row["ok"]] == ["drained"]
-    cluster.any().vipctl("undrain", "c", "--wait")
 
 
 def test_backend_without_listener_fails_its_check(cluster):
@@ -94,24 +70,6 @@ def test_past_move_keeps_its_cause_when_the_configuration_changes(cluster):
     assert list_moves_for_faults() == [(cause, why)]
     node.vipctl("check", "del", "ready")
     assert list_moves_for_faults() == [(cause, why)]
-
-
-def test_failed_node_gives_causes_to_vips_and_events(cluster):
-    add_held_vip(cluster, 3, "bound", "--nodes", "c")
-    candidates = cluster.any().vipctl("explain", "vip", "bound")["nodes"]
-    assert {row["node"]: row["cause"] for row in candidates} == {"a": "not-in-nodes", "b": "not-in-nodes", "c": "chosen"}
-    add_held_vip(cluster, 4, "free")
-    cluster.any().vipctl("vip", "move", "free", "--to", "c", "--wait")
-    cluster["c"].kill()
-    wait_until(lambda: "node-failed" in event_causes(cluster, "move", "free"), "the failover", every=0.2)
-    cluster.wait_held("free", but=("c",))
-
-    assert cluster.vip("free")["cause"] == "node-failed"
-    assert cluster.vip("bound")["cause"] == "owner-fenced"
-    unheld = json.loads(cluster.any().vipctl_raw("status", "-o", "json").stdout)["unheld"]
-    assert [(row["name"], row["cause"]) for row in unheld] == [("bound", "owner-fenced")]
-    assert node_row(cluster, "c")["cause"] == "heartbeat-timeout"
-    assert [row["cause"] for row in cluster.list_fences("c")] == ["heartbeat-timeout"]
 
 
 def test_every_why_and_because_has_a_cause():

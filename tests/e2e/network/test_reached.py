@@ -1,5 +1,6 @@
 """Tests VIPs that a node holds but that clients cannot reach. The other nodes detect this by probing the
-VIPs as a client would. The traffic between the nodes uses a separate network."""
+VIPs as a client would. The traffic between the nodes uses a separate network. A dead switch port is
+a row of diagnosis/test_operators_day.py."""
 
 import socket
 import struct
@@ -16,8 +17,9 @@ VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
 REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cluster():
+    """Each test gets a new cluster, because a VIP avoids a node on which it was unreachable for ten minutes."""
     with Cluster(3, profile=CALM, separate=True) as made:
         ip("-n", made["a"].netns, "addr", "add", "10.88.0.1/16", "dev", "eth0")
         made["a"].extra["interfaces"] = "[eth0, lan1]"
@@ -26,6 +28,8 @@ def cluster():
         made.any().vipctl("vip", "add", "fd77::1:1/64", "--name", "six", "--nodes", "a", "--wait")
         made.any().vipctl("vip", "add", "10.88.1.1/16", "--name", "alone", "--nodes", "a", "--wait")
         made.any().vipctl("vip", "add", "10.77.1.2/16", "--name", "free", "--prefer", "a=100", "--wait")
+        for name in ("one", "six", "free"):
+            wait_for_vip_reachability(made, name, True)
         yield made
 
 
@@ -52,8 +56,7 @@ def list_event_kinds(cluster, name):
 
 
 def test_healthy_vips_are_reported_as_reachable(cluster):
-    for name in ("one", "six", "free"):
-        wait_for_vip_reachability(cluster, name, True)
+    """The fixture has waited for the reports of the other VIPs."""
     assert cluster.vip("alone")["reached"] is None  # No other node is in this VIP's subnet, so none can probe it.
     assert not list_findings(cluster.any(), "vip-unreachable")
 
@@ -121,7 +124,6 @@ def test_vip_counts_as_reachable_when_only_icmp_is_dropped(cluster):
     cluster.move("free", cluster["a"])
     wait_for_vip_reachability(cluster, "free", True)
     assert cluster.owner("free") is cluster["a"]
-    run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "echoes")
 
 
 def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
@@ -150,21 +152,6 @@ def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), "it goes where it is reached")
     wait_for_vip_reachability(cluster, "six", True)
     ip("-n", cluster["a"].netns, "route", "add", "default", "via", "10.77.0.250")
-    wait_for_vip_reachability(cluster, "one", True)
-    for name in "abc":
-        ip("-n", cluster[name].netns, "route", "del", "default")
-
-
-def test_dead_link_behind_a_bridge_is_detected_and_moves_the_vip(cluster):
-    """The link fails beyond the bridge, so the node's own interface stays up."""
-    cluster.move("free", cluster["a"])
-    ip("-n", cluster.bridge, "link", "set", "p-a", "nomaster")
-    wait_for_vip_reachability(cluster, "one", False)
-    wait_for_vip_reachability(cluster, "six", False)
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), "it goes where it is reached")
-    wait_for_vip_reachability(cluster, "free", True)
-    assert cluster.vip("one")["state"] == "held"
-    ip("-n", cluster.bridge, "link", "set", "p-a", "master", "br0")
     wait_for_vip_reachability(cluster, "one", True)
 
 
@@ -214,8 +201,6 @@ def test_rp_filter_on_a_second_interface_is_reported(cluster):
     wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=2")
     wait_for_vip_reachability(cluster, "one", True)
-    cluster.any().vipctl("vip", "set", "one", "--dev", "")
-    ip("-n", node.netns, "link", "del", "lan1")
 
 
 def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
@@ -240,6 +225,8 @@ def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
 def test_arp_ignore_that_silences_the_vip_is_reported(cluster):
     node = cluster["a"]
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=8")
+    for name in "bc":  # The probes would otherwise get replies until these entries expire.
+        ip("-n", cluster[name].netns, "neigh", "flush", "to", "10.77.1.1")
     wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
     wait_for_vip_reachability(cluster, "one", True)
@@ -272,4 +259,3 @@ def test_vip_is_announced_again_when_the_switch_port_starts_forwarding(cluster):
     wait_until(lambda: "unreached" in list_event_kinds(cluster, "free")[-1:], "it is silent")
     node.carry(True)
     wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has heard where it is")
-    kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=5)

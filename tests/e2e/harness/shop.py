@@ -1,0 +1,136 @@
+"""The cluster in which an operator meets one fault, and the verbs that its faults add to stories (stories.py).
+
+Node b is the leader, and node c holds the VIP web, which requires the check shop. Five other VIPs are spread over the nodes. In a cluster
+of more than three nodes, c does not vote. The notification pager records each message."""
+
+import contextlib
+import json
+import os
+
+from cluster import DONE, NAMES, PORT, Cluster, wait_until
+from other_hosts import Rogue
+from stories import DaemonStage, verb
+from waits import eventually
+
+VIPS = ["web", *(f"other{number}" for number in range(1, 6))]
+WEB_ADDRESS = "10.77.1.1"
+DISK_KIB = 64 << 10
+LEFT_DISK_BYTES = 4 << 20
+
+
+class Shop(DaemonStage):
+    """`separate` gives the nodes a second interface, eth1, for the cluster's own traffic."""
+
+    def __init__(self, size=3, separate=True):
+        names = [name for name in NAMES[:size] if name != "c"] + ["c"]
+        super().__init__(Cluster(size, founders=3, separate=separate, name="prod", names=names))
+        self.inbox = self.network.folder / "inbox"
+        self.other_hosts = contextlib.ExitStack()
+
+    def __enter__(self):
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            self._install_programs()
+            self._start_nodes()
+            self._configure()
+            self.wait_healthy()
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, *failure):
+        self.other_hosts.close()
+        self.network.__exit__(*failure)
+
+    def _install_programs(self):
+        folder = self.network.folder / "programs"
+        folder.mkdir(mode=0o755)
+        self.inbox.touch()
+        for name, script in {
+            "shop": f"[ ! -e {self.network.folder}/$VIPD_NODE/broken ] || {{ echo connection refused; exit 1; }}",
+            "page": f'printf "%s\\n" "$VIPD_SEVERITY $VIPD_STATUS $VIPD_TITLE $(tr -d "\\n")" >> {self.inbox}',
+        }.items():
+            (folder / name).write_text(f"#!/bin/sh\n{script}\n")
+            (folder / name).chmod(0o755)
+        for node in self.network:
+            node.extra |= {"checks-dir": folder, "hooks-dir": folder}
+
+    def _start_nodes(self):
+        cluster = self.network
+        cluster.small_disk(cluster["c"], DISK_KIB)
+        cluster.start(*(node.name for node in cluster.founders)).wait_formed()
+        for node in cluster.nodes[len(cluster.founders) :]:
+            node.extra["join"] = json.dumps([founder.endpoint for founder in cluster.founders])
+            self.vipctl("node", "add", node.name, node.endpoint)
+            node.start()
+        cluster.wait_formed()
+        wait_until(lambda: cluster["a"].vipctl_raw("leader", "transfer", "b", "--wait").returncode == DONE, "b is the leader")
+
+    def _configure(self):
+        cluster = self.network
+        self.vipctl("check", "add", "shop", "--exec", "shop", "--every", "1s", "--fall", "1", "--rise", "1")
+        self.vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--require", "shop", "--nodes", "c")
+        for number, name in enumerate(VIPS[1:], 1):
+            self.vipctl("vip", "add", cluster.vip4(number), "--name", name)
+        cluster.wait_held(*VIPS)
+        self.vipctl("vip", "set", "web", "--nodes", "all")
+        eventually(lambda: set(cluster["a"].vipctl("check", "show", "shop")["nodes"].values()), {"passes"})
+        eventually(lambda: cluster.vip("web")["reached"])
+        self.vipctl("notify", "add", "pager", "--exec", "page")
+
+    def wait_healthy(self):
+        def list_complaints():
+            return [done.stdout for done in (node.vipctl_raw("doctor") for node in self.network) if done.returncode != DONE]
+
+        self.network.wait_formed()
+        eventually(list_complaints, [], "doctor finds nothing on any node", every=0.2)
+
+    def list_messages(self):
+        """Returns a line for each notification, with its severity, its status, its title and its JSON."""
+        return self.inbox.read_text().splitlines()
+
+    @verb
+    def run(self, names, *words):
+        """Runs a command on each of these hosts."""
+        for node in self.get_nodes(names):
+            node.exec(*words)
+
+    @verb
+    def drop_udp(self, name, *words):
+        """The host's firewall drops vipd's UDP packets in the named hooks, `input` or `output`."""
+        chains = (f"chain {hook}s {{ type filter hook {hook} priority 0; udp dport {PORT} drop; }}\n" for hook in words)
+        self.network[name].exec("nft", "-f", "-", input=f"table inet no_udp {{\n{''.join(chains)}}}\n")
+
+    @verb
+    def allow_udp(self, name):
+        self.network[name].exec("nft", "delete", "table", "inet", "no_udp")
+
+    @verb
+    def fail_check(self, names=None):
+        """The check fails on these nodes, or on all."""
+        for node in self.get_nodes(names) if names else self.network:
+            (node.folder / "broken").touch()
+
+    @verb
+    def pass_check(self):
+        for node in self.network:
+            (node.folder / "broken").unlink(missing_ok=True)
+
+    @verb
+    def fill_disk(self):
+        """Leaves little room on the disk of c."""
+        data = self.network["c"].data
+        disk = os.statvfs(data)
+        with open(data / "filler", "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, disk.f_bavail * disk.f_frsize - LEFT_DISK_BYTES)
+
+    @verb
+    def free_disk(self):
+        (self.network["c"].data / "filler").unlink()
+
+    @verb
+    def conflict(self, state):
+        """While it is on, a host outside the cluster announces the address of web."""
+        if state == "on":
+            self.other_hosts.enter_context(Rogue(self.network).announces(WEB_ADDRESS))
+        else:
+            self.other_hosts.close()
