@@ -1,7 +1,5 @@
 """Decides which violations a stall of the machine explains."""
 
-import time
-
 from sites.violations import FAILOVER_RULES, TIMED_RULES
 
 LONG_STALL_MS = 1500  # No timing tolerates a longer stall (docs/reference/timing.md).
@@ -11,12 +9,10 @@ STALL_SHARE_MIN = 1 / 3  # A stall explains a node's silence only if it has last
 
 
 def measure_stall_ms(site, since_s):
-    """Returns the longest delay of a processor or of the clock since that monotonic time.
+    """Returns the longest delay of the clock since that monotonic time.
 
     The observer's delays do not count. On older kernels it waits for the rtnl lock, which vipd itself may be holding."""
-    wall_since_s = since_s + time.time() - time.monotonic()
-    stalls_s = [end - start for start, end in site.read_stalls() if end > wall_since_s]
-    return 1000 * max([0, *stalls_s, *(late_s for at, late_s in site.clock.delays if at > since_s)])
+    return max([0, *(late_s * 1000 for at, late_s in site.clock.delays if at > since_s)])
 
 
 def find_causing_stall_ms(event, stalls):
