@@ -441,12 +441,13 @@ static void unpin_prefix_length_if_correct(struct addresses *addresses, int slot
     }
 }
 
-enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot)
+enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot, bool *ret_is_delayed)
 {
     const struct context *context = addresses->context;
     const struct link *link = core_link_for(context->core, slot);
     uint8_t mac[MAC_SIZE];
 
+    *ret_is_delayed = false;
     if (!link) {
         return NETLINK_FORM_CORRECT;
     }
@@ -477,6 +478,7 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
     if (addresses->announce && announce_is_elsewhere(addresses->announce, (uint16_t)slot, item.dev)) {
         addresses_announce(addresses, (uint16_t)slot);
     }
+    *ret_is_delayed = requester_is_overdue_or_busy(item.result);
     return item.result == 0 ? form : NETLINK_FORM_CORRECT;
 }
 

@@ -58,9 +58,10 @@ unsigned addresses_execute_actions(struct addresses *addresses, const struct act
 /*
  * Corrects the address of a held VIP if it is on the wrong interface or has the wrong form, such as its
  * prefix length, and announces it on a new interface. Returns which correction was made, or
- * NETLINK_FORM_CORRECT if none was needed or possible.
+ * NETLINK_FORM_CORRECT if none was needed or possible. `ret_is_delayed` receives whether a busy kernel has
+ * left the correction unfinished.
  */
-enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot);
+enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot, bool *ret_is_delayed);
 
 /*
  * Moves the next renewal of address lifetimes earlier if necessary. With fewer VIPs in the table, the

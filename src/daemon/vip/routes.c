@@ -90,6 +90,7 @@ struct vip_routes
     time_ns routed_ns;  /* how long the current pass has waited for the routes of routed VIPs */
     bool is_paused;     /* The current pass has left some routes of routed VIPs to the next pass. */
     bool awaits_kernel; /* The kernel has not answered a request of the current pass in time. */
+    bool awaits_address[VIPS_MAX]; /* A busy kernel has left the correction of this address unfinished. */
     /* The entries are indexed by their VIP. A bucket has one more than the index of its first entry, or 0. */
     uint32_t buckets[INDEX_BUCKETS];
     int n_other_entries; /* the entries that count against OTHER_OBJECTS_MAX */
@@ -832,7 +833,8 @@ static bool repair_vip_address_and_routes(struct vip_routes *routes, int slot)
 {
     const struct addr *addr = context_vip_addr(routes->context, slot);
     time_ns started = daemon_now();
-    enum netlink_form correction = addresses_repair_vip_address(routes->deps.addresses, slot);
+    enum netlink_form correction =
+        addresses_repair_vip_address(routes->deps.addresses, slot, &routes->awaits_address[slot]);
 
     if (correction == NETLINK_FORM_CORRECT) {
         return false;
@@ -863,6 +865,12 @@ static void reconcile_vip(struct vip_routes *routes, int slot, time_ns now)
     }
     if (vip_is_everywhere(vip) && core_is_leased(context->core, now)) {
         ensure_anycast_route(routes, vip, has_address);
+    }
+    if (routes->awaits_address[slot] && !core_may_hold(context->core, slot, now)) {
+        routes->awaits_address[slot] = false;
+    }
+    if (routes->awaits_address[slot]) {
+        routes->awaits_kernel = true;
     }
 }
 

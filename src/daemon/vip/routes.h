@@ -64,7 +64,8 @@ void vip_routes_install(struct vip_routes *routes, int slot);
 /* Adds the missing routes and rules of all VIPs, and deletes those that no VIP needs any more. */
 void vip_routes_reconcile(struct vip_routes *routes);
 
-/* Returns whether a route or rule has not been added or deleted yet because the kernel is busy. */
+/* Returns whether a busy kernel has delayed the change of a route or rule, or the correction of an address.
+ */
 bool vip_routes_are_delayed(const struct vip_routes *routes);
 
 /* Repairs all addresses, routes and rules. Must not be called while the dispatcher executes actions. */

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 import attached
-from cluster import CALM, HARNESS, TOP, Cluster, wait_until
+from cluster import CALM, HARNESS, TOP, Cluster, ip_batch, wait_until
 from restarts import LONG_LEASE, client_can_ping, restart_without_acks
 from rtnl_lock import hold_rtnl_lock
 from waits import eventually, stays
@@ -69,6 +69,24 @@ def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
             with hold_rtnl_lock(owner.netns):
                 owner.vipctl("vip", "set", "web", "--route", route, "--wait")
                 assert (gateway_in_proc in routes.read_text()) == is_expected
+
+
+@pytest.mark.exclusive
+def test_wait_option_waits_for_a_change_of_the_interface_that_the_rtnl_lock_delays():
+    """The test reads /proc/net/if_inet6, because that file does not wait for the lock."""
+    vip_in_proc = "fd770000000000000000000000010001"
+
+    with Cluster(1) as cluster:
+        (node,) = cluster
+        ip_batch([f"link add r-a master br0 up type veth peer name lan1 netns {node.netns}"], cluster.bridge)
+        ip_batch(["link set lan1 up", "addr add fd77::77/64 dev lan1 nodad"], node.netns)
+        node.extra["interfaces"] = "[eth0, lan1]"
+        cluster.start().wait_formed().add_vip(cluster.vip6(0), "--name", "web", "--dev", "eth0", "--no-probe")
+        wait_until(lambda: all(link["up"] for link in node.vipctl("node", "show", "a")["links"]), "both interfaces are up")
+        with hold_rtnl_lock(node.netns):
+            node.vipctl("vip", "set", "web", "--dev", "lan1", "--wait")
+            lines = pathlib.Path(f"/proc/{node.pid}/net/if_inet6").read_text().splitlines()
+        assert [line.split()[-1] for line in lines if line.startswith(vip_in_proc)] == ["lan1"]
 
 
 @pytest.mark.exclusive
