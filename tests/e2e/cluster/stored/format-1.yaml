@@ -1,0 +1,29 @@
+# cluster stored, revision 4235
+settings:
+  failback: after 20m
+  announce: {count: 7, interval: 150ms, refresh: 30s}
+  hold-down: {after: 6, window: 50s, first: 2s, max: 9s}
+voters: {count: 3, replace: 90s}
+nodes:
+  a: {capacity: 200}
+checks:
+  exec: {exec: fine, every: 1s, timeout: 1s, fall: 9, rise: 1}
+  file: {file: /proc/version, every: 2s, timeout: 1s, fall: 9, rise: 1, scope: node, all-failed: release}
+  flag: {file: /srv/flag, every: 1s, timeout: 1s, fall: 1, rise: 2}
+  http: {http: "http://10.77.0.250:8080/", every: 1s, timeout: 900ms, fall: 9, rise: 1}
+  logged: {file: /proc/version, every: 2s, timeout: 1s, fall: 7, rise: 2}
+  ping: {ping: 10.77.0.250, every: 1s, timeout: 1s, fall: 9, rise: 1}
+  process: {process: vipd, every: 2s, timeout: 1s, fall: 9, rise: 1}
+  tcp: {tcp: "10.77.0.250:8080", every: 1s, timeout: 1s, fall: 9, rise: 1, weight: 20}
+groups:
+  mail: {prefer: {b: 50, c: 40}}
+  web: {prefer: {a: 100}, require: [http], hooks: {after-take: {run: note, timeout: 3s}}, failback: never}
+vips:
+  apart: {address: 10.77.1.52/16, nodes: [a, b, c], prefer: {b: 10}, apart-from: [web4], require: [flag]}
+  logged: {address: 10.77.9.1/16, prefer: {b: 9}, require: [logged], failback: after 25m}
+  mail: {address: 10.77.1.51/16, group: mail, require: [exec, process, tcp], failback: auto}
+  off: {address: 10.77.1.53/16, enabled: false}
+  six: {address: "fd77::51/64", require: [ping], hooks: {before-take: {run: note, timeout: 1s}, after-release: note}}
+  web4: {address: 10.77.1.50/16, dev: eth0, group: web}
+  web6: {address: "fd77::50/64", group: web, hooks: {before-release: note}}
+  yields: {address: 10.77.1.54/16, probe: false, conflict: yield, reset-connections: false, failback: after 15m}
