@@ -1,21 +1,12 @@
 """Tests long leases: while no further voter may fail, an owner keeps its VIPs when the majority is lost."""
 
 from cluster import CALM, FAILED, UNSAFE, Cluster, wait_until
+from pairs import Pair
 from waits import stays
 
 
 def get_status_text(node):
     return " ".join(node.vipctl_raw("status").stdout.split())
-
-
-def power_off(node):
-    node.carry(False)
-    node.kill()
-
-
-def power_on(node):
-    node.carry(True)
-    node.start()
 
 
 def lose_one_voter(cluster, long_lease):
@@ -25,7 +16,7 @@ def lose_one_voter(cluster, long_lease):
     vip = cluster.vip4(0)
     cluster.add_vip(vip)
     cluster.move(vip, a)
-    power_off(c)
+    Pair.power_off(c)
     wait_until(lambda: a.vipctl("status")["long_leases"], "a has a long lease", every=0.1)
     return vip
 
@@ -36,10 +27,10 @@ def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
         vip = lose_one_voter(cluster, "20s")
         with cluster.witness(vip) as witness:
             cluster.wait_served(witness, vip)
-            power_off(b)
+            Pair.power_off(b)
             wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), "a says so", every=0.1)
             wait_until(lambda: witness.answering(vip) == ["a"], "a answers")
-            power_on(b)
+            Pair.power_on(b)
             cluster.wait_formed()
             witness.assert_single()
         stays(lambda: "lease-lost" not in a.log_text())
@@ -49,7 +40,7 @@ def test_a_long_lease_ends():
     with Cluster(3) as cluster:
         a, b, _ = cluster
         vip = lose_one_voter(cluster, "4s")
-        power_off(b)
+        Pair.power_off(b)
         wait_until(lambda: not a.has(vip), "a releases the VIP")
 
 
@@ -57,10 +48,10 @@ def test_failover_is_fast_again_when_the_voter_is_back():
     with Cluster(3) as cluster:
         a, _, c = cluster
         vip = lose_one_voter(cluster, "3m")
-        power_on(c)
+        Pair.power_on(c)
         cluster.wait_formed()
         wait_until(lambda: not a.vipctl("status")["long_leases"], "the long leases are withdrawn", every=0.1)
-        power_off(a)
+        Pair.power_off(a)
         cluster.wait_held(vip, but=["a"])
 
 
@@ -70,7 +61,7 @@ def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
         vip = lose_one_voter(cluster, "40s")
         with cluster.witness(vip) as witness:
             cluster.isolate("a")
-            power_on(c)
+            Pair.power_on(c)
             wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, "b names the way out", every=0.1)
             wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), "a has no quorum", every=0.1)
             stays(lambda: not b.has(vip) and not c.has(vip) and a.has(vip))
@@ -80,7 +71,7 @@ def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
             follower = c if cluster.leader(at=b) is b else b
             assert follower.vipctl_raw("takeover", "a").returncode == UNSAFE
 
-            power_off(a)
+            Pair.power_off(a)
             assert follower.vipctl("takeover", "a")["long_lease"] is True
             cluster.wait_served(witness, vip, but=["a"])
             assert "takeover" not in get_status_text(b)

@@ -13,6 +13,7 @@ from cluster import CALM, PORT as CLUSTER_PORT, Cluster, run, wait_until
 from reported import has_logged
 from rtnl_lock import hold_rtnl_lock
 from service_probes import read_metric
+from stories import cut_power
 from waits import stays
 
 WAIT_S = 30
@@ -83,12 +84,6 @@ def wait_until_learned(node, count):
     wait_until(lambda: (read_metric(node, "vipd_connections_learned_total") or 0) >= count, f"{node.name} knows {count}", every=0.1)
 
 
-def cut_power(node):
-    for port in (f"p-{node.name}", f"q-{node.name}"):
-        run("ip", "-n", node.cluster.bridge, "link", "set", port, "down")
-    node.kill()
-
-
 def count_ended(clients):
     poll = select.poll()
     for client in clients:
@@ -116,7 +111,7 @@ def test_waiting_clients_are_reset_after_a_power_loss(cluster, sockets, say):
     clients += connect(cluster, sockets, VIP4, netns=b.netns) + connect(cluster, sockets, VIP4, netns=c.netns)
     wait_until_learned(b, len(clients))
 
-    cut_power(a)
+    cut_power([a])
     wait_until(lambda: b.has(VIP4), "b has the VIP")
     taken = time.monotonic()
     wait_until_reset(clients)
@@ -133,7 +128,7 @@ def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluste
     clients = connect(cluster, sockets, VIP4, 200)
     wait_until_learned(b, len(clients))
 
-    cut_power(a)
+    cut_power([a])
     wait_until(lambda: b.has(VIP4), "b has the VIP")
     taken = time.monotonic()
     wait_until_reset(clients)
@@ -147,7 +142,7 @@ def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster
     clients = connect(cluster, sockets, VIP4, 20)
     wait_until_learned(b, len(clients))
     b.vipctl("drain", "b", "--force")
-    cut_power(a)
+    cut_power([a])
     wait_until(lambda: has_logged(b, "missing", "node=a"), "b misses a")
     stays(lambda: not b.has(VIP4))
 
@@ -190,7 +185,7 @@ def test_connections_are_reported_once_and_closed_ones_are_not_tickled(cluster, 
         clients += connect(cluster, sockets, VIP4)
         wait_until_learned(b, count)
 
-    cut_power(a)
+    cut_power([a])
     wait_until_reset(clients)
     assert read_metric(b, "vipd_connections_learned_total") == 13
     assert read_metric(b, "vipd_connections_tickled_total") == 12
@@ -206,5 +201,5 @@ def test_lost_datagrams_are_repeated(cluster, sockets):
     b.exec("nft", "delete", "table", "inet", "lossy")
     wait_until_learned(b, learned + len(clients))
 
-    cut_power(a)
+    cut_power([a])
     wait_until_reset(clients)
