@@ -21,6 +21,8 @@ from ground import find_cgroup2
 from stall_watcher import Span, record_stall
 
 GAP_S, STALL_S = (0.02, 0.6), (0.02, 0.5)
+# A node that has stalled waits a whole heartbeat timeout before it suspects another one, so a failover needs a rest from the stalls.
+REST_S, SHARE_OF_RESTS = 4, 0.1
 SHARE_OF_WHOLE_STALLS = 0.2
 SHARE_OF_DELAYED_REQUESTS = 0.3
 
@@ -57,7 +59,7 @@ def freeze(pids, group, seconds):
 
 
 def freeze_daemons_randomly(group, draw, ended):
-    while not ended.wait(draw.uniform(*GAP_S)):
+    while not ended.wait(REST_S if draw.random() < SHARE_OF_RESTS else draw.uniform(*GAP_S)):
         pids = [node.process.pid for cluster in list(Cluster.live) for node in cluster.nodes if is_daemon_running(node)]
         if pids:
             freeze(pids if draw.random() < SHARE_OF_WHOLE_STALLS else [draw.choice(pids)], group, draw.uniform(*STALL_S))
