@@ -21,6 +21,7 @@ import stalls  # noqa: E402
 from desk import Desk, maintained  # noqa: E402
 from reporting import Durations, Reporter  # noqa: E402
 from scene import Scene  # noqa: E402
+from shared_clusters import list_shared_clusters, restoring_configuration  # noqa: E402
 from stall_watcher import Span, StallWatcher, read_stalls  # noqa: E402
 
 
@@ -139,6 +140,15 @@ def pytest_runtest_makereport(item, call):
                 report.outcome = "skipped"
                 report.longrepr = (str(item.path), item.location[1] + 1, excuse)
     clusters.Cluster.failed.clear()
+
+
+@pytest.fixture(autouse=True)
+def reset_shared_clusters(request):
+    """So no test can come to depend on the configuration that an earlier one has left."""
+    with contextlib.ExitStack() as stack:
+        for cluster in list_shared_clusters(request):
+            stack.enter_context(restoring_configuration(cluster))
+        yield
 
 
 @pytest.fixture

@@ -24,11 +24,12 @@ def fabric():
         made.any().vipctl("settings", "set", f"bgp.as={AS}", "bgp.hold=6s")
         made.start_birds()
         wait_until(lambda: [row["state"] for row in made["a"].vipctl("bgp")["rows"]] == ["up"] * 6, "all sessions")
+        for address, name in ((VIP, "web"), (VIP6, "six")):
+            made["a"].vipctl("vip", "add", address, "--name", name, "--bgp", "--wait")
         yield made
 
 
 def test_clients_behind_the_router_reach_a_bgp_vip(fabric):
-    fabric["a"].vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
     wait_until(lambda: fabric.answers_ping(VIP), "the client gets answers")
 
 
@@ -51,7 +52,7 @@ def test_old_owner_does_not_forward_packets_for_a_moved_vip(fabric):
         return f"blackhole {VIP} " in fabric[name].exec("ip", "route", "show", "table", "all").stdout
 
     before = fabric.vip("web")["owner"]
-    assert has_blackhole_route(before)
+    wait_until(lambda: has_blackhole_route(before), "the owner has the route")
     to = next(node.name for node in fabric if node.name != before)
     fabric["a"].vipctl("vip", "move", "web", "--to", to, "--wait")
     wait_until(lambda: has_blackhole_route(to), "the new owner has the route")
@@ -102,8 +103,6 @@ def wait_new_owner(fabric, name, before):
 @pytest.mark.parametrize("address,name", [(VIP, "web"), (VIP6, "six")])
 def test_route_follows_the_vip_after_drain_and_bird_failure(fabric, address, name, say):
     any_node = fabric.any()
-    if fabric.vip(name) is None:
-        any_node.vipctl("vip", "add", address, "--name", name, "--bgp", "--wait")
     owner = fabric.vip(name)["owner"]
     said = [f"drain {measure_ping_gap_ms(fabric, address, lambda: any_node.vipctl('drain', owner, '--wait')):.0f} ms"]
     any_node.vipctl("undrain", owner, "--wait")
@@ -201,7 +200,7 @@ def test_route_that_the_router_rejects_is_reported(fabric):
         assert row["cause"] == "unreachable-route-refused"
         for command in (("status",), ("doctor",), ("explain", "vip", "web")):
             assert row["why"] in run_vipctl_unwrapped(fabric, *command)
-        assert fabric.vip("six")["reached"]
+        wait_until(lambda: fabric.vip("six")["reached"], "the other VIP is reached")
     wait_until(lambda: fabric.vip("web")["reached"], "the VIP is reached again")
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "all")
 

@@ -506,7 +506,6 @@ def test_metrics(ready):
 
 
 def test_without_a_majority(ready):
-    """The last one: it takes the cluster apart."""
     a = ready["a"]
     ready["b"].kill()
     wait_until(lambda: [loss["quorum"] for loss in a.vipctl("status")["losses"] or []] == [False, False], "losses")
@@ -528,3 +527,4 @@ def test_without_a_majority(ready):
     held = {row["name"]: row["why"] for row in status["unheld"]}
     assert all("no quorum" in why or why.startswith("unknown: ") for why in held.values()), held
     assert "as far as this node knows" in a.vipctl_raw("status").stdout
+    ready.start().wait_formed()

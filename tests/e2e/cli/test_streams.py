@@ -10,7 +10,7 @@ from waits import stays
 CLOSED = ("sh", "-c", 'exec "$0" "$@" <&- >&- 2>&-')
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def node():
     with Cluster(1, profile=CALM) as cluster:
         cluster["a"].start(before=CLOSED)
@@ -34,6 +34,7 @@ def test_unwritable_output_does_not_report_a_change_as_failed(node):
 
 
 def test_unwritable_output_keeps_the_exit_codes_of_read_only_commands(node):
+    node.vipctl("vip", "add", "10.77.1.1/16", "--name", "web")
     assert run_vipctl_to_file(node, "vip", "show", "nobody", "-o", "json", to="/dev/full").returncode == NOT_FOUND
     assert run_vipctl_to_file(node, "vip", "list", to="/dev/full").returncode == FAILED
     assert run_vipctl_to_file(node, "vip", "del", "web", "--dry-run", to="/dev/full").returncode == FAILED

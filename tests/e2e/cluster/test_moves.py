@@ -9,14 +9,19 @@ from cluster import CALM, CONFLICT, NOT_FOUND, UNSAFE, Cluster, wait_until
 from waits import eventually
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cluster():
+    """Three nodes with two VIPs each, which are named v1 to v6."""
     with Cluster(3, CALM) as cluster:
         for node in cluster:
             node.extra["log"] = "debug"
         cluster.start()
         cluster.wait_formed()
         wait_until(lambda: cluster.any().vipctl("version").get("format", 0) >= 2, "the newest format")
+        for number in range(1, 7):
+            cluster["a"].vipctl("vip", "add", cluster.vip4(number), "--name", f"v{number}", "--no-probe", "--wait")
+            if number == 1:
+                cluster.wait_subnet_reported("v1")
         yield cluster
 
 
@@ -28,19 +33,19 @@ def count_vips_per_node(cluster):
     return sorted(collections.Counter(get_owners(cluster).values()).values())
 
 
+def move_all_vips(cluster, to):
+    for name in get_owners(cluster):
+        cluster["a"].vipctl("vip", "move", name, "--to", to, "--wait")
+        cluster["a"].vipctl("vip", "set", name, "--unpin")
+
+
 def test_uneven_load_alone_moves_no_vip(cluster):
     a = cluster["a"]
-    for number in range(1, 7):
-        a.vipctl("vip", "add", cluster.vip4(number), "--name", f"v{number}", "--no-probe", "--wait")
-        if number == 1:
-            cluster.wait_subnet_reported("v1")
     assert count_vips_per_node(cluster) == [2, 2, 2]
     moved = a.vipctl("vip", "move", "v1", "--to", "b", "--dry-run")["moves"]
     was = get_owners(cluster)
     assert [(row["vip"], row["from"], row["to"]) for row in moved] == ([("v1", was["v1"], "b")] if was["v1"] != "b" else [])
-    for name in was:
-        a.vipctl("vip", "move", name, "--to", "b", "--wait")
-        a.vipctl("vip", "set", name, "--unpin")
+    move_all_vips(cluster, "b")
     assert set(get_owners(cluster).values()) == {"b"}
     assert a.vipctl("plan")["moves"] == 0
     assert a.vipctl("vip", "add", cluster.vip4(7), "--dry-run")["moves"][0]["to"] in "ac"
@@ -48,6 +53,7 @@ def test_uneven_load_alone_moves_no_vip(cluster):
 
 def test_rebalance_evens_out_the_load(cluster):
     a = cluster["a"]
+    move_all_vips(cluster, "b")
     planned = a.vipctl("rebalance", "--dry-run")["moves"]
     assert len(planned) == 4 and {row["reason"] for row in planned} == {"rebalance"}
     a.vipctl("vip", "set", "v1", "--failback", "never")
@@ -226,8 +232,6 @@ def test_group_moves_only_to_a_node_that_can_hold_all_its_vips(cluster):
     assert "group-ineligible" in [row["cause"] for row in a.vipctl("explain", "vip", "v1")["nodes"]]
     refused = a.vipctl_raw("drain", free)
     assert refused.returncode == UNSAFE and "v6" in refused.stderr, refused
-    for name in names:
-        a.vipctl("vip", "set", name, "--group", "none", "--nodes", "all", "--unpin")
 
 
 def test_renamed_node_refuses_to_restart_under_its_old_name(cluster):

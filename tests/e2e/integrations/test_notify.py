@@ -17,7 +17,7 @@ FORMER_LEADER_WAIT_S = 30
 DROP_WEBHOOK_TRAFFIC = "table inet mute { chain output { type filter hook output priority 0; tcp dport 8080 drop; }; }"
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cluster():
     with Cluster(3, profile=CALM) as made:
         made.scripts = made.folder / "hooks.d"
@@ -94,6 +94,8 @@ def test_hanging_webhook_blocks_nothing_and_deferred_mail_is_retried(cluster):
 
 
 def test_node_failure_and_recovery_send_one_notification_each(cluster):
+    cluster["a"].vipctl("notify", "add", "chat", "--webhook", f"{WEB}/hooks/sesame")
+    cluster["a"].vipctl("notify", "add", "ops", "--mail", "ops@example.com,root")
     cluster["a"].vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--prefer", "a", "--wait")
     cluster["a"].vipctl("vip", "add", "10.77.1.2/16", "--name", "only", "--nodes", "c", "--wait")
     cluster["a"].vipctl("leader", "transfer", "a", "--wait")  # A long election would add messages about the quorum.
@@ -126,7 +128,6 @@ def test_next_leader_repeats_an_interrupted_delivery_with_the_same_id(cluster):
 
 def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     """The leader dies between an event and its notification. The next leader must send the notification exactly once."""
-    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), "all nodes run")
     node = cluster["a"]
     leader = cluster[node.vipctl("leader")["leader"]]
     other = next(each for each in cluster if each is not leader)
@@ -147,7 +148,6 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
 
 def test_next_leader_does_not_wait_for_a_former_one_that_is_not_delivering(cluster):
     """A former leader gets time to report a delivery. This one has begun the message, but has no attempt in progress."""
-    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), "all nodes run")
     leader = cluster.leader()
     other = next(each for each in cluster if each is not leader)
     leader.vipctl("notify", "add", "handed", "--webhook", f"{WEB}/handed", "--vip", "other-*", "--force")
