@@ -24,6 +24,7 @@ def cluster():
         yield made.start().wait_formed()
 
 
+@pytest.mark.short_lease
 def test_a_leader_whose_disk_hangs_is_replaced(cluster, say):
     """Everybody hears it, and nothing can be committed: without a new leader no change and no failover would ever work."""
     vips = [cluster.vip4(number) for number in range(3)]

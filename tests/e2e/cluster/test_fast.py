@@ -8,6 +8,7 @@ from cluster import Cluster, wait_until
 @pytest.mark.parametrize(
     "shape", [{}, {"over_ipv6": True}, {"separate": True}], ids=["ipv4", "over-ipv6", "separate-network"]
 )
+@pytest.mark.short_lease
 def test_take_over(shape, say):
     """Owner killed, leader killed, a leader that owns killed, one after the other."""
     with Cluster(3, profile="fast", **shape) as cluster:
@@ -37,6 +38,7 @@ def test_take_over(shape, say):
             witness.assert_single()
 
 
+@pytest.mark.short_lease
 def test_the_network_of_the_cluster_alone_fails(say):
     """VIPs work, the nodes' own network does not: the owner is alone and lets go, though the clients reach it."""
     with Cluster(3, profile="fast", separate=True) as cluster:

@@ -170,7 +170,7 @@ vips:
     assert not node.vipctl("diff", "-f", str(document))["differs"]
 
 
-@pytest.mark.exclusive
+@pytest.mark.weight(2)
 @pytest.mark.limit(200)
 def test_a_burst_is_bounded(say):
     """Hundreds of VIPs with hooks: never more than 16 programs at a time, each run once, and nobody fenced."""

@@ -33,6 +33,7 @@ def read_metric(node, name):
 
 
 @pytest.mark.parametrize("n_slow", [1, 2])
+@pytest.mark.short_lease
 def test_a_leader_is_elected_on_slow_disks(say, n_slow):
     with Cluster(3, profile=SHORT) as cluster:
         disks = start_with_disks(cluster)

@@ -5,12 +5,13 @@ import time
 
 import pytest
 
-from cluster import DONE, NO_QUORUM, PATIENCE_S, wait_until
+from cluster import DONE, NO_QUORUM, PATIENCE_S, SHORT_LEASE, wait_until
 from scene import back, one_interface, took_over
 
-PROFILE = "default"
+PROFILE = SHORT_LEASE
 
 
+@pytest.mark.short_lease
 def test_the_owner_is_killed(scene):
     vip, owner, _ = scene.owned_by_follower()
     owner.kill()
@@ -19,6 +20,7 @@ def test_the_owner_is_killed(scene):
     back(scene, owner)
 
 
+@pytest.mark.short_lease
 def test_the_owner_loses_its_power(scene):
     """Daemon and link end at the same moment: nothing answers for the owner until its lease is over."""
     vip, owner, _ = scene.owned_by_follower()
@@ -31,6 +33,7 @@ def test_the_owner_loses_its_power(scene):
 
 
 @pytest.mark.parametrize("owns", [False, True], ids=["only-leads", "leads-and-owns"])
+@pytest.mark.short_lease
 def test_the_leader_loses_its_power(scene, owns):
     vip, leader = scene.owned_by_leader() if owns else scene.owned_by_follower()[::2]
     leader.carry(False)
@@ -43,6 +46,7 @@ def test_the_leader_loses_its_power(scene, owns):
     back(scene, leader)
 
 
+@pytest.mark.short_lease
 def test_the_leader_owns_and_is_killed(scene):
     vip, leader = scene.owned_by_leader()
     leader.kill()
@@ -52,6 +56,7 @@ def test_the_leader_owns_and_is_killed(scene):
 
 
 @pytest.mark.parametrize("who", ["follower", "leader"])
+@pytest.mark.short_lease
 def test_a_stopped_owner_wakes_after_many_leases(scene, who):
     vip, owner = (scene.owned_by_follower() if who == "follower" else scene.owned_by_leader())[:2]
     owner.stop()
@@ -66,6 +71,7 @@ def test_a_stopped_owner_wakes_after_many_leases(scene, who):
 
 @pytest.mark.parametrize("who", ["follower", "leader"])
 @pytest.mark.parametrize("everything", [False, True], ids=["port", "everything"])
+@pytest.mark.short_lease
 def test_the_owner_is_in_the_minority(scene, who, everything):
     vip, owner = (scene.owned_by_follower() if who == "follower" else scene.owned_by_leader())[:2]
     scene.cluster.isolate(owner.name, everything=everything)
@@ -78,6 +84,7 @@ def test_the_owner_is_in_the_minority(scene, who, everything):
 
 @pytest.mark.parametrize("leads", [False, True], ids=["follower", "leader"])
 @pytest.mark.parametrize("deaf", [True, False], ids=["deaf", "mute"])
+@pytest.mark.short_lease
 def test_one_way_loss(scene, deaf, leads):
     """The owner hears nothing, or is heard by nobody; it is out either way."""
     vip, owner = (scene.owned_by_leader() if leads else scene.owned_by_follower())[:2]
@@ -91,6 +98,7 @@ def test_one_way_loss(scene, deaf, leads):
     back(scene, owner)
 
 
+@pytest.mark.short_lease
 def test_one_of_three_links_is_cut(scene):
     """Owner and leader do not see each other, the third sees both: whatever the cluster decides, it keeps the promise,
     and every VIP is held."""
@@ -104,6 +112,7 @@ def test_one_of_three_links_is_cut(scene):
     back(scene, owner)
 
 
+@pytest.mark.short_lease
 def test_loss_of_many_packets(scene):
     """A third of the cluster's packets is lost; whoever holds what, nobody holds twice, and it settles afterwards."""
     scene.cluster.lose(33)
@@ -113,6 +122,7 @@ def test_loss_of_many_packets(scene):
     scene.cluster.wait_formed().wait_held(*scene.vips)
 
 
+@pytest.mark.short_lease
 def test_all_nodes_are_restarted(scene):
     for node in scene.cluster:
         node.signal(15)
@@ -176,6 +186,7 @@ def test_the_majority_is_lost(scene, who):
     assert cluster.vip(refused) is None, "exit 4 says that nothing was done"
 
 
+@pytest.mark.short_lease
 def test_the_interface_goes_down_and_up(scene):
     vip, owner, _ = scene.owned_by_follower()
     owner.link("down")
@@ -187,6 +198,7 @@ def test_the_interface_goes_down_and_up(scene):
     wait_until(lambda: scene.witness.answering(vip) == [owner.name], f"{owner.name} answers")
 
 
+@pytest.mark.short_lease
 def test_the_switch_port_dies_and_comes_back(scene):
     """No carrier is lost: the node cannot know but by its lease."""
     vip, owner, _ = scene.owned_by_follower()

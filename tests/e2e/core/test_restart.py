@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, Cluster, run, wait_until
+from cluster import CALM, PATIENCE_S, SHORT_LEASE, Cluster, run, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -190,9 +190,10 @@ def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed
         wait_until(lambda: lifetime_s(node) > later, "it goes on being told")
 
 
+@pytest.mark.short_lease
 def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say):
     """The new daemon starts only when the usual lease would have ended, as it may with the timing `fast`."""
-    with Cluster(3, profile="default") as cluster:
+    with Cluster(3, profile=SHORT_LEASE) as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
@@ -217,8 +218,9 @@ def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say)
             witness.assert_single()
 
 
+@pytest.mark.short_lease
 def test_a_daemon_that_does_not_return_after_its_announcement_loses_its_vips():
-    with Cluster(3, profile="default") as cluster:
+    with Cluster(3, profile=SHORT_LEASE) as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)
         cluster.add_vip(vip)

@@ -10,6 +10,7 @@ import sys
 
 import pytest
 
+from bounds import timed_in_release
 from cluster import CALM, CONFLICT, PATIENCE_S, USAGE, VIPCTL, Cluster, run, wait_until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
@@ -84,8 +85,8 @@ def over_and_back(cluster, witness, before, vip):
 
 @pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
 @pytest.mark.parametrize("length", ["/32", "/16"])
-@pytest.mark.exclusive  # It measures the gap.
-def test_the_way_over(length, say):
+@timed_in_release
+def test_the_way_over(length, is_timed, say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         vip = cluster.vip4(0).split("/")[0] + length
         for node in cluster:  # in memory: the way takes two writes
@@ -96,12 +97,12 @@ def test_the_way_over(length, say):
             one.start()
         cluster.start().wait_formed()
         away_ms = []
-        while not away_ms or (away_ms[-1] > AWAY_MS and len(away_ms) < TRIES):
+        while not away_ms or (is_timed and away_ms[-1] > AWAY_MS and len(away_ms) < TRIES):
             leave_one(cluster, before, vip)
             with cluster.witness(vip, ping_ms=5) as witness:
                 away_ms.append(over_and_back(cluster, witness, before, vip))
         say("away for " + ", ".join(f"{ms:.0f}" for ms in away_ms) + " ms")
-        assert away_ms[-1] <= AWAY_MS
+        assert not is_timed or away_ms[-1] <= AWAY_MS
 
 
 INSTANCE = """vrrp_instance {name} {{

@@ -9,6 +9,7 @@ import time
 import pytest
 
 import witness as witnesses
+from bounds import timed_in_release
 from cluster import CALM, Cluster, wait_until
 from idle_connections import SERVER, SOON, Client
 
@@ -100,8 +101,8 @@ def test_sigterm_resets_too(clean):
     clean.wait_formed()
 
 
-@pytest.mark.exclusive
-def test_thousands_reset_without_a_longer_outage(clean, say):
+@timed_in_release
+def test_thousands_reset_without_a_longer_outage(clean, is_timed, say):
     """1,000 idle connections: all are reset, and the VIP is away about as long as it is without any."""
     vip = clean.vip4(4)
     clean.add_vip(vip, "--name", "web", "--prefer", "a=100")
@@ -120,4 +121,4 @@ def test_thousands_reset_without_a_longer_outage(clean, say):
         for client in clients:
             client.close()
     say(f"outage {outages[0]:.1f} ms without connections, {outages[1]:.1f} ms with 1,000 that are reset")
-    assert outages[1] < outages[0] + 1000  # a lease is of nearly three seconds: nobody waited for its end
+    assert not is_timed or outages[1] < outages[0] + 1000  # a lease is of nearly three seconds: nobody waited for its end

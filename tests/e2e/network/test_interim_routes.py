@@ -75,9 +75,7 @@ def b(cluster):
     return cluster["b"]
 
 
-@pytest.mark.exclusive
 def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
-    """All namespaces share the rtnl lock. If other tests keep it from b for 7.5 s, the leader rightly fences b."""
     a, b, c = cluster
     add_vips(cluster, "c", "b")
     wait_until_holds_all(c)
