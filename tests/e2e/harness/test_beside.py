@@ -130,9 +130,10 @@ def list_processes(namespace):
 
 def begin(folder, text, *options):
     (folder / "test_inner.py").write_text(text)
+    inherited = {name: value for name, value in os.environ.items() if name not in ("STALLS", "E2E_DURATIONS")}
     return spawn(
         ["/usr/bin/python3", "-m", "pytest", "-p", "no:cacheprovider", "-p", "conftest", "-n", "2", "--dist", "loadgroup", *options, folder],
-        env={**os.environ, "PYTHONPATH": str(HERE.parent)}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        env={**inherited, "PYTHONPATH": str(HERE.parent)}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
         text=True,
     )  # fmt: skip
 
