@@ -76,6 +76,12 @@ def test_import_warns_of_files_that_the_unit_hides(tmp_path, definition, tracks)
         assert ("vipd.service" in notes) == is_hidden, notes
 
 
+@pytest.mark.parametrize(("path", "is_hidden"), [("/var/tmp/state", True), ("/srv/tmp/state", False)])
+def test_import_warns_of_a_hidden_file_in_a_notify_script(tmp_path, path, is_hidden):
+    notes = import_text(tmp_path, INSTANCE.format(tracks=f'notify_master "/usr/bin/touch {path}"')).stderr
+    assert ("/var/tmp" in notes) == is_hidden, notes
+
+
 def test_check_add_warns_of_a_file_that_the_unit_hides(cluster):
     assert "/var/tmp" in cluster["a"].vipctl_raw("check", "add", "ready", "--file", "/var/tmp/ready").stderr
 
