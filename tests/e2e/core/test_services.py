@@ -8,6 +8,7 @@ import time
 import control
 from backend_host import Host
 from cluster import CALM, CONFLICT, NOT_FOUND, UNSAFE, USAGE, Cluster, ip, run, wait_until
+from waits import wait_listening
 from witness import spawn
 
 SHOP = ["--vip", "web", "--port", "443", "--to", "10.77.0.201:8443,10.77.0.202:8443", "--http", "/GPL-2", "--every", "500ms", "--fall", "3"]
@@ -35,6 +36,7 @@ class Pool:
                  "-h", "/usr/share/common-licenses"],
                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             )  # fmt: skip
+            wait_listening(self.cluster.client, f"10.77.0.{number}:8443")
 
     def stop(self, number):
         server = self.servers.pop(number)

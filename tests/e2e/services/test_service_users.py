@@ -11,6 +11,7 @@ import kernel
 import pytest
 from cluster import CALM, DONE, NOT_FOUND, PATIENCE_S, TIMED_OUT, USAGE, Cluster, ip, wait_until
 from reported import list_findings
+from waits import wait_listening
 from witness import spawn
 
 BACKENDS = (201, 202, 203)
@@ -189,6 +190,7 @@ def start_web_server(stack, cluster, number):
     server = spawn(["ip", "netns", "exec", cluster.client, *command], stderr=subprocess.DEVNULL)
     stack.callback(server.wait)
     stack.callback(server.kill)
+    wait_listening(cluster.client, f"10.77.0.{number}:81")
     return server
 
 
