@@ -18,6 +18,14 @@ def build_setup_command(node, *command, start=True, under=""):
     return ["ip", "netns", "exec", node.netns, *shell, VIPCTL, *command, *name, *paths]
 
 
+def has_ended(pid):
+    """The process may be reaped at any moment, so its status is read only once."""
+    try:
+        return b"State:\tZ" in pathlib.Path(f"/proc/{pid}/status").read_bytes()
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
 class Hosts(Cluster):
     """A cluster whose daemons are started by vipctl. They are not children of the test, so close() finds and kills them."""
 
@@ -34,6 +42,5 @@ class Hosts(Cluster):
         for pid in self.find_daemon_pids(self.folder):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-                wait_until(lambda p=pid: not pathlib.Path(f"/proc/{p}").exists() or b"State:\tZ" in
-                           pathlib.Path(f"/proc/{p}/status").read_bytes(), "its end")  # fmt: skip
+                wait_until(lambda p=pid: has_ended(p), "its end")
         super().close()
