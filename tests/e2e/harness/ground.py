@@ -1,6 +1,7 @@
 """Where the nemesis strikes: a cluster with what the faults need beside it, and the single deeds that break and mend it."""
 
 import contextlib
+import errno
 import json
 import os
 import pathlib
@@ -171,13 +172,24 @@ class Ground(Cluster):
             self._set_frozen(node, False)
             self.frozen_nodes.remove(node)
 
+    @staticmethod
+    def _limit_memory(folder, spare):
+        """Returns False if the cgroup has grown beyond the limit since its usage was read, because cgroup v1 then refuses the limit."""
+        usage = int((folder / MEMORY_USAGE).read_text())
+        try:
+            (folder / MEMORY_LIMIT).write_text(str(usage + spare))
+        except OSError as error:
+            if error.errno != errno.EBUSY:
+                raise
+            return False
+        return True
+
     def starve(self, node, spare):
         """Leaves the node's daemon `spare` bytes, and somebody who wants them, too."""
         folder = self.memories[node]
         if (folder / "memory.swap.max").exists():
             (folder / "memory.swap.max").write_text("0")  # The hog would fill the host's swap space before it is killed.
-        usage = int((folder / MEMORY_USAGE).read_text())
-        (folder / MEMORY_LIMIT).write_text(str(usage + spare))
+        wait_until(lambda: self._limit_memory(folder, spare), f"a memory limit for {node.name}")
         self.starved.add(node)
         self.hog_process = witnesses.spawn([sys.executable, pathlib.Path(__file__).with_name("hog.py"), folder], stdin=subprocess.DEVNULL)
 
