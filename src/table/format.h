@@ -11,7 +11,8 @@
  *   4   vipd 0.4
  *   5   vipd 0.5
  *   6   vipd 0.6
- *   7   vipd 0.7 */
+ *   7   vipd 0.7
+ *   8   vipd 0.8 */
 
 /* A build that pretends to be of the next version; tests put it beside this one. */
 #ifndef VIPD_PRETEND_FORMAT
@@ -19,6 +20,6 @@
 #endif
 
 #define FORMAT_FIRST 1u /* what this version reads: never more than the last format of the version before it */
-#define FORMAT_LAST (7u + VIPD_PRETEND_FORMAT)
+#define FORMAT_LAST (8u + VIPD_PRETEND_FORMAT)
 
 #endif
