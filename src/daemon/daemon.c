@@ -14,7 +14,7 @@
 #include "daemon/context.h"
 #include "daemon/dispatch.h"
 #include "daemon/modules.h"
-#include "daemon/pair/split_brain.h"
+#include "daemon/cluster/yield.h"
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
 #include "io/peers/openssl.h"

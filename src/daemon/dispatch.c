@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon/core_log.h"
-#include "daemon/pair/split_brain.h"
+#include "daemon/cluster/yield.h"
 #include "daemon/programs/blocked_units.h"
 #include "daemon/services/resting_backends.h"
 #include "daemon/timer.h"

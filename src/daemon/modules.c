@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "daemon/pair/split_brain.h"
+#include "daemon/cluster/yield.h"
 
 /* ---------------------------------------------------------------- Callbacks of cluster/ */
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_PAIR_SPLIT_BRAIN_H
-#define VIPD_DAEMON_PAIR_SPLIT_BRAIN_H
+#ifndef VIPD_DAEMON_CLUSTER_YIELD_H
+#define VIPD_DAEMON_CLUSTER_YIELD_H
 
 /* Makes the loser of a split brain a follower again (docs/design/pairs.md, "If both nodes took over"). */
 

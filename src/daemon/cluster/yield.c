@@ -1,4 +1,4 @@
-#include "daemon/pair/split_brain.h"
+#include "daemon/cluster/yield.h"
 
 #include <errno.h>
 #include <fcntl.h>
