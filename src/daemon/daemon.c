@@ -14,6 +14,7 @@
 #include "daemon/context.h"
 #include "daemon/dispatch.h"
 #include "daemon/modules.h"
+#include "daemon/cluster/inherited_lease.h"
 #include "daemon/cluster/yield.h"
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
@@ -150,6 +151,7 @@ static void on_hand_over(void *ud)
 
     d->hand_over_looks++;
     if (d->hand_over_looks >= HAND_OVER_LOOKS || is_ready) {
+        inherited_lease_save(&d->context, d->modules.storage);
         daemon_stop(d, 0);
     }
 }
@@ -218,9 +220,10 @@ static int start_raft(struct daemon *d)
             fsm_reserve_vips(d->modules.fsm, n_adopted);
         }
     }
+    raft_node_set_abandoned_epoch(d->modules.raft, yield_load_abandoned_epoch(d->modules.storage));
     int err = fsm_start(d->modules.fsm, state);
     if (err == -ESTALE) {
-        split_brain_yield_at_start(&d->context, d->modules.storage, state);
+        yield_at_start(&d->context, d->modules.storage, state);
         return err;
     }
     return log_error(LOG_FATAL, "raft", err);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon/core_log.h"
+#include "daemon/cluster/inherited_lease.h"
 #include "daemon/cluster/yield.h"
 #include "daemon/programs/blocked_units.h"
 #include "daemon/services/resting_backends.h"
@@ -195,12 +196,8 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         (void)arbiter_take_over(modules->arbiter, action->number, PAIR_GATEWAY_ARBITER);
         break;
     case ACT_YIELD:
-        if (action->number != 0) {
-            split_brain_yield_to_epoch(dispatcher->context, modules->storage,
-                                       fsm_get_stored_table(modules->fsm), (uint32_t)action->number);
-        } else {
-            split_brain_discard_takeover_and_stop(dispatcher->context, modules->storage, modules->raft);
-        }
+        yield_to_branch(dispatcher->context, modules->storage, modules->raft,
+                        fsm_get_stored_table(modules->fsm), (uint32_t)action->number);
         break;
     case ACT_LOG:
         core_log_write(modules, action);
@@ -594,6 +591,7 @@ void dispatcher_reset_core(struct dispatcher *dispatcher)
                                 store_alive_ms(storage_store(dispatcher->modules->storage)));
     roll_call_require_member(dispatcher->core,
                              admission_load_excluding_member(dispatcher->modules->admission));
+    roll_call_inherit_lease(dispatcher->core, inherited_lease_load(dispatcher->modules->storage));
 }
 
 struct core *dispatcher_core(const struct dispatcher *dispatcher)

@@ -113,7 +113,7 @@ static void on_entries_superseded(void *ud)
 {
     struct modules *modules = ud;
 
-    split_brain_save_superseded(modules->context, modules->storage, fsm_get_stored_table(modules->fsm));
+    yield_save_superseded(modules->context, modules->storage, fsm_get_stored_table(modules->fsm));
 }
 
 static void on_node_removed(void *ud)

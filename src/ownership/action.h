@@ -30,7 +30,7 @@ enum action_type
     ACT_ASK_ARBITER,   /* ask the arbiter program that the log names, and take over if it agrees; report EV_ARBITER */
     ACT_SOLICIT,       /* solicit the gateway of the pair, and the addresses and VIPs of node `to`; report EV_PRESENCE */
     ACT_TAKE_OVER,     /* take over under the terms `number`; if that is done, report EV_ARBITER before the next step */
-    ACT_YIELD,         /* another takeover wins, with the epoch `number` or 0: save the configuration, empty the log, and end */
+    ACT_YIELD,         /* another branch wins, which is in the epoch `number`: save the configuration, cut the log, and end */
     ACT_LOG,           /* tell people */
     ACT_EXIT,          /* orderly shutdown is complete */
 };

@@ -115,6 +115,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     epoch_table_changed(core);
     lease_request_table_changed(core);
     agent_table_changed(core);
+    roll_call_table_changed(core);
     tenure_handle_table_change(core, now);
     dry_run_table_changed(core);
     health_table_changed(core);
@@ -207,6 +208,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_ANSWER:
         lease_answer(core, event->answer, event->now);
+        roll_call_record_answer(core, event->answer);
         return;
     case EV_DISK:
         core->beat.last_term = event->disk.last_term;
@@ -218,7 +220,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             outage_record_adoption(core, event->now);
             tenure_resume_all(core, event->now);
-            roll_call_begin(core);
+            roll_call_begin(core, event->now);
         }
         return;
     case EV_ROLE:
@@ -275,7 +277,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         pair_handle_presence_event(core, event);
         return;
     case EV_EPOCH:
-        pair_handle_epoch_event(core, event);
+        pair_handle_epoch_event(core, event, actions);
         return;
     case EV_SHUTDOWN:
         core->shutdown.has_begun = core->due.vips = true;
@@ -328,7 +330,6 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     long_lease_update(core, now);
     missing_changed(core, now, actions);
     replies_update(core, event->unconnected, now);
-    roll_call_step(core, now, actions);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
     shutdown_step(core, now, actions);
     election_step(core, now, actions);

@@ -77,6 +77,8 @@ struct conflict_watch
     struct conflict found;
     bool is_probing;
     bool is_free;         /* The address need not be probed before it is added. */
+    bool seeks_rival;     /* The running probe was started because this node is returning (N8). */
+    time_ns unanswered_at; /* when the last probe without a reply ended, or 0 */
     time_ns seen_at;      /* when the other host last claimed the address */
     time_ns probe_at;     /* when the running probe counts as lost, or else when the next one is due */
     time_ns defend_at;    /* The address is not announced in its defence before this time. */
@@ -396,9 +398,13 @@ struct core
     struct /* roll_call.c */
     {
         bool is_waiting;      /* This node takes no VIP yet (N8). */
+        bool is_confirmed;    /* This node is no longer returning. */
+        bool has_rival;       /* The table has a VIP for which a rival answers. */
         uint64_t responded;   /* the members, by slot, that accept this node */
         uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
-        time_ns ends_at;      /* 0 until the network is up */
+        time_ns ends_at;      /* of the wait; 0 until the network is up */
+        time_ns serving_since;       /* since when the branch has served without a rival, or 0 */
+        time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
     } roll_call;
 
     struct /* hook.c */
@@ -454,7 +460,7 @@ struct core
 
     /* ---------------------------------------------------------------- Written by pair/ */
 
-    struct /* pair_takeover.c */
+    struct /* pair_takeover.c, split_brain.c */
     {
         bool has_two_voters;       /* from the last event */
         bool has_seen_first_terms; /* This run has caught up, and has looked at the terms of that time. */
@@ -478,7 +484,7 @@ struct core
         uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
         time_ns yield_at;            /* when the loser of a split brain ends, or 0 */
         time_ns announce_at;         /* the earliest time for the winner to announce its VIPs again */
-        uint32_t winning_epoch; /* the epoch to which this node yields, or 0 */
+        uint32_t winning_epoch; /* the epoch of the branch to which this node yields */
     } pair;
 
     /* ---------------------------------------------------------------- Written by leader/ */

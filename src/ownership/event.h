@@ -46,8 +46,16 @@ enum event_type
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
-    EV_EPOCH,     /* this node begins a new epoch alone, or its table contradicts the log of a higher one */
+    EV_EPOCH,     /* this node begins a new epoch, or has met another branch of the cluster (enum epoch_news) */
     EV_SHUTDOWN,  /* SIGTERM: give the VIPs away, then ACT_EXIT */
+};
+
+enum epoch_news
+{
+    EPOCH_OWN_TAKEOVER,  /* An administrator takes over on this node. The number is 0 if members are awaited. */
+    EPOCH_HIGHER_WINS,   /* A member's hello has shown a winning branch in this higher epoch. */
+    EPOCH_MUST_YIELD,    /* This node's log contradicts that of the winning branch, which is in this epoch. */
+    EPOCH_RIVAL_REFUSED, /* This node has refused a member of another branch. */
 };
 
 enum raft_role
@@ -209,8 +217,11 @@ struct event
         } presence;
         struct
         {
+            enum epoch_news news;
             uint32_t number;
-            bool must_yield;
+            /* With EPOCH_RIVAL_REFUSED: that member's id, and what it has said of its branch. */
+            uint64_t node, takeover_number;
+            bool serves;
         } epoch;
     };
 };

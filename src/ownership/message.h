@@ -131,6 +131,9 @@ struct heartbeat
     uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
     uint32_t epoch;       /* the epoch of its table (table/epoch.h) */
     uint32_t timeout_ms;  /* the heartbeat timeout that it requests, or 0 (lease_request.c) */
+    /* Since format 8: */
+    bool is_returning; /* It does not know yet whether the cluster has gone on without it (roll_call.c). */
+    bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
 };
 
 #define ANSWER_REPORTS_MAX 64
@@ -161,6 +164,7 @@ struct answer
     uint64_t long_lease_index; /* Since format 6: the grant under which the ack is also a long promise, or 0. */
     uint32_t epoch; /* Since format 7: the epoch of the voter's table. */
     uint32_t silence_ms; /* Since format 7: how late one of the receiver's last heartbeats came, or 0 (delay.c). */
+    bool is_returning;   /* Since format 8: as in struct heartbeat. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

@@ -121,8 +121,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_LAST_RESORT, /* The node is chosen although a required check fails. */
 
     CONDITION_BACKENDS_FAIL, /* All backends of one of a VIP's services fail. */
+    CONDITION_RIVAL_ANSWERS, /* A VIP's owner has just started, and another host answers for the VIP. */
 };
-#define CONDITION_KINDS_N 87
+#define CONDITION_KINDS_N 88
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 #define STORED_CAUSE_FORMAT 7 /* the first data format with struct stored_cause */

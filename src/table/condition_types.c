@@ -469,6 +469,16 @@ const struct condition_type CONDITION_TYPES[] = {
                              "{node} does not take it, and probes again every 5 s."},
         CONFLICT_PROBLEM("has the address (vipd waits until it is free)"),
     },
+    [CONDITION_RIVAL_ANSWERS] = {
+        .code = "address-conflict",
+        .in[VIEW_VIP] = {"address conflict: host {detail} answers for it, and may have taken over while "
+                         "{node} was off"},
+        .in[VIEW_ADDRESS] = {"Address conflict: host {detail} answers for the address. It may be a node that "
+                             "took over while {node} was off, so {node} does not take the address, and "
+                             "probes again every 5 s. Repair the network between the nodes. If that host "
+                             "is no node, take the VIP anyway with: vipctl vip set {vip} --probe no"},
+        CONFLICT_PROBLEM("answers for it, and may be a node that has taken over (vipd waits until it is gone)"),
+    },
     [CONDITION_ADDRESS_TAKEN_FIRST] = {
         .code = "address-conflict",
         .in[VIEW_VIP] = {"address conflict: {detail} had it first; to let {node} take it: vipctl vip set "

@@ -7,6 +7,7 @@
  * The epoch is the upper half of Raft's term. It consists of the number of takeovers, and of a rank that is
  * higher for a lower node id. Two nodes that take over independently therefore never use the same term. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define EPOCH_FORMAT 7
@@ -43,6 +44,12 @@ static inline uint32_t epoch_get_next(uint32_t epoch, uint64_t id)
     uint32_t rank = EPOCH_RANKS - 1 - (uint32_t)(id % EPOCH_RANKS);
 
     return (epoch_count_takeovers(epoch) + 1) * EPOCH_RANKS + rank;
+}
+
+/* Returns whether the node `id` has begun `epoch`. */
+static inline bool epoch_is_of_node(uint32_t epoch, uint64_t id)
+{
+    return epoch >= EPOCH_RANKS && epoch == epoch_get_next(epoch - EPOCH_RANKS, id);
 }
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "table/obstacle.h"
 
+#include "table/branch.h"
 #include "table/command.h"
 #include "table/provider.h"
 #include "table/refusal.h"
@@ -42,6 +43,9 @@ struct obstacles obstacles_fit_to_format(const struct obstacles *obstacles, uint
     if (fitted.refusal.kind == REFUSAL_NONE) {
         fitted.refusal = (struct refusal){0};
     }
+    if (fitted.conflict.kind != CONFLICT_TAKEN || format < BRANCH_FORMAT) {
+        fitted.conflict.is_rival = false;
+    }
     if (format < OBSTACLES_FORMAT) {
         keep_most_important(&fitted);
     }
@@ -59,6 +63,7 @@ bool obstacles_differ_from_table(const struct table *table, const struct vip *vi
         fitted.refusal.kind = known->refusal.kind; /* In these formats, a refusal's kind is a detail. */
     }
     return fitted.conflict.kind != known->conflict.kind ||
+           fitted.conflict.is_rival != known->conflict.is_rival ||
            !refusals_equal(&fitted.refusal, &known->refusal) || fitted.provider != known->provider;
 }
 

@@ -36,6 +36,7 @@ struct conflict
 {
     enum conflict_kind kind;
     bool answers_all;      /* The host replies for unused addresses too, as some gateways do. */
+    bool is_rival;         /* The owner is returning, and the host may have taken over meanwhile (rule N8). */
     uint8_t mac[MAC_SIZE]; /* of the host that was seen first */
 };
 

@@ -260,6 +260,7 @@ struct table
     int8_t next_slot; /* slots are given out in turn: a deleted node's name stays in its slot, for history */
     uint64_t changed;      /* index of the last entry that changed nodes, VIPs, groups or settings */
     uint64_t revision;     /* index of the last entry that changed what a cluster document says */
+    int64_t revised_ms;    /* the Unix time of that entry, but always later than that of the revision before it; since format 8 */
     uint64_t rebalance;    /* index of the request to even out the loads that is under way; 0 = none */
     struct node nodes[NODES_MAX];
     int n_vips; /* used slots, tombstones included */

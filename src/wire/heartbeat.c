@@ -103,6 +103,8 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, boot_id, .since = 7),
     UINT_UPTO(heartbeat, epoch, EPOCH_MAX, .since = 7),
     UINT(heartbeat, timeout_ms, .since = 7),
+    BOOL(heartbeat, is_returning, .since = 8),
+    BOOL(heartbeat, has_changes, .since = 8),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif
@@ -156,7 +158,8 @@ static FIELDS(ANSWER_HEAD,
     UINT(answer, partial_node, .since = 7),
     PART(answer, partial, RELEASE_SET, .since = 7),
     UINT_UPTO(answer, epoch, EPOCH_MAX, .since = 7),
-    UINT(answer, silence_ms, .since = 7));
+    UINT(answer, silence_ms, .since = 7),
+    BOOL(answer, is_returning, .since = 8));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

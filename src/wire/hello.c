@@ -121,6 +121,20 @@ static struct value *write_voters(struct value_arena *arena, const struct hello 
     return voters;
 }
 
+static struct value *write_branch(struct value_arena *arena, const struct branch *branch)
+{
+    struct value *map = value_map(arena);
+
+    value_put_uint(arena, map, "epoch", branch->epoch);
+    value_put_uint(arena, map, "log_epoch", branch->log_epoch);
+    value_put_uint(arena, map, "takeover_number", branch->takeover_number);
+    value_put_uint(arena, map, "takeover_node", branch->takeover_node);
+    value_put_uint(arena, map, "revised_ms", (uint64_t)MAX(branch->revised_ms, 0));
+    value_put_bool(arena, map, "has_changes", branch->has_changes);
+    value_put_bool(arena, map, "serves", branch->serves);
+    return map;
+}
+
 struct value *hello_value(struct value_arena *arena, const struct hello *hello)
 {
     struct value *map = value_map(arena);
@@ -139,6 +153,9 @@ struct value *hello_value(struct value_arena *arena, const struct hello *hello)
     }
     if (hello->n_voters > 0) {
         value_put(arena, map, "voters", write_voters(arena, hello));
+    }
+    if (hello->has_branch) {
+        value_put(arena, map, "branch", write_branch(arena, &hello->branch));
     }
     return map;
 }
@@ -273,6 +290,30 @@ static bool read_voters(const struct value *map, struct hello *hello)
     return true;
 }
 
+static bool read_branch(const struct value *map, struct hello *hello)
+{
+    const struct value *branch = value_get(map, "branch");
+
+    if (branch == NULL) {
+        return true;
+    }
+    uint64_t epoch = value_get_uint(branch, "epoch", UINT64_MAX);
+    uint64_t log_epoch = value_get_uint(branch, "log_epoch", UINT64_MAX);
+    uint64_t revised_ms = value_get_uint(branch, "revised_ms", 0);
+    if (epoch > EPOCH_MAX || log_epoch > EPOCH_MAX || revised_ms > INT64_MAX) {
+        return false;
+    }
+    hello->has_branch = true;
+    hello->branch.epoch = (uint32_t)epoch;
+    hello->branch.log_epoch = (uint32_t)log_epoch;
+    hello->branch.takeover_number = value_get_uint(branch, "takeover_number", 0);
+    hello->branch.takeover_node = value_get_uint(branch, "takeover_node", 0);
+    hello->branch.revised_ms = (int64_t)revised_ms;
+    hello->branch.has_changes = value_get_bool(branch, "has_changes", false);
+    hello->branch.serves = value_get_bool(branch, "serves", false);
+    return true;
+}
+
 int hello_read(const struct value *map, struct hello *ret)
 {
     struct hello hello = {0};
@@ -290,6 +331,9 @@ int hello_read(const struct value *map, struct hello *ret)
         return -EBADMSG;
     }
     if (!read_voters(map, &hello)) {
+        return -EBADMSG;
+    }
+    if (!read_branch(map, &hello)) {
         return -EBADMSG;
     }
     if (!is_sound(&hello)) {

@@ -5,6 +5,7 @@
  * takes itself to be speaking. Also the last one of a connection that is refused: it carries the reason, so that both
  * sides can tell it. */
 
+#include "table/branch.h"
 #include "table/format.h"
 #include "table/limits.h"
 #include "wire/value.h"
@@ -43,6 +44,8 @@ struct hello
     char version[VERSION_SIZE];
     uint32_t format; /* the cluster's, as the sender knows it; 0 = not yet */
     uint64_t last_term, last_index; /* of the sender's log, on its disk */
+    bool has_branch; /* The sender has a log, in a data format with branches. */
+    struct branch branch;
     uint64_t seen_run; /* the receiver's run that the sender heard last, 0 = none ... */
     uint64_t seen_term, seen_index; /* ... and the end of its log on disk then */
     uint64_t link; /* name of the last connection that both had in use (io/peers/peers.c), 0 = none in this run */

@@ -217,7 +217,7 @@ static void say(const struct sim_node *node, const struct action *action)
         [LOG_CHECK_PASSES] = "check passes", [LOG_DISK_LATE] = "disk late",
         [LOG_DISK_WELL] = "disk well",       [LOG_DISK_DEAD] = "disk dead",
         [LOG_MAINTENANCE] = "maintenance",   [LOG_MAINTENANCE_LOST] = "maintenance lost",
-        [LOG_SPLIT_BRAIN] = "split brain",
+        [LOG_SPLIT_BRAIN] = "split brain",   [LOG_RIVAL] = "rival",
     };
 
     if (world.stalls && action->log.id == LOG_LEASE_LOST) {

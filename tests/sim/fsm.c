@@ -293,7 +293,7 @@ static void on_confirmed(void *ud, uint64_t round)
 static void on_superseded(void *ud, uint32_t epoch, bool must_yield)
 {
     if (must_yield) {
-        node_event(ud, &(struct event){.type = EV_EPOCH, .epoch = {.number = epoch, .must_yield = true}});
+        node_event(ud, &(struct event){.type = EV_EPOCH, .epoch = {.news = EPOCH_MUST_YIELD, .number = epoch}});
     }
 }
 

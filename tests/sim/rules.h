@@ -74,6 +74,8 @@
     X(L8_WITHDRAW, "an owner goes on using long promises after their withdrawal")                                      \
     X(L8_APPLIED, "a long promise ends before its owner has applied the withdrawal")                                   \
     X(N8, "a node that starts as the only voter takes its VIPs without waiting for the other members")                 \
+    X(N8_PROBE, "a returning node takes its VIPs without probing them")                                                \
+    X(N8_REMOVED, "a returning node does not expect a rival among the removed nodes")                                  \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
     X(P1_RESUME, "a node of a pair that has paused needs the other one's ack")                                         \
     X(P1_ASK, "after a long pause, a node of a pair goes on without waiting for news of a takeover")                   \
@@ -98,6 +100,8 @@
     X(T2_LEASE, "a node that knows of a higher epoch has a lease")                                                     \
     X(T2_DATAGRAM, "heartbeats and answers of another epoch count")                                                    \
     X(T3_YIELD, "a node keeps applied entries that a higher epoch lacks")                                              \
+    X(T4_SERVES, "a branch that does not serve can win against one that does")                                         \
+    X(T4_REMOVAL, "a node that another branch has removed goes on")                                                    \
     X(T3_ELECTION, "a node stands for election in an epoch that its log has not reached")                              \
     X(DELETE, "a deleted address is forgotten with whoever it waits for")
 

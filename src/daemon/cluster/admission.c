@@ -3,6 +3,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/buffer.h"
+#include "daemon/cluster/branches.h"
+#include "daemon/cluster/yield.h"
+
 #define CREDENTIALS_FORMAT 2 /* From this data format on, the table has the members' public keys. */
 #define EXCLUDED_BY_STORE_KEY "excluded-by"
 
@@ -12,6 +16,7 @@ struct admission
     struct admission_deps deps;
     const struct admission_ops *ops;
     void *ud;
+    struct branches *branches;
     uint64_t founding_digest;
     /* when the process started, or when it got its node id if that was later */
     uint64_t joined_ms;
@@ -31,6 +36,8 @@ struct admission *admission_new(const struct context *context, const struct admi
     admission->deps = *deps;
     admission->ops = ops;
     admission->ud = ud;
+    admission->branches = branches_new(
+        context, &(struct branches_deps){.storage = deps->storage, .raft = deps->raft, .fsm = deps->fsm});
     admission->founding_digest = config_founding_digest(context->config);
     admission->joined_ms = daemon_now_ms();
     return admission;
@@ -38,6 +45,7 @@ struct admission *admission_new(const struct context *context, const struct admi
 
 void admission_free(struct admission *admission)
 {
+    branches_free(admission->branches);
     free(admission);
 }
 
@@ -269,6 +277,46 @@ static void count_exclusion_claim_and_maybe_stop(struct admission *admission, en
     stop_after_exclusion(admission, exclusion, hello);
 }
 
+/* Handles a member's claim that this node is not a member. */
+static void handle_claim_of_removal(struct admission *admission, const struct hello *reply,
+                                    const struct branch_comparison *comparison)
+{
+    if (comparison->meeting == MEETING_SAME_BRANCH) {
+        count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_REMOVED, reply);
+        return;
+    }
+    if (!branch_accepts_removal(&comparison->own, &comparison->other)) {
+        if (comparison->has_only_epochs) { /* That member cannot say whether it serves. */
+            count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_REMOVED, reply);
+        }
+        return;
+    }
+    if (!credentials_is_sender_trusted(admission->deps.credentials, reply)) {
+        return;
+    }
+    if (comparison->own.has_changes) {
+        yield_save_superseded(admission->context, admission->deps.storage,
+                              fsm_get_stored_table(admission->deps.fsm));
+    }
+    save_excluding_member(admission, reply->from);
+    stop_after_removal(admission, reply->name);
+}
+
+/* Passes the result of a comparison with a hello's sender to the core, if that sender can be believed. */
+static void report_comparison(const struct admission *admission, const struct hello *hello,
+                              const struct branch_comparison *comparison)
+{
+    if (!credentials_is_sender_trusted(admission->deps.credentials, hello)) {
+        return;
+    }
+    /* A connected member has accepted this node as the winner, and may be about to delete its own log. */
+    if (comparison->meeting == MEETING_YIELD &&
+        peers_is_connected(members_peers(admission->deps.members), hello->from)) {
+        return;
+    }
+    branches_report(admission->branches, comparison, hello->from);
+}
+
 bool admission_handle_newer_format(struct admission *admission, const struct hello *hello)
 {
     const struct admission_self self = collect_own_admission_state(admission);
@@ -293,8 +341,13 @@ void admission_handle_refusal(struct admission *admission, const struct hello *r
          * cluster together with other wiped nodes.
          */
         count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_WIPED, reply);
-    } else if (reply->gone) {
-        count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_REMOVED, reply);
+        return;
+    }
+    const struct branch_comparison comparison = branches_compare(admission->branches, reply);
+    if (reply->gone) {
+        handle_claim_of_removal(admission, reply, &comparison);
+    } else {
+        report_comparison(admission, reply, &comparison);
     }
 }
 
@@ -339,6 +392,48 @@ void admission_fill_outgoing_hello(const struct admission *admission, uint64_t t
     hello->seen_run = seen.incarnation;
     hello->seen_term = seen.term;
     hello->seen_index = seen.index;
+    branches_fill_hello(admission->branches, hello);
+}
+
+/* Compares the branches of this node and of a member that could be admitted. Returns whether the connection
+ * may be used, and otherwise writes the cause to `reason`. */
+static bool check_branch(struct admission *admission, const struct hello *hello,
+                         char reason[HELLO_REASON_SIZE])
+{
+    const struct branch_comparison comparison = branches_compare(admission->branches, hello);
+
+    report_comparison(admission, hello, &comparison);
+    switch (comparison.meeting) {
+    case MEETING_SAME_BRANCH:
+    case MEETING_LEAD:
+    case MEETING_FOLLOW:
+        return true;
+    case MEETING_REFUSE:
+    case MEETING_YIELD:
+        break;
+    }
+    text_format(reason, HELLO_REASON_SIZE, "nodes %.30s and %.30s are on different sides of a takeover",
+                admission->context->name, hello->name);
+    return false;
+}
+
+/* Returns whether the sender has joined only a losing branch, so that this node's table will never list it.
+ */
+static bool is_only_in_losing_branch(struct admission *admission, const struct hello *hello)
+{
+    const struct admission_self self = collect_own_admission_state(admission);
+    const struct branch_comparison comparison = branches_compare(admission->branches, hello);
+
+    if (comparison.meeting == MEETING_SAME_BRANCH || !branch_wins(&comparison.own, &comparison.other)) {
+        return false;
+    }
+    if (!self.knows_all_members || self.table->epoch.number != comparison.own.epoch) {
+        return false;
+    }
+    /* Both branches may have given the same id to a new node. */
+    uint64_t identity = members_get_data_directory_id(admission->deps.members, hello->from);
+    return table_node_by_id(self.table, hello->from) == SLOT_NONE ||
+           (identity != 0 && identity != hello->identity);
 }
 
 int admission_check_hello(struct admission *admission, const struct hello *hello, const struct addr *from,
@@ -366,6 +461,9 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
         text_copy(reason, HELLO_REASON_SIZE, decision.reason);
         return -EACCES;
     }
+    if (!check_branch(admission, hello, reason)) {
+        return -EACCES;
+    }
     if (hello->from == admission->excluded_by) {
         save_excluding_member(admission, 0);
     }
@@ -379,8 +477,7 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
     return 0;
 }
 
-void admission_fill_refusal_reply(const struct admission *admission, const struct hello *hello,
-                                  struct hello *reply)
+void admission_fill_refusal_reply(struct admission *admission, const struct hello *hello, struct hello *reply)
 {
     const struct context *context = admission->context;
 
@@ -393,7 +490,9 @@ void admission_fill_refusal_reply(const struct admission *admission, const struc
     } else if (streq(context_node_name(context, hello->from), hello->name)) {
         reply->pinned = members_get_data_directory_id(admission->deps.members, hello->from);
     }
-    reply->gone = admission_was_sender_removed(context->table, hello);
+    reply->gone =
+        admission_was_sender_removed(context->table, hello) || is_only_in_losing_branch(admission, hello);
+    branches_fill_hello(admission->branches, reply); /* The comparison may have completed the description. */
     reply->format = storage_format(admission->deps.storage);
 }
 

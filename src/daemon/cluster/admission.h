@@ -28,7 +28,7 @@ struct admission_deps
     struct storage *storage;
     const struct credentials *credentials;
     const struct raft_node *raft;
-    const struct fsm *fsm;
+    struct fsm *fsm;
     struct members *members;
 };
 
@@ -60,7 +60,7 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
  * Fills in the reply to a hello that was refused. A joining node gets its node id, and an excluded node gets
  * the cause of its exclusion.
  */
-void admission_fill_refusal_reply(const struct admission *admission, const struct hello *hello,
+void admission_fill_refusal_reply(struct admission *admission, const struct hello *hello,
                                   struct hello *reply);
 
 /*

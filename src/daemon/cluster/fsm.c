@@ -341,7 +341,7 @@ static void on_superseded(void *ud, uint32_t epoch, bool must_yield)
     struct fsm *fsm = ud;
 
     if (must_yield) {
-        POST_EVENT(fsm->context, EV_EPOCH, .epoch = {.number = epoch, .must_yield = true});
+        POST_EVENT(fsm->context, EV_EPOCH, .epoch = {.news = EPOCH_MUST_YIELD, .number = epoch});
     } else if (fsm->superseded_by != epoch) {
         fsm->superseded_by = epoch;
         fsm->ops->entries_superseded(fsm->ud);

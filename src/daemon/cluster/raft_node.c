@@ -14,6 +14,7 @@ struct raft_node
     struct consensus *consensus;
     struct timer timer;
     uint8_t *command_buffer;
+    uint32_t abandoned_epoch;
 };
 
 struct raft_node *raft_node_new(const struct context *context)
@@ -124,12 +125,17 @@ void raft_node_change_server_role(struct raft_node *node, uint64_t id, enum conf
     context_post_result(node->context, &event);
 }
 
+void raft_node_set_abandoned_epoch(struct raft_node *node, uint32_t epoch)
+{
+    node->abandoned_epoch = epoch;
+}
+
 uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table, uint64_t off,
                                uint64_t min_term)
 {
     const struct context *context = node->context;
-    uint32_t epoch =
-        epoch_get_next(epoch_from_term(MAX(consensus_term(node->consensus), min_term)), context->self);
+    uint32_t newest_epoch = epoch_from_term(MAX(consensus_term(node->consensus), min_term));
+    uint32_t epoch = epoch_get_next(MAX(newest_epoch, node->abandoned_epoch), context->self);
     bool is_alone = true;
 
     if (epoch > EPOCH_MAX || context_is_stopping(context)) {
@@ -140,7 +146,7 @@ uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table
             is_alone = false;
         }
     }
-    POST_EVENT(context, EV_EPOCH, .epoch.number = is_alone ? epoch : 0);
+    POST_EVENT(context, EV_EPOCH, .epoch = {.news = EPOCH_OWN_TAKEOVER, .number = is_alone ? epoch : 0});
     int result = replica_begin_epoch(node->consensus, table, epoch, off, daemon_wall_ms(), daemon_now_ms());
     raft_node_fail_on_error(node, result, "takeover");
     return result == 0 ? epoch : 0;

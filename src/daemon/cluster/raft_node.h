@@ -68,4 +68,8 @@ void *raft_node_command_buffer(const struct raft_node *node);
 uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table, uint64_t off,
                                uint64_t min_term);
 
+/* Makes raft_node_begin_epoch() choose epochs above `epoch`, which this node has given up (cluster/yield.h).
+ */
+void raft_node_set_abandoned_epoch(struct raft_node *node, uint32_t epoch);
+
 #endif

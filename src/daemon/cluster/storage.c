@@ -20,6 +20,7 @@ struct storage
     uint64_t cluster_id; /* of the data directory, where the table does not know it yet; 0 = unknown */
     uint32_t format; /* of the data directory: the table's, as last kept; 0 = unknown */
     uint64_t truncate_from; /* the first entry that storage_close() deletes, or 0 */
+    uint64_t lowered_term; /* the term that storage_close() stores instead of a higher one, or 0 */
     uint32_t yields_to; /* the epoch for which storage_close() deletes the whole log, or 0 */
     bool founded;
     bool is_outdated;
@@ -175,6 +176,11 @@ void storage_truncate_log_at_close(struct storage *storage, uint64_t index)
     storage->truncate_from = index;
 }
 
+void storage_lower_term_at_close(struct storage *storage, uint64_t term)
+{
+    storage->lowered_term = term;
+}
+
 void storage_discard_log_at_close(struct storage *storage, uint32_t epoch)
 {
     storage->yields_to = epoch;
@@ -188,10 +194,13 @@ void storage_stop(struct storage *storage)
         (void)log_error(LOG_STORE, "the log cannot be deleted", store_discard_log(storage->store, epoch_get_base_term(storage->yields_to)));
         storage->yields_to = 0;
     }
-    if (storage->truncate_from != 0) {
-        struct consensus_job job = {.truncate_from = storage->truncate_from};
+    if (storage->truncate_from != 0 || storage->lowered_term != 0) {
+        /* The node has forgotten its vote in the lower term, so it stores one that nobody else can use. */
+        struct consensus_job job = {.truncate_from = storage->truncate_from, .set_vote = storage->lowered_term != 0, .term = storage->lowered_term,
+                                    .vote = storage->context->self};
         (void)log_error(LOG_STORE, "the log cannot be truncated", store_write(storage->store, (struct consensus_job *[]){&job}, 1));
         storage->truncate_from = 0;
+        storage->lowered_term = 0;
     }
 }
 

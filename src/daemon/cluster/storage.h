@@ -32,6 +32,9 @@ NODISCARD int storage_start(struct storage *storage, uint64_t *ret_self);
 /* Has storage_stop() delete the log's entries from `index` on. No snapshot may include that entry. */
 void storage_truncate_log_at_close(struct storage *storage, uint64_t index);
 
+/* Has storage_stop() replace Raft's term with a lower one, after it has cut the log. */
+void storage_lower_term_at_close(struct storage *storage, uint64_t term);
+
 /* Has the whole log deleted when the storage stops. The node then accepts no leader of an epoch below
  * `epoch`. */
 void storage_discard_log_at_close(struct storage *storage, uint32_t epoch);

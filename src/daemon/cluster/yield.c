@@ -1,3 +1,5 @@
+/* Saves the configuration of a node whose branch has lost, and cuts its log. See yield.h. */
+
 #include "daemon/cluster/yield.h"
 
 #include <errno.h>
@@ -14,6 +16,7 @@
 #include "wire/command.h"
 
 #define FILE_NAME_SIZE 64
+#define ABANDONED_EPOCH_STORE_KEY "abandoned-epoch"
 
 /* Writes the table as a cluster document, with its secrets. The store syncs the file before it next changes
  * the log. Returns 0 or a negative errno. */
@@ -45,42 +48,6 @@ static int save_document(struct storage *storage, const struct table *table, con
     return 0;
 }
 
-void split_brain_discard_takeover_and_stop(const struct context *context, struct storage *storage,
-                                           const struct raft_node *raft)
-{
-    const char *directory = context->config->data;
-    uint64_t takeover_index = context->table->takeover.index;
-    char name[FILE_NAME_SIZE];
-
-    TEXT_PRINT(name, DATA_FILE_SPLIT_BRAIN("%jd"), daemon_wall_ms() / 1000);
-    int err = save_document(storage, context->table, directory, name);
-    if (err != 0) {
-        log_write(LOG_FATAL,
-                  "what=\"split brain: both nodes took over, and this node cannot save its cluster "
-                  "configuration in %s: %s\"",
-                  directory, strerror(-err));
-        context_stop(context, DAEMON_UNWANTED);
-        return;
-    }
-    /* If a Raft snapshot already includes the takeover, the log cannot be truncated to the state before the
-     * takeover. The node must then be removed and join again. */
-    if (consensus_snapshot_index(raft_node_consensus(raft)) >= takeover_index) {
-        log_write(LOG_FATAL,
-                  "what=\"split brain: both nodes took over, and this node yields\" saved=%s/%s advice=\"on "
-                  "the other node, run vipctl node remove %s and vipctl invite; then run the printed command "
-                  "here with --replace\"",
-                  directory, name, context->name);
-        context_stop(context, DAEMON_UNWANTED);
-        return;
-    }
-    log_write(LOG_FATAL,
-              "what=\"split brain: both nodes took over, and this node yields; it rejoins at its next "
-              "start\" saved=%s/%s",
-              directory, name);
-    storage_truncate_log_at_close(storage, takeover_index);
-    context_stop(context, EXIT_FAILURE);
-}
-
 /* Returns whether the configuration was saved, and logs where, or why not. */
 static bool save_and_log(const struct context *context, struct storage *storage, const struct table *table,
                          bool yields)
@@ -99,35 +66,97 @@ static bool save_and_log(const struct context *context, struct storage *storage,
     return true;
 }
 
-void split_brain_yield_to_epoch(const struct context *context, struct storage *storage,
-                                const struct table *table, uint32_t epoch)
+uint32_t yield_load_abandoned_epoch(struct storage *storage)
 {
-    if (table->cluster_id != 0 && !save_and_log(context, storage, table, true)) {
-        log_write(LOG_FATAL,
-                  "what=\"another node took over, and this node cannot save its cluster configuration\"");
-        context_stop(context, DAEMON_UNWANTED);
-        return;
+    uint64_t epoch = 0;
+
+    int err = store_get_u64(storage_store(storage), ABANDONED_EPOCH_STORE_KEY, &epoch);
+    if (err < 0) {
+        storage_fail_on_error(storage, err);
+    }
+    return (uint32_t)MIN(epoch, EPOCH_MAX);
+}
+
+/* Has the log cut when the daemon ends. Returns 0, or a negative errno if nothing will be cut. */
+static int schedule_cut(struct storage *storage, const struct replica_cut *cut, uint32_t own_epoch,
+                        uint32_t winning_epoch)
+{
+    if (cut->lowered_term != 0) {
+        uint32_t abandoned = MAX(own_epoch, yield_load_abandoned_epoch(storage));
+        int err = store_set_u64(storage_store(storage), ABANDONED_EPOCH_STORE_KEY, abandoned);
+        if (err != 0) {
+            return err;
+        }
+        storage_lower_term_at_close(storage, cut->lowered_term);
+    }
+    if (cut->from == REPLICA_CUT_ALL) {
+        storage_discard_log_at_close(storage, winning_epoch);
+    } else {
+        storage_truncate_log_at_close(storage, cut->from);
+    }
+    return 0;
+}
+
+/* Returns whether the configuration was saved. Otherwise the daemon stops for good, and keeps its log. */
+static bool save_or_stop(const struct context *context, struct storage *storage, const struct table *table)
+{
+    if (table->cluster_id == 0 || save_and_log(context, storage, table, true)) {
+        return true;
     }
     log_write(LOG_FATAL,
-              "what=\"another node took over, and this node yields; it rejoins at its next start\"");
-    storage_discard_log_at_close(storage, epoch);
+              "what=\"another node took over, and this node cannot save its cluster configuration\"");
+    context_stop(context, DAEMON_UNWANTED);
+    return false;
+}
+
+static void stop_until_next_start(const struct context *context)
+{
+    log_write(LOG_FATAL, "what=\"the cluster went on without this node, which yields; it rejoins at its next "
+                         "start\"");
     context_stop(context, EXIT_FAILURE);
 }
 
-void split_brain_yield_at_start(const struct context *context, struct storage *storage,
-                                const struct consensus_state *state)
+void yield_to_branch(const struct context *context, struct storage *storage, const struct raft_node *raft,
+                     const struct table *table, uint32_t winning_epoch)
+{
+    const struct consensus *consensus = raft_node_consensus(raft);
+    struct replica_cut cut = replica_find_cut(consensus, table, context->self, winning_epoch);
+
+    if (!save_or_stop(context, storage, table)) {
+        return;
+    }
+    if (cut.from == REPLICA_CUT_IMPOSSIBLE) {
+        log_write(LOG_FATAL,
+                  "what=\"the cluster went on without this node, which cannot undo its side's takeover\" "
+                  "advice=\"on a working node, run vipctl node remove %s and vipctl invite; then run the "
+                  "printed command here with --replace\"",
+                  context->name);
+        context_stop(context, DAEMON_UNWANTED);
+        return;
+    }
+    int err = schedule_cut(storage, &cut, epoch_from_term(consensus_term(consensus)), winning_epoch);
+    if (err != 0) {
+        storage_fail_on_error(storage, err);
+        return;
+    }
+    stop_until_next_start(context);
+}
+
+void yield_at_start(const struct context *context, struct storage *storage,
+                    const struct consensus_state *state)
 {
     AUTO_FREE struct table *table = daemon_alloc(sizeof *table);
     AUTO_FREE void *scratch = daemon_alloc(COMMAND_SCRATCH_BYTES);
 
-    if (log_error(LOG_FATAL, "reading the replicated log", replica_replay_state(state, scratch, table)) ==
-        0) {
-        split_brain_yield_to_epoch(context, storage, table, epoch_from_term(state->term));
+    int err = log_error(LOG_FATAL, "reading the replicated log", replica_replay_state(state, scratch, table));
+    if (err != 0 || !save_or_stop(context, storage, table)) {
+        return;
     }
+    storage_discard_log_at_close(storage, epoch_from_term(state->term));
+    stop_until_next_start(context);
 }
 
-void split_brain_save_superseded(const struct context *context, struct storage *storage,
-                                 const struct table *table)
+void yield_save_superseded(const struct context *context, struct storage *storage, const struct table *table)
 {
     if (table->cluster_id != 0) {
         /* The administrator has accepted the loss of these entries, so a failure is only logged. */

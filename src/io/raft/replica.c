@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/rule.h"
+#include "table/branch.h"
 #include "table/timing.h"
 #include "wire/command.h"
 #include "wire/snapshot.h"
@@ -200,6 +201,53 @@ int replica_begin_epoch(struct consensus *consensus, const struct table *table, 
         return err;
     }
     return consensus_begin_epoch(consensus, epoch, bytes, len, now_ms);
+}
+
+/* Finds the takeover with which the log has passed `winning_epoch`. */
+static struct replica_cut find_takeover_by_hand(const struct consensus *consensus, uint64_t self,
+                                                uint32_t winning_epoch)
+{
+    struct consensus_entry entry;
+    uint32_t first_epoch = 0;
+
+    for (uint64_t index = consensus_last_index(consensus); consensus_get_entry(consensus, index, &entry);
+         index--) {
+        if (epoch_from_term(entry.term) > winning_epoch) {
+            first_epoch = epoch_from_term(entry.term);
+            continue;
+        }
+        /* The entries before another node's takeover are that node's log, and not an earlier state of this
+         * one. */
+        if (!epoch_is_of_node(first_epoch, self)) {
+            break;
+        }
+        return (struct replica_cut){.from = index + 1,
+                                    .lowered_term = MAX(entry.term, epoch_get_base_term(winning_epoch))};
+    }
+    return (struct replica_cut){.from = REPLICA_CUT_IMPOSSIBLE};
+}
+
+struct replica_cut replica_find_cut(const struct consensus *consensus, const struct table *table,
+                                    uint64_t self, uint32_t winning_epoch)
+{
+    struct replica_cut cut = {.from = REPLICA_CUT_IMPOSSIBLE};
+
+    if (branch_discards_log(table->epoch.number, winning_epoch)) {
+        cut.from = REPLICA_CUT_ALL;
+        if (epoch_from_term(consensus_term(consensus)) > winning_epoch) {
+            cut.lowered_term = epoch_get_base_term(winning_epoch);
+        }
+        return cut;
+    }
+    if (table->epoch.number != winning_epoch) {
+        cut = find_takeover_by_hand(consensus, self, winning_epoch);
+    } else if (table->takeover.node == self && table->takeover.index > table->epoch.index) {
+        cut.from = table->takeover.index; /* An arbiter has let this node take over. */
+    }
+    if (cut.from <= consensus_snapshot_index(consensus)) {
+        return (struct replica_cut){.from = REPLICA_CUT_IMPOSSIBLE};
+    }
+    return cut;
 }
 
 static int replay_configuration(struct table *table, const struct consensus_entry *entry)

@@ -99,4 +99,18 @@ NODISCARD int replica_restore_snapshot(uint64_t index, const void *data, size_t 
  * caller frees *ret_data. */
 NODISCARD int replica_encode_snapshot(const struct table *table, void **ret_data, size_t *ret_len);
 
+#define REPLICA_CUT_IMPOSSIBLE 0 /* The node cannot undo the takeover, and must join again. */
+#define REPLICA_CUT_ALL 1        /* The node deletes its whole log, and its snapshot. */
+
+/* How a node changes its disk when it yields to another branch (docs/design/returning-nodes.md). */
+struct replica_cut
+{
+    uint64_t from;         /* the index of the first entry that it deletes, or one of the constants above */
+    uint64_t lowered_term; /* the term that replaces its own, or 0 if its own is not in a higher epoch */
+};
+
+/* Returns how the node `self` yields to a branch in `winning_epoch`. `table` is that of its whole log. */
+struct replica_cut replica_find_cut(const struct consensus *consensus, const struct table *table,
+                                    uint64_t self, uint32_t winning_epoch);
+
 #endif

@@ -184,6 +184,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
         .unreachable = core->replies.unreachable,
+        .is_returning = !core->roll_call.is_confirmed,
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->beat.told.released && core->beat.told.released < core->wanted[core->slot];

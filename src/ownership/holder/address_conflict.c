@@ -7,11 +7,15 @@
  * the host has been silent for SILENCE_NS, and does not reply to a probe either.
  *
  * A claim by a member, or within one lease of the VIP's move, is a late packet. It only closes the fence.
+ *
+ * A returning node (roll_call.h) probes every VIP first (rule N8). Any host that replies then is a rival,
+ * which may have taken over, unless it is a member that has responded in this node's branch.
  */
 
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/roll_call.h"
 #include "table/vmac.h"
 
 #define PROBE_REPEAT_NS (5000 * MS)
@@ -21,6 +25,13 @@
 #define SILENCE_NS (30000 * MS)
 #define DEFEND_INTERVAL_NS (10000 * MS) /* RFC 5227, 1.1 */
 #define LATE_CLAIM_LOG_INTERVAL_NS (1000 * MS)
+
+/* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
+#define RIVAL_SILENCE_NS (2 * PROBE_REPEAT_NS)
+/* Two rivals that have seen each other's probes must not repeat them at the same time. */
+#define RIVAL_JITTER_MS 1000
+/* A returning node takes a VIP within this time of its probe, or probes it again. */
+#define UNANSWERED_VALID_NS (2000 * MS)
 
 /* VRRP and CARP routers send once a second, so probes at this interval find one with the same virtual MAC. */
 #define VMAC_PROBE_INTERVAL_MS 1100
@@ -33,13 +44,16 @@ static struct conflict_watch *get_watch(struct core *core, unsigned vip)
     return &core->agent.tenures[vip].conflict;
 }
 
+static uint32_t get_arp_probe_interval_ms(const struct timing *timing)
+{
+    uint32_t interval_ms = MAX(timing->interval_ms, PROBE_INTERVAL_MIN_MS);
+
+    return MIN(interval_ms, PROBE_INTERVAL_MAX_MS);
+}
+
 static uint32_t get_probe_interval_ms(const struct timing *timing, const struct vip *vip)
 {
-    if (vip->settings.vmac != 0) {
-        return VMAC_PROBE_INTERVAL_MS;
-    }
-    uint32_t interval_ms = MAX(timing->interval_ms, PROBE_INTERVAL_MIN_MS);
-    return MIN(interval_ms, PROBE_INTERVAL_MAX_MS);
+    return vip->settings.vmac != 0 ? VMAC_PROBE_INTERVAL_MS : get_arp_probe_interval_ms(timing);
 }
 
 uint32_t core_probe_ms(const struct timing *timing, const struct vip *vip)
@@ -68,6 +82,7 @@ static void set_kind(struct core *core, unsigned vip, enum conflict_kind kind)
     core->agent.n_defended += kind == CONFLICT_DEFENDED;
     core->agent.n_defended -= found->kind == CONFLICT_DEFENDED;
     found->kind = kind;
+    found->is_rival = false;
     tenure_mark_changed(core, vip);
 }
 
@@ -112,16 +127,30 @@ void address_conflict_handle_table_change(struct core *core, unsigned vip)
     }
 }
 
-static bool is_mac_of_member(const struct core *core, const uint8_t mac[MAC_SIZE])
+/* Returns the slot of the member that has an interface with this MAC address, or SLOT_NONE. */
+static int find_member_by_mac(const struct core *core, const uint8_t mac[MAC_SIZE])
 {
     FOR_EACH_NODE(slot, node, core->table) {
         FOR_FIRST(link, node->links, node->n_links) {
             if (memcmp(link->mac, mac, MAC_SIZE) == 0) {
-                return true;
+                return slot;
             }
         }
     }
-    return false;
+    return SLOT_NONE;
+}
+
+static bool is_mac_of_member(const struct core *core, const uint8_t mac[MAC_SIZE])
+{
+    return find_member_by_mac(core, mac) != SLOT_NONE;
+}
+
+static bool needs_first_probe(const struct core *core, unsigned vip)
+{
+    const struct vip *row = &core->table->vips[vip];
+
+    return row->fresh && !vip_skips_probe(row) && !core->agent.tenures[vip].conflict.is_free &&
+           RULE(N6_PROBE);
 }
 
 static void begin_conflict(struct core *core, unsigned vip, enum conflict_kind kind, enum log_id id,
@@ -134,6 +163,110 @@ static void begin_conflict(struct core *core, unsigned vip, enum conflict_kind k
     set_kind(core, vip, kind);
     log_host(core, id, vip, found->mac, actions);
 }
+
+static void end_conflict(struct core *core, unsigned vip, struct actions *actions)
+{
+    const struct conflict *found = &get_watch(core, vip)->found;
+
+    if (found->kind != CONFLICT_NONE) {
+        log_host(core, LOG_CONFLICT_END, vip, found->mac, actions);
+        set_kind(core, vip, CONFLICT_NONE);
+    }
+}
+
+static void record_unanswered_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    struct conflict_watch *watch = get_watch(core, vip);
+
+    watch->is_probing = false;
+    watch->is_free = true;
+    watch->unanswered_at = now;
+    watch->probe_at = 0;
+    core->due.vips = true;
+    end_conflict(core, vip, actions);
+}
+
+/* ---------------------------------------------------------------- Rivals of a returning node (rule N8) */
+
+static bool needs_rival_probe(const struct core *core, unsigned vip, time_ns now)
+{
+    time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
+
+    if (!roll_call_must_probe(core) || vip_skips_probe(&core->table->vips[vip])) {
+        return false;
+    }
+    return unanswered_at == 0 || now >= unanswered_at + UNANSWERED_VALID_NS;
+}
+
+bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip)
+{
+    if (!roll_call_must_probe(core) || core->agent.adopted[vip] == 0 || !tenure_is_current(core, vip)) {
+        return false;
+    }
+    const struct link *link = core_link_for(core, (int)vip);
+    return link != NULL && link->up && !vip_skips_probe(&core->table->vips[vip]) &&
+           core->agent.tenures[vip].conflict.unanswered_at == 0;
+}
+
+static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_SIZE])
+{
+    return in_set(core->roll_call.responded, find_member_by_mac(core, mac));
+}
+
+/* Handles a claim while this node looks for a rival. Returns false if the claim is an ordinary one. */
+static bool record_claim_of_rival(struct core *core, unsigned vip, const struct event *event,
+                                  struct actions *actions)
+{
+    struct conflict_watch *watch = get_watch(core, vip);
+
+    if (!tenure_is_current(core, vip) ||
+        !(watch->found.is_rival || (watch->is_probing && watch->seeks_rival))) {
+        return false;
+    }
+    bool is_ordinary_probe =
+        needs_first_probe(core, vip) || (watch->found.kind != CONFLICT_NONE && !watch->found.is_rival);
+    if (is_ordinary_probe && !is_mac_of_member(core, event->foreign.mac)) {
+        return false;
+    }
+    if (event->foreign.of_mac || is_mac_of_own_branch(core, event->foreign.mac)) {
+        return true;
+    }
+    if (event->foreign.has_all) { /* No node answers for every address. */
+        record_unanswered_probe(core, vip, event->now, actions);
+        return true;
+    }
+    watch->seen_at = event->now;
+    if (watch->is_probing) {
+        watch->is_probing = false;
+        watch->probe_at = event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS;
+    }
+    if (watch->found.kind == CONFLICT_NONE) {
+        begin_conflict(core, vip, CONFLICT_TAKEN, LOG_RIVAL, event, actions);
+        watch->found.is_rival = true;
+    }
+    return true;
+}
+
+/* Ends the search for a rival once this node is confirmed, or the rival has joined its branch. */
+static void forget_rival_if_due(struct core *core, unsigned vip, struct actions *actions)
+{
+    struct conflict_watch *watch = get_watch(core, vip);
+    bool is_returning = roll_call_must_probe(core);
+
+    if (watch->found.is_rival && (!is_returning || is_mac_of_own_branch(core, watch->found.mac))) {
+        end_conflict(core, vip, actions);
+        watch->is_probing = false;
+        watch->probe_at = 0;
+    }
+    bool is_probe_needless =
+        !is_returning && watch->found.kind == CONFLICT_NONE && !needs_first_probe(core, vip);
+    if (watch->is_probing && watch->seeks_rival && is_probe_needless) {
+        watch->is_probing = false;
+        watch->probe_at = 0;
+    }
+}
+
+/* ---------------------------------------------------------------- Claims of other hosts */
 
 /* Records the claim of a host outside the cluster. Returns whether the VIP has a conflict afterwards. */
 static bool record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
@@ -183,6 +316,9 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return;
     }
     unsigned vip = (unsigned)slot;
+    if (record_claim_of_rival(core, vip, event, actions)) {
+        return;
+    }
     bool is_present = bit_get(core->agent.present, vip);
     if (event->foreign.probes && (is_present || !core_probing(core, slot))) {
         return; /* A probe counts only if both hosts are about to take the address (RFC 5227, 2.1.1). */
@@ -238,6 +374,8 @@ void address_conflict_defend(struct core *core, time_ns now, struct actions *act
     core_deadline(actions, next);
 }
 
+/* ---------------------------------------------------------------- Probes */
+
 static void start_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     const struct vip *row = &core->table->vips[vip];
@@ -248,8 +386,25 @@ static void start_probe(struct core *core, unsigned vip, time_ns now, struct act
     action->probe.moved = row->moved;
     action->probe.interval_ms = get_probe_interval_ms(&core->table->timing, row);
     watch->is_probing = true;
+    watch->seeks_rival = roll_call_must_probe(core) && watch->found.kind != CONFLICT_DEFENDED;
+    if (watch->seeks_rival && !needs_first_probe(core, vip) &&
+        (watch->found.kind == CONFLICT_NONE || watch->found.is_rival)) {
+        action->probe.interval_ms = get_arp_probe_interval_ms(&core->table->timing);
+    }
     watch->probe_at = now + core_probe_ms(&core->table->timing, row) * MS + TENURE_RESULT_TIMEOUT_NS;
     tenure_set_watched(core, vip, true);
+}
+
+/* Returns whether the VIP's conflict outlasts a probe without a reply. */
+static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns now)
+{
+    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
+
+    if (watch->found.is_rival) {
+        return now < watch->seen_at + RIVAL_SILENCE_NS;
+    }
+    /* table/first_probe.h explains this case. */
+    return watch->found.kind == CONFLICT_TAKEN && core->table->vips[vip].first_probe != FIRST_PROBE_UNGUARDED;
 }
 
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions)
@@ -266,17 +421,11 @@ void address_conflict_handle_probe_end(struct core *core, const struct event *ev
         watch->probe_at = event->now + PROBE_RETRY_NS;
         return;
     }
-    if (watch->found.kind == CONFLICT_TAKEN && core->table->vips[vip].first_probe != FIRST_PROBE_UNGUARDED) {
-        /* The other host may only be pausing (table/first_probe.h). */
+    if (may_host_be_pausing(core, vip, event->now)) {
         watch->probe_at = event->now + PROBE_REPEAT_NS;
         return;
     }
-    watch->is_free = true;
-    watch->probe_at = 0;
-    if (watch->found.kind != CONFLICT_NONE) {
-        log_host(core, LOG_CONFLICT_END, vip, watch->found.mac, actions);
-        set_kind(core, vip, CONFLICT_NONE);
-    }
+    record_unanswered_probe(core, vip, event->now, actions);
 }
 
 /* Returns when the running probe counts as lost, or else when the next one may start. */
@@ -291,11 +440,10 @@ static time_ns get_due_time(const struct conflict_watch *watch)
 bool address_conflict_prepare_add(struct core *core, unsigned vip, unsigned *n_actions, time_ns now,
                                   struct actions *actions)
 {
-    const struct vip *row = &core->table->vips[vip];
     const struct conflict_watch *watch = get_watch(core, vip);
-    bool needs_first_probe = row->fresh && !vip_skips_probe(row) && !watch->is_free && RULE(N6_PROBE);
 
-    if (!conflict_withholds_address(watch->found.kind) && !needs_first_probe) {
+    if (!conflict_withholds_address(watch->found.kind) && !needs_first_probe(core, vip) &&
+        !needs_rival_probe(core, vip, now)) {
         return true;
     }
     if (!watch->is_probing && now >= get_due_time(watch)) {
@@ -305,10 +453,39 @@ bool address_conflict_prepare_add(struct core *core, unsigned vip, unsigned *n_a
     return false;
 }
 
+bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct actions *actions)
+{
+    bool is_any_waiting = false;
+    unsigned n_probes = 0;
+
+    if (!roll_call_must_probe(core)) {
+        return false;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        const struct conflict_watch *watch = get_watch(core, vip);
+
+        if (!address_conflict_awaits_rival_probe(core, vip)) {
+            continue;
+        }
+        is_any_waiting = true;
+        if (n_probes == ADDR_BATCH) {
+            core->due.vips = true;
+            actions->more = true;
+            return true;
+        }
+        if (!watch->is_probing && now >= watch->probe_at) {
+            n_probes++;
+            start_probe(core, vip, now, actions);
+        }
+    }
+    return is_any_waiting;
+}
+
 bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     struct conflict_watch *watch = get_watch(core, vip);
 
+    forget_rival_if_due(core, vip, actions);
     if (now >= watch->probe_at) {
         watch->is_probing = false;
         if (watch->found.kind == CONFLICT_NONE) {

@@ -10,14 +10,18 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/holder/roll_call.h"
 
 #define RETRY (200 * MS)
 
-/* Anything in the kernel that N2 forbids keeps a closed gate closed (N3). */
+/* Anything in the kernel that N2 forbids keeps a closed gate closed (N3), and so does an adopted address that N8 forbids. */
 static bool forbidden_present(const struct core *core, time_ns now)
 {
     FOR_VIP_BITS(vip, core, core->agent.present[w]) {
         if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
+            return true;
+        }
+        if (core->roll_call.is_waiting || address_conflict_awaits_rival_probe(core, vip)) {
             return true;
         }
     }
@@ -379,7 +383,13 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
     core->hook.due = NEVER;
     release_update_delays(core, now);
     bool all_dropped = drop_forbidden(core, now, actions);
-    if ((core->agent.awaits_fence && RULE(N7_ADD)) || core->roll_call.is_waiting) {
+    if (core->roll_call.is_waiting) {
+        return;
+    }
+    if (all_dropped && core_is_leased(core, now) && address_conflict_probe_adopted_vips(core, now, actions)) {
+        return;
+    }
+    if (core->agent.awaits_fence && RULE(N7_ADD)) {
         return;
     }
     if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
@@ -453,6 +463,7 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
     voter_hear_self(core, agent_get_reported_index(core), now);
     settle_deadline(core, now, actions);
     lease_update(core);
+    roll_call_step(core, now, actions);
     update_gate(core, now, actions);
     update_adoption(core, now, actions);
     if (core->agent.retry_at && now >= core->agent.retry_at) {

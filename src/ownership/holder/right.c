@@ -20,7 +20,7 @@ static bool adopted(const struct core *core, unsigned vip)
 bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
-    if (core->roll_call.is_waiting) {
+    if (core->roll_call.is_waiting && !adopted(core, vip)) { /* An adopted address stays behind the closed packet fence. */
         return false;
     }
     return (core->caught_up || !RULE(N2_CATCH)) && lease_is_admitted(core) && v->used &&

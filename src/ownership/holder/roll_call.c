@@ -1,41 +1,79 @@
-/* The only voter's wait for the other members after its start. See roll_call.h. */
+/* Tracks a daemon from its start until it is confirmed. See roll_call.h. */
 
 #include "ownership/holder/roll_call.h"
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/lease/epoch.h"
+#include "table/branch.h"
 
-#define ROLL_CALL_NS (2000 * MS)
-
-void roll_call_require_member(struct core *core, uint64_t id)
-{
-    core->roll_call.required_id = id;
-}
-
-void roll_call_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat,
-                                bool is_split_brain)
-{
-    /* A node that has also taken over counts only once it has yielded. */
-    if (!is_split_brain || (heartbeat->lease_ms == 0 && heartbeat->n_held == 0)) {
-        core->roll_call.responded |= 1ull << node;
-    }
-}
+/* A branch that has served for this long without finding a rival has probed all of its VIPs. */
+#define UNOPPOSED_NS (10000 * MS)
 
 static bool is_only_voter(const struct core *core)
 {
     return core->slot != SLOT_NONE && core->table->voters == 1ull << core->slot;
 }
 
-void roll_call_begin(struct core *core)
+void roll_call_require_member(struct core *core, uint64_t id)
 {
-    /* Adopted addresses show that the previous process was serving until a moment ago. */
-    bool has_adopted = core->agent.adopt_by != 0;
-    bool has_just_taken_over = core->pair.taken_number != 0 || core->epoch.begun_alone != 0;
-
-    core->roll_call.is_waiting = is_only_voter(core) && !has_adopted && !has_just_taken_over && RULE(N8);
+    core->roll_call.required_id = id;
 }
 
-/* Returns the other members that have run at some time, and have not responded. */
-static uint64_t find_missing_members(const struct core *core)
+time_ns roll_call_get_inheritable_lease(const struct core *core)
+{
+    /* The next process of any other node is confirmed by the acks that it needs anyway. */
+    return core->roll_call.is_confirmed && is_only_voter(core) ? core->lease.end : 0;
+}
+
+void roll_call_inherit_lease(struct core *core, time_ns end)
+{
+    core->roll_call.inherited_lease_end = end;
+}
+
+void roll_call_confirm(struct core *core)
+{
+    if (core->roll_call.is_confirmed) {
+        return;
+    }
+    core->roll_call.is_confirmed = true;
+    core->roll_call.is_waiting = false;
+    core->agent.watch_at = 0;
+    core->due.vips = true;
+}
+
+/* ---------------------------------------------------------------- What the other members say */
+
+static void record_response(struct core *core, int node, bool is_returning)
+{
+    core->roll_call.responded |= 1ull << node;
+    /* In older formats, the sender may not know the flag. */
+    if (!is_returning && core->table->format >= BRANCH_FORMAT) {
+        roll_call_confirm(core);
+    }
+}
+
+void roll_call_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat,
+                                bool is_split_brain)
+{
+    if (!is_split_brain) {
+        record_response(core, node, heartbeat->is_returning);
+    } else if (heartbeat->lease_ms == 0 && heartbeat->n_held == 0) {
+        record_response(core, node, true); /* A node that has also taken over counts once it has yielded. */
+    }
+}
+
+void roll_call_record_answer(struct core *core, const struct answer *answer)
+{
+    int voter = table_node_by_id(core->table, answer->from);
+
+    /* An ack shows that the voter has this node's branch, and that the answer is for this process. */
+    if (voter != SLOT_NONE && answer->acked && answer->run == core->run &&
+        answer->epoch == core->table->epoch.number && !epoch_is_table_behind(core)) {
+        record_response(core, voter, answer->is_returning);
+    }
+}
+
+uint64_t roll_call_find_absent_members(const struct core *core)
 {
     uint64_t members = 0;
 
@@ -45,6 +83,45 @@ static uint64_t find_missing_members(const struct core *core)
         }
     }
     return members & ~core->roll_call.responded;
+}
+
+/* ---------------------------------------------------------------- The wait for absent members */
+
+static bool has_vip_without_probe(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip_skips_probe(vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether probes alone could miss a rival. */
+static bool needs_wait(const struct core *core, bool has_adopted)
+{
+    /* Adopted addresses and the acks of other voters both show that the network was working a moment ago. */
+    if (is_only_voter(core) && !has_adopted) {
+        return true;
+    }
+    return core->table->format >= BRANCH_FORMAT && has_vip_without_probe(core->table);
+}
+
+void roll_call_begin(struct core *core, time_ns now)
+{
+    bool has_adopted = core->agent.adopt_by != 0;
+
+    /* No takeover can have moved a VIP while the previous process's lease is valid. */
+    if (has_adopted && now < core->roll_call.inherited_lease_end) {
+        roll_call_confirm(core);
+    }
+    if (core->roll_call.is_confirmed || !RULE(N8)) {
+        return;
+    }
+    /* Before it asks the arbiter, a node has already waited for the other node. */
+    bool has_waited = core->pair.taken_number != 0;
+    core->roll_call.is_waiting =
+        core->roll_call.required_id != 0 || (!has_waited && needs_wait(core, has_adopted));
 }
 
 static bool has_timed_out(struct core *core, time_ns now, struct actions *actions)
@@ -63,18 +140,101 @@ static bool has_timed_out(struct core *core, time_ns now, struct actions *action
     return true;
 }
 
-void roll_call_step(struct core *core, time_ns now, struct actions *actions)
+static void end_wait_if_due(struct core *core, time_ns now, struct actions *actions)
 {
-    if (!core->roll_call.is_waiting) {
-        return;
-    }
-    uint64_t missing = find_missing_members(core);
+    uint64_t absent = roll_call_find_absent_members(core);
     bool has_time_left = !has_timed_out(core, now, actions);
-    bool lacks_required = in_set(missing, table_node_by_id(core->table, core->roll_call.required_id));
+    bool lacks_required = in_set(absent, table_node_by_id(core->table, core->roll_call.required_id));
 
-    if (is_only_voter(core) && missing != 0 && (has_time_left || lacks_required)) {
+    if (absent != 0 && (has_time_left || lacks_required)) {
         return;
     }
     core->roll_call.is_waiting = false;
     core->due.vips = true;
+}
+
+/* ---------------------------------------------------------------- The confirmation */
+
+bool roll_call_must_probe(const struct core *core)
+{
+    return !core->roll_call.is_confirmed && core->table->format >= BRANCH_FORMAT && RULE(N8_PROBE);
+}
+
+static bool does_branch_hold_vip(const struct core *core, time_ns now)
+{
+    if (core->agent.n_present > 0 && agent_is_fence_open(core, now)) {
+        return true;
+    }
+    FOR_BITS(node, core->roll_call.responded) {
+        const struct heartbeat *last = &core->hearing[node].last;
+        if (last->n_held > 0 && last->lease_ms > 0 && !core_silent(core, node, now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool roll_call_is_serving(const struct core *core, time_ns now)
+{
+    if (!core_is_leased(core, now) || now >= core->lease.supported_until) {
+        return false;
+    }
+    return core->roll_call.is_confirmed || does_branch_hold_vip(core, now);
+}
+
+void roll_call_table_changed(struct core *core)
+{
+    core->roll_call.has_rival = false;
+    if (core->roll_call.is_confirmed) {
+        return;
+    }
+    FOR_USED_VIPS(slot, vip, core->table) {
+        core->roll_call.has_rival |= vip->obstacles.conflict.is_rival;
+    }
+}
+
+static bool has_removed_a_member(const struct core *core)
+{
+    uint64_t n_members = 0;
+
+    FOR_MEMBERS_OF(slot, member, core) {
+        n_members++;
+    }
+    return core->table->next_id > n_members + 1; /* Ids begin at 1, and none is used twice. */
+}
+
+static bool has_every_possible_rival_responded(const struct core *core)
+{
+    return roll_call_find_absent_members(core) == 0 && !(has_removed_a_member(core) && RULE(N8_REMOVED));
+}
+
+static bool has_served_unopposed(struct core *core, time_ns now)
+{
+    if (core->roll_call.has_rival || !roll_call_is_serving(core, now)) {
+        core->roll_call.serving_since = 0;
+        return false;
+    }
+    if (core->roll_call.serving_since == 0) {
+        core->roll_call.serving_since = now;
+    }
+    return now >= core->roll_call.serving_since + UNOPPOSED_NS;
+}
+
+void roll_call_step(struct core *core, time_ns now, struct actions *actions)
+{
+    if (core->roll_call.is_confirmed) {
+        return;
+    }
+    if (core->roll_call.is_waiting) {
+        end_wait_if_due(core, now, actions);
+    }
+    /* Without a lease, the table may be an early one from a log that is still arriving. */
+    if (core->roll_call.is_waiting || !core_is_leased(core, now)) {
+        core->roll_call.serving_since = 0;
+        return;
+    }
+    if (core->table->format < BRANCH_FORMAT || has_every_possible_rival_responded(core) ||
+        has_served_unopposed(core, now)) {
+        roll_call_confirm(core);
+    }
 }

@@ -1,25 +1,50 @@
 #ifndef VIPD_OWNERSHIP_HOLDER_ROLL_CALL_H
 #define VIPD_OWNERSHIP_HOLDER_ROLL_CALL_H
 
-/* A node that starts as the only voter waits for the other members before it takes VIPs (rule N8 in
- * docs/reference/safety.md). It needs no ack for its lease, so nothing else would stop it if the cluster has
- * gone on without it, after an administrator's takeover or a recovery. A member that accepts the node sends
- * heartbeats. One that has excluded it refuses the connection, which stops the daemon. */
+/* Finds out whether the cluster has gone on without this node while it was off (rule N8, and
+ * docs/design/returning-nodes.md). A daemon is "returning" from its start until it is confirmed. Meanwhile
+ * address_conflict.c probes each VIP before it is taken. Where a probe proves nothing, the node first waits
+ * for the absent members, whose refusal would stop it. */
 
 #include "ownership/core.h"
+
+#define ROLL_CALL_NS (2000 * MS) /* how long a returning node waits for the absent members */
 
 /* Records that the member `id` stopped an earlier process of this node by excluding it. The wait for that
  * member has no time limit. This function must be called before the first event. */
 void roll_call_require_member(struct core *core, uint64_t id);
 
+/* Returns the end of this node's lease if the next process may skip the roll call until then, or else 0. */
+time_ns roll_call_get_inheritable_lease(const struct core *core);
+
+/* Passes that time to the next process. This function must be called before the first event. */
+void roll_call_inherit_lease(struct core *core, time_ns end);
+
 /* Records a heartbeat of the member in the slot `node`. `is_split_brain` says that both have taken over. */
 void roll_call_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat,
                                 bool is_split_brain);
 
-/* Begins the wait if it is needed. It is called once, when the node has applied the log on its disk. */
-void roll_call_begin(struct core *core);
+/* Records a voter's answer. */
+void roll_call_record_answer(struct core *core, const struct answer *answer);
 
-/* Ends the wait when all members have responded, or when its time is over. */
+/* Ends the roll call, because no other branch can be serving. */
+void roll_call_confirm(struct core *core);
+
+/* Begins the wait if it is needed. It is called once, when the node has applied the log on its disk. */
+void roll_call_begin(struct core *core, time_ns now);
+
+void roll_call_table_changed(struct core *core);
+
+/* Ends the wait, and confirms this node, as soon as that is allowed. */
 void roll_call_step(struct core *core, time_ns now, struct actions *actions);
+
+/* Returns whether this node must probe a VIP before it takes it, even if a node has held that VIP before. */
+bool roll_call_must_probe(const struct core *core);
+
+/* Returns the other members, by slot, that have run at some time, and have not responded. */
+uint64_t roll_call_find_absent_members(const struct core *core);
+
+/* Returns whether this node's branch serves, as far as this node knows (table/branch.h). */
+bool roll_call_is_serving(const struct core *core, time_ns now);
 
 #endif

@@ -76,6 +76,12 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
 /* Lets the address be added without a probe, unless a conflict is known. */
 void address_conflict_waive_probe(struct core *core, unsigned vip);
 
+/* Returns whether this node is returning, and has yet to probe the address that it has adopted (rule N8). */
+bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip);
+
+/* Starts those probes. Returns whether any adopted address is still waiting for its result. */
+bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct actions *actions);
+
 /* These functions handle EV_FOREIGN and EV_PROBE. */
 void address_conflict_handle_claim(struct core *core, const struct event *event, struct actions *actions);
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions);

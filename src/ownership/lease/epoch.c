@@ -23,11 +23,16 @@ bool epoch_suspends_leases(const struct core *core)
     return is_outdated && RULE(T2_LEASE);
 }
 
-bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now)
+void epoch_record_reported(struct core *core, uint32_t epoch, time_ns now)
 {
     if (epoch > core->table->epoch.number) {
         core->epoch.outdated_until = now + OUTDATED_TIMEOUTS * core_suspect(core);
     }
+}
+
+bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now)
+{
+    epoch_record_reported(core, epoch, now);
     return (epoch == core->table->epoch.number && !epoch_is_table_behind(core)) || !RULE(T2_DATAGRAM);
 }
 

@@ -11,6 +11,9 @@ bool epoch_is_table_behind(const struct core *core);
 /* Returns whether this node may neither have a lease nor support one, because the epoch is changing. */
 bool epoch_suspends_leases(const struct core *core);
 
+/* Records the epoch that a member has reported. A higher one suspends this node's lease for a while. */
+void epoch_record_reported(struct core *core, uint32_t epoch, time_ns now);
+
 /* Records the epoch of a heartbeat or an answer. Returns whether the rest of the datagram may be used. */
 bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now);
 

@@ -31,6 +31,9 @@ bool pair_needs_terms(const struct core *core);
 bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbeat, time_ns now,
                              struct actions *actions);
 
+/* Returns whether this node has taken over from the other node, and has changed the configuration since. */
+bool pair_has_changes_since_takeover(const struct core *core);
+
 /* These functions handle the result of an arbiter program (EV_ARBITER), and a reply of the gateway or the
  * other node to an ARP or ND probe (EV_PRESENCE). */
 void pair_handle_arbiter_event(struct core *core, const struct event *event);
@@ -42,7 +45,7 @@ void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat);
  * gateway and the other node, or takes over. */
 void pair_step(struct core *core, time_ns now, struct actions *actions);
 
-/* Handles EV_EPOCH: this node has begun an epoch by a takeover, or must yield to another one. */
-void pair_handle_epoch_event(struct core *core, const struct event *event);
+/* Handles EV_EPOCH: this node has begun an epoch by a takeover, or has met another branch. */
+void pair_handle_epoch_event(struct core *core, const struct event *event, struct actions *actions);
 
 #endif

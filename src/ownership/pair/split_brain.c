@@ -1,8 +1,10 @@
 /* What a node does when it learns of a takeover that competes with its own history. See pair.h. */
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
+#include "table/branch.h"
 
 #define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)
 
@@ -17,6 +19,50 @@ static void announce_vips_again(struct core *core, time_ns now)
     agent_announce_all_again(core);
 }
 
+/* Notes that the node `other` has taken over under the same terms as this node. */
+static void record_split_brain(struct core *core, uint64_t other, struct actions *actions)
+{
+    uint64_t number = pair_get_own_takeover_number(core);
+
+    if (core->pair.split_brain_number == number) {
+        return;
+    }
+    core->pair.split_brain_number = number;
+    core->due.heartbeat = true;
+    core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, other), SLOT_NONE, 0);
+}
+
+/* The loser releases its VIPs at once, and sends a few more heartbeats to inform the winner. */
+static void begin_to_yield(struct core *core, uint32_t winning_epoch, time_ns now)
+{
+    core->pair.winning_epoch = MAX(core->pair.winning_epoch, winning_epoch);
+    if (core->pair.yield_at == 0) {
+        core->pair.yield_at = now + core_suspect(core);
+        core->due.heartbeat = true;
+    }
+}
+
+bool pair_has_changes_since_takeover(const struct core *core)
+{
+    return core->table->format >= BRANCH_FORMAT && pair_get_own_takeover_number(core) != 0 &&
+           branch_describe(core->table, core->table->epoch.number, true).has_changes;
+}
+
+/* Heartbeats arrive only from a node that has accepted this one, or has kept running since before the
+ * takeovers. So both count as serving. Between two epochs, rule T2 has already decided. */
+static bool wins_against_sender(const struct core *core, const struct heartbeat *heartbeat)
+{
+    uint32_t epoch = core->table->epoch.number;
+    struct branch own = {.epoch = epoch, .takeover_node = core->self, .serves = true};
+    struct branch other = {.epoch = heartbeat->epoch, .takeover_node = heartbeat->from, .serves = true};
+
+    if (heartbeat->epoch == epoch && core->table->format >= BRANCH_FORMAT) {
+        own.has_changes = pair_has_changes_since_takeover(core);
+        other.has_changes = heartbeat->has_changes;
+    }
+    return branch_wins(&own, &other);
+}
+
 bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbeat, time_ns now,
                              struct actions *actions)
 {
@@ -25,37 +71,42 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     if (number == 0 || heartbeat->takeover_number != number) {
         return false;
     }
-    uint32_t epoch = core->table->epoch.number;
-    bool is_winner = epoch != heartbeat->epoch ? epoch > heartbeat->epoch : core->self < heartbeat->from;
-    if (heartbeat->epoch > epoch) {
-        core->pair.winning_epoch = MAX(core->pair.winning_epoch, heartbeat->epoch);
-    }
-    if (core->pair.split_brain_number != number) {
-        core->pair.split_brain_number = number;
-        core->due.heartbeat = true;
-        core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, heartbeat->from), SLOT_NONE, 0);
-        /* The loser releases its VIPs at once, and sends a few
-         * more heartbeats to inform the winner. */
-        if (!is_winner) {
-            core->pair.yield_at = now + core_suspect(core);
-        }
-    }
-    if (is_winner) {
+    record_split_brain(core, heartbeat->from, actions);
+    if (wins_against_sender(core, heartbeat)) {
         announce_vips_again(core, now);
+    } else {
+        begin_to_yield(core, heartbeat->epoch, now);
     }
     return true;
 }
 
-void pair_handle_epoch_event(struct core *core, const struct event *event)
+static void handle_refused_rival(struct core *core, const struct event *event, struct actions *actions)
 {
-    if (!event->epoch.must_yield) {
-        epoch_record_begun_alone(core, event->epoch.number);
-        return;
+    uint64_t number = pair_get_own_takeover_number(core);
+
+    if (number != 0 && event->epoch.takeover_number == number) {
+        record_split_brain(core, event->epoch.node, actions);
     }
-    core->pair.winning_epoch = MAX(core->pair.winning_epoch, event->epoch.number);
-    if (core->pair.yield_at == 0) {
-        /* The heartbeats of this time let the winner record a split brain. */
-        core->pair.yield_at = event->now + core_suspect(core);
-        core->due.heartbeat = true;
+    if (event->epoch.serves) {
+        announce_vips_again(core, event->now);
+    }
+}
+
+void pair_handle_epoch_event(struct core *core, const struct event *event, struct actions *actions)
+{
+    switch (event->epoch.news) {
+    case EPOCH_OWN_TAKEOVER:
+        epoch_record_begun_alone(core, event->epoch.number);
+        roll_call_confirm(core);
+        break;
+    case EPOCH_HIGHER_WINS:
+        epoch_record_reported(core, event->epoch.number, event->now);
+        break;
+    case EPOCH_MUST_YIELD:
+        begin_to_yield(core, event->epoch.number, event->now);
+        break;
+    case EPOCH_RIVAL_REFUSED:
+        handle_refused_rival(core, event, actions);
+        break;
     }
 }

@@ -64,6 +64,9 @@ static enum condition_kind classify_conflict(const struct vip *vip, const struct
     case CONFLICT_TAKEN:
         break;
     }
+    if (conflict->is_rival) {
+        return CONDITION_RIVAL_ANSWERS;
+    }
     if (is_virtual_mac(vip, conflict->mac)) {
         return CONDITION_VMAC_TAKEN;
     }

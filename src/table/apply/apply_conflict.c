@@ -37,8 +37,11 @@ static void record_conflict(const struct apply *apply, struct vip *vip, const st
 {
     enum conflict_kind kind = reported->conflict.kind;
 
-    first_probe_record_conflict(vip, kind);
+    if (!reported->conflict.is_rival) { /* The VIP is not new, so it needs no --when-free once the rival is gone. */
+        first_probe_record_conflict(vip, kind);
+    }
     if (kind == vip->obstacles.conflict.kind) {
+        vip->obstacles.conflict.is_rival = reported->conflict.is_rival;
         return;
     }
     if (kind != CONFLICT_NONE || proves_end(apply, reported)) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
+#include "table/branch.h"
 #include "table/fallback.h"
 #include "table/first_probe.h"
 #include "table/provider.h"
@@ -19,6 +20,9 @@ void apply_mark_new_revision(const struct apply *apply)
 {
     apply->table->changed = apply->index;
     apply->table->revision = apply->index;
+    if (apply->table->format >= BRANCH_FORMAT && apply->table->revised_ms < INT64_MAX) {
+        apply->table->revised_ms = MAX(apply->table->revised_ms + 1, apply->command->at_ms);
+    }
 }
 
 /* Returns the position of the newest entry in the history's ring. */

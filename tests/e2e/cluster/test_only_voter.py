@@ -64,17 +64,6 @@ def test_a_removed_only_voter_never_holds_a_vip_again():
         assert pair.wait_held(vip) == [a]
 
 
-def test_the_winner_of_a_split_brain_waits_until_the_other_node_has_yielded():
-    with Pair() as pair:
-        a, _ = pair
-        vip = let_both_take_over(pair)
-        with pair.witness(vip) as witness:
-            pair.wait_served(witness, vip)
-            pair.power_on(a)
-            assert pair.wait_served(witness, vip, but=["b"]) is a
-            witness.assert_never_on_two()
-
-
 def test_the_only_voter_starts_alone_but_not_from_an_old_copy_of_its_disk():
     with Pair() as pair:
         a, b = pair.form()

@@ -355,6 +355,9 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, table->takeover.number), table->takeover.node);
         hash = digest_number(digest_number(hash, table->takeover.is_in_history), table->takeover.had_split_brain);
     }
+    if (table->revised_ms != 0) { /* since format 8 */
+        hash = digest_number(hash, (uint64_t)table->revised_ms);
+    }
     return digest_number(digest_number(hash, table->changed), table->revision);
 }
 

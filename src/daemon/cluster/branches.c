@@ -1,0 +1,117 @@
+/* Compares the branches of two nodes when they connect. See branches.h. */
+
+#include "daemon/cluster/branches.h"
+
+#include <stdlib.h>
+
+#include "ownership/holder/roll_call.h"
+
+struct branches
+{
+    const struct context *context;
+    struct branches_deps deps;
+    /* A hello may have come from another branch. Until the node has applied its log, the full description of
+     * its branch needs a second table, which would slow down every ordinary start. */
+    bool needs_whole_log;
+};
+
+struct branches *branches_new(const struct context *context, const struct branches_deps *deps)
+{
+    struct branches *branches = daemon_alloc(sizeof *branches);
+
+    branches->context = context;
+    branches->deps = *deps;
+    return branches;
+}
+
+void branches_free(struct branches *branches)
+{
+    free(branches);
+}
+
+static uint64_t get_term(const struct branches *branches)
+{
+    const struct consensus *consensus = raft_node_consensus(branches->deps.raft);
+
+    return consensus != NULL ? consensus_term(consensus) : 0;
+}
+
+static bool describes_branch(const struct branches *branches)
+{
+    return get_term(branches) != 0 && storage_format(branches->deps.storage) >= BRANCH_FORMAT;
+}
+
+static struct branch describe_own_branch(const struct branches *branches)
+{
+    const struct context *context = branches->context;
+    const struct table *table =
+        branches->needs_whole_log ? fsm_get_stored_table(branches->deps.fsm) : context->table;
+
+    return branch_describe(table, epoch_from_term(get_term(branches)),
+                           roll_call_is_serving(context->core, daemon_now()));
+}
+
+void branches_fill_hello(const struct branches *branches, struct hello *hello)
+{
+    hello->has_branch = describes_branch(branches);
+    if (hello->has_branch) {
+        hello->branch = describe_own_branch(branches);
+    }
+}
+
+static struct branch describe_epoch(uint64_t term)
+{
+    return (struct branch){.epoch = epoch_from_term(term), .log_epoch = epoch_from_term(term)};
+}
+
+struct branch_comparison branches_compare(struct branches *branches, const struct hello *hello)
+{
+    struct branch_comparison comparison = {.meeting = MEETING_SAME_BRANCH};
+    uint64_t term = get_term(branches);
+
+    if (term == 0 || hello->last_term == 0 ||
+        hello->cluster_id != storage_cluster_id(branches->deps.storage)) {
+        return comparison;
+    }
+    comparison.has_only_epochs = !hello->has_branch || !describes_branch(branches);
+    if (comparison.has_only_epochs) {
+        comparison.own = describe_epoch(term);
+        comparison.other = describe_epoch(hello->last_term);
+    } else {
+        comparison.other = hello->branch;
+        if (comparison.other.epoch != epoch_from_term(term) || comparison.other.takeover_number != 0) {
+            branches->needs_whole_log = true;
+        }
+        comparison.own = describe_own_branch(branches);
+    }
+    comparison.meeting = branch_meet(&comparison.own, &comparison.other);
+    return comparison;
+}
+
+void branches_report(const struct branches *branches, const struct branch_comparison *comparison, uint64_t id)
+{
+    const struct branch *other = &comparison->other;
+    struct event event = {
+        .type = EV_EPOCH,
+        .epoch = {.number = other->epoch,
+                  .node = id,
+                  .takeover_number = other->takeover_number,
+                  .serves = other->serves},
+    };
+
+    switch (comparison->meeting) {
+    case MEETING_SAME_BRANCH:
+    case MEETING_LEAD:
+        return;
+    case MEETING_FOLLOW:
+        event.epoch.news = EPOCH_HIGHER_WINS;
+        break;
+    case MEETING_REFUSE:
+        event.epoch.news = EPOCH_RIVAL_REFUSED;
+        break;
+    case MEETING_YIELD:
+        event.epoch.news = EPOCH_MUST_YIELD;
+        break;
+    }
+    context_post_event(branches->context, &event);
+}

@@ -1,0 +1,43 @@
+#ifndef VIPD_DAEMON_CLUSTER_BRANCHES_H
+#define VIPD_DAEMON_CLUSTER_BRANCHES_H
+
+/* Compares this node's branch with the one that a hello describes, and passes the result to the core. The
+ * rules are in table/branch.h. */
+
+#include "daemon/cluster/fsm.h"
+#include "daemon/cluster/raft_node.h"
+#include "daemon/cluster/storage.h"
+#include "daemon/context.h"
+#include "wire/hello.h"
+
+struct branches;
+
+struct branches_deps
+{
+    struct storage *storage;
+    const struct raft_node *raft;
+    struct fsm *fsm;
+};
+
+/* The result of comparing this node's branch with that of a hello's sender. */
+struct branch_comparison
+{
+    struct branch own, other;
+    enum meeting meeting;
+    bool has_only_epochs; /* One of the two nodes has a data format without branches. */
+};
+
+struct branches *branches_new(const struct context *context, const struct branches_deps *deps);
+void branches_free(struct branches *branches);
+
+/* Describes this node's branch in an outgoing hello or refusal. */
+void branches_fill_hello(const struct branches *branches, struct hello *hello);
+
+/* Compares the branches. A node without a log, or of another cluster, counts as being in the same branch. */
+struct branch_comparison branches_compare(struct branches *branches, const struct hello *hello);
+
+/* Tells the core what follows from a comparison with the member `id`, which has proved its identity. */
+void branches_report(const struct branches *branches, const struct branch_comparison *comparison,
+                     uint64_t id);
+
+#endif
