@@ -309,7 +309,7 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
         pair_take_over(node, action->number);
         break;
     case ACT_YIELD:
-        takeovers_yield(node, (uint32_t)action->number);
+        yield_to_branch(node, (uint32_t)action->number);
         break;
     case ACT_LOG:
         say(node, action);

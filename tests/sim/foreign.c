@@ -67,6 +67,19 @@ void foreign_probe(struct sim_node *node, const struct action *action)
                                 .address = address_index(&node->table->vips[action->probe.vip].address.addr)};
 }
 
+/* A kernel that holds the address answers, whatever its daemon does. */
+static void ask_other_nodes(const struct sim_node *node, int address)
+{
+    for (int host = 0; host < world.n; host++) {
+        if (host == node->slot || host == world.faulty || !net_is_link_open(node->slot, host)) {
+            continue;
+        }
+        if (kernel_holds(&world.nodes[host], address)) {
+            net_claim(host, node->slot, address);
+        }
+    }
+}
+
 static void go_on(struct sim_node *node, int vip, uint64_t own)
 {
     struct probing *probing = &node->probing[vip];
@@ -80,6 +93,7 @@ static void go_on(struct sim_node *node, int vip, uint64_t own)
         if (node->kernel.link_up && is_there(probing->address)) {
             net_claim(STRANGER, node->slot, probing->address);
         }
+        ask_other_nodes(node, probing->address);
     } else {
         struct event event = {.type = EV_PROBE,
                               .probe = {.vip = (uint16_t)vip, .moved = probing->moved, .failed = !probing->sent}};

@@ -358,7 +358,7 @@ void fsm_start(struct sim_node *node)
     }
     node->started_raft = true;
     if (rv == -ESTALE) {
-        takeovers_yield(node, epoch_from_term(disk->term));
+        yield_at_start(node);
     } else if (rv != 0) {
         world_violated(VIOLATION_BUG, "%c cannot start from its disk (%d)", 'a' + node->slot, rv);
     }

@@ -35,6 +35,12 @@ static bool is_cut(int from, int to, enum input_kind kind)
                                                        : world.cut_raft[from][to] > 0 || is_broken(from, to);
 }
 
+bool net_is_link_open(int host, int other)
+{
+    return world.nodes[host].kernel.link_up && world.nodes[other].kernel.link_up && !is_cut(host, other, INPUT_ARP) &&
+           !is_cut(other, host, INPUT_ARP);
+}
+
 /* Mostly well below a millisecond, now and then some, rarely as late as a message can be that a network has kept. */
 static uint64_t delay(int from, int to, enum input_kind kind)
 {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "ownership/holder/roll_call.h"
 #include "sim.h"
 #include "wire/report.h"
 
@@ -472,6 +473,7 @@ static void open_process(struct sim_node *node)
     node->alive = true;
     node->is_off = false;
     node->stopping = node->leaving = node->applied_queued = node->pumping = node->was_member = node->gone = false;
+    node->yields = false;
     node->replica.caught_up = node->found_proposed = node->started_raft = false;
     node->run = chance_next(&world.work) | 1;
     node->phase = START_FLUSH;
@@ -507,13 +509,14 @@ static void open_process(struct sim_node *node)
 
 void node_start(struct sim_node *node)
 {
-    if (node->alive || node->id == 0 || (node->lost && world.calm) || !takeovers_prepare_start(node)) {
+    if (node->alive || node->id == 0 || (node->lost && world.calm) || takeovers_keeps_off(node->slot)) {
         return;
     }
     open_process(node);
     table_init(node->table);
     memset(node->core, 0, core_size());
     core_init(node->core, node->id, node->run, node->table, clock_own(node));
+    roll_call_inherit_lease(node->core, node->kernel.inherited_lease_end);
     world.stats->restarts++;
     world_note("start", node->slot, node->epoch, 0);
     net_started(node->slot);
@@ -588,7 +591,9 @@ static void end_in_order(struct sim_node *node)
     world_note("exit", node->slot, 0, 0);
     kernel_detach_if_released(node);
     close_process(node);
-    if (node->gone) {
+    if (node->yields) {
+        yield_cut_disk(node);
+    } else if (node->gone) {
         members_gone(node);
     }
     if (node->id != 0 && node->start_at <= world.now) { /* its supervisor starts it again */

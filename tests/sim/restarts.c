@@ -3,6 +3,7 @@
  * so the random faults coincide with such leases.
  */
 
+#include "ownership/holder/roll_call.h"
 #include "sim.h"
 
 /*
@@ -39,6 +40,7 @@ static void exit_or_cancel_announced_restart(struct sim_node *node)
         return;
     }
     world_say(node->slot, "ends for its restart");
+    node->kernel.inherited_lease_end = roll_call_get_inheritable_lease(node->core);
     node_crash(node);
     faults_restart(node, chance_below(&chance, 3000 * MS));
 }

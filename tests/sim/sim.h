@@ -164,6 +164,7 @@ struct sim_disk
     size_t n, size;
     struct sim_record *records;
     struct consensus_snapshot snapshot; /* index 0 = none */
+    uint32_t abandoned_epoch;           /* as in daemon/cluster/yield.c */
 };
 
 struct sim_address
@@ -180,6 +181,7 @@ struct sim_kernel
     uint32_t fenced;    /* the set of VIPs that the fence knows */
     uint64_t lease_end; /* own clock */
     bool link_up;
+    uint64_t inherited_lease_end; /* The daemon stores it with the boot id, so it ends with the kernel. */
 };
 
 enum input_kind
@@ -279,6 +281,9 @@ struct sim_node
     uint64_t id, identity; /* id 0: no member; its disk is empty */
     bool was_member; /* of its table, in this run */
     bool gone;       /* it ends because it was removed */
+    bool yields;     /* It ends because its branch has lost, and then applies `cut` to its disk. */
+    struct replica_cut cut;
+    uint32_t winning_epoch;
     bool out;        /* at the beginning it is no member */
     bool founder_witness;
     bool is_off; /* The host has lost power, and has not started yet. */
@@ -524,6 +529,7 @@ int address_index(const struct addr *addr); /* -1: none of the pool */
 void net_send(int from, int to, enum input_kind kind, const void *data, size_t len);
 void net_announce(int from, int address); /* -1: a stranger */
 void net_claim(int from, int to, int address); /* to one node alone */
+bool net_is_link_open(int host, int other); /* Returns whether ARP passes in both directions. */
 void net_cut(int from, int to, unsigned channels, bool on);
 void net_open(void);
 void net_started(int to);  /* what was sent to it so far was sent to an earlier run; some of it arrives only now */
@@ -552,10 +558,17 @@ void takeovers_handle_timer(void);
 /* After the faults, takes over on `host` from a daemon that only hangs. */
 void takeovers_force(int host, int hung);
 void takeovers_handle_input(struct sim_node *node);
-void takeovers_yield(struct sim_node *node, uint32_t epoch);
-bool takeovers_prepare_start(struct sim_node *node); /* Returns whether the host may start. */
+bool takeovers_keeps_off(int host);
 bool takeovers_is_in_newest_epoch(const struct sim_node *node);
 bool takeovers_is_in_progress(void);
+
+/* yield.c */
+/* Returns the table of the node's whole log. It is valid until the next call. */
+const struct table *yield_replay_log(const struct sim_node *node);
+const struct table *yield_get_stored_table(const struct sim_node *node); /* like fsm_get_stored_table() */
+void yield_to_branch(struct sim_node *node, uint32_t winning_epoch);
+void yield_at_start(struct sim_node *node);
+void yield_cut_disk(struct sim_node *node); /* Call it when the process has ended in order. */
 
 /* long_leases.c */
 void long_leases_start_mode(void);

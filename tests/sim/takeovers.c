@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "sim.h"
-#include "wire/command.h"
 
 #define POLL_NS (20 * MS)
 
@@ -29,7 +28,6 @@ static struct
     int chosen;     /* the host that takes over */
     int returning;  /* the named host that runs and has not stored the new epoch yet, or -1 */
     uint32_t epoch; /* the newest epoch */
-    uint32_t yields_to[SIM_NODES];
     uint64_t deadline;
 } state;
 
@@ -59,26 +57,9 @@ bool takeovers_is_in_newest_epoch(const struct sim_node *node)
     return node->table->epoch.number >= state.epoch;
 }
 
-void takeovers_yield(struct sim_node *node, uint32_t epoch)
+bool takeovers_keeps_off(int host)
 {
-    if (epoch == 0 || !world.takeovers) {
-        world_violated(VIOLATION_SAFETY, "both nodes took over");
-        return;
-    }
-    world_note("yields", node->slot, epoch, 0);
-    state.yields_to[node->slot] = epoch;
-    node_stop(node);
-}
-
-bool takeovers_prepare_start(struct sim_node *node)
-{
-    if (state.yields_to[node->slot] != 0) {
-        uint64_t term = MAX(node->disk.term + 1, epoch_get_base_term(state.yields_to[node->slot]));
-        disk_close(&node->disk);
-        node->disk = (struct sim_disk){.term = term, .first = 1};
-        state.yields_to[node->slot] = 0;
-    }
-    return !has_bit(state.off, node->slot);
+    return has_bit(state.off, host);
 }
 
 static void switch_off(int host)
@@ -121,22 +102,19 @@ static void switch_off_random_hosts(void)
 
 void takeovers_handle_input(struct sim_node *node)
 {
-    static _Alignas(16) uint8_t scratch[COMMAND_SCRATCH_BYTES];
-    static struct table stored;
-
     if (state.phase != PHASE_SWITCHED_OFF || node->slot != state.chosen || node->consensus == NULL) {
         return;
     }
-    table_init(&stored);
-    if (replica_replay_log(node->consensus, node->table, scratch, &stored) != 0 || stored.cluster_id == 0) {
+    const struct table *stored = yield_replay_log(node);
+    if (stored->cluster_id == 0) {
         return;
     }
-    uint32_t epoch = epoch_get_next(state.epoch, node->id);
-    if (__builtin_popcount(state.off) == world.n - 1) {
-        node_event(node, &(struct event){.type = EV_EPOCH, .epoch.number = epoch});
-    }
+    uint32_t epoch = epoch_get_next(MAX(state.epoch, node->disk.abandoned_epoch), node->id);
+    bool is_alone = __builtin_popcount(state.off) == world.n - 1;
+    node_event(node, &(struct event){.type = EV_EPOCH,
+                                     .epoch = {.news = EPOCH_OWN_TAKEOVER, .number = is_alone ? epoch : 0}});
     /* The members do not change in this mode, so slots are hosts. */
-    if (replica_begin_epoch(node->consensus, &stored, epoch, state.off, 0, clock_own(node) / MS) != 0) {
+    if (replica_begin_epoch(node->consensus, stored, epoch, state.off, 0, clock_own(node) / MS) != 0) {
         return;
     }
     world_note("begins an epoch", node->slot, epoch, state.off);
