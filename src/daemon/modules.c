@@ -97,6 +97,7 @@ static void on_role_changed(void *ud, bool is_leader)
     if (!is_leader) {
         bootstrap_on_leadership_lost(modules->bootstrap);
     }
+    admission_on_role_changed(modules->admission);
     members_update_idle_connections(modules->members);
     requests_leader_changed(modules->requests);
     backends_report_schedule_full_report(modules->backends_report);

@@ -133,6 +133,7 @@ struct heartbeat
     uint32_t timeout_ms;  /* the heartbeat timeout that it requests, or 0 (lease_request.c) */
     /* Since format 8: */
     bool is_returning; /* It does not know yet whether the cluster has gone on without it (roll_call.c). */
+    bool awaits_members; /* It takes no VIP until the absent members respond, or ROLL_CALL_NS has passed. */
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
 };
 

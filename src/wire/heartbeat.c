@@ -104,6 +104,7 @@ static const struct field HEARTBEAT[] = {
     UINT_UPTO(heartbeat, epoch, EPOCH_MAX, .since = 7),
     UINT(heartbeat, timeout_ms, .since = 7),
     BOOL(heartbeat, is_returning, .since = 8),
+    BOOL(heartbeat, awaits_members, .since = 8),
     BOOL(heartbeat, has_changes, .since = 8),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */

@@ -134,6 +134,8 @@ static size_t hello(const char *name, bool refused, uint8_t *bytes)
         hello.founders = 77;
         hello.last_index = 400;
         hello.link = 300;
+        hello.has_branch = true;
+        hello.branch = (struct branch){.epoch = 8190, .log_epoch = 8190, .takeover_number = 40, .takeover_node = 1, .revised_ms = 1700000000000, .serves = true};
         fill(hello.credential, sizeof hello.credential);
         fill(hello.proof, hello.proof_len = 70);
     }

@@ -75,6 +75,7 @@
     X(L8_APPLIED, "a long promise ends before its owner has applied the withdrawal")                                   \
     X(N8, "a node that starts as the only voter takes its VIPs without waiting for the other members")                 \
     X(N8_PROBE, "a returning node takes its VIPs without probing them")                                                \
+    X(N8_LAPSE, "a node stays confirmed although it has had no lease for long")                                        \
     X(N8_REMOVED, "a returning node does not expect a rival among the removed nodes")                                  \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
     X(P1_RESUME, "a node of a pair that has paused needs the other one's ack")                                         \

@@ -36,8 +36,10 @@ struct admission *admission_new(const struct context *context, const struct admi
     admission->deps = *deps;
     admission->ops = ops;
     admission->ud = ud;
-    admission->branches = branches_new(
-        context, &(struct branches_deps){.storage = deps->storage, .raft = deps->raft, .fsm = deps->fsm});
+    admission->branches = branches_new(context, &(struct branches_deps){.storage = deps->storage,
+                                                                        .raft = deps->raft,
+                                                                        .fsm = deps->fsm,
+                                                                        .members = deps->members});
     admission->founding_digest = config_founding_digest(context->config);
     admission->joined_ms = daemon_now_ms();
     return admission;
@@ -349,6 +351,11 @@ void admission_handle_refusal(struct admission *admission, const struct hello *r
     } else {
         report_comparison(admission, reply, &comparison);
     }
+}
+
+void admission_on_role_changed(struct admission *admission)
+{
+    branches_on_role_changed(admission->branches);
 }
 
 void admission_on_table_changed(struct admission *admission)

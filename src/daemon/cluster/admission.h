@@ -87,4 +87,7 @@ void admission_log_refusal(const char *who, const char *reason, uint32_t times);
  */
 void admission_on_table_changed(struct admission *admission);
 
+/* Reacts to a change of Raft's role or term, after which earlier admissions may have to be repeated. */
+void admission_on_role_changed(struct admission *admission);
+
 #endif

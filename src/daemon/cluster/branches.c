@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "daemon/timer.h"
 #include "ownership/holder/roll_call.h"
 
 struct branches
@@ -13,6 +14,8 @@ struct branches
     /* A hello may have come from another branch. Until the node has applied its log, the full description of
      * its branch needs a second table, which would slow down every ordinary start. */
     bool needs_whole_log;
+    uint64_t term; /* Raft's term at the last change of the role, or 0 */
+    struct timer hello_timer;
 };
 
 struct branches *branches_new(const struct context *context, const struct branches_deps *deps)
@@ -21,6 +24,7 @@ struct branches *branches_new(const struct context *context, const struct branch
 
     branches->context = context;
     branches->deps = *deps;
+    timer_init(&branches->hello_timer, context, branches);
     return branches;
 }
 
@@ -114,4 +118,38 @@ void branches_report(const struct branches *branches, const struct branch_compar
         break;
     }
     context_post_event(branches->context, &event);
+}
+
+/* The members have accepted this node in its previous epoch. One of them may serve in a branch that wins
+ * against the new epoch, and must not hear of that epoch before it has compared the branches. */
+static void require_new_hellos(void *ud)
+{
+    const struct branches *branches = ud;
+    struct peers *peers = members_peers(branches->deps.members);
+    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
+
+    if (peers == NULL) {
+        return;
+    }
+    unsigned n_servers =
+        consensus_servers(raft_node_consensus(branches->deps.raft), servers, LENGTH(servers));
+    FOR_FIRST(server, servers, MIN(n_servers, LENGTH(servers))) {
+        if (server->id != raft_node_leader(branches->deps.raft)) {
+            peers_require_new_hello(peers, server->id, "reconnecting after a takeover");
+        }
+    }
+}
+
+void branches_on_role_changed(struct branches *branches)
+{
+    uint64_t previous = branches->term;
+
+    branches->term = get_term(branches);
+    uint32_t epoch = epoch_from_term(branches->term);
+    if (previous == 0 || epoch_from_term(previous) == epoch ||
+        epoch_is_of_node(epoch, branches->context->self)) {
+        return;
+    }
+    /* Raft is calling, and must not be told of lost connections before it has returned. */
+    timer_start(&branches->hello_timer, require_new_hellos, 0);
 }

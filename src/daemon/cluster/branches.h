@@ -5,6 +5,7 @@
  * rules are in table/branch.h. */
 
 #include "daemon/cluster/fsm.h"
+#include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/context.h"
@@ -17,6 +18,7 @@ struct branches_deps
     struct storage *storage;
     const struct raft_node *raft;
     struct fsm *fsm;
+    const struct members *members;
 };
 
 /* The result of comparing this node's branch with that of a hello's sender. */
@@ -39,5 +41,9 @@ struct branch_comparison branches_compare(struct branches *branches, const struc
 /* Tells the core what follows from a comparison with the member `id`, which has proved its identity. */
 void branches_report(const struct branches *branches, const struct branch_comparison *comparison,
                      uint64_t id);
+
+/* Handles a change of Raft's role or term. A node that follows a leader into another epoch reconnects to the
+ * other members. */
+void branches_on_role_changed(struct branches *branches);
 
 #endif

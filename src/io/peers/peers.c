@@ -220,6 +220,21 @@ void peers_unset(struct peers *peers, uint64_t id)
     }
 }
 
+void peers_require_new_hello(struct peers *peers, uint64_t id, const char *why)
+{
+    struct peer *peer = peers_find(peers, id);
+
+    if (peer == NULL) {
+        return;
+    }
+    session_end_all(peers, peer);
+    FOR_CONNS(conn, peers) {
+        if (conn->id == id && conn->state != CONN_REFUSING) {
+            conn_close(conn, why);
+        }
+    }
+}
+
 void peers_expect(struct peers *peers, uint64_t id, const uint8_t credential[CREDENTIAL_SIZE])
 {
     struct peer *peer = peers_find(peers, id);

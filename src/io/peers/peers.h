@@ -137,6 +137,8 @@ NODISCARD int peers_set(struct peers *peers, uint64_t id, const struct endpoint 
 NODISCARD int peers_welcome(struct peers *peers, uint64_t id);
 /* Ends it, telling disconnected(). An id that is not set is fine. */
 void peers_unset(struct peers *peers, uint64_t id);
+/* Ends the peer's connections and its sessions of datagrams, so that nothing passes until both nodes have accepted a new hello. */
+void peers_require_new_hello(struct peers *peers, uint64_t id, const char *why);
 
 /* Whether nobody here waits for a word of this peer: then hardly any is sent over a connection that has nothing to carry, and its
  * end is noticed late, or when it is used. The other end need not know: who asks for words gets them. */

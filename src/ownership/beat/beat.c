@@ -184,7 +184,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
         .unreachable = core->replies.unreachable,
-        .is_returning = !core->roll_call.is_confirmed,
+        .is_returning = core_reports_returning(core),
+        .awaits_members = core->roll_call.is_waiting,
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->beat.told.released && core->beat.told.released < core->wanted[core->slot];

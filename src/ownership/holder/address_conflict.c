@@ -188,6 +188,11 @@ static void record_unanswered_probe(struct core *core, unsigned vip, time_ns now
 
 /* ---------------------------------------------------------------- Rivals of a returning node (rule N8) */
 
+uint32_t address_conflict_get_rival_probe_ms(const struct timing *timing)
+{
+    return PROBES_N * get_arp_probe_interval_ms(timing);
+}
+
 static bool needs_rival_probe(const struct core *core, unsigned vip, time_ns now)
 {
     time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
@@ -203,6 +208,9 @@ bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip)
     if (!roll_call_must_probe(core) || core->agent.adopted[vip] == 0 || !tenure_is_current(core, vip)) {
         return false;
     }
+    if (!bit_get(core->agent.silent, vip)) {
+        return false; /* This process has already announced the VIP. */
+    }
     const struct link *link = core_link_for(core, (int)vip);
     return link != NULL && link->up && !vip_skips_probe(&core->table->vips[vip]) &&
            core->agent.tenures[vip].conflict.unanswered_at == 0;
@@ -210,7 +218,7 @@ bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip)
 
 static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_SIZE])
 {
-    return in_set(core->roll_call.responded, find_member_by_mac(core, mac));
+    return roll_call_is_accounted_for(core, find_member_by_mac(core, mac));
 }
 
 /* Handles a claim while this node looks for a rival. Returns false if the claim is an ordinary one. */

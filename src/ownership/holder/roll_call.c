@@ -8,6 +8,8 @@
 
 /* A branch that has served for this long without finding a rival has probed all of its VIPs. */
 #define UNOPPOSED_NS (10000 * MS)
+/* While a branch has no lease, a rival finds the VIPs free. A shorter gap than this is an ordinary stall. */
+#define LAPSE_NS (1000 * MS)
 
 static bool is_only_voter(const struct core *core)
 {
@@ -30,8 +32,17 @@ void roll_call_inherit_lease(struct core *core, time_ns end)
     core->roll_call.inherited_lease_end = end;
 }
 
-void roll_call_confirm(struct core *core)
+void roll_call_record_takeover(struct core *core)
 {
+    core->roll_call.has_taken_over = true;
+    core->roll_call.epoch_before_takeover = MAX(core->table->epoch.number, epoch_from_term(core->lead.term));
+    core->roll_call.is_waiting = false;
+    core->due.vips = true;
+}
+
+static void confirm(struct core *core)
+{
+    core->roll_call.lapses_at = MAX(core->roll_call.lapses_at, core->last_now + LAPSE_NS);
     if (core->roll_call.is_confirmed) {
         return;
     }
@@ -48,7 +59,7 @@ static void record_response(struct core *core, int node, bool is_returning)
     core->roll_call.responded |= 1ull << node;
     /* In older formats, the sender may not know the flag. */
     if (!is_returning && core->table->format >= BRANCH_FORMAT) {
-        roll_call_confirm(core);
+        confirm(core);
     }
 }
 
@@ -73,7 +84,13 @@ void roll_call_record_answer(struct core *core, const struct answer *answer)
     }
 }
 
-uint64_t roll_call_find_absent_members(const struct core *core)
+bool roll_call_is_accounted_for(const struct core *core, int node)
+{
+    return node != SLOT_NONE && (core->roll_call.has_taken_over || in_set(core->roll_call.responded, node));
+}
+
+/* Returns the other members that have run at some time, and have not responded. */
+static uint64_t find_absent_members(const struct core *core)
 {
     uint64_t members = 0;
 
@@ -113,9 +130,9 @@ void roll_call_begin(struct core *core, time_ns now)
 
     /* No takeover can have moved a VIP while the previous process's lease is valid. */
     if (has_adopted && now < core->roll_call.inherited_lease_end) {
-        roll_call_confirm(core);
+        confirm(core);
     }
-    if (core->roll_call.is_confirmed || !RULE(N8)) {
+    if (core->roll_call.is_confirmed || core->roll_call.has_taken_over || !RULE(N8)) {
         return;
     }
     /* Before it asks the arbiter, a node has already waited for the other node. */
@@ -142,7 +159,7 @@ static bool has_timed_out(struct core *core, time_ns now, struct actions *action
 
 static void end_wait_if_due(struct core *core, time_ns now, struct actions *actions)
 {
-    uint64_t absent = roll_call_find_absent_members(core);
+    uint64_t absent = find_absent_members(core);
     bool has_time_left = !has_timed_out(core, now, actions);
     bool lacks_required = in_set(absent, table_node_by_id(core->table, core->roll_call.required_id));
 
@@ -182,17 +199,6 @@ bool roll_call_is_serving(const struct core *core, time_ns now)
     return core->roll_call.is_confirmed || does_branch_hold_vip(core, now);
 }
 
-void roll_call_table_changed(struct core *core)
-{
-    core->roll_call.has_rival = false;
-    if (core->roll_call.is_confirmed) {
-        return;
-    }
-    FOR_USED_VIPS(slot, vip, core->table) {
-        core->roll_call.has_rival |= vip->obstacles.conflict.is_rival;
-    }
-}
-
 static bool has_removed_a_member(const struct core *core)
 {
     uint64_t n_members = 0;
@@ -203,9 +209,23 @@ static bool has_removed_a_member(const struct core *core)
     return core->table->next_id > n_members + 1; /* Ids begin at 1, and none is used twice. */
 }
 
-static bool has_every_possible_rival_responded(const struct core *core)
+void roll_call_table_changed(struct core *core)
 {
-    return roll_call_find_absent_members(core) == 0 && !(has_removed_a_member(core) && RULE(N8_REMOVED));
+    /* The members that were left behind in the previous epoch may revive it. */
+    if (core->roll_call.epoch != core->table->epoch.number) {
+        core->roll_call.epoch = core->table->epoch.number;
+        core->roll_call.responded = 0;
+        core->roll_call.is_certain = false;
+        core->roll_call.is_confirmed = false;
+    }
+    core->roll_call.has_removed = has_removed_a_member(core) && RULE(N8_REMOVED);
+    core->roll_call.has_rival = false;
+    if (core->roll_call.is_certain) {
+        return;
+    }
+    FOR_USED_VIPS(slot, vip, core->table) {
+        core->roll_call.has_rival |= vip->obstacles.conflict.is_rival;
+    }
 }
 
 static bool has_served_unopposed(struct core *core, time_ns now)
@@ -220,21 +240,43 @@ static bool has_served_unopposed(struct core *core, time_ns now)
     return now >= core->roll_call.serving_since + UNOPPOSED_NS;
 }
 
+/* Returns whether a node that has a lease may be confirmed without a confirmed member's word. */
+static bool may_confirm_itself(struct core *core, time_ns now)
+{
+    if (core->table->format < BRANCH_FORMAT) {
+        return true; /* Older versions would fence a node that probes. */
+    }
+    /* An administrator cannot name a removed node, which may serve in a branch of its own. */
+    if (core->roll_call.has_taken_over && !core->roll_call.has_removed) {
+        return true;
+    }
+    return has_served_unopposed(core, now);
+}
+
 void roll_call_step(struct core *core, time_ns now, struct actions *actions)
 {
-    if (core->roll_call.is_confirmed) {
+    if (core->roll_call.is_certain) {
         return;
     }
     if (core->roll_call.is_waiting) {
         end_wait_if_due(core, now, actions);
+    }
+    /* This comes before the test of the lease, because the daemon may have been paused. */
+    if (now >= core->roll_call.lapses_at && RULE(N8_LAPSE)) {
+        core->roll_call.is_confirmed = false;
     }
     /* Without a lease, the table may be an early one from a log that is still arriving. */
     if (core->roll_call.is_waiting || !core_is_leased(core, now)) {
         core->roll_call.serving_since = 0;
         return;
     }
-    if (core->table->format < BRANCH_FORMAT || has_every_possible_rival_responded(core) ||
-        has_served_unopposed(core, now)) {
-        roll_call_confirm(core);
+    core->roll_call.is_certain = !core->roll_call.has_removed && find_absent_members(core) == 0;
+    if (core->roll_call.is_certain || core->roll_call.is_confirmed || may_confirm_itself(core, now)) {
+        confirm(core);
+        core->roll_call.lapses_at = core->lease.end + LAPSE_NS;
+        core->roll_call.serving_since = 0;
+        if (core->table->epoch.number > core->roll_call.epoch_before_takeover) {
+            core->roll_call.has_taken_over = false;
+        }
     }
 }

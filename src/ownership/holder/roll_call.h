@@ -27,22 +27,22 @@ void roll_call_record_heartbeat(struct core *core, int node, const struct heartb
 /* Records a voter's answer. */
 void roll_call_record_answer(struct core *core, const struct answer *answer);
 
-/* Ends the roll call, because no other branch can be serving. */
-void roll_call_confirm(struct core *core);
+/* Records that an administrator takes over on this node, and so declares that the absent members are off. */
+void roll_call_record_takeover(struct core *core);
 
 /* Begins the wait if it is needed. It is called once, when the node has applied the log on its disk. */
 void roll_call_begin(struct core *core, time_ns now);
 
 void roll_call_table_changed(struct core *core);
 
-/* Ends the wait, and confirms this node, as soon as that is allowed. */
+/* Ends the wait and confirms this node as soon as that is allowed, or lets the confirmation lapse. */
 void roll_call_step(struct core *core, time_ns now, struct actions *actions);
 
 /* Returns whether this node must probe a VIP before it takes it, even if a node has held that VIP before. */
 bool roll_call_must_probe(const struct core *core);
 
-/* Returns the other members, by slot, that have run at some time, and have not responded. */
-uint64_t roll_call_find_absent_members(const struct core *core);
+/* Returns whether the member in the slot `node` is known not to serve in another branch. */
+bool roll_call_is_accounted_for(const struct core *core, int node);
 
 /* Returns whether this node's branch serves, as far as this node knows (table/branch.h). */
 bool roll_call_is_serving(const struct core *core, time_ns now);

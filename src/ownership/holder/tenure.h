@@ -76,6 +76,9 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
 /* Lets the address be added without a probe, unless a conflict is known. */
 void address_conflict_waive_probe(struct core *core, unsigned vip);
 
+/* Returns how long a returning node probes a VIP. */
+uint32_t address_conflict_get_rival_probe_ms(const struct timing *timing);
+
 /* Returns whether this node is returning, and has yet to probe the address that it has adopted (rule N8). */
 bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip);
 

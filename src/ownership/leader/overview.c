@@ -138,7 +138,7 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
         }
         const struct hook *hook = table_hook(core->table, v, HOOK_BEFORE_TAKE);
         hooks = hook && hook->timeout_ms * MS > hooks ? hook->timeout_ms * MS : hooks;
-        bool asks = ((v->fresh || last->is_returning) && !vip_skips_probe(v)) || vip_is_attached(v) || obstacles_exist(&v->obstacles);
+        bool asks = (v->fresh && !vip_skips_probe(v)) || vip_is_attached(v) || obstacles_exist(&v->obstacles);
         time_ns probe = asks ? core_probe_ms(&core->table->timing, v) * MS : 0;
         probes = MAX(probe, probes);
         /* Of one entry's VIPs the one that is still being released counts. */
@@ -153,7 +153,8 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
     if (which == SLOT_NONE || bit_get(core->lead.unsettled, (unsigned)which)) {
         return 0;
     }
-    *ret_more = hooks + probes + (last->is_returning ? ROLL_CALL_NS : 0);
+    time_ns rival_probe = last->is_returning ? address_conflict_get_rival_probe_ms(&core->table->timing) * MS : 0;
+    *ret_more = hooks + MAX(probes, rival_probe) + (last->awaits_members ? ROLL_CALL_NS : 0);
     return least;
 }
 

@@ -180,4 +180,11 @@ static inline bool core_hears_node(const struct core *core, int node, time_ns no
     return node == core->slot || (core->hearing[node].heard && !core_silent(core, node, now));
 }
 
+/* Returns the flag `is_returning` for this node's heartbeats and answers. A node without a lease confirms no other one, unless it is
+ * certain. Otherwise two such nodes would keep each other confirmed. */
+static inline bool core_reports_returning(const struct core *core)
+{
+    return !core->roll_call.is_certain && !(core->roll_call.is_confirmed && core->agent.running);
+}
+
 #endif

@@ -81,7 +81,7 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
     answer->to = core->table->nodes[to].id;
     answer->applied = core->table->applied;
     answer->epoch = core->table->epoch.number;
-    answer->is_returning = !core->roll_call.is_confirmed;
+    answer->is_returning = core_reports_returning(core);
     report_promises(core, now, answer);
     released_fill_answer(core, to, answer);
 }

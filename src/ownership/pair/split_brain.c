@@ -97,7 +97,7 @@ void pair_handle_epoch_event(struct core *core, const struct event *event, struc
     switch (event->epoch.news) {
     case EPOCH_OWN_TAKEOVER:
         epoch_record_begun_alone(core, event->epoch.number);
-        roll_call_confirm(core);
+        roll_call_record_takeover(core);
         break;
     case EPOCH_HIGHER_WINS:
         epoch_record_reported(core, event->epoch.number, event->now);

@@ -1,0 +1,294 @@
+/* Tests when a node that has started probes its VIPs, waits for absent members, and is confirmed (rule N8).
+ */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core_bed.h"
+#include "ownership/holder/roll_call.h"
+
+#define VIP 0
+#define NODE_B 1
+#define NODE_C 2
+#define STEP_MS 10
+
+static const uint8_t STRANGER[MAC_SIZE] = {0x52, 0x54, 0, 1, 2, 3};
+
+/* A node with a network on which the test decides who acks and who answers probes. */
+struct site
+{
+    struct bed *bed;
+    bool has_acks;           /* Node b acks, and is returning itself. */
+    const uint8_t *answerer; /* the MAC address that answers probes, or NULL */
+    unsigned n_probes, n_removals;
+    bool is_probing, is_added;
+};
+
+/* Node a owns a VIP that it has held before its start. */
+static struct site *open_site(int n_nodes, void **state)
+{
+    struct site *site = calloc(1, sizeof *site);
+
+    site->bed = bed_open(n_nodes);
+    site->has_acks = n_nodes > 2;
+    site->bed->table->format = FORMAT_LAST;
+    bed_move(site->bed, bed_vip(site->bed, VIP), 0);
+    site->bed->table->vips[VIP].settings.no_probe = false;
+    if (n_nodes == 2) {
+        site->bed->table->voters = 1;
+    }
+    *state = site;
+    return site;
+}
+
+static int close_site(void **state)
+{
+    struct site *site = *state;
+
+    bed_close(site->bed);
+    free(site);
+    return 0;
+}
+
+static void record_actions(struct site *site)
+{
+    site->n_probes += bed_count(site->bed, ACT_PROBE);
+    site->n_removals += bed_count(site->bed, ACT_ADDR_DEL);
+    site->is_probing |= bed_find(site->bed, ACT_PROBE) != NULL;
+    site->is_added |= bed_find(site->bed, ACT_ADDR_ADD) != NULL;
+}
+
+static void step(struct site *site, struct event event)
+{
+    bed_step(site->bed, event);
+    record_actions(site);
+}
+
+static void start(struct site *site, bool adopts)
+{
+    struct report report = bed_report(0, true);
+    struct event caught_up = {.type = EV_DISK, .disk.caught_up = true};
+
+    caught_up.disk.earlier = &site->bed->table->vips[VIP].address.addr;
+    caught_up.disk.n_earlier = adopts ? 1 : 0;
+    step(site, (struct event){.type = EV_LINKS, .report = &report});
+    step(site, caught_up);
+}
+
+static void end_probe(struct site *site)
+{
+    const struct vip *vip = &site->bed->table->vips[VIP];
+    struct event event = {.type = EV_PROBE, .probe = {.vip = VIP, .moved = vip->moved}};
+
+    if (site->answerer != NULL) {
+        event = (struct event){.type = EV_FOREIGN, .foreign.addr = vip->address.addr};
+        memcpy(event.foreign.mac, site->answerer, MAC_SIZE);
+    }
+    site->is_probing = false;
+    step(site, event);
+}
+
+static void run_for(struct site *site, unsigned duration_ms)
+{
+    for (unsigned ms = 0; ms < duration_ms; ms += STEP_MS) {
+        site->bed->now += STEP_MS * MS;
+        if (site->is_probing) {
+            end_probe(site);
+        }
+        step(site, (struct event){.type = EV_TIMER});
+        if (site->has_acks) {
+            struct answer answer = bed_answer_of(site->bed, NODE_B);
+            answer.is_returning = true;
+            step(site, (struct event){.type = EV_ANSWER, .answer = &answer});
+        }
+    }
+}
+
+static void hear(struct site *site, int node, bool is_returning)
+{
+    struct heartbeat beat = bed_beat(site->bed, node);
+
+    beat.is_returning = is_returning;
+    step(site, (struct event){.type = EV_HEARTBEAT, .heartbeat = &beat});
+}
+
+static bool is_fence_open(const struct site *site)
+{
+    return agent_is_fence_open(site->bed->core, site->bed->now);
+}
+
+static void test_a_confirmed_member_spares_the_probe(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    start(site, false);
+    hear(site, NODE_B, false);
+    run_for(site, 100);
+    assert_true(site->is_added);
+    assert_int_equal(site->n_probes, 0);
+}
+
+static void test_all_members_spare_the_probe_unless_one_was_removed(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    start(site, false);
+    hear(site, NODE_C, true);
+    run_for(site, 100);
+    assert_true(site->is_added);
+    assert_int_equal(site->n_probes, 0);
+    close_site(state);
+
+    site = open_site(3, state);
+    site->bed->table->next_id++;
+    start(site, false);
+    hear(site, NODE_C, true);
+    run_for(site, 100);
+    assert_true(site->is_added);
+    assert_int_equal(site->n_probes, 1);
+}
+
+static void test_a_rival_must_be_silent_for_two_probes(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    site->answerer = STRANGER;
+    start(site, false);
+    run_for(site, 100);
+    assert_true(site->bed->core->agent.tenures[VIP].conflict.found.is_rival);
+    site->answerer = NULL;
+    run_for(site, 9000);
+    assert_int_equal(site->n_probes, 2);
+    assert_false(site->is_added);
+    run_for(site, 3000);
+    assert_true(site->is_added);
+}
+
+static void test_a_rival_that_joins_the_branch_frees_the_vip_at_once(void **state)
+{
+    struct site *site = open_site(4, state);
+
+    site->bed->table->voters = 7;
+    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    start(site, false);
+    run_for(site, 100);
+    assert_false(site->is_added);
+    site->answerer = NULL;
+    hear(site, NODE_C, true);
+    run_for(site, 100);
+    assert_true(site->is_added);
+}
+
+static void test_a_vip_without_a_probe_waits_for_the_absent_member(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    site->bed->table->vips[VIP].settings.no_probe = true;
+    start(site, false);
+    run_for(site, 1900);
+    assert_false(site->is_added);
+    assert_true(site->bed->core->beat.told.awaits_members);
+    run_for(site, 200);
+    assert_true(site->is_added);
+    assert_int_equal(site->n_probes, 0);
+}
+
+static void test_an_adopted_address_stays_behind_the_closed_fence_until_its_probe(void **state)
+{
+    struct site *site = open_site(2, state);
+
+    start(site, true);
+    for (int i = 0; i < 20 && !site->is_probing; i++) {
+        run_for(site, STEP_MS);
+    }
+    assert_int_equal(site->n_probes, 1);
+    assert_false(is_fence_open(site));
+    run_for(site, 20);
+    assert_true(is_fence_open(site));
+    assert_int_equal(site->n_removals, 0);
+}
+
+static void test_a_valid_lease_of_the_previous_process_spares_the_wait(void **state)
+{
+    struct site *site = open_site(2, state);
+
+    site->bed->table->vips[VIP].settings.no_probe = true;
+    roll_call_inherit_lease(site->bed->core, site->bed->now + 1);
+    start(site, true);
+    run_for(site, 20);
+    assert_true(is_fence_open(site));
+    close_site(state);
+
+    site = open_site(2, state);
+    site->bed->table->vips[VIP].settings.no_probe = true;
+    roll_call_inherit_lease(site->bed->core, site->bed->now);
+    start(site, true);
+    run_for(site, 1900);
+    assert_false(is_fence_open(site));
+    run_for(site, 200);
+    assert_true(is_fence_open(site));
+    assert_int_equal(site->n_removals, 0);
+}
+
+static void test_serving_unopposed_confirms_until_the_lease_is_lost(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    start(site, false);
+    run_for(site, 100);
+    bed_kernel(site->bed, VIP, true);
+    run_for(site, 9000);
+    assert_true(roll_call_must_probe(site->bed->core));
+    run_for(site, 2000);
+    assert_false(roll_call_must_probe(site->bed->core));
+
+    site->has_acks = false;
+    run_for(site, 1000);
+    assert_false(roll_call_must_probe(site->bed->core));
+    assert_true(site->bed->core->beat.told.is_returning);
+    run_for(site, 1000);
+    assert_true(roll_call_must_probe(site->bed->core));
+}
+
+static void test_a_takeover_confirms_unless_a_member_was_removed(void **state)
+{
+    const struct event takeover = {.type = EV_EPOCH, .epoch.news = EPOCH_OWN_TAKEOVER};
+    struct site *site = open_site(2, state);
+
+    step(site, takeover);
+    start(site, false);
+    run_for(site, 100);
+    assert_true(site->is_added);
+    assert_int_equal(site->n_probes, 0);
+    close_site(state);
+
+    site = open_site(2, state);
+    site->bed->table->next_id++;
+    site->answerer = STRANGER;
+    step(site, takeover);
+    start(site, false);
+    run_for(site, 100);
+    assert_false(site->is_added);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_confirmed_member_spares_the_probe, close_site),
+        cmocka_unit_test_teardown(test_all_members_spare_the_probe_unless_one_was_removed, close_site),
+        cmocka_unit_test_teardown(test_a_rival_must_be_silent_for_two_probes, close_site),
+        cmocka_unit_test_teardown(test_a_rival_that_joins_the_branch_frees_the_vip_at_once, close_site),
+        cmocka_unit_test_teardown(test_a_vip_without_a_probe_waits_for_the_absent_member, close_site),
+        cmocka_unit_test_teardown(test_an_adopted_address_stays_behind_the_closed_fence_until_its_probe,
+                                  close_site),
+        cmocka_unit_test_teardown(test_a_valid_lease_of_the_previous_process_spares_the_wait, close_site),
+        cmocka_unit_test_teardown(test_serving_unopposed_confirms_until_the_lease_is_lost, close_site),
+        cmocka_unit_test_teardown(test_a_takeover_confirms_unless_a_member_was_removed, close_site),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
