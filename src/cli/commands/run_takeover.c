@@ -45,10 +45,9 @@ static void print_takeover_result(struct cli *cli, const struct vipd_value *resu
     } else {
         say(cli, "Node %s is now the only voter, and takes over the VIPs of %s.\n", self, peer);
         if (cli->n_args > 1) {
-            say(cli, "Start them one at a time, and only where they reach %s. They rejoin automatically.\n",
-                self);
+            say(cli, "You can start them again in any order. They rejoin automatically.\n");
         } else {
-            say(cli, "Start %s only where it reaches %s. It rejoins automatically.\n", peer, self);
+            say(cli, "When you start %s again, it rejoins automatically.\n", peer);
         }
         say(cli, "A returning vipd may exit once. Without systemd, start it again yourself.\n");
     }
