@@ -3,6 +3,7 @@
 import subprocess
 
 from cluster import ip, ip_batch, run
+from waits import wait_listening
 from witness import spawn
 
 # This server binds UDP port 53 and never replies.
@@ -23,6 +24,8 @@ class Host:
         ip_batch(lines, self.netns)
         self.servers = [self.start_server("busybox", "httpd", "-f", "-p", "80", "-h", "/usr/share/common-licenses"),
                         self.start_server("/usr/bin/python3", "-c", SILENT)]  # fmt: skip
+        for at in (":80", ":53"):
+            wait_listening(self.netns, at)
 
     def start_server(self, *command):
         return spawn(["ip", "netns", "exec", self.netns, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

@@ -6,6 +6,7 @@ import sys
 
 import witness as witnesses
 from cluster import HARNESS, ip, ip_batch, wait_until
+from waits import eventually
 
 MAC = "02:66:00:00:00:01"
 
@@ -85,7 +86,7 @@ def warned(cluster, name):
 
 def unheld(cluster, name):
     """The row of the VIP, once it has an owner that does not hold it."""
-    return wait_until(lambda: (row := cluster.vip(name))["state"] == "unheld" and row["owner"] and row, f"{name} is held by nobody")
+    return eventually(lambda: cluster.vip(name), lambda row: row and row["state"] == "unheld" and row["owner"], f"{name} is held by nobody")
 
 
 def wait_for_conflict(cluster, *names):

@@ -7,6 +7,7 @@ import kernel
 import witness as witnesses
 from cluster import HARNESS, TOP, wait_until
 from traffic import start_script
+from waits import wait_listening
 
 FENCE = "vipd_in"
 VERIFIER_LINE = "R7 !read_ok"
@@ -42,6 +43,7 @@ def wait_warning(node, *words):
 def run_vip_with_service(cluster, owner):
     """Adds a VIP `web` on the node `owner` for the block, with a service whose backend is on the client's host."""
     with start_script(cluster.client, GREETER):
+        wait_listening(cluster.client, ":8080")
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--prefer", f"{owner}=100")
         cluster.any().vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080", "--wait")
         yield

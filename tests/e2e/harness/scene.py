@@ -2,6 +2,7 @@
 
 import contextlib
 
+import kernel
 from cluster import Cluster, wait_until
 
 VIPS_N = 4
@@ -42,6 +43,8 @@ class Scene:
             if node.running and node.state() == "T":
                 node.cont()
             node.link("up")
+            # The bridge refuses to enable a port until the kernel has noticed its carrier.
+            wait_until(lambda n=node: kernel.links(cluster.bridge)[f"p-{n.name}"].carrier, f"the port of {node.name} is up")
             node.carry(True)
         cluster.start()
         wait_until(self._all_up, "no node is drained any more", every=0.1)

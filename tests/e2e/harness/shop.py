@@ -86,7 +86,7 @@ class Shop(DaemonStage):
 
     def list_messages(self):
         """Returns a line for each notification, with its severity, its status, its title and its JSON."""
-        return self.inbox.read_text().splitlines()
+        return self.inbox.read_text().split("\n")[:-1]  # The last line may still be incomplete.
 
     @verb
     def run(self, names, *words):

@@ -1,5 +1,6 @@
 """Attaches third-party eBPF programs to an interface's tcx attach point (Linux 6.6), as container networks do."""
 
+import contextlib
 import ctypes
 import errno
 import os
@@ -94,7 +95,8 @@ def detach_programs(node, dev):
     for side in SIDES:
         attributes = struct.pack("=IIIIIIQ", index, 0, side, 0, 0, 0, 0)
         for _ in list_program_ids(node, dev, side):
-            kernel.inside(node.netns, lambda attributes=attributes: _call_bpf_syscall(BPF_PROG_DETACH, attributes))
+            with contextlib.suppress(FileNotFoundError):  # The daemon may have detached one since they were listed.
+                kernel.inside(node.netns, lambda attributes=attributes: _call_bpf_syscall(BPF_PROG_DETACH, attributes))
 
 
 def kernel_supports_tcx():

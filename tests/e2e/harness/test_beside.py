@@ -121,7 +121,8 @@ def list_processes(namespace):
     """Returns our pid of each process in a PID namespace, by the pid that it has there."""
     found = {}
     for entry in pathlib.Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        # If the process is reaped meanwhile, readlink() fails with EACCES.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError, PermissionError):
             status = (entry / "status").read_text()
             if os.readlink(entry / "ns/pid") == namespace and "\nState:\tZ" not in status:
                 found[int(re.search(r"^NSpid:.*\t(\d+)$", status, re.MULTILINE)[1])] = int(entry.name)

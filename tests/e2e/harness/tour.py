@@ -91,10 +91,10 @@ class Tour:
 
     def processes(self):
         left = []
-        for entry in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        for entry in pathlib.Path("/proc").glob("[0-9]*"):  # A longer pattern would raise ESRCH for a process that ends meanwhile.
             with contextlib.suppress(OSError):
-                if str(self.folder) in entry.read_text(errors="replace") + os.readlink(entry.parent / "fd" / "1"):
-                    left.append(entry.parent.name)
+                if str(self.folder) in (entry / "cmdline").read_text(errors="replace") + os.readlink(entry / "fd" / "1"):
+                    left.append(entry.name)
         return left
 
     def kill_hard(self):

@@ -40,9 +40,9 @@ http.server.ThreadingHTTPServer(("{CLIENT}", 8080), Web).serve_forever()
 def read_all_command_lines():
     """Returns the command lines of all processes, which every user can read."""
     found = []
-    for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+    for path in pathlib.Path("/proc").glob("[0-9]*"):
         try:
-            found.append(path.read_bytes().replace(b"\0", b" ").decode(errors="replace"))
+            found.append((path / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace"))
         except OSError:
             continue  # The process has exited.
     return "\n".join(found)
