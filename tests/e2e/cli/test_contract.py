@@ -12,6 +12,7 @@ import re
 import struct
 import subprocess
 import termios
+import time
 
 import pytest
 from cluster import (
@@ -467,10 +468,12 @@ def test_a_mistyped_name_is_no_empty_history(ready):
 def test_history_is_an_audit_trail(ready):
     a = ready["a"]
     to = next(name for name in "abc" if name != ready.vip("web")["owner"])
+    start = time.monotonic()
     a.vipctl("vip", "move", "web", "--to", to, "--wait")
     rows = ready["c"].vipctl("history", "--vip", "web", "--since", "10m")
+    commands_ms = (time.monotonic() - start) * 1000
     move = [row for row in rows if row["kind"] == "move"][-1]
-    assert move["to"] == to and move["reason"] == "manual" and 0 <= move["released_ms"] <= move["held_ms"] < 5000
+    assert move["to"] == to and move["reason"] == "manual" and 0 <= move["released_ms"] <= move["held_ms"] <= commands_ms + 1
     change = [row for row in rows if row["kind"] == "vip-set"][-1]
     assert change["who"] == "uid 0 on a" and change["changed"] == ["pinned"]
     wide = a.vipctl_raw("history", "-o", "wide").stdout

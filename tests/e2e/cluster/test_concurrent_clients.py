@@ -1,14 +1,17 @@
 """Tests concurrent clients: the same command sent to several nodes, and long listings while the leader changes."""
 
+import contextlib
 import json
+import socket
 import subprocess
 import threading
-import time
 
 import pytest
+import kernel
 from cluster import CALM, DONE, FAILED, NOT_FOUND, UNSAFE, VIPCTL, Cluster, wait_until
 
 VIPS = 16384
+ETH_P_ARP = 0x0806
 
 # Each command is sent to all nodes at once, and exactly one client makes the change. The columns are the command, the exit codes allowed
 # for the other clients, and the event in the history. The other clients find the change already made (exit code 0), or impossible to
@@ -85,18 +88,35 @@ def test_partly_rejected_command_lists_the_changed_vips(cluster):
     assert done.returncode == FAILED and f"{many[2]} and {len(told['done']) - 3} more" in done.stderr
 
 
+def open_arp_socket():
+    """Returns a socket that keeps the ARP packets of eth0 until they are read."""
+    link = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+    link.setsockopt(socket.SOL_SOCKET, kernel.SO_RCVBUFFORCE, kernel.RECEIVE_BUFFER_BYTES)
+    link.bind(("eth0", ETH_P_ARP))
+    return link
+
+
+def read_probed_addresses(link):
+    """Returns the target of each ARP probe, in the order of arrival. A probe has no sender's address."""
+    packets = []
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            packets.append(link.recv(64))
+    return [socket.inet_ntoa(packet[24:28]) for packet in packets if packet[14:18] == bytes(4)]
+
+
 def test_enabling_many_vips_waits_for_them_in_parallel(cluster):
     """Before an enabled VIP is added, its address is probed for conflicts for 210 ms. The probes of
     different VIPs must overlap."""
     a = cluster["a"]
     names = [f"10.77.8.{number}" for number in range(1, 41)]
-    a.vipctl("vip", "add", "10.77.8.100/16", *(f"{name}/16" for name in names), "--disabled")
-    begun = time.monotonic()
-    a.vipctl("vip", "enable", "10.77.8.100", "--wait")
-    alone = time.monotonic() - begun
-    begun = time.monotonic()
-    told = a.vipctl("vip", "enable", *names, "--wait")
-    assert time.monotonic() - begun < alone * len(names) / 2
+    a.vipctl("vip", "add", *(f"{name}/16" for name in names), "--nodes", "a", "--disabled")
+    with kernel.inside(cluster.client, open_arp_socket) as link:
+        told = a.vipctl("vip", "enable", *names, "--wait")
+        probed = [address for address in read_probed_addresses(link) if address in names]
+    assert set(probed) == set(names)
+    n_overlapping = sum(probed[probed.index(name) + 1] != name for name in names)
+    assert n_overlapping > len(names) / 2, "the first probe of a VIP is followed by its second one, not by that of another VIP"
     assert told["changed"] and told["settled"] and told["index"] > 0
     assert [(row["name"], row["state"]) for row in told["vips"]] == [(name, "held") for name in names]
     told = a.vipctl_raw("vip", "disable", *names, "--wait")

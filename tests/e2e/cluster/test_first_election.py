@@ -1,4 +1,4 @@
-"""Tests that nodes elect a leader as soon as they connect. Raft's random timeout, at least a minute here, is only the fallback."""
+"""Tests that nodes elect a leader as soon as they connect. Raft's random timeout is only the fallback."""
 
 import contextlib
 import signal
@@ -10,15 +10,14 @@ from cluster import PATIENCE_S, Cluster, wait_until
 from waits import stays
 
 DISK_KIB = 24 * 1024
-ELECTION_S = 60
-LONG_ELECTION_TIMING = f"{{interval: 100ms, suspect: 2500ms, promise: 3s, margin: 20ms, election: {ELECTION_S}s}}"
 
 
 @contextlib.contextmanager
-def create_in_memory_cluster(n):
+def create_in_memory_cluster(n, election_s):
     """Yields a cluster whose nodes store their data in memory, so that writes are fast. If a write took
     longer than a heartbeat interval, two nodes could become candidates at once and cause a split vote."""
-    with Cluster(n, profile=LONG_ELECTION_TIMING) as cluster:
+    timing = f"{{interval: 100ms, suspect: 2500ms, promise: 3s, margin: 20ms, election: {election_s}s}}"
+    with Cluster(n, profile=timing) as cluster:
         for node in cluster:
             cluster.small_disk(node, DISK_KIB)
         yield cluster
@@ -26,7 +25,8 @@ def create_in_memory_cluster(n):
 
 @pytest.mark.parametrize("n", [1, 2, 3, 5])
 def test_first_leader_is_elected_without_the_election_timeout(n, say):
-    with create_in_memory_cluster(n) as cluster:
+    """The timeout is longer than any wait of the test."""
+    with create_in_memory_cluster(n, election_s=2 * PATIENCE_S) as cluster:
         vip = cluster.vip4(0)
         begun = time.monotonic()
         cluster.start().wait_formed()
@@ -39,13 +39,12 @@ def test_first_leader_is_elected_without_the_election_timeout(n, say):
         cluster.wait_held(vip)
         again = time.monotonic() - begun
         say(f"{n} nodes: {founded:.1f} s from the first start to the last admission, {again:.1f} s from a start of all to a held VIP")
-        assert max(founded, again) < ELECTION_S
 
 
 def test_nodes_keep_their_vips_after_a_clean_shutdown_of_all():
     """After a clean shutdown of all nodes, the replicated table marks each node as leaving until it has
     contacted the new leader."""
-    with create_in_memory_cluster(3) as cluster:
+    with create_in_memory_cluster(3, election_s=60) as cluster:
         vips = [cluster.vip4(i) for i in range(6)]
         cluster.start().wait_formed()
         cluster.any().vipctl("vip", "add", *vips, "--wait")

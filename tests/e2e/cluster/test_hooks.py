@@ -1,6 +1,7 @@
 """Hooks end to end: programs of the nodes that are run when a VIP is taken or released."""
 
 import os
+import time
 
 import pytest
 
@@ -135,21 +136,23 @@ def test_a_slow_before_take_hides_nothing(clean):
     assert since(clean) == before  # nobody was fenced
 
 
-def test_others_do_not_pay_for_a_slow_before_release(clean, say):
-    """Neither VIP is down while the hook of one of them runs."""
+def test_others_do_not_pay_for_a_slow_before_release(clean):
+    """Neither VIP is down while the hook of one of them runs. The hook ends only when the test lets it."""
+    running, may_end = clean.notes / "running", clean.notes / "may-end"
+    script(clean, "gate", f"#!/bin/sh\ntouch {running}\nuntil [ -e {may_end} ]; do sleep 0.05; done\n")
     vips = {"slow": clean.vip4(7), "plain": clean.vip4(8)}
-    for name, hook in (("slow", "before-release=second,timeout=5s"), ("plain", "none")):
+    for name, hook in (("slow", "before-release=gate,timeout=60s"), ("plain", "none")):
         clean.any().vipctl("vip", "add", vips[name], "--name", name, "--prefer", "a=100", "--hook", hook, "--wait")
     assert [node.name for node in clean.wait_held(*vips)] == ["a", "a"]
     with clean.witness(*vips.values()) as witness:
-        clean.any().vipctl("drain", "a", "--wait")
-        assert "a" not in [node.name for node in clean.wait_held(*vips)]
-        for address in vips.values():
-            wait_until(lambda a=address: witness.answering(a), f"{address} answers")
-        outages = {name: witness.of(address).outage_ms() for name, address in vips.items()}
+        clean.any().vipctl("drain", "a")
+        wait_until(running.exists, "the hook runs")
+        clean.wait_served(witness, vips["plain"], but=["a"])
+        since = time.monotonic_ns()
+        wait_until(lambda: witness.of(vips["slow"]).first_answer("a", since), "a still answers for the VIP whose hook runs")
+        may_end.touch()
+        clean.wait_served(witness, vips["slow"], but=["a"])
     clean.any().vipctl("undrain", "a", "--wait")
-    say(f"outages beside a hook of a second: {outages}")
-    assert max(outages.values()) < 900
 
 
 def test_a_group_has_hooks_for_its_vips(clean):

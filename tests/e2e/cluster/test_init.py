@@ -7,13 +7,13 @@ import pathlib
 import re
 import stat
 import subprocess
-import time
 
 import yaml
 
-from cluster import CONFLICT, DONE, FAILED, TIMED_OUT, USAGE, VIPCTL, VIPD, ip, run, wait_until
+from cluster import CONFLICT, DONE, FAILED, PATIENCE_S, TIMED_OUT, USAGE, VIPCTL, VIPD, ip, run, wait_until
 from empty_hosts import Hosts, build_setup_command
 from wall_clock import DAY_S, WallClock
+from witness import spawn
 
 FIREWALL = """
 add table inet guard
@@ -34,9 +34,9 @@ add rule inet guard input udp dport 7400 drop
 
 
 def appears_in_process_list(text):
-    for process in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            if text.encode() in process.read_bytes():
+            if text.encode() in (process / "cmdline").read_bytes():
                 return True
     return False
 
@@ -159,8 +159,8 @@ def format_read_only_mount(folder):
 
 def test_unsuitable_host_is_reported_before_anything_changes(say):
     """The problem is reported before anything changes on the host or in the cluster. Once it is fixed, the same command works."""
-    with Hosts(3) as hosts:
-        a, b, c = hosts
+    with Hosts(4) as hosts:
+        a, b, c, d = hosts
         assert "x #y" in hosts.run_setup(a, "init", "--cluster", "x #y", code=USAGE)["error"]
         for kind in ("", ", socket.SOCK_DGRAM"):
             listener = f"import socket, sys; s = socket.socket(socket.AF_INET{kind}); s.bind(('', 7400))\n"
@@ -186,13 +186,18 @@ def test_unsuitable_host_is_reported_before_anything_changes(say):
         assert hosts.run_setup(b, "join", token)["nodes"] == 2
         say("join: a disk that cannot be written, or is full")
 
-        run("ip", "netns", "exec", c.netns, "nft", "-f", "-", input=DROP_CLUSTER_UDP)
-        joining = [*build_setup_command(c, "join", token), "--timeout", "20s"]
-        with subprocess.Popen(joining, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as joins:
-            begun = time.monotonic()
-            assert "allow UDP to port 7400" in joins.stderr.readline() and time.monotonic() - begun < 15, "long before it gives up"
-            refusal = joins.communicate()[1]
-        assert joins.returncode == TIMED_OUT and "UDP" in refusal
+        for node in (c, d):
+            node.exec("nft", "-f", "-", input=DROP_CLUSTER_UDP)
+        joining = [*build_setup_command(c, "join", token), "--timeout", "10m"]
+        with spawn(joining, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as joins:
+            try:
+                assert b"allow UDP to port 7400" in joins.stderr.readline(), "the hint comes while the command still waits"
+                c.exec("nft", "delete", "table", "inet", "guard")
+                assert joins.wait(PATIENCE_S) == DONE
+            finally:
+                joins.kill()
+        refused = run(*build_setup_command(d, "join", token), "--timeout", "20s", check=False)
+        assert refused.returncode == TIMED_OUT and "UDP" in refused.stderr.partition("not exchanging heartbeats")[2]
         say("and a port that is closed for UDP alone")
 
 

@@ -4,10 +4,11 @@ import re
 
 import pytest
 
+from bounds import ENDLESS_LEASE, timed_in_release
 from cluster import DONE, UNSAFE, Cluster, wait_until
 from waits import stays
 
-PROFILE = "wan"  # A failover with this timing takes over a second, so the tests can tell a planned move from it.
+PROFILE = "wan"
 PLANNED_MOVE_MAX_MS = 800
 DISK_KIB = 256 * 1024
 
@@ -39,15 +40,16 @@ def start_pair(cluster, founders):
     return a, b
 
 
-def assert_only_planned_moves(holders, witness, vip):
+def assert_only_planned_moves(holders, witness, vip, is_timed):
     stays(lambda: [node.name for node in holders if "lease-lost" in node.log_text()] == [])
     witness.assert_single()
-    assert witness.of(vip).outage_ms() < PLANNED_MOVE_MAX_MS
+    assert not is_timed or witness.of(vip).outage_ms() < PLANNED_MOVE_MAX_MS
 
 
 @pytest.mark.parametrize(("founders", "drains"), [(1, True), (2, False)], ids=["drain and stop", "stop"])
-def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains):
-    with Cluster(2, profile=PROFILE, founders=founders) as cluster:
+@timed_in_release
+def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains, is_timed):
+    with Cluster(2, profile=ENDLESS_LEASE, founders=founders) as cluster:
         a, b = start_pair(cluster, founders)
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
@@ -65,11 +67,12 @@ def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains):
                 staying.vipctl("undrain", going.name)
                 cluster.wait_formed()
                 wait_until(lambda: get_voters(a) == {"a", "b"}, "both nodes vote again")
-            assert_only_planned_moves(cluster, witness, vip)
+            assert_only_planned_moves(cluster, witness, vip, is_timed)
 
 
-def test_rolling_maintenance_of_a_pair():
-    with Cluster(2, profile=PROFILE, founders=1) as cluster:
+@timed_in_release
+def test_rolling_maintenance_of_a_pair(is_timed):
+    with Cluster(2, profile=ENDLESS_LEASE, founders=1) as cluster:
         a, b = start_pair(cluster, 1)
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
@@ -78,7 +81,7 @@ def test_rolling_maintenance_of_a_pair():
             done = a.vipctl_raw("maintenance", "run", "--settle", "100ms", "--", "true")
             assert done.returncode == DONE, done.stdout + done.stderr
             cluster.wait_served(witness, vip)
-            assert_only_planned_moves(cluster, witness, vip)
+            assert_only_planned_moves(cluster, witness, vip, is_timed)
 
         assert b.terminate() == 0
         cluster.wait_fenced(b, a)
@@ -87,7 +90,8 @@ def test_rolling_maintenance_of_a_pair():
 
 
 @pytest.mark.parametrize(("first_crashes", "leader_stays"), [(False, False), (True, True)], ids=["two stops", "a crash and a stop"])
-def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
+@timed_in_release
+def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays, is_timed):
     with Cluster(3, profile=PROFILE) as cluster:
         keep_data_in_memory(cluster)
         cluster.start().wait_formed()
@@ -110,13 +114,16 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
             assert get_voters(last) == {last.name}
             cluster.wait_fenced(second, last)
             assert cluster.wait_served(witness, vip) is last
+            move = [row for row in last.vipctl("history") if row["kind"] == "move"][-1]
+            assert move["reason"] == "drain" and "released_ms" in move, move
+            assert [row["cause"] for row in cluster.list_fences(second.name)] == ["shut-down"]
             advice = " ".join(last.vipctl_raw("doctor").stdout.split())
             assert "no other node can fail" in advice and "vipctl invite" not in advice, advice
 
             cluster.start(first.name, second.name).wait_formed()
             wait_until(lambda: len(get_voters(last)) == 3, "all three vote again")
             cluster.wait_served(witness, vip)
-            assert_only_planned_moves([last], witness, vip)
+            assert_only_planned_moves([last], witness, vip, is_timed)
 
 
 def test_node_that_starts_before_the_last_voter_names_it():

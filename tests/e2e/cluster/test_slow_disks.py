@@ -9,6 +9,7 @@ import time
 import pytest
 
 import control
+from bounds import timed_in_release
 from cluster import CALM, Cluster, wait_until
 from disks import start_with_disks
 
@@ -62,7 +63,8 @@ def test_a_bare_majority_starts_on_slow_disks():
         cluster.wait_held(vip, but=["c"])
 
 
-def test_a_move_to_a_node_with_a_slow_disk_has_no_outage(say):
+@timed_in_release
+def test_a_move_to_a_node_with_a_slow_disk_has_no_outage(is_timed, say):
     with Cluster(3, profile=STEADY) as cluster:
         disks = start_with_disks(cluster)
         old, new = cluster["a"], cluster["c"]
@@ -73,14 +75,16 @@ def test_a_move_to_a_node_with_a_slow_disk_has_no_outage(say):
         with cluster.witness(vip) as witness:
             assert cluster.wait_served(witness, vip) is old
             disks[new].set(sync_ms=LONG_SYNC_MS)
-            old.vipctl("vip", "move", "web", "--to", new.name)
+            index = old.vipctl("vip", "move", "web", "--to", new.name)["index"]
+            wait_until(lambda: not old.has(vip), "the old owner has released the VIP")
+            assert get_applied_index(new) >= index, "the move did not wait for the slow disk"
             wait_until(lambda: witness.answering(vip) == [new.name], "the new owner answers")
             outage_ms = witness.of(vip).ping_outage_ms()
             say(f"outage {outage_ms:.0f} ms, with syncs of {LONG_SYNC_MS} ms")
             witness.assert_single()
         disks[new].set()
         assert count_node_fencings(old) == fences
-        assert outage_ms < 700  # If the move did not wait for the slow disk, the outage would last until the cluster fences the slow node.
+        assert not is_timed or outage_ms < 700
 
 
 def test_storing_the_member_list_does_not_block_the_event_loop():

@@ -8,10 +8,17 @@ import time
 import pytest
 
 import kernel
+from bounds import ENDLESS_LEASE, timed_in_release
 from cluster import CALM, UNSAFE, Cluster, ip, wait_until
-from scene import back, one_interface, took_over
+from scene import Scene, back, one_interface, took_over, watched
+from waits import eventually
 
 HAND_OVER_MS = 1400  # half a lease of CALM: nobody waited for one
+
+
+def wait_announced(scene, vip, owner, since):
+    """Without the new owner's announcement, the client would go on sending to the old one."""
+    eventually(lambda: [node for at, node in scene.witness.of(vip).announces if at > since], lambda nodes: owner.name in nodes)
 
 
 def test_the_leader_is_killed(scene):
@@ -27,17 +34,19 @@ def test_the_leader_is_killed(scene):
     back(scene, leader)
 
 
-def test_sigterm_gives_the_vips_away_first(scene):
-    vip, owner, _ = scene.owned_by_follower()
-    assert owner.terminate() == 0
-    assert scene.cluster.wait_held(vip)[0] is not owner
-    assert not owner.addresses() & {v.split("/")[0] for v in scene.vips}
-    took_over(scene, vip, owner)
-    # Handed over, not lost: the two interfaces never had it together, and far less than a lease passed.
-    scene.witness.assert_never_on_two()
-    assert scene.witness.of(vip).ping_outage_ms() < HAND_OVER_MS
-    owner.start()
-    back(scene, owner)
+@timed_in_release
+def test_sigterm_gives_the_vips_away_first(is_timed, say):
+    with contextlib.closing(Scene(ENDLESS_LEASE)) as scene, watched(scene, say):
+        vip, owner, _ = scene.owned_by_follower()
+        start = time.monotonic_ns()
+        assert owner.terminate() == 0
+        assert scene.cluster.wait_held(vip)[0] is not owner
+        assert not owner.addresses() & {v.split("/")[0] for v in scene.vips}
+        wait_announced(scene, vip, took_over(scene, vip, owner), start)
+        scene.witness.assert_never_on_two()
+        assert not is_timed or scene.witness.of(vip).ping_outage_ms() < HAND_OVER_MS
+        owner.start()
+        back(scene, owner)
 
 
 def test_stop_of_a_leader_without_vips_is_recorded_as_planned():
@@ -120,9 +129,11 @@ def test_what_an_earlier_run_left_is_removed(scene, left):
     one_interface(scene, vip)
 
 
-def test_drain_under_ping(scene, say):
+@timed_in_release
+def test_drain_under_ping(scene, is_timed, say):
     cluster = scene.cluster
     vip, leader = scene.owned_by_leader()
+    fences = cluster.list_fences()
     start = time.monotonic_ns()
     cluster.any(but=[leader.name]).vipctl("drain", leader.name, "--wait")
     rows = cluster.any(but=[leader.name]).rows("node", "list")
@@ -130,10 +141,11 @@ def test_drain_under_ping(scene, say):
     assert drained["status"] == "drained" and not drained["leader"]
     assert cluster.wait_held(*scene.vips) and all(o is not leader for o in cluster.wait_held(*scene.vips))
     assert not leader.addresses() & {v.split("/")[0] for v in scene.vips}
-    took_over(scene, vip, leader)
+    wait_announced(scene, vip, took_over(scene, vip, leader), start)
     say(f"outage of {vip}: {scene.witness.of(vip).ping_outage_ms(since=start):.0f} ms")
     scene.witness.assert_never_on_two()
-    assert scene.witness.of(vip).ping_outage_ms(since=start) < HAND_OVER_MS
+    assert cluster.list_fences() == fences, "the move waited for the end of a lease"
+    assert not is_timed or scene.witness.of(vip).ping_outage_ms(since=start) < HAND_OVER_MS
     cluster.any().vipctl("undrain", leader.name, "--wait")
     back(scene, leader)
 

@@ -11,7 +11,11 @@ import time
 
 import pytest
 
+from bounds import timed_in_release
 from cluster import CALM, PATIENCE_S, SHORT_LEASE, Cluster, run, wait_until
+from witness import MS
+
+RESTART_GRACE_MS = 2000
 
 
 @pytest.fixture(scope="module")
@@ -39,11 +43,13 @@ def moves(cluster, vip):
 def restart(node):
     """As `systemctl restart vipd` does with the unit's RestartKillSignal."""
     node.signal(signal.SIGUSR2)
-    assert node.process.wait(20) == 0
+    assert node.process.wait(PATIENCE_S) == 0
     node.start()
 
 
-def test_a_rolling_restart_moves_nothing(cluster, say):
+@timed_in_release
+def test_a_rolling_restart_moves_nothing(cluster, is_timed, say):
+    """cluster/test_restart_lease.py shows that the VIPs answer until the new daemon has its own lease."""
     vips = spread(cluster)
     before = [moves(cluster, vip) for vip in vips]
     owners = cluster.wait_held(*vips)
@@ -57,7 +63,7 @@ def test_a_rolling_restart_moves_nothing(cluster, say):
         outages = [witness.of(vip).ping_outage_ms() for vip in vips]
         say(f"longest outages {[round(outage) for outage in outages]} ms")
         witness.assert_single()
-        assert max(outages) < 1000  # a failover would have taken `suspect`, two seconds
+        assert not is_timed or max(outages) < 1000  # a failover would have taken `suspect`, two seconds
     assert cluster.wait_held(*vips) == owners
     assert [moves(cluster, vip) for vip in vips] == before
     for node in cluster:
@@ -73,7 +79,7 @@ def test_a_node_that_makes_way_and_is_then_told_to_end_gives_its_vips_away(clust
     for number in (signal.SIGUSR2, signal.SIGTERM):  # Only signals for the same thread are handled in the order of their numbers.
         assert ctypes.CDLL(None).tgkill(node.pid, node.pid, number) == 0
     node.cont()
-    assert node.process.wait(20) == 0
+    assert node.process.wait(PATIENCE_S) == 0
     assert not node.has(vips[0])
     assert cluster.any().vipctl("vip", "show", vips[0].split("/")[0])["reason"] == "drain"
     node.start()
@@ -190,6 +196,8 @@ def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed
         wait_until(lambda: lifetime_s(node) > later, "it goes on being told")
 
 
+@pytest.mark.release
+@pytest.mark.exclusive
 @pytest.mark.short_lease
 def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say):
     """The new daemon starts only when the usual lease would have ended, as it may with the timing `fast`."""
@@ -198,35 +206,39 @@ def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say)
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
         with cluster.witness(vip) as witness:
-
-            def stays_after_a_restart():
-                owner = cluster.wait_served(witness, vip)
-                before, since = moves(cluster, vip), time.monotonic_ns()
-                owner.signal(signal.SIGUSR2)
-                assert owner.process.wait(20) == 0
-                ended = time.monotonic()
-                wait_until(lambda: time.monotonic() > ended + 1, "twice the usual lease has passed")
-                owner.start()
-                cluster.wait_formed()
-                stays = cluster.wait_served(witness, vip) is owner and moves(cluster, vip) == before
-                gap_ms = witness.of(vip).ping_outage_ms(since)
-                say(f"longest gap {gap_ms:.0f} ms")
-                return stays and gap_ms < 400  # With the usual lease it is more than 500 ms.
-
-            # A machine that stands still may move the VIP by itself, but hardly three times.
-            assert any(stays_after_a_restart() for _ in range(3))
+            owner = cluster.wait_served(witness, vip)
+            before, since = moves(cluster, vip), time.monotonic_ns()
+            owner.signal(signal.SIGUSR2)
+            assert owner.process.wait(PATIENCE_S) == 0
+            ended = time.monotonic()
+            wait_until(lambda: time.monotonic() > ended + 1, "twice the usual lease has passed")
+            owner.start()
+            cluster.wait_formed()
+            assert cluster.wait_served(witness, vip) is owner and moves(cluster, vip) == before
+            gap_ms = witness.of(vip).ping_outage_ms(since)
+            say(f"longest gap {gap_ms:.0f} ms")
+            assert gap_ms < 400  # With the usual lease it is more than 500 ms.
             witness.assert_single()
 
 
 @pytest.mark.short_lease
-def test_a_daemon_that_does_not_return_after_its_announcement_loses_its_vips():
+def test_a_daemon_that_does_not_return_after_its_announcement_loses_its_vips(say):
+    """Its kernel answers for them until the grace period is nearly over, and the other nodes do not fence it earlier."""
     with Cluster(3, profile=SHORT_LEASE) as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
         with cluster.witness(vip) as witness:
             owner = cluster.wait_served(witness, vip)
+            start = time.monotonic_ns()
             owner.signal(signal.SIGUSR2)
-            assert owner.process.wait(20) == 0
+            assert owner.process.wait(PATIENCE_S) == 0
             cluster.wait_served(witness, vip, but=[owner.name])
             witness.assert_single()
+            last = witness.of(vip).last_answer(owner.name)
+            unseen = sum(back - away for away, back in witness.unseen if back > last and away < start + RESTART_GRACE_MS * MS)
+            answered_ms = (last + unseen - start) / MS
+        silent_ms = cluster.list_fences(owner.name)[-1]["silent_ms"]
+        say(f"it answered for {answered_ms:.0f} ms, and was fenced after {silent_ms} ms")
+        # A daemon that gets no longer lease exits after a second, and its kernel then answers until about 1700 ms.
+        assert min(answered_ms, silent_ms) > 0.92 * RESTART_GRACE_MS

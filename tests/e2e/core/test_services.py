@@ -1,7 +1,6 @@
 """Tests the configuration of services, and the health checks of their backends."""
 
 import contextlib
-import statistics
 import subprocess
 import time
 
@@ -189,7 +188,7 @@ def test_node_that_cannot_run_services_reports_it(say):
         assert "its node cannot run services: services need the eBPF packet fence" in done.stderr, done
 
 
-def test_new_leader_learns_backend_states_immediately(say):
+def test_new_leader_learns_backend_states_immediately():
     """The VIP's owner sends the results of backend checks to each new leader immediately, not just with
     its next periodic report a second later."""
 
@@ -202,16 +201,22 @@ def test_new_leader_learns_backend_states_immediately(say):
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a", "--wait")
-        a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443", "--wait")
-        wait_until(lambda: get_backend_states(a) == {"201": "up"}, "it is up")
-        unknown = []
-        for name in "bcbcbcbc":
-            a.vipctl("leader", "transfer", name, "--wait")
+
+        def outruns_periodic_reports():
+            """Two periodic reports are a second apart, so they can never make this true. The service must be new, because a former
+            leader keeps the reports that it has received."""
+            a.vipctl("leader", "transfer", "a", "--wait")
+            a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443", "--wait")
+            wait_until(lambda: get_backend_states(a) == {"201": "up"}, "it is up")
             start = time.monotonic()
-            wait_until(lambda: list_states(cluster[name]) == ["up"], "the new leader knows it")
-            unknown.append(time.monotonic() - start)
-        say(f"8 new leaders: {sum(unknown) * 1000:.0f} ms until they knew")
-        assert statistics.median(unknown) < 0.25, "half a second if they had to wait for the next report; some may, on a busy machine"
+            for name in "bc":
+                a.vipctl("leader", "transfer", name, "--wait")
+                wait_until(lambda: list_states(cluster[name]) == ["up"], "the new leader knows it")
+            took_s = time.monotonic() - start
+            a.vipctl("service", "del", "shop", "--wait")
+            return took_s < 0.9
+
+        wait_until(outruns_periodic_reports, "two new leaders in a row learn the state within one period of the reports")
 
 
 # This server accepts each connection and resets it.

@@ -114,7 +114,7 @@ def test_an_outage_is_measured(nodes):
         true_ms = (seen.first_answer("b", last) - last) / 1e6
         assert true_ms > 190
         # A busy machine may have made the witness itself pause before or after, for longer than that.
-        assert abs(seen.outage_ms(since=last, until=seen.first_answer("b", last)) - true_ms) < 0.01
+        assert seen.outage_ms(since=last, until=seen.first_answer("b", last)) == pytest.approx(true_ms, abs=0.01)
         assert seen.outage_ms() >= true_ms - 0.01 and seen.ping_outage_ms() >= 190
         assert any(node == "b" for _, node in seen.announces)
         take(nodes["b"], address)

@@ -8,7 +8,7 @@ from cluster import CALM
 from tour import Tour
 
 
-@pytest.mark.exclusive
+@pytest.mark.weight(2)
 @pytest.mark.limit(600)
 def test_doctor_is_content_and_no_writer_reaches_a_replica(say):
     with Tour("patroni", TOUR_TIMING=CALM) as tour:

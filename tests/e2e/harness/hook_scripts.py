@@ -27,7 +27,6 @@ echo "{{\\"json\\": $json, \\"here\\": $here, \\"env\\": \\"$(env | grep ^VIPD_ 
         script(made, "flood", "#!/bin/sh\nexec cat /dev/zero\n")
         script(made, "fork", f"#!/bin/sh\nsleep 1000 & echo $! >>{made.notes}/forked\n")
         script(made, "loose", "#!/bin/sh\nexit 0\n", mode=0o777)
-        script(made, "second", "#!/bin/sh\nsleep 1\n")
         script(made, "quarter", "#!/bin/sh\nsleep 0.25\n")
         made.start().wait_formed()
         yield made
@@ -42,7 +41,8 @@ def script(cluster, name, text, mode=0o755):
 
 def notes(cluster, node, vip):
     path = cluster.notes / node
-    rows = [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
+    text = path.read_text() if path.exists() else ""
+    rows = [json.loads(line) for line in text.split("\n")[:-1]]  # The last line may still be incomplete.
     return [row for row in rows if row["json"]["vip"] == vip]
 
 

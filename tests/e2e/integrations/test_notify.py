@@ -4,7 +4,6 @@ import json
 import socketserver
 import ssl
 import threading
-import time
 
 import pytest
 
@@ -13,7 +12,6 @@ from desk import vipctl
 from inbox import SmtpHandler
 from receivers import ADDRESS, WEB, run_inbox
 
-FORMER_LEADER_WAIT_S = 30
 DROP_WEBHOOK_TRAFFIC = "table inet mute { chain output { type filter hook output priority 0; tcp dport 8080 drop; }; }"
 
 
@@ -147,18 +145,21 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
 
 
 def test_next_leader_does_not_wait_for_a_former_one_that_is_not_delivering(cluster):
-    """A former leader gets time to report a delivery. This one has begun the message, but has no attempt in progress."""
+    """A former leader gets time to report a delivery. This one has begun the message, but has no attempt in progress.
+    The attempts for another receiver measure the next leader's time: it makes three of them while it waits for a former leader."""
     leader = cluster.leader()
     other = next(each for each in cluster if each is not leader)
     leader.vipctl("notify", "add", "handed", "--webhook", f"{WEB}/handed", "--vip", "other-*", "--force")
+    leader.vipctl("notify", "add", "retried", "--webhook", f"{WEB}/late", "--vip", "other-*", "--force")
     leader.exec("ip", "route", "add", "unreachable", ADDRESS)
     assert leader.vipctl_raw("notify", "test", "handed").returncode == FAILED
 
     leader.vipctl("leader", "transfer", other.name, "--wait")
 
-    start = time.monotonic()
+    assert other.vipctl_raw("notify", "test", "retried").returncode == FAILED
     wait_until(lambda: cluster.came("http", "/handed"), "the next leader sends the message")
-    assert time.monotonic() - start < FORMER_LEADER_WAIT_S / 2
+    paths = [row["path"] for row in cluster.came("http")]
+    assert paths[: paths.index("/handed")].count("/late") < 3
     leader.exec("ip", "route", "del", "unreachable", ADDRESS)
     leader.vipctl("notify", "del", "handed")
 

@@ -11,6 +11,7 @@ from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 from waits import stays
 
 SILENT_S = 45  # This exceeds the 30 s after which a conflicting host counts as gone.
+KERNEL_REPROBE_DELAY_S = 5
 
 
 @pytest.fixture(scope="module")
@@ -79,12 +80,20 @@ table bridge quiet {
 """
 
 
+def set_reprobe_delay(netns, seconds):
+    kernel.sysctl(netns, ipv4__neigh__eth0__delay_first_probe_time=seconds, ipv6__neigh__eth0__delay_first_probe_time=seconds)
+    ip("-n", netns, "neigh", "flush", "dev", "eth0")
+
+
 @pytest.fixture
 def filtering_cluster(empty_cluster):
-    """Makes the switch drop gratuitous ARP and unsolicited advertisements, as EVPN's ARP suppression or ARP inspection does."""
+    """Makes the switch drop gratuitous ARP and unsolicited advertisements, as EVPN's ARP suppression or ARP inspection does.
+    The client keeps an outdated entry for longer than any wait, instead of looking for the VIP itself."""
+    set_reprobe_delay(empty_cluster.client, 3600)
     kernel.inside(empty_cluster.bridge, lambda: run("nft", "-f", "-", input=FILTER))
     yield empty_cluster
     kernel.inside(empty_cluster.bridge, lambda: run("nft", "delete table bridge quiet"))
+    set_reprobe_delay(empty_cluster.client, KERNEL_REPROBE_DELAY_S)
 
 
 @pytest.mark.parametrize("which", ["vip4", "vip6"])
@@ -99,9 +108,7 @@ def test_clients_learn_the_new_owner_when_announcements_are_filtered(filtering_c
     wait_until(client_can_ping_vip, "the client knows it")
     owner.kill()
     filtering_cluster.wait_held("web", but=(owner.name,))
-    held = time.monotonic()
     wait_until(client_can_ping_vip, "the client reaches the new owner")
-    assert time.monotonic() - held < 10, "it would look for the VIP itself after half a minute"
     owner.start()
     filtering_cluster.wait_formed()
 
@@ -238,10 +245,10 @@ LIMIT = """table bridge slow {
 
 
 def test_announcement_rate_limit_gets_past_a_switch_that_limits_arp(empty_cluster):
-    """The switch passes 50 ARP frames per second from a port. With an announcement rate below that, the client soon learns the new owner
-    of all VIPs."""
+    """The switch passes 50 ARP frames per second from a port. With an announcement rate below that, the client learns the new owner
+    of all VIPs from the first announcements."""
     n = 100
-    empty_cluster.any().vipctl("settings", "set", "announce.rate=30")
+    empty_cluster.any().vipctl("settings", "set", "announce.rate=30", "announce.refresh=0")
     vips = [f"10.77.2.{i + 1}" for i in range(n)]
     empty_cluster.any().vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--nodes", "a,b", "--prefer", "a", "--no-probe", "--wait")
     ip_batch([f"neigh replace {vip} lladdr {empty_cluster['a'].mac()} dev eth0 nud permanent" for vip in vips], empty_cluster.client)
@@ -249,14 +256,12 @@ def test_announcement_rate_limit_gets_past_a_switch_that_limits_arp(empty_cluste
     kernel.inside(empty_cluster.bridge, lambda: run("nft", "-f", "-", input=LIMIT))
     try:
         empty_cluster["a"].kill()
-        begun = time.monotonic()
 
         def count_updated_neighbours():
             lines = ip("-n", empty_cluster.client, "neigh").stdout.splitlines()
             return sum(line.startswith("10.77.2.") and empty_cluster["b"].mac() in line for line in lines)
 
         wait_until(lambda: count_updated_neighbours() == n, "the client knows where all are", every=0.5)
-        assert time.monotonic() - begun < 30
     finally:
         kernel.inside(empty_cluster.bridge, lambda: run("nft", "delete table bridge slow"))
         empty_cluster["a"].start()

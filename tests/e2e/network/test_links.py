@@ -1,14 +1,12 @@
 """An interface that is deleted while it carries a VIP, and comes back: bounded, reported, nothing else lost."""
 
 import json
-import time
 
 import pytest
 
 import attached
 from cluster import CALM, NO_QUORUM, SHORT_LEASE, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
-ROUND_S = 53  # between two rounds of renewals, with 4000 VIPs
 DEV = "side0"
 
 
@@ -142,7 +140,8 @@ def test_a_host_that_is_configured_anew():
 
 
 def test_another_interface_counts_at_once():
-    """Not with the next round of renewals, which come the more rarely the more VIPs there are: ROUND_S with 4000."""
+    """Not with the next round of renewals, which come the more rarely the more VIPs there are: every 53 s with 4000.
+    Eight rounds would take longer than a test may."""
     with Cluster(1, profile=CALM) as cluster:
         node = cluster["a"]
         node.extra["interfaces"] = f"[eth0, {DEV}]"
@@ -152,29 +151,26 @@ def test_another_interface_counts_at_once():
         node.vipctl("vip", "add", *[cluster.vip4(number) for number in range(4000)], "--no-probe", "--wait")
         node.vipctl("vip", "add", "10.99.0.50", "--dev", "eth0", "--wait")
 
-        start = time.monotonic()
-        for dev in (DEV, "eth0"):  # one of them could meet a round by chance
+        for dev in (DEV, "eth0") * 4:
             node.vipctl("vip", "set", "10.99.0.50", "--dev", dev)
             wait_until(lambda at=dev: "10.99.0.50" in node.addresses(at), f"on {dev}")
-        assert time.monotonic() - start < ROUND_S / 2
 
 
 def test_more_vips_change_their_interface_than_one_pass_moves():
-    """The passes follow each other, and do not wait for rounds of renewals either."""
+    """The passes follow each other, and do not wait for rounds of renewals either. A pass moves 64 VIPs, and the rounds for
+    seven passes would take longer than a wait may."""
     with Cluster(1, profile=CALM) as cluster:
         node = cluster["a"]
         node.extra["interfaces"] = f"[eth0, {DEV}]"
         add_side(node, 1)
-        node.exec("ip", "addr", "add", "10.98.0.1/24", "dev", "eth0")
+        node.exec("ip", "addr", "add", "10.98.0.1/23", "dev", "eth0")
         cluster.start().wait_formed()
-        moving = {f"10.98.0.{number}" for number in range(10, 210)}
+        moving = {f"10.98.{high}.{low}" for high in range(2) for low in range(10, 210)}
         node.vipctl("vip", "add", *[cluster.vip4(number) for number in range(4000)], *moving, "--no-probe", "--wait")
         assert moving <= node.addresses("eth0")
 
-        start = time.monotonic()
-        ip_batch([f"addr add 10.98.0.1/24 dev {DEV}", "addr del 10.98.0.1/24 dev eth0"], node.netns)
+        ip_batch([f"addr add 10.98.0.1/23 dev {DEV}", "addr del 10.98.0.1/23 dev eth0"], node.netns)
         wait_until(lambda: moving <= node.addresses(DEV), f"all are on {DEV}")
-        assert time.monotonic() - start < ROUND_S / 2
         assert not moving & node.addresses("eth0")
 
 
