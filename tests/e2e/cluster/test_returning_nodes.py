@@ -235,21 +235,19 @@ def test_a_node_that_starts_yields_to_the_later_takeover_that_serves():
 
 
 def test_of_two_takeovers_that_boot_together_the_later_change_wins():
-    with Pair() as pair:
+    with Pair(separate=True) as pair:
         a, b = pair
         vip, _ = let_both_take_over(pair)
         only_of_b = pair.vip4(2)
         pair.add_vip(only_of_b)
         cut_power([b])
         restore_power([a, b])
-        # Neither node can serve before they have met, because their VIPs' link is down.
         for node in pair:
-            node.link("down")
+            node.link("down")  # Neither node can serve before they have met on their separate network.
             node.start()
-            eventually(lambda node=node: list_addresses(node))
-        b.link("up")
-        a.link("up")
         assert wait_for_exit(a) == YIELDED
+        for node in pair:
+            node.link("up")
         a.start()
         pair.wait_paired()
         assert list_addresses(a) == {vip, only_of_b}
