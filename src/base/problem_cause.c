@@ -187,6 +187,12 @@ static const char *const CAUSES[] = {
     [PROBLEM_UNIT_MISCONFIGURED] = "unit-misconfigured",
     /** A node of a pair cannot use the arbiter. */
     [PROBLEM_ARBITER_UNUSABLE] = "arbiter-unusable",
+    /** A pair's arbiter is [a gateway that `auto` would
+       decline](../start/two-machines.md#gateways-that-auto-declines). */
+    [PROBLEM_GATEWAY_UNSUITABLE] = "gateway-unsuitable",
+    /** A pair's heartbeats share a link with VIPs, but not with the gateway that is its arbiter. The VIPs of
+     * a node that loses this link do not fail over. */
+    [PROBLEM_HEARTBEATS_OFF_GATEWAY_LINK] = "heartbeats-off-gateway-link",
     /** The arbiter program has not yet recorded a [manual
      * takeover](../start/two-machines.md#taking-over-by-hand). */
     [PROBLEM_TAKEOVER_UNRECORDED] = "takeover-unrecorded",

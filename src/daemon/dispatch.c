@@ -466,11 +466,9 @@ static void poll_arbiter_trials(struct dispatcher *dispatcher)
 
     program_trial_poll(modules->program_trial);
     gateway_trial_poll(modules->gateway_trial);
-    if (gateway_trial_get_result(modules->gateway_trial)->state == API_TRIAL_PASSED &&
-        view_has_gateway_passed_trials(modules->view)) {
-        gateway_trial_approve(modules->gateway_trial);
-    }
+    gateway_trial_record_choice(modules->gateway_trial, view_choose_gateway(modules->view));
     core_set_approved_gateway(dispatcher->core, gateway_trial_get_approved(modules->gateway_trial));
+    core_set_rejected_gateway(dispatcher->core, gateway_trial_get_rejected(modules->gateway_trial));
 }
 
 static void poll_modules(struct dispatcher *dispatcher)

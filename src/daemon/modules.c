@@ -250,12 +250,19 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
     presence_handle_neighbour(modules->presence, addr);
 }
 
-static void on_arp_nd_message(void *ud, const struct arp_nd *message)
+static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char *dev)
 {
     struct modules *modules = ud;
 
-    presence_handle_message(modules->presence, message);
-    gateway_trial_handle_message(modules->gateway_trial, message);
+    presence_handle_message(modules->presence, message, dev);
+    gateway_trial_handle_message(modules->gateway_trial, message, dev);
+}
+
+static void on_gateway_advertised(void *ud, const char *dev)
+{
+    struct modules *modules = ud;
+
+    gateway_trial_handle_vrrp_advertisement(modules->gateway_trial, dev);
 }
 
 /*
@@ -328,6 +335,7 @@ static const struct conflict_ops CONFLICT_OPS = {
     .vip_claimed = on_vip_claimed,
     .neighbour_seen = on_neighbour_seen,
     .message_seen = on_arp_nd_message,
+    .gateway_advertised = on_gateway_advertised,
 };
 
 static const struct addresses_ops ADDRESSES_OPS = {
@@ -487,7 +495,7 @@ static void create_pair_modules(struct modules *modules)
                                                                       .conflict = modules->conflict});
     modules->gateway_group = gateway_group_new(context, modules->own_report);
     modules->owed_claim = owed_claim_new(context, modules->storage);
-    modules->gateway_trial = gateway_trial_new(context, modules->own_report, modules->presence);
+    modules->gateway_trial = gateway_trial_new(context, modules->presence);
     modules->program_trial = program_trial_new(context);
     modules->arbiter = arbiter_new(context, &(struct arbiter_deps){.storage = modules->storage,
                                                                    .raft = modules->raft,

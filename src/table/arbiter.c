@@ -12,6 +12,27 @@ bool arbiter_is_named(const struct settings *settings)
     return settings->arbiter[0] != '\0' && !arbiter_is_auto(settings);
 }
 
+bool arbiter_is_strict(const struct table *table)
+{
+    return arbiter_is_auto(&table->settings) && table->format >= ARBITER_STRICT_FORMAT &&
+           !table->keeps_unsuitable_gateway;
+}
+
+void arbiter_switch_format(struct table *table, uint32_t format)
+{
+    int n_nodes = 0;
+
+    if (table->format >= ARBITER_STRICT_FORMAT || format < ARBITER_STRICT_FORMAT) {
+        return;
+    }
+    FOR_EACH_NODE(slot, node, table) {
+        n_nodes++;
+    }
+    /* The upgrade may have stopped a node, which leaves a pair with one voter and without terms. */
+    bool is_pair = n_nodes >= 2 && __builtin_popcountll(table->voters) <= 2;
+    table->keeps_unsuitable_gateway = is_pair && arbiter_is_auto(&table->settings);
+}
+
 static bool links_share_subnet(const struct link *a, const struct link *b)
 {
     FOR_FIRST(own, a->prefixes, a->n_prefixes) {

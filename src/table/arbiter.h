@@ -6,6 +6,7 @@
 #include "table/table.h"
 
 #define ARBITER_AUTO_FORMAT 7
+#define ARBITER_STRICT_FORMAT 8
 #define ARBITER_AUTO_WORD "auto"
 /* The stored form of `auto` is no valid file name, because earlier formats allow a program named "auto". */
 #define ARBITER_AUTO_STORED "/auto"
@@ -14,6 +15,14 @@ bool arbiter_is_auto(const struct settings *settings);
 
 /* Returns whether an administrator has chosen the gateway or a program. */
 bool arbiter_is_named(const struct settings *settings);
+
+/* Returns whether the setting is `auto`, and uses the gateway only while that passes every trial. A pair that
+ * had `auto` before ARBITER_STRICT_FORMAT also uses an unsuitable gateway, until it has had another setting.
+ */
+bool arbiter_is_strict(const struct table *table);
+
+/* Lets a pair keep its gateway in the data format `format`, to which the table is about to switch. */
+void arbiter_switch_format(struct table *table, uint32_t format);
 
 /* Returns a gateway that the two voters have in a common subnet, or an address of family 0. One on an
  * interface with a default route is preferred. */

@@ -138,6 +138,7 @@ void defaults_switch_format(struct table *table, uint32_t format)
     if (table->format < PAIR_FORMAT && __builtin_popcountll(table->voters) > 1) {
         table->settings.pair_has_one_voter = false;
     }
+    arbiter_switch_format(table, format);
     table->format = format;
     defaults_fill_missing(&table->settings, format);
 }

@@ -16,6 +16,8 @@
 
 #define PAIR_FORMAT 6
 #define PAIR_GATEWAY_ARBITER "gateway"
+/* Switches that inspect ARP allow 15 frames a second by default, and a round of probes has two. */
+#define PAIR_PROBE_ROUND_MS 200
 
 /* Who decides whether a node of a pair may take over. An administrator can start a takeover with any kind of
  * arbiter. */

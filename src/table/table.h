@@ -253,6 +253,7 @@ struct table
     uint64_t voters_told;  /* those that history knows of */
     struct voting voting;
     struct pair_terms pair;
+    bool keeps_unsuitable_gateway; /* The pair had `arbiter: auto` in format 7 (table/arbiter.h). */
     struct takeover takeover;
     struct epoch epoch;
     struct long_lease long_lease;

@@ -59,7 +59,8 @@ FIELDS(SNAPSHOT_HEAD,
     STRUCT(table, pair, PAIR_TERMS_FIELDS, .since = 6),
     STRUCT(table, takeover, TAKEOVER, .since = 6),
     STRUCT(table, long_lease, LONG_LEASE, .since = 6),
-    STRUCT(table, epoch, EPOCH, .since = 7));
+    STRUCT(table, epoch, EPOCH, .since = 7),
+    BOOL(table, keeps_unsuitable_gateway, .since = 8));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),

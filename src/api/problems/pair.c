@@ -2,12 +2,16 @@
 
 #include "api/api.h"
 #include "api/problems/finding.h"
+#include "api/problems/heartbeat_network.h"
 #include "api/problems/own.h"
 #include "api/request/call.h"
 #include "table/arbiter.h"
 #include "wire/value.h"
 
 #define REASON_SIZE 512
+#define GATEWAY_ASSUMPTION                                                                                   \
+    "the gateway does not fail together with a node, and two nodes that reach it receive each other's ARP "  \
+    "packets"
 #define FAILURE_SHOWN_MS 600000 /* how long a failed arbiter query is reported as a problem */
 
 static const char *describe_arbiter_program_result(const struct api_pair *pair, char ret[REASON_SIZE])
@@ -203,16 +207,52 @@ static void add_untried_program_note(const struct api_call *call, const char *pr
         });
 }
 
+static void add_unsuitable_gateway_problem(const struct api_call *call, const char *reason)
+{
+    api_add_finding(
+        call,
+        api_format(call, "the gateway %s is not suitable as the arbiter: %s",
+                   ADDR_TEXT(&call->table->pair.gateway), reason),
+        &(struct finding){
+            .check = "arbiter",
+            .cause = PROBLEM_GATEWAY_UNSUITABLE,
+            .effect = "one fault can take all VIPs down, or leave them on both nodes",
+            .advice =
+                "add a witness or set an arbiter program (docs/start/two-machines.md), or fail over only "
+                "by hand: vipctl settings set arbiter=none",
+            .command = "vipctl settings set arbiter=none",
+        });
+}
+
+static bool has_differing_gateways(const struct api_call *call)
+{
+    return pair_get_arbiter_kind(&call->table->pair) == ARBITER_GATEWAY && api_do_gateway_macs_differ(call);
+}
+
+void api_add_differing_gateways_problem(const struct api_call *call)
+{
+    if (has_differing_gateways(call)) {
+        add_unsuitable_gateway_problem(
+            call, "it is redundant, because it replies to the two nodes from different MAC addresses");
+    }
+}
+
 static void add_gateway_finding(const struct api_call *call, const struct addr *gateway)
 {
-    if (api_get_own_trial_state(call, ADDR_TEXT(gateway)) == API_TRIAL_FAILED) {
+    const struct api_arbiter_trial *trial = &call->daemon->pair.trial;
+
+    api_add_heartbeat_link_problem(call);
+    if (api_get_own_trial_state(call, ADDR_TEXT(gateway)) != API_TRIAL_FAILED) {
+        api_add_ok_finding(
+            call, "arbiter",
+            "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
+            "each other's ARP packets",
+            ADDR_TEXT(gateway));
+    } else if (trial->fault == API_GATEWAY_UNSUITABLE) {
+        add_unsuitable_gateway_problem(call, trial->failure);
+    } else {
         add_failed_trial_problem(call, "gateway");
-        return;
     }
-    api_add_ok_finding(call, "arbiter",
-                       "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
-                       "each other's ARP packets",
-                       ADDR_TEXT(gateway));
 }
 
 static void add_arbiter_program_finding(const struct api_call *call, const char *program)
@@ -345,18 +385,23 @@ void api_add_two_voters_finding(const struct api_call *call)
 
 bool api_survivor_lacks_arbiter(const struct api_call *call, int lost)
 {
-    uint64_t others = call->table->voters & ~(1ull << lost);
-
-    if (call->table->pair.number == 0 || others == 0) {
+    if (call->table->pair.number == 0) {
         return false;
     }
-    const struct value *report = api_get_node_self_diagnostics(call, __builtin_ctzll(others));
-    FOR_ITEMS(row, value_get(report, "rows")) {
-        if (streq(value_get_string(row, "check", ""), "arbiter") && !value_get_bool(row, "ok", false)) {
-            return true;
+    FOR_BITS(node, call->table->voters) {
+        FOR_ITEMS(row, value_get(api_get_node_self_diagnostics(call, node), "rows")) {
+            /* Only its host notices that the gateway is a guest, although the other node would miss it. */
+            bool affects_both = streq(value_get_string(row, "cause", ""),
+                                      problem_cause_to_string(PROBLEM_GATEWAY_UNSUITABLE));
+            bool is_problem =
+                streq(value_get_string(row, "check", ""), "arbiter") && !value_get_bool(row, "ok", false);
+
+            if (is_problem && (node != lost || affects_both)) {
+                return true;
+            }
         }
     }
-    return false;
+    return has_differing_gateways(call);
 }
 
 void api_put_pair(const struct api_call *call, struct value *result)
@@ -374,6 +419,12 @@ void api_put_pair(const struct api_call *call, struct value *result)
 
     if (arbiter_awaits_gateway(call->table) && failure == NULL && api_has_quorum(call->view)) {
         value_fill(call->arena, pair, "trying_gateway %d", true);
+    }
+    if (gateway != NULL) {
+        value_fill(call->arena, pair, "assumes %s", GATEWAY_ASSUMPTION);
+    }
+    if (api_do_heartbeats_bypass_gateway_link(call->table)) {
+        value_fill(call->arena, pair, "heartbeats_off_gateway_link %d", true);
     }
     value_fill(call->arena, result, "pair %p", pair);
 }

@@ -64,12 +64,14 @@ const char *api_format_takeover_command(const struct api_call *call, uint64_t of
  * arbiter has yet to record a takeover. */
 void api_add_arbiter_finding(const struct api_call *call);
 
+/* Adds a problem if the reports of both nodes together show that their arbiter is a redundant gateway. */
+void api_add_differing_gateways_problem(const struct api_call *call);
+
 /* Adds a finding which warns that, with only two voters, the failure of one node takes VIPs down. Adds
  * nothing for a pair that has an arbiter. */
 void api_add_two_voters_finding(const struct api_call *call);
 
-/* Returns whether the node that would remain after the loss of `lost` reports that it cannot use the arbiter.
- */
+/* Returns whether the node that would remain after the loss of `lost` cannot rely on the arbiter. */
 bool api_survivor_lacks_arbiter(const struct api_call *call, int lost);
 
 /* Adds the key `pair`, which names the arbiter, to the result of "status". Does nothing unless the cluster is

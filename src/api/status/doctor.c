@@ -668,6 +668,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         api_add_circular_check_findings(call);
         api_add_timing_finding(call);
         api_add_notification_findings(call);
+        api_add_differing_gateways_problem(call);
         find_redundancy(call);
         api_add_heartbeat_network_note(call, asked);
         api_add_earlier_default_findings(call);

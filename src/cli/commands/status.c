@@ -171,8 +171,12 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
     }
     if (vipd_bool(survives, false)) {
         bool all_are_held = get_uint(vipd_get(status, "vips"), "unheld") == 0;
-        const char *verdict = all_are_held ? "OK (any one node can fail)"
-                                           : "OK for the VIPs that are held (any one node can fail)";
+        bool needs_gateway = vipd_get(vipd_get(status, "pair"), "gateway") != NULL;
+        char verdict[128];
+
+        TEXT_PRINT(verdict, "OK%s (any one node can fail%s)",
+                   all_are_held ? "" : " for the VIPs that are held",
+                   needs_gateway ? ", if the gateway stays up" : "");
         say(cli, "Redundancy: %s\n", COLOURED(verdict, COLOUR_GOOD));
     } else {
         say(cli, "Redundancy: %s\n", COLOURED("at risk (a node failure can take VIPs down)", COLOUR_BAD));
@@ -198,6 +202,7 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
 {
     const char *arbiter = get_text(pair, "arbiter");
     const char *gateway = get_text_or(pair, "gateway", NULL);
+    const char *failure = get_text_or(pair, "gateway_failure", NULL);
 
     if (pair == NULL) {
         return 0;
@@ -213,6 +218,10 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
         say(cli, "Arbiter: none, so the VIPs of a failed node stay down until you run vipctl takeover\n");
     } else {
         say(cli, "Arbiter: %s\n", CLEAN(arbiter));
+    }
+    if (failure != NULL) {
+        say(cli, "  Reason: %s\n", CLEAN(failure));
+        return 2;
     }
     return 1;
 }

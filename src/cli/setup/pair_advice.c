@@ -2,7 +2,7 @@
 
 #include <poll.h>
 
-#define DECISION_TIMEOUT_MS 10000
+#define DECISION_TIMEOUT_MS 20000 /* The nodes try the gateway in turn, and repeat a trial that fails. */
 #define POLL_INTERVAL_MS 100
 
 static bool is_arbiter_decided(const struct vipd_value *status)
@@ -52,9 +52,15 @@ void pair_advice_print(struct cli *cli, const struct vipd_reply *status)
     if (gateway != NULL) {
         say(cli,
             "The pair fails over automatically, with the gateway %s as its arbiter.\n"
-            "This assumes that two nodes that reach the gateway also receive each other's ARP packets.\n"
+            "This assumes that two nodes that reach the gateway also receive each other's ARP packets,\n"
+            "and that the gateway does not fail together with a node.\n"
             "A witness is safer: join a third host with --witness (docs/start/two-machines.md).\n",
             gateway);
+        if (get_bool(pair, "heartbeats_off_gateway_link")) {
+            say(cli,
+                "The heartbeats do not use the gateway's link. If their link gets VIPs, put `listen` on the\n"
+                "gateway's link, or those VIPs do not fail over when their owner's cable fails.\n");
+        }
         return;
     }
     if (pair == NULL || get_bool(pair, "trying_gateway") || !has_text(pair, "arbiter", "")) {

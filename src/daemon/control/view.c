@@ -334,15 +334,19 @@ void view_send_report(struct view_source *r)
     }
 }
 
-bool view_has_gateway_passed_trials(struct view_source *r)
+enum api_gateway_choice view_choose_gateway(struct view_source *r)
 {
-    if (!arbiter_awaits_gateway(r->context->table) || !core_is_leader(r->context->core)) {
-        return false;
-    }
-    AUTO_ARENA(arena, REPORT_BYTES);
-    struct api_view view = view_make(r, false);
+    const struct table *table = r->context->table;
 
-    return api_has_gateway_passed_trials(&view, &arena);
+    if (!arbiter_is_auto(&table->settings) || arbiter_find_gateway_to_try(table).family == 0 || !core_is_leader(r->context->core)) {
+        return API_GATEWAY_UNCHANGED;
+    }
+    /* Only the trials are needed, and this runs too often to build a whole view. */
+    const struct api_daemon daemon = {.id = r->context->self, .pair.trial = arbiter_get_trial(r->deps.arbiter), .report = report_of, .reports_ud = r};
+    const struct api_view view = {.table = table, .core = r->context->core, .daemon = &daemon};
+    AUTO_ARENA(arena, REPORT_BYTES);
+
+    return api_choose_gateway(&view, &arena);
 }
 
 void view_store_report(struct view_source *r, uint64_t from, const void *bytes, size_t len)

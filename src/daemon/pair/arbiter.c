@@ -225,16 +225,20 @@ static void fill_gateway_arbiter_state(const struct arbiter *arbiter, struct api
     }
 }
 
+struct api_arbiter_trial arbiter_get_trial(const struct arbiter *arbiter)
+{
+    if (pair_get_arbiter_kind(&arbiter->context->table->pair) == ARBITER_PROGRAM) {
+        return *program_trial_get_result(arbiter->deps.program_trial);
+    }
+    return *gateway_trial_get_result(arbiter->deps.gateway_trial);
+}
+
 struct api_pair arbiter_get_state(const struct arbiter *arbiter)
 {
-    struct api_pair state = {.owed_claim = owed_claim_get_state(arbiter->deps.owed_claim)};
+    struct api_pair state = {.owed_claim = owed_claim_get_state(arbiter->deps.owed_claim),
+                             .trial = arbiter_get_trial(arbiter)};
     struct pair_peer peer;
 
-    if (pair_get_arbiter_kind(&arbiter->context->table->pair) == ARBITER_PROGRAM) {
-        state.trial = *program_trial_get_result(arbiter->deps.program_trial);
-    } else {
-        state.trial = *gateway_trial_get_result(arbiter->deps.gateway_trial);
-    }
     if (!pair_peer_find(arbiter->context, arbiter->deps.raft, &peer)) {
         return state;
     }

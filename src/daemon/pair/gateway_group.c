@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "table/arbiter.h"
 #include "table/link_gateway.h"
 #include "io/net/sockaddr.h"
 
 #define RETRY_MS 5000
-#define GROUP_PREFIX_BYTES 13 /* The other three bytes are those of the address (RFC 4291, 2.7.1). */
+#define VRRP_GROUP_IPV4 0xe0000012 /* 224.0.0.18 */
+#define GROUP_PREFIX_BYTES 13      /* The other three bytes are those of the address (RFC 4291, 2.7.1). */
 
 struct membership
 {
@@ -35,22 +37,45 @@ struct gateway_group
     uint64_t queued_ms;
 };
 
-static int join_group(int fd, const struct membership *wanted)
+/* Returns 0 or -errno. An interface with alternative names is listed more than once, which gives EADDRINUSE.
+ */
+static int add_membership(int fd, int level, int option, const void *request, socklen_t size)
 {
-    struct ipv6_mreq request = {.ipv6mr_multiaddr.s6_addr = {0xff, 0x02, [11] = 0x01, 0xff}};
-    int err = 0;
+    return setsockopt(fd, level, option, request, size) < 0 && errno != EADDRINUSE ? -errno : 0;
+}
 
-    memcpy(request.ipv6mr_multiaddr.s6_addr + GROUP_PREFIX_BYTES, wanted->gateway.bytes + GROUP_PREFIX_BYTES,
-           sizeof request.ipv6mr_multiaddr - GROUP_PREFIX_BYTES);
+static int join_groups_on_link(int fd, const struct addr *gateway, unsigned ifindex)
+{
+    const struct ip_mreqn vrrp4 = {.imr_multiaddr.s_addr = htonl(VRRP_GROUP_IPV4),
+                                   .imr_ifindex = (int)ifindex};
+    const struct ipv6_mreq vrrp6 = {.ipv6mr_multiaddr.s6_addr = {0xff, 0x02, [15] = 0x12},
+                                    .ipv6mr_interface = ifindex};
+    struct ipv6_mreq solicited = {.ipv6mr_multiaddr.s6_addr = {0xff, 0x02, [11] = 0x01, 0xff},
+                                  .ipv6mr_interface = ifindex};
+
+    if (gateway->family == 4) {
+        return add_membership(fd, IPPROTO_IP, IP_ADD_MEMBERSHIP, &vrrp4, sizeof vrrp4);
+    }
+    memcpy(solicited.ipv6mr_multiaddr.s6_addr + GROUP_PREFIX_BYTES, gateway->bytes + GROUP_PREFIX_BYTES,
+           sizeof solicited.ipv6mr_multiaddr - GROUP_PREFIX_BYTES);
+    int err = add_membership(fd, IPPROTO_IPV6, IPV6_JOIN_GROUP, &solicited, sizeof solicited);
+    if (err < 0) {
+        return err;
+    }
+    return add_membership(fd, IPPROTO_IPV6, IPV6_JOIN_GROUP, &vrrp6, sizeof vrrp6);
+}
+
+static int join_groups(int fd, const struct membership *wanted)
+{
+    int last_err = 0;
+
     FOR_FIRST(ifindex, wanted->ifindexes, wanted->n_links) {
-        request.ipv6mr_interface = *ifindex;
-        /* An interface with alternative names is listed more than once, which gives EADDRINUSE. */
-        if (setsockopt(fd, IPPROTO_IPV6, IPV6_JOIN_GROUP, &request, sizeof request) < 0 &&
-            errno != EADDRINUSE) {
-            err = -errno;
+        int err = join_groups_on_link(fd, &wanted->gateway, *ifindex);
+        if (err < 0) {
+            last_err = err;
         }
     }
-    return err;
+    return last_err;
 }
 
 static void replace_socket(void *data)
@@ -63,12 +88,12 @@ static void replace_socket(void *data)
     if (join->wanted.n_links == 0) {
         return;
     }
-    join->fd = socket_open(AF_INET6, SOCK_DGRAM, 0);
+    join->fd = socket_open(socket_family(join->wanted.gateway.family), SOCK_DGRAM, 0);
     if (join->fd < 0) {
         join->err = join->fd;
         return;
     }
-    join->err = join_group(join->fd, &join->wanted);
+    join->err = join_groups(join->fd, &join->wanted);
 }
 
 static void log_join_error(void *ud)
@@ -100,9 +125,9 @@ void gateway_group_free(struct gateway_group *group)
 static struct membership find_wanted_membership(const struct gateway_group *group)
 {
     const struct report *report = own_report_get(group->own_report);
-    struct membership wanted = {.gateway = group->context->table->pair.gateway};
+    struct membership wanted = {.gateway = arbiter_find_gateway_to_try(group->context->table)};
 
-    if (wanted.gateway.family != 6) {
+    if (wanted.gateway.family == 0) {
         return wanted;
     }
     FOR_FIRST(link, report->links, report->n_links) {
@@ -128,7 +153,7 @@ void gateway_group_poll(struct gateway_group *group)
     if (!context->caught_up || context_is_stopping(context) || job_is_pending(&join->job)) {
         return;
     }
-    if (context->table->pair.gateway.family != 6 && join->fd < 0) {
+    if (context->table->pair.number == 0 && join->fd < 0) {
         return;
     }
     struct membership wanted = find_wanted_membership(group);

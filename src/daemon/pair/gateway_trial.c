@@ -1,60 +1,89 @@
+/* Schedules the trials of the gateway, and collects their evidence. See gateway_trial.h. */
+
 #include "daemon/pair/gateway_trial.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/pair/gateway_faults.h"
+#include "daemon/timer.h"
 #include "daemon/vip/member_mac.h"
+#include "io/net/guest_port.h"
 #include "table/arbiter.h"
 #include "table/link_gateway.h"
 
-#define ROUND_MS 500 /* the time for the replies to one request for the gateway and one for the peer */
 #define PAUSE_MS 10000
-#define PAUSE_AFTER_FAILURE_MS 3000
-#define QUICK_ROUNDS 6 /* The trial fails after this many failed rounds, which follow without a pause. */
+#define PAUSE_WHILE_SILENT_MS 2000
+#define PAUSE_BEFORE_FULL_TRIAL_MS 1000 /* A rate limit recovers from the previous trial meanwhile. */
+#define RATE_PASSED_MS 600000           /* for which a full trial that found no rate limit is not repeated */
+#define RATE_FAILED_MS 30000
+#define VRRP_REMEMBERED_MS 60000
 
-struct round
+/* Rounds of the other node that are further apart than this belong to different trials, or one was lost. */
+#define PEER_ROUND_GAP_MS (PAIR_PROBE_ROUND_MS * 7 / 4)
+#define PEER_FIRST_TRIAL_MS 8000           /* The other node answers a full trial with a trial of its own. */
+#define PEER_SILENCE_MS (PAUSE_MS * 7 / 2) /* Three of its trials have not arrived. */
+
+/* What has arrived of the other node's trials. */
+struct peer_requests
 {
-    bool is_open;
-    struct addr peer_address;
-    bool has_gateway_reply;
-    uint8_t gateway_mac[MAC_SIZE];
-    bool has_peer_reply;    /* from the peer's own MAC address */
-    bool has_foreign_reply; /* for the peer's address, but from `foreign_mac` */
-    uint8_t foreign_mac[MAC_SIZE];
+    bool has_any;        /* A broadcast or multicast request has arrived. */
+    uint64_t address_ms; /* when it last asked for an address of this node */
+    uint64_t round_ms;   /* when such a request was last followed by one for the gateway */
+    unsigned n_rounds;   /* in a row */
+    bool has_trial;      /* All rounds of a short trial have arrived. */
+    uint64_t awaited_ms; /* when that last happened, or since when it can be expected */
 };
 
-/* The trial of one gateway with one peer. */
+/* The trials of one gateway with one peer. */
 struct attempt
 {
     struct addr gateway;
     uint64_t peer_id;
-    bool is_candidate; /* The gateway is not the arbiter yet. */
 
-    bool has_peer_broadcast;
-    unsigned n_rounds;
-    unsigned n_failed_rounds; /* in a row */
     uint64_t due_ms;
-    struct round round;
+    unsigned n_planned_rounds; /* of the running trial, or 0 */
+    char dev[DEV_SIZE];        /* the interface that leads to the gateway, or "" */
+    struct gateway_replies replies;
+    bool has_unconfirmed_fault;
+
+    bool has_passed_rate;       /* The last full trial to which the gateway replied has passed. */
+    bool has_verdict;           /* The following three fields are set. */
+    enum gateway_fault verdict; /* of this node's own trials */
+    uint8_t gateway_mac[MAC_SIZE];
+    uint64_t full_trial_due_ms;
+
+    struct peer_requests peer;
+    uint64_t advertised_ms; /* when a VRRP router last advertised the gateway, or 0 */
     struct api_arbiter_trial result;
+};
+
+struct guest_job
+{
+    struct job job;
+    uint8_t gateway_mac[MAC_SIZE];
+    uint8_t peer_mac[MAC_SIZE];
+    int result; /* of guest_port_find() */
 };
 
 struct gateway_trial
 {
     const struct context *context;
-    const struct own_report *own_report;
     struct presence *presence;
+    struct timer round_timer;
+    struct guest_job guest;
     struct attempt attempt;
     bool is_approved; /* applies to the gateway and the peer in `attempt` */
+    bool is_rejected;
 };
 
-struct gateway_trial *gateway_trial_new(const struct context *context, const struct own_report *own_report,
-                                        struct presence *presence)
+struct gateway_trial *gateway_trial_new(const struct context *context, struct presence *presence)
 {
     struct gateway_trial *trial = daemon_alloc(sizeof *trial);
 
     trial->context = context;
-    trial->own_report = own_report;
     trial->presence = presence;
+    timer_init(&trial->round_timer, context, trial);
     return trial;
 }
 
@@ -63,148 +92,350 @@ void gateway_trial_free(struct gateway_trial *trial)
     free(trial);
 }
 
-/* ---------------------------------------------------------------- One round */
-
-/* Returns an address that the peer has on its link to the gateway, in a subnet of `own_link`, or NULL. */
-static const struct addr *find_peer_address(const struct gateway_trial *trial, const struct node *peer,
-                                            const struct link *own_link)
+static bool is_arbiter(const struct gateway_trial *trial)
 {
-    FOR_FIRST(link, peer->links, peer->n_links) {
-        if (!link_has_gateway(link, &trial->attempt.gateway)) {
-            continue;
+    return trial->context->table->pair.gateway.family != 0;
+}
+
+/* ---------------------------------------------------------------- This node's trials */
+
+static void abandon_trial(struct gateway_trial *trial)
+{
+    timer_stop(&trial->round_timer);
+    trial->attempt.n_planned_rounds = 0;
+}
+
+static uint32_t get_pause_ms(enum gateway_fault verdict)
+{
+    return verdict == GATEWAY_FAULT_SILENT ? PAUSE_WHILE_SILENT_MS : PAUSE_MS;
+}
+
+static void record_verdict(struct attempt *attempt, enum gateway_fault fault)
+{
+    attempt->has_verdict = true;
+    attempt->has_unconfirmed_fault = false;
+    attempt->verdict = fault;
+    attempt->due_ms = daemon_now_ms() + get_pause_ms(fault);
+    if (fault != GATEWAY_FAULT_SILENT) {
+        memcpy(attempt->gateway_mac, attempt->replies.gateway_mac, MAC_SIZE);
+    }
+}
+
+static void conclude_full_trial(struct attempt *attempt, enum gateway_fault fault)
+{
+    bool is_known = attempt->has_unconfirmed_fault || (attempt->has_verdict && fault == attempt->verdict);
+
+    if (gateway_fault_needs_confirmation(fault) && !is_known) {
+        attempt->has_unconfirmed_fault = true;
+        attempt->due_ms = daemon_now_ms() + PAUSE_BEFORE_FULL_TRIAL_MS;
+        return;
+    }
+    record_verdict(attempt, fault);
+    attempt->has_passed_rate =
+        fault == GATEWAY_FAULT_NONE || (fault == GATEWAY_FAULT_SILENT && attempt->has_passed_rate);
+    attempt->full_trial_due_ms =
+        daemon_now_ms() + (fault == GATEWAY_FAULT_RATE_LIMIT ? RATE_FAILED_MS : RATE_PASSED_MS);
+}
+
+/* A short trial can only confirm what a full one has found. Anything else is left to a full trial. */
+static void conclude_short_trial(struct attempt *attempt, enum gateway_fault fault)
+{
+    bool is_same_mac = memcmp(attempt->gateway_mac, attempt->replies.gateway_mac, MAC_SIZE) == 0;
+    bool has_same_fault = fault == attempt->verdict && fault != GATEWAY_FAULT_NONE;
+    bool passes = fault == GATEWAY_FAULT_NONE && is_same_mac;
+
+    /* A gateway that returns from a reboot is usable at once. */
+    if (has_same_fault || (passes && attempt->has_passed_rate)) {
+        record_verdict(attempt, fault);
+    } else if (passes && attempt->verdict == GATEWAY_FAULT_RATE_LIMIT) {
+        record_verdict(attempt, GATEWAY_FAULT_RATE_LIMIT); /* The trial was too short to reach the limit. */
+    } else {
+        attempt->has_unconfirmed_fault = fault != GATEWAY_FAULT_NONE;
+        attempt->full_trial_due_ms = 0;
+        attempt->due_ms = daemon_now_ms() + PAUSE_BEFORE_FULL_TRIAL_MS;
+    }
+}
+
+static void conclude_trial(struct gateway_trial *trial)
+{
+    struct attempt *attempt = &trial->attempt;
+    bool accepts_foreign_mac = is_arbiter(trial) && !arbiter_is_strict(trial->context->table);
+    enum gateway_fault fault = gateway_find_fault(&attempt->replies, accepts_foreign_mac);
+
+    if (attempt->n_planned_rounds == GATEWAY_FULL_TRIAL_ROUNDS) {
+        conclude_full_trial(attempt, fault);
+    } else {
+        conclude_short_trial(attempt, fault);
+    }
+    attempt->n_planned_rounds = 0;
+}
+
+static void find_guest_port(void *data)
+{
+    struct guest_job *guest = data;
+
+    guest->result = guest_port_find(guest->gateway_mac, guest->peer_mac);
+}
+
+static void on_guest_job_done(void *ud)
+{
+    struct gateway_trial *trial = ud;
+    struct attempt *attempt = &trial->attempt;
+
+    if (attempt->n_planned_rounds == 0) {
+        return; /* The trial was abandoned. */
+    }
+    if (trial->guest.result < 0) {
+        /* The trial concludes with what was known before. */
+        (void)log_error(LOG_NETLINK, "reading the forwarding databases of bridges", trial->guest.result);
+        attempt->replies.is_guest = attempt->has_verdict && attempt->verdict == GATEWAY_FAULT_GUEST;
+    } else {
+        attempt->replies.is_guest = trial->guest.result > 0;
+    }
+    conclude_trial(trial);
+}
+
+/* Returns whether the interface is a bridge or lies on another interface. A host reaches no guest otherwise.
+ */
+static bool can_lead_to_guests(const struct context *context, const char *dev)
+{
+    const struct mirror_link *link = netlink_link(context->netlink, dev);
+
+    if (link == NULL) {
+        return false;
+    }
+    FOR_MIRROR_LINKS(port, netlink_mirror(context->netlink)) {
+        if (port->bridge == link->ifindex) {
+            return true;
         }
+    }
+    return link->parent != 0;
+}
+
+static void end_rounds(struct gateway_trial *trial)
+{
+    const struct gateway_replies *replies = &trial->attempt.replies;
+    struct guest_job *guest = &trial->guest;
+
+    if (replies->n_gateway_replies == 0 || !can_lead_to_guests(trial->context, trial->attempt.dev)) {
+        conclude_trial(trial);
+        return;
+    }
+    guest->job = (struct job){.work = find_guest_port, .data = guest, .done = on_guest_job_done, .ud = trial};
+    memcpy(guest->gateway_mac, replies->gateway_mac, MAC_SIZE);
+    memcpy(guest->peer_mac, replies->has_peer_reply ? replies->peer_mac : replies->foreign_mac, MAC_SIZE);
+    worker_queue(trial->context->workers[WORKER_KERNEL], &guest->job);
+}
+
+static void send_next_round(void *ud)
+{
+    struct gateway_trial *trial = ud;
+    struct attempt *attempt = &trial->attempt;
+
+    if (presence_is_probing(trial->presence) || context_is_stopping(trial->context)) {
+        abandon_trial(trial);
+        return;
+    }
+    if (attempt->replies.n_rounds == attempt->n_planned_rounds) {
+        end_rounds(trial);
+        return;
+    }
+    presence_send_trial_round(trial->presence, attempt->peer_id, &attempt->gateway,
+                              attempt->replies.n_rounds);
+    attempt->replies.n_rounds++;
+    timer_start(&trial->round_timer, send_next_round, PAIR_PROBE_ROUND_MS);
+}
+
+/* The nodes take turns, because a node's own rounds and its replies to the other node's rounds would together
+ * reach the rate limit of a switch that inspects ARP. */
+static void begin_trial_if_due(struct gateway_trial *trial)
+{
+    struct attempt *attempt = &trial->attempt;
+    uint64_t now_ms = daemon_now_ms();
+
+    if (now_ms < attempt->due_ms || now_ms < attempt->peer.round_ms + PEER_ROUND_GAP_MS) {
+        return;
+    }
+    if (attempt->n_planned_rounds != 0 || job_is_pending(&trial->guest.job)) {
+        return;
+    }
+    bool is_full = attempt->has_unconfirmed_fault || now_ms >= attempt->full_trial_due_ms;
+    attempt->n_planned_rounds = is_full ? GATEWAY_FULL_TRIAL_ROUNDS : GATEWAY_SHORT_TRIAL_ROUNDS;
+    attempt->replies = (struct gateway_replies){0};
+    send_next_round(trial);
+}
+
+/* ---------------------------------------------------------------- Received frames */
+
+/* Returns whether the node has the address on its link to the gateway. */
+static bool has_address_at_gateway(const struct node *node, const struct addr *gateway,
+                                   const struct addr *address)
+{
+    FOR_FIRST(link, node->links, node->n_links) {
         FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
-            struct addr source;
-            if (link_address_beside(own_link, &prefix->addr, &source) &&
-                !netlink_has(trial->context->netlink, &prefix->addr)) {
-                return &prefix->addr;
+            if (addr_equal(&prefix->addr, address) && link_has_gateway(link, gateway)) {
+                return true;
             }
         }
     }
-    return NULL;
+    return false;
 }
 
-static void begin_round(struct gateway_trial *trial, const struct node *peer)
+static void record_gateway_reply(struct gateway_replies *replies, const uint8_t mac[MAC_SIZE])
 {
-    const struct report *report = own_report_get(trial->own_report);
-    struct attempt *attempt = &trial->attempt;
-
-    attempt->round = (struct round){.is_open = true};
-    attempt->due_ms = daemon_now_ms() + ROUND_MS;
-    FOR_FIRST(link, report->links, report->n_links) {
-        if (!link->up || !link_has_gateway(link, &attempt->gateway)) {
-            continue;
-        }
-        const struct addr *address = find_peer_address(trial, peer, link);
-        if (address != NULL) {
-            attempt->round.peer_address = *address;
-            presence_solicit_address(trial->presence, link, address);
-            presence_solicit_address(trial->presence, link, &attempt->gateway);
-            return;
-        }
+    if (replies->n_gateway_replies == 0) {
+        memcpy(replies->gateway_mac, mac, MAC_SIZE);
     }
+    replies->has_other_gateway_mac |= memcmp(replies->gateway_mac, mac, MAC_SIZE) != 0;
+    replies->n_gateway_replies++;
 }
 
-static void record_reply(struct attempt *attempt, const struct addr *address, const uint8_t mac[MAC_SIZE],
-                         bool is_from_peer)
+static void record_reply_for_peer(struct gateway_replies *replies, const uint8_t mac[MAC_SIZE],
+                                  bool has_peer_mac)
 {
-    struct round *round = &attempt->round;
-
-    if (addr_equal(address, &attempt->gateway) && !is_from_peer) {
-        round->has_gateway_reply = true;
-        memcpy(round->gateway_mac, mac, MAC_SIZE);
-    }
-    if (!addr_equal(address, &round->peer_address)) {
-        return;
-    }
-    if (is_from_peer) {
-        round->has_peer_reply = true;
+    if (has_peer_mac) {
+        replies->has_peer_reply = true;
+        memcpy(replies->peer_mac, mac, MAC_SIZE);
     } else {
-        round->has_foreign_reply = true;
-        memcpy(round->foreign_mac, mac, MAC_SIZE);
+        replies->has_foreign_reply = true;
+        memcpy(replies->foreign_mac, mac, MAC_SIZE);
     }
 }
 
-void gateway_trial_handle_message(struct gateway_trial *trial, const struct arp_nd *message)
+static void record_round_of_peer(struct gateway_trial *trial)
+{
+    struct attempt *attempt = &trial->attempt;
+    struct peer_requests *peer = &attempt->peer;
+    uint64_t now_ms = daemon_now_ms();
+
+    peer->n_rounds = now_ms <= peer->round_ms + PEER_ROUND_GAP_MS ? peer->n_rounds + 1 : 1;
+    peer->round_ms = now_ms;
+    if (peer->n_rounds >= GATEWAY_SHORT_TRIAL_ROUNDS) {
+        peer->has_trial = true;
+        peer->awaited_ms = now_ms;
+    }
+    /* After its start, the other node makes a full trial, and has no result until it has seen one of this
+     * node. */
+    if (peer->n_rounds > GATEWAY_SHORT_TRIAL_ROUNDS) {
+        attempt->due_ms = MIN(attempt->due_ms, now_ms + PAUSE_BEFORE_FULL_TRIAL_MS);
+    }
+    if (trial->context->self > attempt->peer_id) {
+        abandon_trial(trial); /* Both nodes have begun at once. */
+    }
+}
+
+/* A round is a request for an address of this node, followed by one for the gateway. The requests of the
+ * other node's kernel, which a switch may pass while it answers vipd's, do not come in such pairs. */
+static void record_request_of_peer(struct gateway_trial *trial, const struct addr *target)
+{
+    struct peer_requests *peer = &trial->attempt.peer;
+
+    peer->has_any = true;
+    if (netlink_has(trial->context->netlink, target)) {
+        peer->address_ms = daemon_now_ms();
+    } else if (addr_equal(target, &trial->attempt.gateway) &&
+               daemon_now_ms() < peer->address_ms + PAIR_PROBE_ROUND_MS) {
+        peer->address_ms = 0;
+        record_round_of_peer(trial);
+    }
+}
+
+void gateway_trial_handle_message(struct gateway_trial *trial, const struct arp_nd *message, const char *dev)
 {
     const struct table *table = trial->context->table;
     struct attempt *attempt = &trial->attempt;
+    struct addr claimed = {0};
 
-    if (table->pair.number == 0 || attempt->peer_id == 0) {
+    if (table->pair.number == 0 || !streq(dev, attempt->dev)) {
         return;
     }
     int peer = table_node_by_id(table, attempt->peer_id);
-    bool is_from_peer =
-        peer != SLOT_NONE && member_mac_is_of_node(table, peer, &message->sender, message->mac);
+    if (peer == SLOT_NONE) {
+        return;
+    }
+    bool has_peer_mac = member_mac_is_of_node(table, peer, &message->sender, message->mac);
+    bool has_peer_address = arp_nd_claim(message, &claimed) &&
+                            has_address_at_gateway(&table->nodes[peer], &attempt->gateway, &claimed);
+    bool is_request = message->kind == ARP_ND_ARP_REQUEST || message->kind == ARP_ND_SOLICITATION;
     bool is_unicast = (message->to[0] & 1) == 0;
 
-    switch (message->kind) {
-    case ARP_ND_ARP_REPLY:
-        record_reply(attempt, &message->sender, message->mac, is_from_peer);
-        break;
-    case ARP_ND_ADVERTISEMENT:
-        if (message->solicited) {
-            record_reply(attempt, &message->target, message->mac, is_from_peer);
+    if (is_request) {
+        if (!is_unicast && (has_peer_mac || has_peer_address)) {
+            record_request_of_peer(trial, &message->target);
         }
-        break;
-    case ARP_ND_ARP_REQUEST:
-    case ARP_ND_SOLICITATION:
-        attempt->has_peer_broadcast |= is_from_peer && !is_unicast;
-        break;
+    } else if (has_peer_address) {
+        record_reply_for_peer(&attempt->replies, message->mac, has_peer_mac);
+    } else if (!has_peer_mac && presence_is_reply_of_gateway(trial->presence, &attempt->gateway, message)) {
+        record_gateway_reply(&attempt->replies, message->mac);
     }
 }
 
-/* Returns why the round has failed, in words that follow the gateway's address, or NULL. */
-static const char *find_failure(const struct attempt *attempt)
+void gateway_trial_handle_vrrp_advertisement(struct gateway_trial *trial, const char *dev)
 {
-    const struct round *round = &attempt->round;
-
-    if (!round->has_gateway_reply) {
-        return "it does not reply to ARP or neighbour discovery";
+    if (streq(dev, trial->attempt.dev)) {
+        trial->attempt.advertised_ms = daemon_now_ms();
     }
-    if (round->has_foreign_reply && memcmp(round->foreign_mac, round->gateway_mac, MAC_SIZE) == 0) {
-        return "it replies in place of the other node (proxy ARP)";
-    }
-    if (!round->has_peer_reply && !round->has_foreign_reply) {
-        return "the other node does not reply on the gateway's link";
-    }
-    /* An administrator may know better than the following tests: some bonds use several MAC addresses. */
-    if (!attempt->is_candidate) {
-        return NULL;
-    }
-    if (!round->has_peer_reply) {
-        return "the other node's replies do not come from its own MAC address";
-    }
-    /* Clouds and some switches reply with a host's true MAC address, but pass none of its requests. */
-    if (!attempt->has_peer_broadcast) {
-        return "the network does not pass the other node's ARP or neighbour discovery requests";
-    }
-    return NULL;
 }
 
-/* Updates the result, and returns the time until the next round. */
-static uint32_t end_round(struct attempt *attempt)
-{
-    const char *failure = find_failure(attempt);
+/* ---------------------------------------------------------------- The result */
 
-    attempt->round.is_open = false;
-    attempt->n_rounds++;
-    if (failure == NULL) {
-        attempt->n_failed_rounds = 0;
-        attempt->result.state = API_TRIAL_PASSED;
-        /* The other node may have begun later, and has to see a request of this one. */
-        return attempt->is_candidate && attempt->n_rounds < QUICK_ROUNDS ? 0 : PAUSE_MS;
+/* Returns what this node lacks of the other node's requests. Clouds and some switches reply with a host's
+ * true MAC address, also when that host has failed, and do not pass the request on. */
+static enum gateway_fault find_missing_requests(const struct gateway_trial *trial)
+{
+    const struct peer_requests *peer = &trial->attempt.peer;
+
+    /* In an earlier format, the other node may run a release whose trial is a single round. */
+    if (trial->context->table->format < ARBITER_STRICT_FORMAT) {
+        return peer->has_any || is_arbiter(trial) ? GATEWAY_FAULT_NONE : GATEWAY_FAULT_NO_REQUESTS;
     }
-    attempt->n_failed_rounds++;
-    if (attempt->n_failed_rounds < QUICK_ROUNDS) {
-        return 0;
+    if (peer->has_trial && daemon_now_ms() < peer->awaited_ms + PEER_SILENCE_MS) {
+        return GATEWAY_FAULT_NONE;
     }
-    if (attempt->result.state != API_TRIAL_FAILED && !attempt->is_candidate) {
-        log_write(LOG_ARBITER_UNUSABLE, "arbiter=%s why=\"%s\"", PAIR_GATEWAY_ARBITER, failure);
+    return peer->has_any ? GATEWAY_FAULT_ROUNDS_SUPPRESSED : GATEWAY_FAULT_NO_REQUESTS;
+}
+
+static void log_first_failure(const struct gateway_trial *trial, enum api_trial_state previous)
+{
+    const struct api_arbiter_trial *result = &trial->attempt.result;
+
+    if (result->state == API_TRIAL_FAILED && previous != API_TRIAL_FAILED && is_arbiter(trial)) {
+        log_write(LOG_ARBITER_UNUSABLE, "arbiter=%s why=\"%s\"", PAIR_GATEWAY_ARBITER, result->failure);
     }
-    attempt->result.state = API_TRIAL_FAILED;
-    TEXT_COPY(attempt->result.failure, failure);
-    return PAUSE_AFTER_FAILURE_MS;
+}
+
+static void update_result(struct gateway_trial *trial)
+{
+    struct attempt *attempt = &trial->attempt;
+    enum api_trial_state previous = attempt->result.state;
+    enum gateway_fault fault = attempt->verdict;
+    uint64_t now_ms = daemon_now_ms();
+
+    if (!attempt->has_verdict) {
+        return;
+    }
+    if (attempt->advertised_ms != 0 && now_ms < attempt->advertised_ms + VRRP_REMEMBERED_MS) {
+        fault = MIN(fault, GATEWAY_FAULT_VRRP);
+    }
+    /* An arbiter is not given up just because the other node is late with its trial. */
+    uint32_t patience_ms = is_arbiter(trial) ? PEER_SILENCE_MS : PEER_FIRST_TRIAL_MS;
+    enum gateway_fault missing = find_missing_requests(trial);
+    if (missing == GATEWAY_FAULT_NONE && !attempt->peer.has_trial) {
+        attempt->peer.awaited_ms = now_ms; /* The wait begins with the switch of the format. */
+    }
+    if (now_ms >= attempt->peer.awaited_ms + patience_ms) {
+        fault = MIN(fault, missing);
+    } else if (missing != GATEWAY_FAULT_NONE && fault == GATEWAY_FAULT_NONE) {
+        attempt->result.state = API_TRIAL_PENDING;
+        return;
+    }
+    gateway_fault_fill_result(fault, attempt->gateway_mac, &attempt->result);
+    log_first_failure(trial, previous);
+}
+
+const struct api_arbiter_trial *gateway_trial_get_result(const struct gateway_trial *trial)
+{
+    return &trial->attempt.result;
 }
 
 /* ---------------------------------------------------------------- Following the table */
@@ -228,18 +459,26 @@ static void restart_if_subject_has_changed(struct gateway_trial *trial, const st
                                            uint64_t peer_id)
 {
     struct attempt *attempt = &trial->attempt;
-    bool is_candidate = arbiter_awaits_gateway(trial->context->table);
-    bool is_same = addr_equal(&attempt->gateway, gateway) && attempt->peer_id == peer_id;
 
-    /* A candidate's trial is the stricter one, so it still counts when the gateway has become the arbiter. */
-    bool stays_valid = attempt->is_candidate && attempt->result.state == API_TRIAL_PASSED;
-    if (is_same && (attempt->is_candidate == is_candidate || stays_valid)) {
-        attempt->is_candidate = is_candidate;
+    if (addr_equal(&attempt->gateway, gateway) && attempt->peer_id == peer_id) {
         return;
     }
-    *attempt = (struct attempt){.gateway = *gateway, .peer_id = peer_id, .is_candidate = is_candidate};
+    abandon_trial(trial);
+    *attempt = (struct attempt){.gateway = *gateway, .peer_id = peer_id, .peer.awaited_ms = daemon_now_ms()};
     TEXT_COPY(attempt->result.subject, ADDR_TEXT(gateway));
     trial->is_approved = false;
+}
+
+static void suspend_trials(struct gateway_trial *trial)
+{
+    struct attempt *attempt = &trial->attempt;
+
+    abandon_trial(trial);
+    attempt->has_unconfirmed_fault = false;
+    /* The other node makes no trials either. But only a trial, and no pause, may end a failure. */
+    if (attempt->result.state != API_TRIAL_FAILED) {
+        attempt->peer.awaited_ms = daemon_now_ms();
+    }
 }
 
 void gateway_trial_poll(struct gateway_trial *trial)
@@ -247,38 +486,45 @@ void gateway_trial_poll(struct gateway_trial *trial)
     const struct context *context = trial->context;
     const struct node *peer = find_other_voter(context);
     const struct addr gateway = arbiter_find_gateway_to_try(context->table);
-    struct attempt *attempt = &trial->attempt;
 
-    /* Without a quorum, the peer's silence is no fault of the gateway, and a takeover needs all the frames
-     * that a switch allows. */
-    if (peer == NULL || gateway.family == 0 || context_is_stopping(context) ||
-        !core_has_quorum(context->core, daemon_now())) {
-        attempt->round.is_open = false;
-        attempt->n_rounds = 0;
-        attempt->n_failed_rounds = 0;
-        attempt->due_ms = MIN(attempt->due_ms, daemon_now_ms() + PAUSE_AFTER_FAILURE_MS);
+    if (peer == NULL || gateway.family == 0) {
+        suspend_trials(trial);
         return;
     }
     restart_if_subject_has_changed(trial, &gateway, peer->id);
-    if (!attempt->is_candidate) {
-        trial->is_approved = arbiter_is_auto(&context->table->settings);
+    const struct link *link = presence_find_gateway_link(trial->presence, &gateway);
+    TEXT_COPY(trial->attempt.dev, link != NULL ? link->name : "");
+
+    /* Without a quorum, the peer's silence is no fault of the gateway. */
+    if (context_is_stopping(context) || !core_has_quorum(context->core, daemon_now())) {
+        suspend_trials(trial);
+        return;
     }
-    if (attempt->round.is_open && daemon_now_ms() >= attempt->due_ms) {
-        attempt->due_ms = daemon_now_ms() + end_round(attempt);
+    /* A takeover needs all the frames that a switch allows. */
+    if (!presence_is_probing(trial->presence)) {
+        begin_trial_if_due(trial);
     }
-    if (!attempt->round.is_open && daemon_now_ms() >= attempt->due_ms) {
-        begin_round(trial, peer);
-    }
+    update_result(trial);
 }
 
-const struct api_arbiter_trial *gateway_trial_get_result(const struct gateway_trial *trial)
+void gateway_trial_record_choice(struct gateway_trial *trial, enum api_gateway_choice choice)
 {
-    return &trial->attempt.result;
+    const struct table *table = trial->context->table;
+
+    if (choice == API_GATEWAY_REJECTED && !trial->is_rejected) {
+        log_write(LOG_GATEWAY_WITHDRAWN, "gateway=%s", ADDR_TEXT(&table->pair.gateway));
+    }
+    trial->is_rejected = choice == API_GATEWAY_REJECTED;
+    if (table->pair.number == 0 || !trial->context->caught_up) {
+        return; /* The choice stands for the next terms. */
+    }
+    bool is_kept = is_arbiter(trial) && arbiter_is_auto(&table->settings) && !trial->is_rejected;
+    trial->is_approved = is_kept || choice == API_GATEWAY_APPROVED;
 }
 
-void gateway_trial_approve(struct gateway_trial *trial)
+struct addr gateway_trial_get_rejected(const struct gateway_trial *trial)
 {
-    trial->is_approved = true;
+    return trial->is_rejected ? trial->attempt.gateway : (struct addr){0};
 }
 
 struct addr gateway_trial_get_approved(const struct gateway_trial *trial)

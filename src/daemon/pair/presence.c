@@ -4,6 +4,7 @@
 
 #include "daemon/vip/member_mac.h"
 #include "table/link_gateway.h"
+#include "table/lookup.h"
 
 /* At most this many of the peer's addresses are probed by ARP or ND at a time. A few are enough, because a
  * host replies for all of its addresses or for none. */
@@ -18,20 +19,28 @@ enum probe_target
     PROBE_NEXT_ADDRESS,
     PROBE_NEXT_VIP,
 };
+#define PROBE_TARGETS_N (PROBE_NEXT_VIP + 1)
+
+/* The addresses of the other node that can be probed. */
+struct peer_addresses
+{
+    unsigned n;
+    unsigned n_on_gateway_link; /* These come first. */
+    struct addr list[PEER_ADDRESSES_MAX];
+};
 
 struct presence
 {
     const struct context *context;
     struct presence_deps deps;
-    uint64_t peer_id;      /* the node that was probed last */
-    uint64_t solicited_ms; /* when the last ARP or ND probes were sent */
+    uint64_t peer_id;          /* the node that was probed last */
+    uint64_t solicited_ms;     /* when the last ARP or ND probes were sent */
+    uint64_t all_solicited_ms; /* when they last went to the addresses on all links */
     uint64_t gateway_replied_ms;
     struct presence_reply peer_reply;
     int next_vip; /* the slot of the next VIP to probe */
-    unsigned next_address;
-    enum probe_target next_target;
-    unsigned n_peer_addresses;
-    struct addr peer_addresses[PEER_ADDRESSES_MAX]; /* the addresses of `peer_id` that can be probed */
+    unsigned next_round;
+    struct peer_addresses peer_addresses; /* of `peer_id` */
 };
 
 struct presence *presence_new(const struct context *context, const struct presence_deps *deps)
@@ -48,14 +57,22 @@ void presence_free(struct presence *presence)
     free(presence);
 }
 
-static bool is_peer_address(const struct presence *presence, const struct addr *address)
+static bool is_among(const struct addr *list, unsigned n, const struct addr *address)
 {
-    FOR_FIRST(known, presence->peer_addresses, presence->n_peer_addresses) {
+    FOR_FIRST(known, list, n) {
         if (addr_equal(known, address)) {
             return true;
         }
     }
     return false;
+}
+
+/* A node's report repeats an interface under each of its alternative names. */
+static bool is_alternative_name(const struct presence *presence, const struct link *link)
+{
+    const struct mirror_link *cached = netlink_link(presence->context->netlink, link->name);
+
+    return cached != NULL && !streq(cached->name, link->name);
 }
 
 /* Solicits an address of the other node on each interface in its subnet. */
@@ -65,7 +82,7 @@ static void solicit_peer_address(struct presence *presence, const struct addr *a
 
     FOR_FIRST(link, report->links, report->n_links) {
         struct addr source;
-        if (link_address_beside(link, address, &source)) {
+        if (link_address_beside(link, address, &source) && !is_alternative_name(presence, link)) {
             conflict_solicit(presence->deps.conflict, link->name, address, &source);
         }
     }
@@ -73,51 +90,61 @@ static void solicit_peer_address(struct presence *presence, const struct addr *a
 
 /* Lists an address of the other node if it is in one of this node's subnets. An address that both nodes have,
  * such as that of a container bridge, says nothing about the other node. */
-static void add_peer_address(struct presence *presence, const struct addr *address)
+static void add_peer_address(const struct presence *presence, struct peer_addresses *addresses,
+                             const struct addr *address)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
 
-    if (presence->n_peer_addresses == PEER_ADDRESSES_MAX || is_peer_address(presence, address) ||
+    if (addresses->n == PEER_ADDRESSES_MAX || is_among(addresses->list, addresses->n, address) ||
         netlink_has(presence->context->netlink, address)) {
         return;
     }
     FOR_FIRST(link, report->links, report->n_links) {
         struct addr source;
         if (link_address_beside(link, address, &source)) {
-            presence->peer_addresses[presence->n_peer_addresses] = *address;
-            presence->n_peer_addresses++;
+            addresses->list[addresses->n] = *address;
+            addresses->n++;
             return;
         }
     }
 }
 
-static void add_addresses_on_link(struct presence *presence, const struct link *link)
+static void add_addresses_on_link(const struct presence *presence, struct peer_addresses *addresses,
+                                  const struct link *link)
 {
     FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
-        add_peer_address(presence, &prefix->addr);
+        add_peer_address(presence, addresses, &prefix->addr);
     }
 }
 
-static void list_peer_addresses(struct presence *presence, uint64_t peer)
+static struct peer_addresses list_peer_addresses(const struct presence *presence, uint64_t peer,
+                                                 const struct addr *gateway)
 {
     const struct node *node = context_find_node(presence->context, peer);
     int n_links = node != NULL ? node->n_links : 0;
+    struct peer_addresses addresses = {0};
     struct endpoint listen;
 
-    presence->n_peer_addresses = 0;
-    /* The peer's addresses on the interface with the gateway come first. The gateway is a safe arbiter
-     * only if two nodes that reach it also receive each other's ARP or ND packets on that link. */
     for (int i = 0; i < n_links; i++) {
-        if (link_has_gateway(&node->links[i], &presence->context->table->pair.gateway)) {
-            add_addresses_on_link(presence, &node->links[i]);
+        if (link_has_gateway(&node->links[i], gateway)) {
+            add_addresses_on_link(presence, &addresses, &node->links[i]);
         }
     }
+    addresses.n_on_gateway_link = addresses.n;
     if (members_get_endpoint(presence->deps.members, peer, &listen)) {
-        add_peer_address(presence, &listen.addr);
+        add_peer_address(presence, &addresses, &listen.addr);
     }
     for (int i = 0; i < n_links; i++) {
-        add_addresses_on_link(presence, &node->links[i]);
+        add_addresses_on_link(presence, &addresses, &node->links[i]);
     }
+    return addresses;
+}
+
+/* Returns how many addresses the rounds of the gateway arbiter probe. The other node can extend its lease
+ * only on the gateway's link, so its replies on other links are no reason to wait (rule P5). */
+static unsigned count_arbiter_addresses(const struct peer_addresses *addresses)
+{
+    return addresses->n_on_gateway_link > 0 ? addresses->n_on_gateway_link : addresses->n;
 }
 
 /* Returns the address of `link` to use as the source of an ARP or ND probe for `target`. The result has the
@@ -151,7 +178,8 @@ static struct addr find_link_local_address(const struct context *context, const 
     return (struct addr){0};
 }
 
-void presence_solicit_address(struct presence *presence, const struct link *link, const struct addr *target)
+/* Sends one ARP request or neighbour solicitation for `target`. */
+static void solicit_address(struct presence *presence, const struct link *link, const struct addr *target)
 {
     struct addr source = choose_solicitation_source(link, target);
 
@@ -178,68 +206,100 @@ static bool solicit_vips_of_peer(struct presence *presence, uint64_t peer, unsig
         }
         const struct link *link = core_link_for(presence->context->core, slot);
         if (link != NULL && !vip->settings.bgp && !vip_is_attached(vip)) {
-            presence_solicit_address(presence, link, &vip->address.addr);
+            solicit_address(presence, link, &vip->address.addr);
             n_solicited++;
         }
     }
     return n_solicited > 0;
 }
 
-static void solicit_gateway(struct presence *presence)
+static bool leads_to_gateway(const struct presence *presence, const struct link *link,
+                             const struct addr *gateway)
+{
+    return link->up && link_has_gateway(link, gateway) && !is_alternative_name(presence, link);
+}
+
+const struct link *presence_find_gateway_link(const struct presence *presence, const struct addr *gateway)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
-    const struct addr *gateway = &presence->context->table->pair.gateway;
 
     FOR_FIRST(link, report->links, report->n_links) {
-        if (link->up && link_has_gateway(link, gateway)) {
-            presence_solicit_address(presence, link, gateway);
+        if (leads_to_gateway(presence, link, gateway)) {
+            return link;
         }
     }
+    return NULL;
+}
+
+static void solicit_gateway(struct presence *presence, const struct addr *gateway)
+{
+    const struct report *report = own_report_get(presence->deps.own_report);
+
+    FOR_FIRST(link, report->links, report->n_links) {
+        if (leads_to_gateway(presence, link, gateway)) {
+            solicit_address(presence, link, gateway);
+        }
+    }
+}
+
+static void begin_probe(struct presence *presence, uint64_t peer)
+{
+    presence->peer_id = peer;
+    presence->solicited_ms = daemon_now_ms();
+    presence->peer_addresses = list_peer_addresses(presence, peer, &presence->context->table->pair.gateway);
 }
 
 void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
 {
-    presence->peer_id = peer;
-    presence->solicited_ms = daemon_now_ms();
-    list_peer_addresses(presence, peer);
-    FOR_FIRST(address, presence->peer_addresses, presence->n_peer_addresses) {
+    begin_probe(presence, peer);
+    presence->all_solicited_ms = presence->solicited_ms;
+    FOR_FIRST(address, presence->peer_addresses.list, presence->peer_addresses.n) {
         solicit_peer_address(presence, address);
     }
     solicit_vips_of_peer(presence, peer, VIPS_PER_ROUND);
     /* If the other node cannot be solicited, its silence would prove nothing. */
-    if (presence->n_peer_addresses > 0) {
-        solicit_gateway(presence);
+    if (presence->peer_addresses.n > 0) {
+        solicit_gateway(presence, &presence->context->table->pair.gateway);
     }
+}
+
+static bool are_replies_awaited(uint64_t solicited_ms)
+{
+    return solicited_ms != 0 && daemon_now_ms() < solicited_ms + REPLY_TIMEOUT_MS;
 }
 
 static bool is_waiting_for_solicited_replies(const struct presence *presence)
 {
-    return presence->solicited_ms != 0 && daemon_now_ms() < presence->solicited_ms + REPLY_TIMEOUT_MS;
+    return are_replies_awaited(presence->solicited_ms);
+}
+
+bool presence_is_probing(const struct presence *presence)
+{
+    return presence->solicited_ms != 0 &&
+           daemon_now_ms() < presence->solicited_ms + 2ull * PAIR_PROBE_ROUND_MS;
+}
+
+static void solicit_address_of_round(struct presence *presence, const struct peer_addresses *addresses,
+                                     unsigned round)
+{
+    unsigned n_addresses = count_arbiter_addresses(addresses);
+    unsigned index = 0;
+
+    if (round % PROBE_TARGETS_N == PROBE_NEXT_ADDRESS && n_addresses > 1) {
+        index = 1 + round / PROBE_TARGETS_N % (n_addresses - 1);
+    }
+    solicit_peer_address(presence, &addresses->list[index]);
 }
 
 static void solicit_next_target(struct presence *presence)
 {
-    unsigned index = 0;
+    unsigned round = presence->next_round;
 
-    switch (presence->next_target) {
-    case PROBE_FIRST_ADDRESS:
-        presence->next_target = PROBE_NEXT_ADDRESS;
-        break;
-    case PROBE_NEXT_ADDRESS:
-        presence->next_target = PROBE_NEXT_VIP;
-        if (presence->n_peer_addresses > 1) {
-            index = 1 + presence->next_address % (presence->n_peer_addresses - 1);
-            presence->next_address++;
-        }
-        break;
-    case PROBE_NEXT_VIP:
-        presence->next_target = PROBE_FIRST_ADDRESS;
-        if (solicit_vips_of_peer(presence, presence->peer_id, 1)) {
-            return;
-        }
-        break;
+    presence->next_round++;
+    if (round % PROBE_TARGETS_N == PROBE_NEXT_VIP && solicit_vips_of_peer(presence, presence->peer_id, 1)) {
+        return;
     }
-    solicit_peer_address(presence, &presence->peer_addresses[index]);
+    solicit_address_of_round(presence, &presence->peer_addresses, round);
 }
 
 void presence_send_arbiter_round(struct presence *presence, uint64_t peer)
@@ -247,17 +307,26 @@ void presence_send_arbiter_round(struct presence *presence, uint64_t peer)
     bool was_peer_seen =
         is_waiting_for_solicited_replies(presence) && presence->peer_reply.at_ms >= presence->solicited_ms;
 
-    presence->peer_id = peer;
-    presence->solicited_ms = daemon_now_ms();
-    list_peer_addresses(presence, peer);
-    if (presence->n_peer_addresses == 0) {
+    begin_probe(presence, peer);
+    if (presence->peer_addresses.n == 0) {
         return; /* The other node's silence would prove nothing. */
     }
     /* Two nodes that both probe the gateway see each other's requests, and need no further frames. */
     if (!was_peer_seen) {
         solicit_next_target(presence);
     }
-    solicit_gateway(presence);
+    solicit_gateway(presence, &presence->context->table->pair.gateway);
+}
+
+void presence_send_trial_round(struct presence *presence, uint64_t peer, const struct addr *gateway,
+                               unsigned number)
+{
+    const struct peer_addresses addresses = list_peer_addresses(presence, peer, gateway);
+
+    if (addresses.n > 0) {
+        solicit_address_of_round(presence, &addresses, number);
+    }
+    solicit_gateway(presence, gateway);
 }
 
 static void report_peer_reply(struct presence *presence, const struct addr *address)
@@ -266,24 +335,36 @@ static void report_peer_reply(struct presence *presence, const struct addr *addr
     POST_EVENT(presence->context, EV_PRESENCE, .presence.is_gateway = false);
 }
 
+/* Returns whether the other node's replies count on every link, and not only on the gateway's. */
+static bool do_all_links_count(const struct presence *presence)
+{
+    return are_replies_awaited(presence->all_solicited_ms) || presence->peer_addresses.n_on_gateway_link == 0;
+}
+
 void presence_handle_neighbour(struct presence *presence, const struct addr *address)
 {
-    if (is_waiting_for_solicited_replies(presence) && is_peer_address(presence, address)) {
+    const struct peer_addresses *addresses = &presence->peer_addresses;
+
+    if (!is_waiting_for_solicited_replies(presence)) {
+        return;
+    }
+    unsigned n_addresses = do_all_links_count(presence) ? addresses->n : addresses->n_on_gateway_link;
+    if (is_among(addresses->list, n_addresses, address)) {
         report_peer_reply(presence, address);
     }
 }
 
-/* Returns whether the message answers a request of this host. The gateway's own requests and announcements
- * must not extend the lease, because they also reach a host that cannot send. */
-static bool is_reply_of_gateway(const struct context *context, const struct arp_nd *message)
+/* The gateway's own requests and announcements must not extend the lease, because they also reach a host that
+ * cannot send. */
+bool presence_is_reply_of_gateway(const struct presence *presence, const struct addr *gateway,
+                                  const struct arp_nd *message)
 {
-    const struct addr *gateway = &context->table->pair.gateway;
     bool is_unicast = (message->to[0] & 1) == 0;
 
     switch (message->kind) {
     case ARP_ND_ARP_REPLY:
         return addr_equal(&message->sender, gateway) &&
-               (is_unicast || netlink_has(context->netlink, &message->target));
+               (is_unicast || netlink_has(presence->context->netlink, &message->target));
     case ARP_ND_ADVERTISEMENT:
         return addr_equal(&message->target, gateway) && message->solicited;
     case ARP_ND_ARP_REQUEST:
@@ -303,15 +384,36 @@ static bool is_from_peer(const struct presence *presence, const struct arp_nd *m
     return peer != SLOT_NONE && member_mac_is_of_node(table, peer, &message->sender, message->mac);
 }
 
-void presence_handle_message(struct presence *presence, const struct arp_nd *message)
+static bool is_gateway_link(const struct presence *presence, const char *dev)
 {
-    if (presence->context->table->pair.gateway.family == 0 || presence->n_peer_addresses == 0 ||
+    const struct report *report = own_report_get(presence->deps.own_report);
+    const struct link *link = link_named(report->links, report->n_links, dev);
+
+    return link != NULL && link_has_gateway(link, &presence->context->table->pair.gateway);
+}
+
+static void handle_message_of_peer(struct presence *presence, const struct arp_nd *message, const char *dev)
+{
+    struct addr claimed;
+
+    if (!do_all_links_count(presence) && !is_gateway_link(presence, dev)) {
+        return;
+    }
+    report_peer_reply(presence,
+                      arp_nd_claim(message, &claimed) ? &claimed : &presence->peer_addresses.list[0]);
+}
+
+void presence_handle_message(struct presence *presence, const struct arp_nd *message, const char *dev)
+{
+    const struct addr *gateway = &presence->context->table->pair.gateway;
+
+    if (gateway->family == 0 || presence->peer_addresses.n == 0 ||
         !is_waiting_for_solicited_replies(presence)) {
         return;
     }
     if (is_from_peer(presence, message)) {
-        report_peer_reply(presence, &presence->peer_addresses[0]);
-    } else if (is_reply_of_gateway(presence->context, message)) {
+        handle_message_of_peer(presence, message, dev);
+    } else if (presence_is_reply_of_gateway(presence, gateway, message)) {
         presence->gateway_replied_ms = daemon_now_ms();
         POST_EVENT(presence->context, EV_PRESENCE, .presence.is_gateway = true);
     }

@@ -33,8 +33,25 @@ void presence_free(struct presence *presence);
 void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer);
 
 /* Does the same for the gateway and at most one address or VIP of `peer`, so that repeated rounds stay below
- * the rate limit of a switch that inspects ARP. */
+ * the rate limit of a switch that inspects ARP. Of the peer's addresses, only those on the gateway's link
+ * count.
+ */
 void presence_send_arbiter_round(struct presence *presence, uint64_t peer);
+
+/* Sends the round `number` of a trial of `gateway`. It has the frames of presence_send_arbiter_round() for a
+ * silent peer without VIPs. The replies are not posted. */
+void presence_send_trial_round(struct presence *presence, uint64_t peer, const struct addr *gateway,
+                               unsigned number);
+
+/* Returns whether this node is probing the other one for a takeover. */
+bool presence_is_probing(const struct presence *presence);
+
+/* Returns the first interface that is up and leads to `gateway`, or NULL. */
+const struct link *presence_find_gateway_link(const struct presence *presence, const struct addr *gateway);
+
+/* Returns whether the message answers a request of this host for `gateway`. */
+bool presence_is_reply_of_gateway(const struct presence *presence, const struct addr *gateway,
+                                  const struct arp_nd *message);
 
 /* Handles an ARP packet or neighbour advertisement in which another host claims `address`, which is no VIP.
  */
@@ -44,12 +61,9 @@ void presence_handle_neighbour(struct presence *presence, const struct addr *add
  * own. */
 void presence_handle_vip_claim(struct presence *presence, int vip);
 
-/* Handles the gateway's replies to this node, and every message of the other node. It ignores all
- * other messages. */
-void presence_handle_message(struct presence *presence, const struct arp_nd *message);
-
-/* Sends one ARP request or neighbour solicitation for `target`. */
-void presence_solicit_address(struct presence *presence, const struct link *link, const struct addr *target);
+/* Handles the gateway's replies to this node, and the other node's messages. It ignores all other messages.
+ */
+void presence_handle_message(struct presence *presence, const struct arp_nd *message, const char *dev);
 
 struct presence_reply presence_get_last_peer_reply(const struct presence *presence);
 

@@ -20,6 +20,7 @@
 #include "table/link_gateway.h"
 #include "table/vmac.h"
 #include "table/zone.h"
+#include "wire/vrrp.h"
 
 #define USERS_MAX 4096 /* the last ones, more or less */
 #define NEAR 4         /* places that one has */
@@ -313,11 +314,21 @@ static void on_router(void *ud, const uint8_t mac[6])
     }
 }
 
-static void on_message(void *ud, const struct arp_nd *message)
+static void on_vrrp_frame(void *ud, const uint8_t *frame, size_t size, const char *dev)
+{
+    struct conflict_detector *detector = ud;
+    const struct addr gateway = arbiter_find_gateway_to_try(detector->context->table);
+
+    if (vrrp_advertises_address(frame, size, &gateway)) {
+        detector->ops->gateway_advertised(detector->ud, dev);
+    }
+}
+
+static void on_message(void *ud, const struct arp_nd *message, const char *dev)
 {
     struct conflict_detector *detector = ud;
 
-    detector->ops->message_seen(detector->ud, message);
+    detector->ops->message_seen(detector->ud, message, dev);
 }
 
 static bool is_own(void *ud, const uint8_t mac[6])
@@ -386,7 +397,8 @@ bool conflict_table_changed(struct conflict_detector *detector, uint64_t address
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         has_macs |= vip->settings.vmac != 0;
     }
-    return watch_set_routers(detector->watch, has_macs);
+    /* A pair listens for VRRP to find out whether its gateway is redundant. */
+    return watch_set_routers(detector->watch, has_macs || peer.n > 0);
 }
 
 void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names)
@@ -413,7 +425,8 @@ void conflict_free(struct conflict_detector *detector)
 
 int conflict_open(struct conflict_detector *detector)
 {
-    static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message};
+    static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message,
+                                           .vrrp_frame = on_vrrp_frame};
     static const struct probe_ops PROBE = {.wanted = probe_wanted, .over = on_probed};
     int rv = watch_init(&detector->watch, detector->context->loop, detector->context->workers[WORKER_KERNEL], &WATCH, detector);
     if (rv != 0) {

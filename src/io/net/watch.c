@@ -223,6 +223,9 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
 
     watch->frames++;
     if (is_vrrp_frame(port->protocol, frame, size)) {
+        if (watch->ops.vrrp_frame != NULL) {
+            watch->ops.vrrp_frame(watch->ud, frame, size, dev);
+        }
         watch->ops.router(watch->ud, frame + ETH_ALEN);
         return;
     }
@@ -238,7 +241,7 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
         watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes);
     }
     if (watch->ops.message != NULL && !uv_is_closing((uv_handle_t *)&port->poll)) {
-        watch->ops.message(watch->ud, &message);
+        watch->ops.message(watch->ud, &message, dev);
     }
     bool seeks = claims && is_address_resolution(&message);
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {

@@ -16,6 +16,20 @@ void core_set_approved_gateway(struct core *core, struct addr gateway)
     core->lead.approved_gateway = gateway;
 }
 
+void core_set_rejected_gateway(struct core *core, struct addr gateway)
+{
+    core->lead.rejected_gateway = gateway;
+}
+
+/* Returns whether the gateway of the terms in force stays the arbiter of `auto`. */
+static bool keeps_gateway(const struct core *core)
+{
+    /* While the other node's acks are late, a withdrawal may never commit, and would forbid a takeover (P3).
+     */
+    return !addr_equal(&core->table->pair.gateway, &core->lead.rejected_gateway) ||
+           core->pair.solicited_at != 0;
+}
+
 /* Returns the arbiter for the pair's takeover terms, which never say `auto`. */
 static const char *resolve_arbiter(const struct core *core)
 {
@@ -25,9 +39,13 @@ static const char *resolve_arbiter(const struct core *core)
         return table->settings.arbiter;
     }
     struct addr gateway = arbiter_choose_gateway(table);
-    bool is_approved =
-        addr_equal(&gateway, &core->lead.approved_gateway) || addr_equal(&gateway, &table->pair.gateway);
-    return gateway.family != 0 && is_approved ? PAIR_GATEWAY_ARBITER : "";
+    if (gateway.family == 0) {
+        return "";
+    }
+    if (addr_equal(&gateway, &table->pair.gateway)) {
+        return keeps_gateway(core) ? PAIR_GATEWAY_ARBITER : "";
+    }
+    return addr_equal(&gateway, &core->lead.approved_gateway) ? PAIR_GATEWAY_ARBITER : "";
 }
 
 /* Returns the pair's takeover terms that follow from the cluster's settings. Their `number` is left 0. */

@@ -9,8 +9,7 @@
 #define START_GRACE_NS (2000 * MS)
 /* A node that could hold no VIP gives the other one this long to win at the arbiter. */
 #define UNABLE_DELAY_NS (2000 * MS)
-/* Switches that inspect ARP allow 15 frames a second by default, and a round of probes has two. */
-#define PROBE_ROUND_MAX_NS (200 * MS)
+#define PROBE_ROUND_MAX_NS (PAIR_PROBE_ROUND_MS * MS)
 #define PROBE_ROUNDS_PER_PROMISE 5
 #define ARBITER_RETRY_NS (1000 * MS)
 #define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)

@@ -137,6 +137,9 @@ function createNodePageLink({ name, address }) {
 
 /* Returns a sentence about which node failures the cluster would survive. */
 function describeRedundancy({ survives, losses, pair }) {
+  if (survives && pair?.gateway) {
+    return "Redundancy is OK: any one node can fail, if the gateway stays up.";
+  }
   if (survives !== false) {
     return survives
       ? "Redundancy is OK: any one node can fail."

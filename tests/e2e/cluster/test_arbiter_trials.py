@@ -6,6 +6,7 @@ import pytest
 
 from cluster import CALM, Cluster, ip_batch, run, wait_until
 from empty_hosts import Hosts, build_setup_command
+from gateways import add_default_routes
 from pairs import GATEWAY, Pair
 
 DROP_ARP_REQUESTS = """
@@ -13,11 +14,6 @@ add table netdev lossy
 add chain netdev lossy in { type filter hook ingress device eth0 priority 0; }
 add rule netdev lossy in arp operation request drop
 """
-
-
-def add_default_routes(cluster, gateway=GATEWAY):
-    for node in cluster:
-        ip_batch([f"route add default via {gateway} dev eth0"], node.netns)
 
 
 def wait_for_pair_key(node, key):

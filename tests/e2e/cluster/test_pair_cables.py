@@ -9,6 +9,7 @@ import pytest
 
 import kernel
 from cluster import CALM, SHORT_LEASE, ip_batch, run, wait_until
+from gateways import filter_frames
 from pairs import GATEWAY, Pair
 from waits import stays
 
@@ -29,12 +30,6 @@ def serve_vip_on_a(gateway):
         pair.move(vip, a)
         pair.wait_paired()
         yield pair, vip
-
-
-def filter_frames(netns, dev, *rules):
-    """Applies nftables rules to the frames that arrive at an interface."""
-    chain = "\n".join([f'type filter hook ingress device "{dev}" priority 0;', *rules])
-    run("ip", "netns", "exec", netns, "nft", "-f", "-", input=f"table netdev cable {{ chain faults {{ {chain}\n}}\n}}\n")
 
 
 @each_family
