@@ -90,6 +90,29 @@ def read_arp_times(capture):
     return times
 
 
+def count_peak(times):
+    return max(sum(begin <= at < begin + 1 for at in times) for begin in times)
+
+
+@pytest.mark.release
+def test_the_trials_send_at_most_15_arp_frames_a_second(say):
+    times = []
+    with Pair(profile=CALM) as pair:
+        a, _ = pair.form()
+
+        def has_chosen_gateway():
+            times.extend(read_arp_times(capture))
+            return "gateway" in a.vipctl("status").get("pair", {})
+
+        with kernel.inside(pair.bridge, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)) as capture:
+            capture.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
+            capture.bind(("p-b", ETH_P_ALL))
+            a.vipctl("settings", "set", "arbiter=auto")
+            wait_until(has_chosen_gateway, "the trials pass", every=0.1)
+    say(f"{len(times)} frames, at most {count_peak(times)} in a second")
+    assert count_peak(times) <= 15
+
+
 @pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.parametrize(("n_vips", "rate"), [(1, 0), (3, 0), (12, 5)])
@@ -112,6 +135,6 @@ def test_a_takeover_sends_at_most_15_arp_frames_a_second(n_vips, rate, say):
             wait_until(lambda: all(b.has(vip) for vip in vips), "b takes over")
             time.sleep(3)  # This is the time in which announcements are counted.
             times = read_arp_times(capture)
-    peak = max(sum(begin <= at < begin + 1 for at in times) for begin in times)
+    peak = count_peak(times)
     say(f"{len(times)} frames, at most {peak} in a second")
     assert peak <= 15

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "table/arbiter.h"
 
 #define NODE_B 1
 
@@ -168,9 +169,59 @@ static void test_nobody_has_a_lease_while_a_member_is_awaited(void **state)
     assert_false(core_is_leased(bed->core, bed->now));
 }
 
+/* Makes this node the leader of a pair whose terms name the gateway because of `arbiter: auto`. */
+static void lead_with_automatic_arbiter(struct bed *bed)
+{
+    struct report report = bed_report(0, true);
+
+    TEXT_COPY(bed->table->settings.arbiter, ARBITER_AUTO_STORED);
+    bed->table->settings.pair_has_one_voter = false;
+    FOR_BITS(node, bed->table->voters) {
+        struct link *link = &bed->table->nodes[node].links[0];
+        link->n_hops = 1;
+        link->hops[0] = bed->table->pair.gateway;
+    }
+    report.links[0] = bed->table->nodes[0].links[0];
+    bed_step(bed, (struct event){.type = EV_LINKS, .report = &report});
+    get_lease_from_other_node(bed);
+    bed_lead(bed);
+}
+
+/* Commits the leader's proposals, and returns whether one of them withdraws the terms. */
+static bool withdraws_terms(struct bed *bed)
+{
+    bed->now += 30 * MS; /* The leader decides only now and then. */
+    bed_heard(bed, NODE_B);
+    for (int i = 0; i < 10 && bed->proposals > 0; i++) {
+        bed->proposals = 0;
+        if (bed->command.type == COMMAND_PAIR) {
+            return bed->command.pair.action == PAIR_WITHDRAW_TERMS;
+        }
+        bed_commit(bed, &bed->command);
+        bed_proposed(bed, bed->table->applied);
+        bed_applied(bed);
+    }
+    return false;
+}
+
+static void test_rejected_gateway_is_withdrawn_only_while_the_other_node_acks(void **state)
+{
+    struct bed *bed = *state;
+
+    lead_with_automatic_arbiter(bed);
+    assert_false(withdraws_terms(bed));
+    assert_int_equal(run_until_takeover(bed, 140, 280, true), 0);
+    core_set_rejected_gateway(bed->core, bed->table->pair.gateway);
+    assert_false(withdraws_terms(bed));
+    bed_acked(bed, NODE_B);
+    assert_true(withdraws_terms(bed));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_rejected_gateway_is_withdrawn_only_while_the_other_node_acks,
+                                        set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_reply_after_the_end_of_the_lease_does_not_revive_it,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_nobody_has_a_lease_while_a_member_is_awaited,
