@@ -5,35 +5,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/pair/gateway_faults.h"
+#include "daemon/pair/gateway_verdict.h"
+#include "daemon/pair/peer_requests.h"
 #include "daemon/timer.h"
 #include "daemon/vip/member_mac.h"
 #include "io/net/guest_port.h"
 #include "table/arbiter.h"
 #include "table/link_gateway.h"
 
-#define PAUSE_MS 10000
-#define PAUSE_WHILE_SILENT_MS 2000
-#define PAUSE_BEFORE_FULL_TRIAL_MS 1000 /* A rate limit recovers from the previous trial meanwhile. */
-#define RATE_PASSED_MS 600000           /* for which a full trial that found no rate limit is not repeated */
-#define RATE_FAILED_MS 30000
 #define VRRP_REMEMBERED_MS 60000
 
-/* Rounds of the other node that are further apart than this belong to different trials, or one was lost. */
-#define PEER_ROUND_GAP_MS (PAIR_PROBE_ROUND_MS * 7 / 4)
-#define PEER_FIRST_TRIAL_MS 8000           /* The other node answers a full trial with a trial of its own. */
-#define PEER_SILENCE_MS (PAUSE_MS * 7 / 2) /* Three of its trials have not arrived. */
-
-/* What has arrived of the other node's trials. */
-struct peer_requests
-{
-    bool has_any;        /* A broadcast or multicast request has arrived. */
-    uint64_t address_ms; /* when it last asked for an address of this node */
-    uint64_t round_ms;   /* when such a request was last followed by one for the gateway */
-    unsigned n_rounds;   /* in a row */
-    bool has_trial;      /* All rounds of a short trial have arrived. */
-    uint64_t awaited_ms; /* when that last happened, or since when it can be expected */
-};
+#define PEER_FIRST_TRIAL_MS 8000 /* The other node answers a full trial with a trial of its own. */
+#define PEER_SILENCE_MS (GATEWAY_TRIAL_PAUSE_MS * 7 / 2) /* Three of its trials have not arrived. */
 
 /* The trials of one gateway with one peer. */
 struct attempt
@@ -45,13 +28,7 @@ struct attempt
     unsigned n_planned_rounds; /* of the running trial, or 0 */
     char dev[DEV_SIZE];        /* the interface that leads to the gateway, or "" */
     struct gateway_replies replies;
-    bool has_unconfirmed_fault;
-
-    bool has_passed_rate;       /* The last full trial to which the gateway replied has passed. */
-    bool has_verdict;           /* The following three fields are set. */
-    enum gateway_fault verdict; /* of this node's own trials */
-    uint8_t gateway_mac[MAC_SIZE];
-    uint64_t full_trial_due_ms;
+    struct gateway_verdict verdict;
 
     struct peer_requests peer;
     uint64_t advertised_ms; /* when a VRRP router last advertised the gateway, or 0 */
@@ -105,68 +82,14 @@ static void abandon_trial(struct gateway_trial *trial)
     trial->attempt.n_planned_rounds = 0;
 }
 
-static uint32_t get_pause_ms(enum gateway_fault verdict)
-{
-    return verdict == GATEWAY_FAULT_SILENT ? PAUSE_WHILE_SILENT_MS : PAUSE_MS;
-}
-
-static void record_verdict(struct attempt *attempt, enum gateway_fault fault)
-{
-    attempt->has_verdict = true;
-    attempt->has_unconfirmed_fault = false;
-    attempt->verdict = fault;
-    attempt->due_ms = daemon_now_ms() + get_pause_ms(fault);
-    if (fault != GATEWAY_FAULT_SILENT) {
-        memcpy(attempt->gateway_mac, attempt->replies.gateway_mac, MAC_SIZE);
-    }
-}
-
-static void conclude_full_trial(struct attempt *attempt, enum gateway_fault fault)
-{
-    bool is_known = attempt->has_unconfirmed_fault || (attempt->has_verdict && fault == attempt->verdict);
-
-    if (gateway_fault_needs_confirmation(fault) && !is_known) {
-        attempt->has_unconfirmed_fault = true;
-        attempt->due_ms = daemon_now_ms() + PAUSE_BEFORE_FULL_TRIAL_MS;
-        return;
-    }
-    record_verdict(attempt, fault);
-    attempt->has_passed_rate =
-        fault == GATEWAY_FAULT_NONE || (fault == GATEWAY_FAULT_SILENT && attempt->has_passed_rate);
-    attempt->full_trial_due_ms =
-        daemon_now_ms() + (fault == GATEWAY_FAULT_RATE_LIMIT ? RATE_FAILED_MS : RATE_PASSED_MS);
-}
-
-/* A short trial can only confirm what a full one has found. Anything else is left to a full trial. */
-static void conclude_short_trial(struct attempt *attempt, enum gateway_fault fault)
-{
-    bool is_same_mac = memcmp(attempt->gateway_mac, attempt->replies.gateway_mac, MAC_SIZE) == 0;
-    bool has_same_fault = fault == attempt->verdict && fault != GATEWAY_FAULT_NONE;
-    bool passes = fault == GATEWAY_FAULT_NONE && is_same_mac;
-
-    /* A gateway that returns from a reboot is usable at once. */
-    if (has_same_fault || (passes && attempt->has_passed_rate)) {
-        record_verdict(attempt, fault);
-    } else if (passes && attempt->verdict == GATEWAY_FAULT_RATE_LIMIT) {
-        record_verdict(attempt, GATEWAY_FAULT_RATE_LIMIT); /* The trial was too short to reach the limit. */
-    } else {
-        attempt->has_unconfirmed_fault = fault != GATEWAY_FAULT_NONE;
-        attempt->full_trial_due_ms = 0;
-        attempt->due_ms = daemon_now_ms() + PAUSE_BEFORE_FULL_TRIAL_MS;
-    }
-}
-
 static void conclude_trial(struct gateway_trial *trial)
 {
     struct attempt *attempt = &trial->attempt;
     bool accepts_foreign_mac = is_arbiter(trial) && !arbiter_is_strict(trial->context->table);
     enum gateway_fault fault = gateway_find_fault(&attempt->replies, accepts_foreign_mac);
 
-    if (attempt->n_planned_rounds == GATEWAY_FULL_TRIAL_ROUNDS) {
-        conclude_full_trial(attempt, fault);
-    } else {
-        conclude_short_trial(attempt, fault);
-    }
+    attempt->due_ms = daemon_now_ms() +
+                      gateway_verdict_add_trial(&attempt->verdict, &attempt->replies, fault, daemon_now_ms());
     attempt->n_planned_rounds = 0;
 }
 
@@ -188,7 +111,7 @@ static void on_guest_job_done(void *ud)
     if (trial->guest.result < 0) {
         /* The trial concludes with what was known before. */
         (void)log_error(LOG_NETLINK, "reading the forwarding databases of bridges", trial->guest.result);
-        attempt->replies.is_guest = attempt->has_verdict && attempt->verdict == GATEWAY_FAULT_GUEST;
+        attempt->replies.is_guest = attempt->verdict.fault == GATEWAY_FAULT_GUEST;
     } else {
         attempt->replies.is_guest = trial->guest.result > 0;
     }
@@ -253,14 +176,13 @@ static void begin_trial_if_due(struct gateway_trial *trial)
     struct attempt *attempt = &trial->attempt;
     uint64_t now_ms = daemon_now_ms();
 
-    if (now_ms < attempt->due_ms || now_ms < attempt->peer.round_ms + PEER_ROUND_GAP_MS) {
+    if (now_ms < attempt->due_ms || peer_requests_are_arriving(&attempt->peer, now_ms)) {
         return;
     }
     if (attempt->n_planned_rounds != 0 || job_is_pending(&trial->guest.job)) {
         return;
     }
-    bool is_full = attempt->has_unconfirmed_fault || now_ms >= attempt->full_trial_due_ms;
-    attempt->n_planned_rounds = is_full ? GATEWAY_FULL_TRIAL_ROUNDS : GATEWAY_SHORT_TRIAL_ROUNDS;
+    attempt->n_planned_rounds = gateway_verdict_plan_rounds(&attempt->verdict, now_ms);
     attempt->replies = (struct gateway_replies){0};
     send_next_round(trial);
 }
@@ -302,41 +224,26 @@ static void record_reply_for_peer(struct gateway_replies *replies, const uint8_t
     }
 }
 
-static void record_round_of_peer(struct gateway_trial *trial)
+static void handle_request_of_peer(struct gateway_trial *trial, const struct addr *target)
 {
     struct attempt *attempt = &trial->attempt;
-    struct peer_requests *peer = &attempt->peer;
+    enum peer_request_target kind = PEER_REQUEST_OTHER;
     uint64_t now_ms = daemon_now_ms();
 
-    peer->n_rounds = now_ms <= peer->round_ms + PEER_ROUND_GAP_MS ? peer->n_rounds + 1 : 1;
-    peer->round_ms = now_ms;
-    if (peer->n_rounds >= GATEWAY_SHORT_TRIAL_ROUNDS) {
-        peer->has_trial = true;
-        peer->awaited_ms = now_ms;
+    if (netlink_has(trial->context->netlink, target)) {
+        kind = PEER_REQUEST_THIS_NODE;
+    } else if (addr_equal(target, &attempt->gateway)) {
+        kind = PEER_REQUEST_GATEWAY;
     }
+    unsigned n_rounds = peer_requests_record(&attempt->peer, kind, now_ms);
+
     /* After its start, the other node makes a full trial, and has no result until it has seen one of this
      * node. */
-    if (peer->n_rounds > GATEWAY_SHORT_TRIAL_ROUNDS) {
-        attempt->due_ms = MIN(attempt->due_ms, now_ms + PAUSE_BEFORE_FULL_TRIAL_MS);
+    if (n_rounds > GATEWAY_SHORT_TRIAL_ROUNDS) {
+        attempt->due_ms = MIN(attempt->due_ms, now_ms + GATEWAY_TRIAL_SHORT_PAUSE_MS);
     }
-    if (trial->context->self > attempt->peer_id) {
-        abandon_trial(trial); /* Both nodes have begun at once. */
-    }
-}
-
-/* A round is a request for an address of this node, followed by one for the gateway. The requests of the
- * other node's kernel, which a switch may pass while it answers vipd's, do not come in such pairs. */
-static void record_request_of_peer(struct gateway_trial *trial, const struct addr *target)
-{
-    struct peer_requests *peer = &trial->attempt.peer;
-
-    peer->has_any = true;
-    if (netlink_has(trial->context->netlink, target)) {
-        peer->address_ms = daemon_now_ms();
-    } else if (addr_equal(target, &trial->attempt.gateway) &&
-               daemon_now_ms() < peer->address_ms + PAIR_PROBE_ROUND_MS) {
-        peer->address_ms = 0;
-        record_round_of_peer(trial);
+    if (n_rounds > 0 && trial->context->self > attempt->peer_id) {
+        abandon_trial(trial); /* Both nodes may have begun at once. */
     }
 }
 
@@ -361,7 +268,7 @@ void gateway_trial_handle_message(struct gateway_trial *trial, const struct arp_
 
     if (is_request) {
         if (!is_unicast && (has_peer_mac || has_peer_address)) {
-            record_request_of_peer(trial, &message->target);
+            handle_request_of_peer(trial, &message->target);
         }
     } else if (has_peer_address) {
         record_reply_for_peer(&attempt->replies, message->mac, has_peer_mac);
@@ -408,10 +315,10 @@ static void update_result(struct gateway_trial *trial)
 {
     struct attempt *attempt = &trial->attempt;
     enum api_trial_state previous = attempt->result.state;
-    enum gateway_fault fault = attempt->verdict;
+    enum gateway_fault fault = attempt->verdict.fault;
     uint64_t now_ms = daemon_now_ms();
 
-    if (!attempt->has_verdict) {
+    if (!attempt->verdict.is_known) {
         return;
     }
     if (attempt->advertised_ms != 0 && now_ms < attempt->advertised_ms + VRRP_REMEMBERED_MS) {
@@ -429,7 +336,7 @@ static void update_result(struct gateway_trial *trial)
         attempt->result.state = API_TRIAL_PENDING;
         return;
     }
-    gateway_fault_fill_result(fault, attempt->gateway_mac, &attempt->result);
+    gateway_fault_fill_result(fault, attempt->verdict.mac, &attempt->result);
     log_first_failure(trial, previous);
 }
 
@@ -474,7 +381,7 @@ static void suspend_trials(struct gateway_trial *trial)
     struct attempt *attempt = &trial->attempt;
 
     abandon_trial(trial);
-    attempt->has_unconfirmed_fault = false;
+    attempt->verdict.n_unconfirmed = 0;
     /* The other node makes no trials either. But only a trial, and no pause, may end a failure. */
     if (attempt->result.state != API_TRIAL_FAILED) {
         attempt->peer.awaited_ms = daemon_now_ms();
