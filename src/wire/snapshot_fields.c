@@ -60,7 +60,8 @@ FIELDS(SNAPSHOT_HEAD,
     STRUCT(table, takeover, TAKEOVER, .since = 6),
     STRUCT(table, long_lease, LONG_LEASE, .since = 6),
     STRUCT(table, epoch, EPOCH, .since = 7),
-    INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8));
+    INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8),
+    BOOL(table, keeps_unsuitable_gateway, .since = 8));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),
