@@ -401,7 +401,6 @@ struct core
         bool is_confirmed;    /* This node is not returning. */
         bool is_certain;      /* No other branch can exist, so the confirmation does not lapse. */
         bool has_taken_over;  /* An administrator has taken over here, and this node is not confirmed yet. */
-        bool has_rival;       /* The table has a VIP for which a rival answers. */
         bool has_removed;     /* The table has lost a member at some time. */
         uint32_t epoch;       /* the table's epoch that these members are about */
         uint32_t epoch_before_takeover; /* valid with `has_taken_over` */
@@ -409,7 +408,7 @@ struct core
         uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
         time_ns ends_at;      /* of the wait; 0 until the network is up */
         time_ns lapses_at;    /* when the confirmation ends if this node has no lease */
-        time_ns serving_since;       /* since when the branch has served without a rival, or 0 */
+        time_ns serving_since;       /* since when the branch has served, or last had a rival; or 0 */
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
     } roll_call;
 

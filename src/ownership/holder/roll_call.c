@@ -219,25 +219,36 @@ void roll_call_table_changed(struct core *core)
         core->roll_call.is_confirmed = false;
     }
     core->roll_call.has_removed = has_removed_a_member(core) && RULE(N8_REMOVED);
-    core->roll_call.has_rival = false;
-    if (core->roll_call.is_certain) {
-        return;
+}
+
+static bool has_rival(const struct table *table)
+{
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->obstacles.conflict.is_rival) {
+            return true;
+        }
     }
-    FOR_USED_VIPS(slot, vip, core->table) {
-        core->roll_call.has_rival |= vip->obstacles.conflict.is_rival;
-    }
+    return false;
 }
 
 static bool has_served_unopposed(struct core *core, time_ns now)
 {
-    if (core->roll_call.has_rival || !roll_call_is_serving(core, now)) {
+    if (!roll_call_is_serving(core, now)) {
         core->roll_call.serving_since = 0;
         return false;
     }
     if (core->roll_call.serving_since == 0) {
         core->roll_call.serving_since = now;
     }
-    return now >= core->roll_call.serving_since + UNOPPOSED_NS;
+    if (now < core->roll_call.serving_since + UNOPPOSED_NS) {
+        return false;
+    }
+    /* A conflict is no change of the table, so roll_call_table_changed() would miss it. */
+    if (has_rival(core->table)) {
+        core->roll_call.serving_since = now;
+        return false;
+    }
+    return true;
 }
 
 /* Returns whether a node that has a lease may be confirmed without a confirmed member's word. */
