@@ -138,6 +138,15 @@ static uint32_t count_vips_in_kernel(const struct core *core)
     return core->agent.n_present - core->agent.n_interim + MIN(core->agent.n_interim, 1);
 }
 
+/* Only the next step passes a node's own ack to the packet fence. An only voter gets no answer that would cause one, so a short lease
+ * would end first. */
+static bool needs_step_for_own_ack(const struct core *core, time_ns now)
+{
+    bool is_only_voter = core->slot != SLOT_NONE && core->table->voters == 1ull << core->slot;
+
+    return is_only_voter && now < core->lease.end && core->lease.end < now + 2 * core_interval(core);
+}
+
 void beat_step(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->slot == SLOT_NONE || !core->table->voters) {
@@ -208,6 +217,9 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     pair_fill_heartbeat(core, &beat);
     voter_record_own_heartbeat(core, &beat);
     lease_record_sent_heartbeat(core, now);
+    if (needs_step_for_own_ack(core, now)) {
+        actions->more = true;
+    }
     if (!pace_has_short_lease(core, core->slot)) {
         core->beat.unhurried_at = now;
     }
