@@ -12,14 +12,18 @@ bool epoch_is_table_behind(const struct core *core)
     return epoch_from_term(core->lead.term) > core->table->epoch.number;
 }
 
+bool epoch_is_outdated(const struct core *core)
+{
+    return core->last_now < core->epoch.outdated_until;
+}
+
 bool epoch_suspends_leases(const struct core *core)
 {
     if (core->table->epoch.awaited != 0 && RULE(T1)) {
         return true;
     }
     bool is_alone = epoch_from_term(core->lead.term) == core->epoch.begun_alone;
-    bool is_outdated =
-        (epoch_is_table_behind(core) && !is_alone) || core->last_now < core->epoch.outdated_until;
+    bool is_outdated = (epoch_is_table_behind(core) && !is_alone) || epoch_is_outdated(core);
     return is_outdated && RULE(T2_LEASE);
 }
 

@@ -8,6 +8,9 @@
 /* Returns whether Raft has entered an epoch that this node's table has not reached yet. */
 bool epoch_is_table_behind(const struct core *core);
 
+/* Returns whether a member has recently reported a higher epoch than that of this node's table. */
+bool epoch_is_outdated(const struct core *core);
+
 /* Returns whether this node may neither have a lease nor support one, because the epoch is changing. */
 bool epoch_suspends_leases(const struct core *core);
 
