@@ -3,12 +3,14 @@
 file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 file(GLOB_RECURSE sim_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
   ${PROJECT_SOURCE_DIR}/src/placement/*.c ${PROJECT_SOURCE_DIR}/src/ownership/*.c ${PROJECT_SOURCE_DIR}/src/wire/*.c
-  ${PROJECT_SOURCE_DIR}/src/io/raft/consensus*.c ${PROJECT_SOURCE_DIR}/src/io/raft/replica.c)
+  ${PROJECT_SOURCE_DIR}/src/io/raft/consensus*.c ${PROJECT_SOURCE_DIR}/src/io/raft/replica.c
+  ${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c)
 list(APPEND sim_product ${PROJECT_SOURCE_DIR}/src/base/addr.c ${PROJECT_SOURCE_DIR}/src/base/duration.c ${PROJECT_SOURCE_DIR}/src/base/url.c ${PROJECT_SOURCE_DIR}/src/base/utf8.c
      ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/secret.c
      ${PROJECT_SOURCE_DIR}/src/base/base64.c ${PROJECT_SOURCE_DIR}/src/base/json_string.c ${PROJECT_SOURCE_DIR}/src/base/unit_message.c
      ${PROJECT_SOURCE_DIR}/src/base/addr_error.c ${PROJECT_SOURCE_DIR}/src/base/document_tree.c ${PROJECT_SOURCE_DIR}/src/base/near.c
      ${PROJECT_SOURCE_DIR}/src/base/error_cause.c)
+set_source_files_properties(${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c PROPERTIES COMPILE_DEFINITIONS VIPD_VERSION="sim")
 
 function(simulator name)
   add_executable(${name} ${sim_sources} ${sim_product})

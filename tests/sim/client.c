@@ -510,7 +510,7 @@ void client_request(struct sim_node *node, const struct input *input)
     struct event event = {.type = EV_REQUEST};
 
     if (!client.sessions[s].active || client.sessions[s].request != input->request || call == NULL ||
-        !core_is_leader(node->core)) {
+        !core_is_leader(node->core) || rivals_are_out_of_reach()) {
         return; /* asked again elsewhere */
     }
     if (client.sessions[s].kind == OP_TRANSFER) {

@@ -76,6 +76,8 @@ static void ask_other_nodes(const struct sim_node *node, int address)
         }
         if (kernel_holds(&world.nodes[host], address)) {
             net_claim(host, node->slot, address);
+        } else if (world.takeovers) { /* Only nodes of different branches probe an address at the same time. */
+            net_probe(node->slot, host, address);
         }
     }
 }
@@ -100,6 +102,7 @@ static void go_on(struct sim_node *node, int vip, uint64_t own)
         probing->on = false;
         if (probing->sent) {
             node->asked[vip] = probing->moved;
+            rivals_record_unanswered_probe(node, probing->address);
         }
         node_event(node, &event);
     }
@@ -118,12 +121,12 @@ bool foreign_probe_due(struct sim_node *node, uint64_t own)
 
 /* ------------------------------------------------------------------ what a node hears (io/net/watch.c, daemon/vip/conflict.c) */
 
-void foreign_heard(struct sim_node *node, int from, int address)
+void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
 {
-    struct event event = {.type = EV_FOREIGN, .foreign.addr = address_of(address)};
+    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = address_of(address), .probes = is_probe}};
     int vip = table_vip_by_addr(node->table, &event.foreign.addr);
 
-    if (vip == SLOT_NONE || from == node->slot ||
+    if (vip == SLOT_NONE || from == node->slot || (is_probe && !core_probing(node->core, vip)) ||
         (node->table->vips[vip].owner != members_slot(node->table, node->slot) && !node->kernel.addresses[address].present)) {
         return;
     }
@@ -166,7 +169,7 @@ void foreign_step(struct sim_node *node, const struct event *event)
     if (event->type == EV_DISK && event->disk.caught_up && !core_caught_up(node->core)) {
         caught_up(node);
     }
-    int address = event->type == EV_FOREIGN ? address_index(&event->foreign.addr) : -1;
+    int address = event->type == EV_FOREIGN && !event->foreign.probes ? address_index(&event->foreign.addr) : -1;
     if (address >= 0 && node->shut == SHUT_NOT && node->kernel.addresses[address].present &&
         core_may_hold(node->core, table_vip_by_addr(node->table, &event->foreign.addr), event->now)) {
         node->shut = SHUT_NEXT;

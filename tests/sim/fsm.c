@@ -232,6 +232,7 @@ static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
     }
     world_note(leader ? "leads" : "follows", node->slot, term, leader_id);
     client_role(node);
+    hello_on_role_changed(node, term, leader_id);
     node_event(node, &event);
 }
 

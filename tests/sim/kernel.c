@@ -112,6 +112,7 @@ void kernel_lease(struct sim_node *node, uint64_t end)
         return; /* The fence in the kernel, if there is one, keeps the lease of an earlier run. */
     }
     node->kernel.lease_end = end;
+    node->kernel.lease_epoch = node->table->epoch.number;
     oracle_all_holders(node);
 }
 
@@ -160,7 +161,8 @@ void kernel_sent(struct sim_node *node, int address)
         world_violated(VIOLATION_SAFETY, "%c announced 10.0.0.%d without a lease", 'a' + node->slot, 100 + address);
     }
     for (int i = 0; i < world.n; i++) {
-        if (i != node->slot && i != world.faulty && node->slot != world.faulty && kernel_holds(&world.nodes[i], address)) {
+        if (i != node->slot && i != world.faulty && node->slot != world.faulty && kernel_holds(&world.nodes[i], address) &&
+            !rivals_may_both_hold(node->slot, i, address)) {
             world_violated(VIOLATION_SAFETY, "%c announced 10.0.0.%d, which %c holds", 'a' + node->slot, 100 + address,
                            'a' + i);
         }

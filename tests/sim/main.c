@@ -153,7 +153,8 @@ static void print_stats(const struct sim_stats *s, double cpu, uint64_t seeds)
                (unsigned long long)s->turns_seen, (unsigned long long)s->maintained);
     }
     if (s->takeovers > 0) {
-        printf("takeovers %llu\n", (unsigned long long)s->takeovers);
+        printf("takeovers %ju, competing %ju, yields %ju, stops for good %ju, repairs %ju, returns with two holders outside the assumptions %ju\n",
+               s->takeovers, s->competing, s->yields, s->stops, s->repairs, s->excused);
     }
     if (s->reads > 0) {
         printf("readings answered %llu\n", (unsigned long long)s->reads);

@@ -57,6 +57,8 @@ void members_wipe(struct sim_node *node)
         world.host_of[node->id] = 0;
     }
     node->id = 0;
+    world.roster = true; /* A takeover can cost a node its disk in any seed. */
+    oracle_check_some_log_remains();
 }
 
 /* ------------------------------------------------------------------ who may speak */
@@ -73,7 +75,7 @@ bool members_connected(const struct sim_node *node, const struct input *input)
     if (input->to_id != node->id || members_host(input->from_id) != input->from) {
         return false;
     }
-    return table_may_have(node->table, input->from_id);
+    return table_may_have(node->table, input->from_id) && hello_accepts_input(node, input);
 }
 
 /* ------------------------------------------------------------------ from time to time */
@@ -81,8 +83,7 @@ bool members_connected(const struct sim_node *node, const struct input *input)
 static bool reaches(const struct sim_node *node, const struct sim_node *other)
 {
     return other != node && other->alive && other->phase == STARTED && other->table->cluster_id != 0 &&
-           world.now >= other->stalled_until && world.cut_raft[node->slot][other->slot] == 0 &&
-           world.cut_raft[other->slot][node->slot] == 0;
+           world.now >= other->stalled_until && net_carries_frames(node->slot, other->slot);
 }
 
 /* As daemon/cluster/join.c: the member that answers says which id it has for the name. */
@@ -95,6 +96,7 @@ static void ask_who_i_am(struct sim_node *node, const struct sim_node *member)
         return; /* not added, or another directory is on record */
     }
     members_claim(node, id);
+    hello_store_members(node, member->table);
     world.stats->joined++;
     world_note("joins", node->slot, id, 0);
     node_start(node);
@@ -114,7 +116,7 @@ void members_timer(struct sim_node *node)
     uint64_t pause = chance_span(&world.work, world.unit / 4, world.unit);
 
     world_at(world.now + pause, TIMER_MEMBER, node->slot);
-    if (node->lost && world.calm) {
+    if ((node->lost && world.calm) || takeovers_keeps_off(node->slot)) {
         return;
     }
     for (int i = 0, at = (int)chance_below(&world.work, (uint64_t)world.n); i < world.n; i++) {
@@ -124,7 +126,7 @@ void members_timer(struct sim_node *node)
         }
         if (node->id == 0) {
             ask_who_i_am(node, member);
-        } else if (node->alive && node->phase == STARTED) {
+        } else if (node->alive && node->phase == STARTED && (world.calm || !world.takeovers)) { /* Until then, hello.c asks. */
             ask_whether_i_am(node, member);
         }
         return;
@@ -136,6 +138,9 @@ void members_table_changed(struct sim_node *node)
 {
     bool is_member = table_node_by_id(node->table, node->id) != SLOT_NONE;
 
+    if (world.takeovers) {
+        hello_store_members(node, node->table);
+    }
     if (node->was_member && !is_member) {
         struct input input = {.kind = INPUT_GONE};
         node_input(node, &input);

@@ -31,8 +31,18 @@ static bool is_broken(int from, int to)
 
 static bool is_cut(int from, int to, enum input_kind kind)
 {
+    unsigned side = kind == INPUT_ARP ? world.off_link : world.apart;
+
+    if (has_bit(side, from) != has_bit(side, to)) {
+        return true;
+    }
     return kind == INPUT_DATAGRAM || kind == INPUT_ARP ? world.cut[from][to] > 0
                                                        : world.cut_raft[from][to] > 0 || is_broken(from, to);
+}
+
+bool net_carries_frames(int host, int other)
+{
+    return !is_cut(host, other, INPUT_FRAME) && !is_cut(other, host, INPUT_FRAME);
 }
 
 bool net_is_link_open(int host, int other)
@@ -52,7 +62,7 @@ static uint64_t delay(int from, int to, enum input_kind kind)
     if (!world.calm && world.late[from][to] > 0 && chance_permille(&world.net, 500)) {
         ns += chance_below(&world.net, world.late[from][to]);
     }
-    if (!world.calm && !world.scripted && chance_permille(&world.net, 2)) {
+    if (!world.calm && !world.scripted && kind != INPUT_HELLO && chance_permille(&world.net, 2)) {
         world.stats->messages.late++;
         ns += chance_below(&world.net, 8 * world.unit);
     }
@@ -65,6 +75,10 @@ static void post(int from, int to, enum input_kind kind, const void *data, size_
 
     timer->input = (struct input){.kind = kind, .from = from, .to_id = world.nodes[to].id, .address = address, .len = len};
     timer->input.from_id = from >= 0 ? world.nodes[from].id : 0;
+    if (from >= 0) {
+        timer->input.from_run = world.nodes[from].run;
+        timer->input.to_run = hello_get_peer_run(from, to);
+    }
     if (len > 0) {
         timer->input.data = malloc(len);
         if (timer->input.data == NULL) {
@@ -132,9 +146,10 @@ void net_keep(int from, int to, const void *data, size_t len)
     memcpy(pairs[from][to].last.bytes, data, len);
 }
 
+/* With --takeovers, there are sessions, and no process can open the datagrams of an earlier one (hello.c). */
 void net_started(int to)
 {
-    for (int from = 0; from < world.n; from++) {
+    for (int from = 0; from < world.n && !world.takeovers; from++) {
         const struct kept *last = &pairs[from][to].last;
         if (last->len > 0 && !world.calm && chance_permille(&world.net, 300)) {
             post(from, to, INPUT_DATAGRAM, last->bytes, last->len, chance_below(&world.net, world.unit), 0);
@@ -160,7 +175,7 @@ void net_connect(int host)
 
 void net_replay(int to)
 {
-    for (int from = 0; from < world.n; from++) {
+    for (int from = 0; from < world.n && !world.takeovers; from++) {
         for (int i = KEPT; i < 2 * KEPT; i++) {
             if (pairs[from][to].kept[i].len > 0 && chance_permille(&world.net, 700)) {
                 world.stats->messages.repeated++;
@@ -208,7 +223,7 @@ void net_send(int from, int to, enum input_kind kind, const void *data, size_t l
         return;
     }
     post(from, to, kind, data, len, delay(from, to, kind), 0);
-    if (!world.calm && chance_permille(&world.net, world.repeat)) {
+    if (!world.calm && kind != INPUT_HELLO && chance_permille(&world.net, world.repeat)) {
         world.stats->messages.repeated++;
         post(from, to, kind, data, len, delay(from, to, kind) + echo(), 0);
     }
@@ -225,6 +240,11 @@ void net_announce(int from, int address)
             post(from, to, INPUT_ARP, NULL, 0, chance_below(&world.net, 3 * world.unit), address);
         }
     }
+}
+
+void net_probe(int from, int to, int address)
+{
+    post(from, to, INPUT_PROBE, NULL, 0, delay(to, to, INPUT_ARP), address);
 }
 
 void net_claim(int from, int to, int address)

@@ -188,7 +188,7 @@ void node_result(struct sim_node *node, const struct event *event)
 void node_input(struct sim_node *node, struct input *input)
 {
     bool net = input->kind == INPUT_DATAGRAM || input->kind == INPUT_FRAME || input->kind == INPUT_ARP ||
-               input->kind == INPUT_REPORT;
+               input->kind == INPUT_REPORT || input->kind == INPUT_HELLO || input->kind == INPUT_PROBE;
 
     if (!node->alive || (net && node->inbox_n >= INBOX_NET_MAX)) {
         world.stats->messages.overflowed += node->alive;
@@ -226,7 +226,7 @@ static void on_datagram(struct sim_node *node, const struct input *input)
 {
     struct event event = {0};
 
-    if (node->table->cluster_id == 0 ||
+    if (node->table->cluster_id == 0 || !hello_accepts_input(node, input) ||
         heartbeat_decode(input->data, input->len, node->table->cluster_id, node->datagram) != 0) {
         return;
     }
@@ -331,7 +331,11 @@ static void on_input(struct sim_node *node)
         act_links(node);
         break;
     case INPUT_ARP:
-        foreign_heard(node, input.from, input.address);
+    case INPUT_PROBE:
+        foreign_heard(node, input.from, input.address, input.kind == INPUT_PROBE);
+        break;
+    case INPUT_HELLO:
+        hello_receive(node, &input);
         break;
     case INPUT_REQUEST:
         client_request(node, &input);
@@ -476,6 +480,7 @@ static void open_process(struct sim_node *node)
     node->yields = false;
     node->replica.caught_up = node->found_proposed = node->started_raft = false;
     node->run = chance_next(&world.work) | 1;
+    node->started_at = world.now;
     node->phase = START_FLUSH;
     node->stalled_until = 0;
     node->next_action = node->actions->n = 0;
@@ -516,6 +521,7 @@ void node_start(struct sim_node *node)
     table_init(node->table);
     memset(node->core, 0, core_size());
     core_init(node->core, node->id, node->run, node->table, clock_own(node));
+    roll_call_require_member(node->core, node->disk.store.excluded_by);
     roll_call_inherit_lease(node->core, node->kernel.inherited_lease_end);
     world.stats->restarts++;
     world_note("start", node->slot, node->epoch, 0);
@@ -546,7 +552,11 @@ static void start_on(struct sim_node *node)
     case START_RAFT:
         node->phase = STARTED;
         fsm_start(node);
-        net_connect(node->slot);
+        if (world.takeovers) {
+            hello_dial_members(node);
+        } else {
+            net_connect(node->slot); /* Without a takeover by hand, every member's hello would be accepted. */
+        }
         break;
     case STARTED:
         break;
@@ -557,6 +567,7 @@ static void start_on(struct sim_node *node)
 
 static void close_process(struct sim_node *node)
 {
+    hello_end_process(node);
     disk_crash(node);
     consensus_free(node->consensus);
     node->consensus = NULL;

@@ -15,6 +15,9 @@ void oracle_holders(int address)
         if (i == world.faulty || !kernel_holds(&world.nodes[i], address)) {
             continue;
         }
+        if (first >= 0 && rivals_may_both_hold(first, i, address)) {
+            continue;
+        }
         if (first >= 0) {
             world_violated(VIOLATION_SAFETY, "10.0.0.%d is held by %c and %c", 100 + address, 'a' + first, 'a' + i);
             return;
@@ -56,6 +59,16 @@ void oracle_applied(const struct sim_node *node)
         world_violated(VIOLATION_SAFETY, "%c's table at %llu differs from what another node had there", 'a' + node->slot,
                        (unsigned long long)index);
     }
+}
+
+void oracle_check_some_log_remains(void)
+{
+    for (int host = 0; host < world.n; host++) {
+        if (disk_last(&world.nodes[host].disk) != 0) {
+            return;
+        }
+    }
+    world_violated(VIOLATION_SAFETY, "the last log is deleted");
 }
 
 /* ------------------------------------------------------------------ calm */

@@ -83,7 +83,7 @@ static void choose_nodes(struct chance *c)
         shape = FIRST_PAIR_SHAPE + shape % N_PAIR_SHAPES;
     }
     members = (unsigned)(SHAPES[shape].voters + SHAPES[shape].others);
-    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted && !world.takeovers;
+    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted;
     if (world.pair && world.roster) {
         world.roster = chance_below(c, 2) == 0; /* Most pairs keep their members. */
     }
@@ -108,7 +108,7 @@ static void choose_nodes(struct chance *c)
             disk_open(&world.nodes[i].disk, servers, members);
             world_at(at, TIMER_START, i);
         }
-        if (world.roster) {
+        if (world.roster || world.takeovers) {
             world_at(at, TIMER_MEMBER, i);
         }
     }
@@ -185,6 +185,9 @@ static void dispatch(struct timer *timer)
         break;
     case TIMER_TAKEOVER:
         takeovers_handle_timer();
+        break;
+    case TIMER_HELLO:
+        hello_handle_timer();
         break;
     case TIMER_STRANGER:
         foreign_timer((int)timer->a, timer->b);
@@ -318,7 +321,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.pair = options->pair || is_any_rule_broken(SIM_RULE_P1_CONTINUE, SIM_RULE_PLANNED_STOP);
     world.pair |= is_any_rule_broken(SIM_RULE_T2_LEASE, SIM_RULE_T3_ELECTION); /* They matter when a former only voter returns. */
     world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
-    world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION) || sim_broken[SIM_RULE_P1_ASK];
+    world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION) || sim_broken[SIM_RULE_P1_ASK] ||
+                      is_any_rule_broken(SIM_RULE_N8, SIM_RULE_N8_REMOVED);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -367,6 +371,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
         long_leases_start_mode();
     }
     takeovers_start_mode();
+    rivals_start_mode();
+    hello_start_mode();
     prober_start_mode();
     reader_start_mode();
     world_say(-1, "seed %llu: %d nodes, interval %u suspect %u promise %u margin %u election %u",

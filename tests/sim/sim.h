@@ -11,6 +11,7 @@
 
 #include "ownership/core.h"
 #include "io/raft/replica.h"
+#include "table/branch.h"
 #include "wire/heartbeat.h"
 
 #define SIM_NODES 7
@@ -158,13 +159,22 @@ struct sim_record
     size_t len;
 };
 
+/* What a data directory keeps besides Raft's state. It outlasts the deletion of the log. */
+struct sim_store
+{
+    uint64_t cluster_id;
+    uint64_t members[SIM_NODES]; /* by host, the ids in the last table, or 0 */
+    uint64_t excluded_by;        /* the member whose refusal last stopped this node, or 0 */
+    uint32_t abandoned_epoch;
+};
+
 struct sim_disk
 {
     uint64_t term, vote, first;
     size_t n, size;
     struct sim_record *records;
     struct consensus_snapshot snapshot; /* index 0 = none */
-    uint32_t abandoned_epoch;           /* as in daemon/cluster/yield.c */
+    struct sim_store store;
 };
 
 struct sim_address
@@ -180,6 +190,7 @@ struct sim_kernel
     bool fence;         /* attached */
     uint32_t fenced;    /* the set of VIPs that the fence knows */
     uint64_t lease_end; /* own clock */
+    uint32_t lease_epoch; /* the epoch in which that lease was granted */
     bool link_up;
     uint64_t inherited_lease_end; /* The daemon stores it with the boot id, so it ends with the kernel. */
 };
@@ -193,6 +204,8 @@ enum input_kind
     INPUT_ADDRESS, /* netlink tells of an address */
     INPUT_LINKS,
     INPUT_ARP,     /* somebody announced an address */
+    INPUT_PROBE,   /* another node probes an address */
+    INPUT_HELLO,
     INPUT_REQUEST, /* a client */
     INPUT_READ,    /* one that reads; `request`: the index that it knows of, after `status` takeovers */
     INPUT_TERM,    /* SIGTERM */
@@ -208,6 +221,7 @@ struct input
     enum input_kind kind;
     int from;
     uint64_t from_id, to_id; /* as the sender knew them */
+    uint64_t from_run, to_run; /* with --takeovers: the two processes whose session carries it */
     int address, session;
     uint64_t request;
     size_t len;
@@ -310,6 +324,7 @@ struct sim_node
     bool lost; /* in the calm at the end it stays away, in one way or another */
     unsigned epoch;
     uint64_t run;
+    uint64_t started_at;
     enum start_phase phase;
     uint64_t stalled_until, step_at; /* step_at: own clock, when the actions at hand were decided */
     struct table *table;
@@ -379,6 +394,7 @@ struct sim_stats
     uint64_t turns_seen, maintained; /* entries with a node under maintenance; maintenances that went to their end */
     uint64_t unreached; /* VIPs that were found to be out of reach where they were */
     uint64_t announcements, reads, takeovers;
+    uint64_t competing, yields, stops, repairs, excused; /* with --takeovers */
     uint64_t held_ns_worst, even_ns_worst;
     uint64_t held_seed, even_seed;
     struct message_stats messages;
@@ -440,6 +456,8 @@ struct world
     uint8_t cut[SIM_NODES][SIM_NODES]; /* count of cuts by channel: see net.c */
     uint8_t cut_raft[SIM_NODES][SIM_NODES];
     uint64_t cut_since[SIM_NODES][SIM_NODES]; /* of cut_raft */
+    unsigned apart;    /* These hosts reach no other nodes, although they may share the VIPs' link with them. */
+    unsigned off_link; /* These hosts have a link of their own for the VIPs. */
     unsigned loss, repeat; /* permille */
     uint64_t late[SIM_NODES][SIM_NODES];
     uint64_t stream_until[SIM_NODES][SIM_NODES]; /* all_live: when the connection's last message arrives */
@@ -497,6 +515,7 @@ enum timer_kind
     TIMER_PAIR,
     TIMER_LONG_LEASE,
     TIMER_TAKEOVER,
+    TIMER_HELLO,
 };
 struct timer
 {
@@ -530,6 +549,8 @@ void net_send(int from, int to, enum input_kind kind, const void *data, size_t l
 void net_announce(int from, int address); /* -1: a stranger */
 void net_claim(int from, int to, int address); /* to one node alone */
 bool net_is_link_open(int host, int other); /* Returns whether ARP passes in both directions. */
+bool net_carries_frames(int host, int other); /* in both directions */
+void net_probe(int from, int to, int address);
 void net_cut(int from, int to, unsigned channels, bool on);
 void net_open(void);
 void net_started(int to);  /* what was sent to it so far was sent to an earlier run; some of it arrives only now */
@@ -561,6 +582,33 @@ void takeovers_handle_input(struct sim_node *node);
 bool takeovers_keeps_off(int host);
 bool takeovers_is_in_newest_epoch(const struct sim_node *node);
 bool takeovers_is_in_progress(void);
+
+/* repairs.c */
+bool repairs_is_one_cluster(char why[200]);
+void repairs_wipe_strangers(void);
+int repairs_find_host_to_take_over(void); /* Returns -1 unless a wiped disk has ended the quorum. */
+
+/* rivals.c */
+void rivals_start_mode(void);
+void rivals_check_reach(void); /* Call it regularly, and whenever a hello is sent. */
+bool rivals_are_out_of_reach(void);
+void rivals_record_unanswered_probe(const struct sim_node *node, int address);
+/* Returns whether both hosts may hold the address, because the assumptions about returning hosts were not met. */
+bool rivals_may_both_hold(int host, int other, int address);
+/* Checks that the node may lose its VIPs to the branch `other`. */
+void rivals_check_defeat(const struct sim_node *node, const struct branch *own, const struct branch *other);
+
+/* hello.c */
+void hello_start_mode(void);
+void hello_handle_timer(void);
+void hello_dial_members(struct sim_node *node);
+void hello_receive(struct sim_node *node, const struct input *input);
+void hello_on_role_changed(const struct sim_node *node, uint64_t term, uint64_t leader_id);
+void hello_end_process(const struct sim_node *node);
+void hello_store_members(struct sim_node *node, const struct table *table);
+uint64_t hello_get_peer_run(int host, int peer); /* Returns the process with which it has a session, or 0. */
+bool hello_accepts_input(const struct sim_node *node, const struct input *input);
+bool hello_lists(int host, int other); /* Returns whether `host` dials and believes `other`. */
 
 /* yield.c */
 /* Returns the table of the node's whole log. It is valid until the next call. */
@@ -721,7 +769,7 @@ void foreign_comes(int address, uint64_t for_ns);
 void foreign_timer(int address, uint64_t number);
 void foreign_probe(struct sim_node *node, const struct action *action);
 bool foreign_probe_due(struct sim_node *node, uint64_t own); /* whether there was something */
-void foreign_heard(struct sim_node *node, int from, int address);
+void foreign_heard(struct sim_node *node, int from, int address, bool is_probe);
 void foreign_check_add(const struct sim_node *node, int vip);
 void foreign_step(struct sim_node *node, const struct event *event); /* before the core is stepped */
 void foreign_sent(struct sim_node *node, uint64_t seq);
@@ -754,6 +802,7 @@ void oracle_applied(const struct sim_node *node);
 bool oracle_could_hold(const struct sim_node *node); /* in the end, when it is admitted again */
 bool oracle_held(char why[200]); /* calm: every VIP that can be held is held by its owner */
 bool oracle_even(char why[200]);
+void oracle_check_some_log_remains(void);
 void oracle_end(void);
 void oracle_tell(void);
 

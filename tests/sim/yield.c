@@ -27,6 +27,7 @@ static void stop_and_cut(struct sim_node *node, struct replica_cut cut, uint32_t
         return;
     }
     world_note("yields", node->slot, winning_epoch, cut.from);
+    world.stats->yields++;
     node->yields = true;
     node->cut = cut;
     node->winning_epoch = winning_epoch;
@@ -40,7 +41,7 @@ void yield_to_branch(struct sim_node *node, uint32_t winning_epoch)
 
     if (cut.lowered_term != 0) {
         uint32_t epoch = epoch_from_term(consensus_term(node->consensus));
-        node->disk.abandoned_epoch = MAX(node->disk.abandoned_epoch, epoch);
+        node->disk.store.abandoned_epoch = MAX(node->disk.store.abandoned_epoch, epoch);
     }
     stop_and_cut(node, cut, winning_epoch);
 }
@@ -52,9 +53,8 @@ void yield_at_start(struct sim_node *node)
 
 static void discard_log(struct sim_disk *disk, uint32_t winning_epoch)
 {
-    const struct sim_disk empty = {.term = MAX(disk->term + 1, epoch_get_base_term(winning_epoch)),
-                                   .first = 1,
-                                   .abandoned_epoch = disk->abandoned_epoch};
+    const struct sim_disk empty = {
+        .term = MAX(disk->term + 1, epoch_get_base_term(winning_epoch)), .first = 1, .store = disk->store};
 
     disk_close(disk);
     *disk = empty;
@@ -66,6 +66,7 @@ void yield_cut_disk(struct sim_node *node)
         .set_vote = node->cut.lowered_term != 0, .term = node->cut.lowered_term, .vote = node->id};
 
     if (node->cut.from == REPLICA_CUT_IMPOSSIBLE) {
+        world.stats->stops++;
         members_wipe(node); /* The daemon stops for good, and an administrator lets the host join again. */
         return;
     }
@@ -75,4 +76,5 @@ void yield_cut_disk(struct sim_node *node)
         job.truncate_from = node->cut.from;
     }
     disk_write(&node->disk, &job);
+    oracle_check_some_log_remains();
 }
