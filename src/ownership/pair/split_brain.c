@@ -7,6 +7,9 @@
 #include "table/branch.h"
 
 #define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)
+/* After a lost comparison, a node only sends its refusal. If it ran on, it could win the next comparison, and
+ * both branches would yield. */
+#define REFUSAL_NS (1 * MS)
 
 /* Announces this node's VIPs again during a split brain, because clients may have learnt the other node's MAC
  * address for them. */
@@ -32,12 +35,12 @@ static void record_split_brain(struct core *core, uint64_t other, struct actions
     core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, other), SLOT_NONE, 0);
 }
 
-/* The loser releases its VIPs at once, and sends a few more heartbeats to inform the winner. */
-static void begin_to_yield(struct core *core, uint32_t winning_epoch, time_ns now)
+/* The loser releases its VIPs at once, and has until `yield_at` to inform the winner. */
+static void begin_to_yield(struct core *core, uint32_t winning_epoch, time_ns yield_at)
 {
     core->pair.winning_epoch = MAX(core->pair.winning_epoch, winning_epoch);
     if (core->pair.yield_at == 0) {
-        core->pair.yield_at = now + core_suspect(core);
+        core->pair.yield_at = yield_at;
         core->due.heartbeat = true;
     }
 }
@@ -75,7 +78,7 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     if (wins_against_sender(core, heartbeat)) {
         announce_vips_again(core, now);
     } else {
-        begin_to_yield(core, heartbeat->epoch, now);
+        begin_to_yield(core, heartbeat->epoch, now + core_suspect(core));
     }
     return true;
 }
@@ -103,7 +106,7 @@ void pair_handle_epoch_event(struct core *core, const struct event *event, struc
         epoch_record_reported(core, event->epoch.number, event->now);
         break;
     case EPOCH_MUST_YIELD:
-        begin_to_yield(core, event->epoch.number, event->now);
+        begin_to_yield(core, event->epoch.number, event->now + REFUSAL_NS);
         break;
     case EPOCH_RIVAL_REFUSED:
         handle_refused_rival(core, event, actions);
