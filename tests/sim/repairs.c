@@ -29,12 +29,16 @@ static const struct sim_node *find_working_leader(void)
     return core_has_quorum(leader->core, clock_own(leader)) ? leader : NULL;
 }
 
+/* A voter is lost to a branch if its disk was erased, or if it has yielded to a lower epoch. */
 static bool has_enough_voters(const struct table *table)
 {
     int n_voters = 0;
 
     FOR_BITS(slot, table->voters) {
-        n_voters += find_host(&table->nodes[slot]) >= 0;
+        int host = find_host(&table->nodes[slot]);
+        if (host >= 0 && epoch_from_term(world.nodes[host].disk.term) >= table->epoch.number) {
+            n_voters++;
+        }
     }
     return n_voters >= majority_of(table->voters);
 }
@@ -61,18 +65,54 @@ bool repairs_is_one_cluster(char why[200])
     return true;
 }
 
-/* Returns whether the node dials a member of the table that would say that the node is none. */
+/* Returns whether the node dials a member of the table whose refusal alone would stop it. */
 static bool can_learn_of_removal(const struct sim_node *node, const struct table *table)
 {
     bool has_log = disk_last(&node->disk) != 0;
     bool has_own_id = table_node_by_id(table, node->id) == SLOT_NONE;
 
-    for (int host = 0; host < world.n && has_log && has_own_id; host++) {
+    /* Within one branch, it takes a majority of the node's voters, which may be gone. */
+    if (!has_log || !has_own_id || epoch_from_term(node->disk.term) == table->epoch.number) {
+        return false;
+    }
+    for (int host = 0; host < world.n; host++) {
         if (is_member(table, host) && hello_lists(node->slot, host)) {
             return true;
         }
     }
     return false;
+}
+
+/* Returns whether the node has followed a leader into a higher epoch that the leader has since given up. */
+static bool is_in_abandoned_epoch(const struct sim_node *node, const struct table *table)
+{
+    uint32_t epoch = epoch_from_term(node->disk.term);
+
+    FOR_FIRST(other, world.nodes, world.n) {
+        if (epoch_from_term(other->disk.term) == epoch && node_leads(other)) {
+            return false;
+        }
+    }
+    return epoch > table->epoch.number;
+}
+
+/* Returns whether the node's own branch has removed the leader, or has given its id to another node. */
+static bool cannot_accept_leader(const struct sim_node *node, const struct sim_node *leader)
+{
+    if (node->table->cluster_id == 0 || node->table->epoch.number == leader->table->epoch.number) {
+        return false;
+    }
+    return leader->id < node->table->next_id && !is_member(node->table, leader->slot);
+}
+
+static bool must_join_again(const struct sim_node *node, const struct sim_node *leader)
+{
+    const struct table *table = leader->table;
+
+    if (is_in_abandoned_epoch(node, table) || cannot_accept_leader(node, leader)) {
+        return true;
+    }
+    return !is_member(table, node->slot) && !can_learn_of_removal(node, table);
 }
 
 void repairs_wipe_strangers(void)
@@ -83,8 +123,7 @@ void repairs_wipe_strangers(void)
         return;
     }
     FOR_FIRST(node, world.nodes, world.n) {
-        if (node->id == 0 || is_member(leader->table, node->slot) ||
-            can_learn_of_removal(node, leader->table)) {
+        if (node->id == 0 || !must_join_again(node, leader)) {
             continue;
         }
         world.stats->repairs++;
