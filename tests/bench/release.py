@@ -11,7 +11,7 @@ import rest
 import scale
 from programs import TOP, clusters, side_by_side
 
-from releases import GIT, LAST_RELEASE  # isort: skip  # `programs` has put tests/e2e on the path.
+from releases import GIT, RELEASE_0_6  # isort: skip  # `programs` has put tests/e2e on the path.
 
 BUILD_S = 1800
 CHANGE_TURNS, CHANGE_TURN_S = 20, 0.05  # for each round
@@ -21,11 +21,11 @@ IDLE_MEMORY, HTTPS_CPU = "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
 
 def build():
     """Builds the last release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
-    source = TOP / "build" / "baseline" / LAST_RELEASE
+    source = TOP / "build" / "baseline" / RELEASE_0_6
     programs = source / "build" / "release"
     if not (programs / "build.ninja").exists():
         source.mkdir(parents=True, exist_ok=True)
-        clusters.run(*GIT, "archive", "-o", source / "source.tar", LAST_RELEASE)
+        clusters.run(*GIT, "archive", "-o", source / "source.tar", RELEASE_0_6)
         clusters.run("tar", "-xf", "source.tar", cwd=source)
         clusters.run("cmake", "--preset", "release", cwd=source, timeout=BUILD_S)
     clusters.run("ninja", "-C", programs, "vipd", "vipctl", timeout=BUILD_S)

@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from cluster import CALM, TIMED_OUT, Cluster, wait_until
-from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
+from releases import BUILD_S, RELEASE_0_6, build_vipd, finish_upgrade, upgrade_node
 
 
 @pytest.fixture(scope="module")
@@ -81,10 +81,11 @@ def test_refused_by_some(cluster, good):
         assert because[others[0].name] == "its kernel refused the address"
 
 
-@pytest.mark.late
+@pytest.mark.release
 @pytest.mark.limit(BUILD_S + 60)
 def test_refusals_pass_between_versions_and_outlast_the_upgrade():
-    old_vipd = build_vipd(LAST_RELEASE)
+    """Format 6 has one slot for all obstacles of a VIP. In CI, the unit test test_conditions covers its encoding."""
+    old_vipd = build_vipd(RELEASE_0_6)
     with Cluster(3, profile=CALM) as mixed:
         a, b, c = (node.start(vipd=old_vipd) for node in mixed)
         mixed.wait_formed()
