@@ -31,6 +31,7 @@ static const char *WORDS =
     "      | timing fast|default|wan | failback MS | hold-down AFTER MS | timing-done | format 2 | reached VIP NODE|ok   the VIP is not reached there\n"
     "      | configure NODE voter|standby|none   a configuration of Raft, with that node in its new place\n"
     "      | terms                   the takeover terms of a pair without an arbiter\n"
+    "      | arbiter NAME            the setting, in its stored form\n"
     "      | check NAME [weight] | require VIP CHECK | health NODE CHECK passes|fails|unknown\n"
     "      | vips COUNT NODE         so many, v1 .. from 10.0.1.1 on, on that node: two entries\n"
     "      | planned                 the moves that the core proposed last\n"
@@ -716,6 +717,8 @@ static void do_entry(char **words, int n)
             const struct attribute *setting = defaults_get_setting(change);
             attribute_set_number(setting, &table->settings, defaults_get_value(setting, table->format));
         }
+    } else if (!strcmp(kind, "arbiter")) {
+        TEXT_COPY(table->settings.arbiter, words[1]);
     } else if (!strcmp(kind, "terms")) {
         command.type = COMMAND_PAIR;
         command.format = table->format;

@@ -455,6 +455,9 @@ static bool prepare_stop(void)
     if (terms->number != state.number_before && pair_get_arbiter_kind(terms) != ARBITER_PROGRAM) {
         world_violated(VIOLATION_LIVENESS, "the terms were withdrawn without need");
     }
+    if (state.last_change == LAST_CHANGE_DRAIN && pair_get_arbiter_kind(terms) == ARBITER_NONE) {
+        state.last_change = LAST_CHANGE_NONE; /* The drain would hand the vote over, and so end the pair. */
+    }
     if (state.stop_at == 0 && request_last_change(leader)) {
         state.stop_at = world.now + 3ull * leader->table->timing.promise_ms * MS;
     }

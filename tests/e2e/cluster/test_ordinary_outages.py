@@ -105,6 +105,7 @@ CALM_ROWS = {
     "survivor-pauses": ("none", "cut_power b; pause a; expect_expiry; resume a; expect_answer a", AUTO),
     "owner-sets-link-down": ("shared-folder", "expect_pair; link a off; expect_holder b", AUTO),
     "advice-names-third": ("none", f"{ADD_UNSTARTED}; move b; move a; cut_power a", ["takeover a c"]),
+    "drained-is-switched-off": ("none", "vipctl drain b --wait; cut_power b; kill a; start a; expect_holder a", AUTO),
     "drained-with-third": ("gateway", f"{ADD_UNSTARTED}; vipctl drain b --wait; cut_power a; expect_only_voter b", UNDRAIN),
     "pairs-again-with-third": ("auto", f"{ADD_UNSTARTED}; terminate b; expect_only_voter a; start b; expect_pair", AUTO),
 }

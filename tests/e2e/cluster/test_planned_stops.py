@@ -56,7 +56,7 @@ def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains):
             for going, staying in ((a, b), (b, a)):
                 if drains:
                     going.vipctl("drain", going.name, "--wait")
-                    assert get_voters(staying) == {"a", "b"}
+                    assert get_voters(staying) == {staying.name}
                 assert going.terminate() == 0
                 assert get_voters(staying) == {staying.name}
                 cluster.wait_fenced(going, staying)

@@ -42,7 +42,8 @@ class Changes:
     def start(self, rng, drains):
         """`drains`: nodes are drained, too; a fault of another node may then leave a VIP nowhere to go."""
         self.ended.clear()
-        self.drains = drains
+        # In a pair without an arbiter, a drain leaves one voter. A person who takes over from that voter may rightly lose changes.
+        self.drains = drains and getattr(self.ground, "arbiter", None) != "none"
         self.threads = []
         for number in range(self.workers_n):
             own = type(rng)(f"{rng.random()}/{number}")
