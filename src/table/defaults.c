@@ -6,6 +6,7 @@
 
 #include "table/arbiter.h"
 #include "table/bgp.h"
+#include "table/resting.h"
 #include "table/timing.h"
 
 static bool is_any_cluster(const struct table *table)
@@ -56,7 +57,25 @@ static bool draws_vips_back(const struct table *table)
     return table->settings.failback_ms != 0 || table->settings.rebalance;
 }
 
+static bool has_service_with_backends_on_nodes(const struct table *table)
+{
+    uint64_t nodes = 0;
+
+    FOR_NODES(slot, table) {
+        nodes |= 1ull << slot;
+    }
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (resting_depends_on_nodes(table, service, nodes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct changed_default CHANGED_DEFAULTS[] = {
+    {"backend-redundancy", 7, true, has_service_with_backends_on_nodes,
+     "the redundancy is at risk, and a maintenance is refused, while one node has a service's last working "
+     "backends"},
     {"bgp.as-path", 6, true, has_routed_vips,
      "the new owner's route also wins after a second failure, but routers must accept 11 AS numbers"},
     {"bgp.extensions", 6, true, runs_bird,

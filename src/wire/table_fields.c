@@ -59,7 +59,8 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, pair_has_one_voter, .since = 7),
     BOOL(settings, lacks_flap_damping, .since = 7),
     BOOL(settings, when_free, .since = 7),
-    BOOL(settings, has_min_lease_of_timing, .since = 7));
+    BOOL(settings, has_min_lease_of_timing, .since = 7),
+    BOOL(settings, ignores_last_backends, .since = 8));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

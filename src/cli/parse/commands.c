@@ -692,6 +692,8 @@ static const struct command table[] = {
         "                   another one is down, 1s..30m (default 3m); 0 = disabled\n"
         "flap-damping       on: a VIP returns to a flapping node only once that node is\n"
         "                   stable; or off\n"
+        "backend-redundancy on: the last working backends of a service count against the\n"
+        "                   redundancy, and a maintenance does not stop them; or off\n"
         "pair-voters        which of two nodes vote if there is no arbiter: both or one\n"
         "when-free          on: treat every new VIP as if it had --when-free; or off\n"
         "rebalance          never (default), or auto: move VIPs to spread them evenly\n"

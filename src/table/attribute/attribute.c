@@ -122,6 +122,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "maximum announcements per second from one node, for switches that rate-limit ARP"},
     {"arbiter", 0, &ATTRIBUTE_ARBITER, MEMBER(settings, arbiter), .since = 6,
      .help = "decides which of two nodes takes over: auto, none, gateway, or a program in hooks-dir"},
+    {"backend-redundancy", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_last_backends), .since = 8, .words = {"on", "off"},
+     .help = "whether a node with a service's last working backends counts against the redundancy, and stops a maintenance"},
     {"bgp", .type = &ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
     {"bgp.as", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
      .expected = "an AS number from 1 to 4294967295, or 0 for none", .help = "the AS number of the nodes"},

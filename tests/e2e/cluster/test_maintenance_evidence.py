@@ -125,6 +125,12 @@ def test_node_with_the_last_working_backend_counts_against_redundancy(site, prox
     assert "no working backend" in predict("b")
     assert "no working backend" not in predict("a")
 
+    maintenance = ("maintenance", "run", "--dry-run", "--nodes", "b", "--", "true")
+    assert node.vipctl_raw(*maintenance).returncode == UNSAFE
+    node.vipctl("settings", "set", "backend-redundancy=off")
+    wait_until(lambda: node.vipctl("status")["survives"], "only the VIPs count")
+    assert node.vipctl_raw(*maintenance).returncode == DONE
+
 
 def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, desk):
     add_service_on_nodes(site)

@@ -92,6 +92,17 @@ static void test_cluster_that_went_through_format_6_has_its_defaults(void **stat
     assert_defaults_of_format(6);
 }
 
+/* Format 7 cannot store the setting, but vipd 0.7 has the new rule. */
+static void test_cluster_that_went_through_format_7_counts_last_backends(void **state)
+{
+    create_cluster(6);
+    assert_true(table.settings.ignores_last_backends);
+    switch_format(7);
+    assert_false(table.settings.ignores_last_backends);
+    switch_format(FORMAT_LAST);
+    assert_false(table.settings.ignores_last_backends);
+}
+
 static void test_command_from_before_the_switch_keeps_the_stored_value(void **state)
 {
     create_cluster(5);
@@ -118,6 +129,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cluster_of_each_format_keeps_its_defaults),
         cmocka_unit_test(test_cluster_that_went_through_format_6_has_its_defaults),
+        cmocka_unit_test(test_cluster_that_went_through_format_7_counts_last_backends),
         cmocka_unit_test(test_command_from_before_the_switch_keeps_the_stored_value),
         cmocka_unit_test(test_when_free_of_a_document_applies_to_its_own_vips),
     };
