@@ -2,6 +2,18 @@
 
 #include "units/crash_loop.h"
 
+static void record_end_of_run(struct crash_loop *loop, const struct systemd_unit_status *status,
+                              bool is_stable)
+{
+    if (status->awaits_restart || is_stable) {
+        loop->ends_successfully = false;
+        loop->is_periodic = false;
+    } else if (status->awaits_next_run) {
+        loop->ends_successfully = true;
+        loop->is_periodic = !loop->has_long_run;
+    }
+}
+
 bool crash_loop_record_status(struct crash_loop *loop, const struct systemd_unit_status *status,
                               uint64_t now_ms)
 {
@@ -15,7 +27,10 @@ bool crash_loop_record_status(struct crash_loop *loop, const struct systemd_unit
     }
     /* systemd resets its count when someone starts the unit by hand. */
     bool is_new_count = !loop->has_sample || status->n_restarts < loop->last_restarts;
-    if (is_new_count || now_ms - loop->active_since_ms >= CRASH_LOOP_STABLE_MS) {
+    bool is_stable = now_ms - loop->active_since_ms >= CRASH_LOOP_STABLE_MS;
+    loop->has_long_run = is_stable || (loop->has_long_run && !is_new_run);
+    record_end_of_run(loop, status, is_stable);
+    if (is_new_count || is_stable || loop->ends_successfully) {
         loop->stable_restarts = status->n_restarts;
     }
     loop->has_sample = true;
@@ -25,4 +40,9 @@ bool crash_loop_record_status(struct crash_loop *loop, const struct systemd_unit
         loop->has_failed = true;
     }
     return loop->has_failed;
+}
+
+bool crash_loop_is_periodic(const struct crash_loop *loop)
+{
+    return loop->is_periodic;
 }

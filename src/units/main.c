@@ -318,7 +318,8 @@ static void update_state_of_started_unit(struct unit *unit, const struct systemd
     bool has_failed = is_looping || (is_active && status->has_dead_server);
 
     if (!has_lease || !has_failed) {
-        unit->state = is_active && !status->has_busy_part ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
+        bool is_working = (is_active && !status->has_busy_part) || crash_loop_is_periodic(&unit->crash_loop);
+        unit->state = is_working ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
         return;
     }
     if (unit->state != UNIT_STATE_FAILED) {

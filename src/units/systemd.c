@@ -161,6 +161,27 @@ static bool has_type(const char *name, const char *suffix)
     return dot != NULL && streq(dot, suffix);
 }
 
+/* Records why a service waits for its automatic restart. The next run resets the result. */
+static int read_restart_reason(sd_bus *bus, const char *path, struct systemd_unit_status *status)
+{
+    AUTO_FREE char *result = NULL;
+    char sub_state[STATE_SIZE];
+
+    int err = sd_bus_get_property_string(bus, DESTINATION, path, SERVICE_INTERFACE, "Result", NULL, &result);
+    if (err < 0) {
+        return err;
+    }
+    err = get_state_property(bus, path, "SubState", sub_state);
+    if (err < 0) {
+        return err;
+    }
+    if (streq(sub_state, "auto-restart")) { /* Otherwise the result may be that of the next run. */
+        status->awaits_next_run = streq(result, "success");
+        status->awaits_restart = !status->awaits_next_run;
+    }
+    return 0;
+}
+
 static int read_single_unit(sd_bus *bus, const char *name, const char *path, struct single_unit *unit)
 {
     AUTO_FREE char *type = NULL;
@@ -183,7 +204,12 @@ static int read_single_unit(sd_bus *bus, const char *name, const char *path, str
     if (err < 0) {
         return err;
     }
-    unit->status.awaits_restart = streq(sub_state, "auto-restart");
+    if (streq(sub_state, "auto-restart")) {
+        err = read_restart_reason(bus, path, &unit->status);
+        if (err < 0) {
+            return err;
+        }
+    }
     err = sd_bus_get_property_trivial(bus, DESTINATION, path, SERVICE_INTERFACE, "NRestarts", NULL, 'u',
                                       &unit->status.n_restarts);
     return MIN(err, 0);
@@ -225,6 +251,7 @@ static int add_status_of_server(sd_bus *bus, const char *path, const struct syst
 
     umbrella->n_restarts += server->n_restarts;
     umbrella->awaits_restart |= server->awaits_restart;
+    umbrella->awaits_next_run |= server->awaits_next_run;
     if (server->activity != SYSTEMD_INACTIVE || server->has_job) {
         return 0;
     }

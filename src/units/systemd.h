@@ -29,7 +29,8 @@ struct systemd_unit_status
     bool has_job; /* A start or a stop is queued or under way. */
     bool is_loaded;
     bool is_enabled;
-    bool awaits_restart;  /* The unit or one of its servers has ended, and RestartSec= has not passed yet. */
+    bool awaits_restart;  /* The unit or one of its servers has failed, and RestartSec= has not passed yet. */
+    bool awaits_next_run; /* The same, but the run has ended successfully. */
     uint32_t n_restarts;  /* the automatic restarts of the unit and of its servers */
     bool has_busy_part;   /* A part is starting or stopping. */
     bool has_dead_server; /* A server has ended, or could not be started. */

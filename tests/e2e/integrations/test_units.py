@@ -34,6 +34,7 @@ WantedBy=multi-user.target
 # These have the layouts of Debian's openvpn-server@.service, and of its postgresql.service with a server and two parts that are none.
 DEBIAN_UNITS = {
     "looping": UNIT + "[Service]\nRestart=on-failure\nRestartSec=300ms\n",
+    "periodic": UNIT + "[Service]\nExecStart=\nExecStart=/bin/sleep 0.5\nRestart=always\nRestartSec=1\n",
     "umbrella": "[Unit]\nWants=part.service skipped.service setup.service\n"
     "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n",
     "part": UNIT + "[Unit]\nPartOf=umbrella.service\nBefore=umbrella.service\n",
@@ -116,7 +117,7 @@ def booted():
             for unit, text in DEBIAN_UNITS.items():
                 host.write(f"/etc/systemd/system/{unit}.service", text)
             host.write("/etc/systemd/system/checked.service", CHECKED_UNIT)
-            for unit in ("app", "data", "looping", "umbrella", "checked"):
+            for unit in ("app", "data", "looping", "periodic", "umbrella", "checked"):
                 host.write(f"/etc/vipd/units.d/{unit}.service", "")
         yield Scene(cluster, hosts)
 
@@ -346,6 +347,18 @@ def test_a_crash_loop_moves_the_vip(scene):
     scene.a.systemctl("kill", "--signal=KILL", "looping")
     scene.wait_runs_only_on("b", unit="looping")
     assert scene.read_events().count(("a", "looping", "start", True)) >= 3, "systemd's first restarts move nothing"
+
+
+def test_a_unit_that_runs_at_intervals_keeps_its_vip(scene):
+    def count_runs():
+        return scene.read_events().count(("a", "periodic", "stopped", True))
+
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", "periodic")
+    stays(lambda: {host for host, *_ in scene.read_events()} <= {"a"}, until=lambda: count_runs() >= 5, every=0.3)
+    scene.c.vipctl("vip", "move", "web", "--to", "b", "--wait")  # No run lasts for the two seconds of a move's trial.
+    scene.forget_events()
+    scene.b.write("/root/periodic.broken", "")
+    wait_until(lambda: {host for host, *_ in scene.read_events()} - {"b"}, "failing runs move the VIP", every=0.3)
 
 
 def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene):
