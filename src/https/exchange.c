@@ -90,6 +90,7 @@ struct exchange *exchange_new(const struct https_request *request, int connectio
     extract_server_name(exchange->query.host, exchange->server_name);
     exchange->request_len = http_format_request(&exchange->query, exchange->request);
     exchange->response.query = &exchange->query;
+    exchange->response.is_lenient = true;
     if (!set_up_tls(exchange, context, connection)) {
         *ret_error = check_make_result(CHECK_NOT_RUN, "cannot set up TLS: %s", trust_describe_error());
         exchange_free(exchange);

@@ -15,8 +15,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     line[size] = '\0';
     unsigned status = http_parse_status_line(line);
+    unsigned lenient_status = http_parse_status_line_leniently(line);
+    FUZZ_CHECK(lenient_status == 0 || (lenient_status >= 100 && lenient_status <= 999));
     if (status != 0) {
-        FUZZ_CHECK(status >= 100 && status <= 999 && strncmp(line, "HTTP/1.", 7) == 0);
+        FUZZ_CHECK(status == lenient_status && strncmp(line, "HTTP/1.", 7) == 0);
     }
     free(line);
     return 0;

@@ -43,7 +43,9 @@ static void report_missing_text(struct http_response *response)
 
 static void parse_status_line(struct http_response *response)
 {
-    unsigned status = http_parse_status_line(response->line);
+    unsigned (*parse)(const char *) =
+        response->is_lenient ? http_parse_status_line_leniently : http_parse_status_line;
+    unsigned status = parse(response->line);
 
     response->status = status;
     if (status == 0) {

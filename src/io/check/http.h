@@ -28,10 +28,12 @@ enum http_stage
     HTTP_STAGE_DONE,
 };
 
-/* The state of the parser. The caller zeroes it, sets `query`, and later reads `result`. */
+/* The state of the parser. The caller zeroes it, sets `query` and `is_lenient`, and later reads `result`. */
 struct http_response
 {
     const struct http_query *query;
+    bool is_lenient; /* The status line may be sloppy. HTTPS checks have always allowed that, as libcurl does.
+                      */
     struct check_result result;
 
     enum http_stage stage;

@@ -64,6 +64,7 @@ def wait_for_last_run(node, name, words):
     ("--http https://127.0.0.1:8443/ --ca ours.pem", "failed, the certificate is not accepted"),
     ("--http https://{address}:8443/ --ca lost.pem", "lost.pem: No such file"),
     ("--http https://{address}:8444/ --insecure", "failed, connection refused"),
+    ("--http https://{address}:8443/sloppy --insecure", "passed, status 200"),
     ("--http http://{address}:8080/", "passed, status 200"),
     ("--http http://localhost:8080/host --host www.example.org --expect me", "passed, status 200"),
     ("--http http://localhost:8080/ --expect unwell", "failed, status 200"),

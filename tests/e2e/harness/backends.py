@@ -11,9 +11,12 @@ PAGES = {"/": (200, "all is well\n"), "/missing": (404, "nothing\n"), "/sum": (2
 
 
 class PageHandler(http.server.BaseHTTPRequestHandler):
-    """Serves PAGES. The path /host exists only for the virtual host www.example.org."""
+    """Serves PAGES. The path /host exists only for the virtual host www.example.org, and /sloppy has an invalid status line."""
 
     def do_GET(self):
+        if self.path == "/sloppy":
+            self.wfile.write(b"HTTP/1.1  200OK\r\n\r\n")
+            return
         status, text = PAGES.get(self.path, (404, ""))
         if (self.path, self.headers["Host"]) == ("/host", "www.example.org"):
             status, text = 200, "it is me\n"

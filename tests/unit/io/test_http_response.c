@@ -67,11 +67,41 @@ static void test_text_is_found_only_up_to_the_limit(void **state)
     }
 }
 
+static enum check_outcome evaluate_status_line(const char *line, bool is_lenient)
+{
+    static const struct http_query NO_TEXT = {.expect = ""};
+    struct http_response response = {.query = &NO_TEXT, .is_lenient = is_lenient};
+
+    assert_true(http_parse_response(&response, line, strlen(line)));
+    return response.result.outcome;
+}
+
+static void test_only_a_lenient_parser_accepts_sloppy_status_lines(void **state)
+{
+    static const struct sloppy_case
+    {
+        const char *line;
+        enum check_outcome outcome;
+    } SLOPPY_CASES[] = {
+        {"HTTP/1.1  200 OK\r\n", CHECK_PASSED},  {"HTTP/2 200\r\n", CHECK_PASSED},
+        {"http/1.1 200 OK\r\n", CHECK_PASSED},   {"HTTP/1.1 200OK\r\n", CHECK_PASSED},
+        {"http/1.1 503 Down\r\n", CHECK_DENIED}, {"HTTP/1.1 2000\r\n", CHECK_FAILED},
+        {"HTTP/ 200\r\n", CHECK_FAILED},         {"HTTP/1.1200\r\n", CHECK_FAILED},
+        {"RTSP/1.0 200 OK\r\n", CHECK_FAILED},
+    };
+
+    FOR_ALL(row, SLOPPY_CASES) {
+        assert_int_equal(evaluate_status_line(row->line, true), row->outcome);
+        assert_int_equal(evaluate_status_line(row->line, false), CHECK_FAILED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_outcome_is_the_same_wherever_a_response_is_split),
         cmocka_unit_test(test_text_is_found_only_up_to_the_limit),
+        cmocka_unit_test(test_only_a_lenient_parser_accepts_sloppy_status_lines),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
