@@ -1,15 +1,13 @@
 #ifndef VIPD_TABLE_AUTHOR_H
 #define VIPD_TABLE_AUTHOR_H
 
-/* The author of a change is stored as one string, such as "uid 0 on a", or "uid 0 on a (alice)" after sudo.
- */
+/* The author of a change is stored as two strings: `who`, such as "uid 0 on a", and the user behind sudo.
+ * Format 7 has both in `who`, as in "uid 0 on a (alice)", and the history keeps such entries. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "table/limits.h"
-
-#define SUDO_USER_FORMAT 7 /* the first data format in which the user behind sudo is recorded */
 
 struct author
 {
@@ -20,11 +18,11 @@ struct author
 /* Returns whether a user's name is short and plain enough to be recorded. */
 bool author_is_valid_user(const char *user);
 
-/* Formats an author, and shortens the names if they do not fit. `sudo_user` may be NULL. It is recorded only
- * for root, because other users must not be able to blame someone else. */
-void author_format(uint32_t uid, const char *node, const char *sudo_user, char ret[WHO_SIZE]);
+/* Returns an author as the data format stores it, with shortened names if they do not fit. `sudo_user` may be
+ * NULL. It is recorded only for root, because other users must not be able to blame someone else. */
+struct author author_make_stored(uint32_t uid, const char *node, const char *sudo_user, uint32_t format);
 
-/* Splits a stored author into its two parts. */
-struct author author_split(const char *stored);
+/* Returns the two parts of an author that was stored in any format. */
+struct author author_from_stored(const char *who, const char *sudo_user);
 
 #endif

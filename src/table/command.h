@@ -253,6 +253,7 @@ struct command
     uint64_t request; /* random id of the client's request, 0 = the leader's own; remembered (table/sessions.h), so that
                        * a retry through a new leader is done once */
     char who[WHO_SIZE];
+    char sudo_user[WHO_SIZE]; /* since format 8 (table/author.h) */
     uint32_t answer_size; /* bytes that the table keeps for who asks for the request again; since format 2 */
     const void *answer;
     enum probe_rule probe_rule; /* of COMMAND_VIP_ADD, COMMAND_VIP_SET and COMMAND_APPLY */

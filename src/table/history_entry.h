@@ -114,6 +114,7 @@ struct history
     int8_t from, to;        /* node slots or SLOT_NONE; for node entries `to` is the node */
     char subject[NAME_SIZE]; /* VIP or node name */
     char who[WHO_SIZE];      /* "" = the leader by itself */
+    char sudo_user[WHO_SIZE]; /* table/author.h */
     uint8_t mac[MAC_SIZE];   /* the foreign host's, of a conflict's kinds; else zero */
     uint32_t took_ms;        /* how long the stage took that ended with it; 0 = not told */
     uint32_t set;            /* of HISTORY_VIP_SET: what was given (enum vip_set); else 0; see history_was, too */

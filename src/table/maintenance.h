@@ -74,6 +74,7 @@ struct maintenance
     uint64_t changed; /* index of the last entry that changed something other than `beat` */
     int64_t begun_ms, ended_ms;
     char who[WHO_SIZE];
+    char sudo_user[WHO_SIZE];
     uint64_t runner; /* random, of the vipctl that runs the commands */
     uint64_t beat;   /* index of its last sign of life */
     bool lost;       /* it is not heard: what became of a command that it runs is not known */

@@ -62,6 +62,7 @@ void table_recover(struct table *table, uint64_t index, uint64_t self, uint64_t 
     node->removing = node->draining = node->leaving = false;
     node->drained_ms = 0;
     memset(node->drained_by, 0, sizeof node->drained_by);
+    memset(node->drained_by_sudo_user, 0, sizeof node->drained_by_sudo_user);
     node->wish = WISH_AUTO;
     node->status = NODE_CLEARED; /* it admits itself, under a new gen */
     node->fence = node->since = index;

@@ -104,6 +104,7 @@ struct node
     bool draining; /* vipctl drain */
     int64_t drained_ms; /* ... since then, Unix, and by whom; to show */
     char drained_by[WHO_SIZE];
+    char drained_by_sudo_user[WHO_SIZE];
     bool leaving;  /* in orderly shutdown; ends when a run other than leaving_run reports */
     uint64_t leaving_run;
     enum node_status status;

@@ -8,7 +8,7 @@
 #include "table/upgrade.h"
 #include "wire/command_fields.h"
 
-#define HEAD_VALUES(format) ((format) >= 2 ? 7u : 6u)
+#define HEAD_VALUES(format) (6u + ((format) >= 2) + ((format) >= 8))
 
 static size_t bytes_max(uint64_t format)
 {
@@ -50,6 +50,9 @@ static int decode(struct scratch *scratch, const void *bytes, size_t len, struct
     unpack_text(&unpacker, ret->who, sizeof ret->who);
     if (format >= 2) {
         ret->answer = unpack_bytes(&unpacker, SESSIONS_ANSWERS_BYTES, &ret->answer_size);
+    }
+    if (format >= 8) {
+        unpack_text(&unpacker, ret->sudo_user, sizeof ret->sudo_user);
     }
     fields = command_get_field_table(type);
     if (unpacker.failed) {
@@ -147,6 +150,9 @@ int command_encode(const struct command *command, void *buf, size_t size, size_t
     pack_text(&packer, command->who);
     if (format >= 2) {
         pack_bytes(&packer, command->answer, command->answer_size);
+    }
+    if (format >= 8) {
+        pack_text(&packer, command->sudo_user);
     }
     pack_struct(&packer, fields, command);
     if (!packer.failed && packer.used > bytes_max(format)) {

@@ -269,7 +269,7 @@ struct value *api_show_maintenance(const struct api_call *call)
     value_fill(call->arena, row,
                "run %ju, who %s, begun_ms %jd, ended_ms %jd?, command %p, restart %d, reboot %d, settle_ms %u, drain_ms %u, return_ms %u, runner %ju, "
                "lost %d, held %d, why %s?",
-               m->run, author_split(m->who).who, m->begun_ms, m->ended_ms, words_of(call, m), m->restart, m->reboot, m->settle_ms, m->drain_ms, m->return_ms, m->runner,
+               m->run, author_from_stored(m->who, m->sudo_user).who, m->begun_ms, m->ended_ms, words_of(call, m), m->restart, m->reboot, m->settle_ms, m->drain_ms, m->return_ms, m->runner,
                m->lost, m->held, m->why);
     put_stop_cause(call, row, m);
     if (maintenance_is_open(m) && m->at != SLOT_NONE) {
@@ -294,7 +294,7 @@ struct value *api_make_maintenance_summary(const struct api_call *call)
     FOR_FIRST(step, m->steps, m->n_steps) {
         over += step->state == STEP_DONE || step->state == STEP_SKIPPED;
     }
-    struct value *row = value_row(call->arena, "state %s, who %s, begun_ms %jd, done %ju, n %u, lost %d", maintenance_state_text(m->state), author_split(m->who).who,
+    struct value *row = value_row(call->arena, "state %s, who %s, begun_ms %jd, done %ju, n %u, lost %d", maintenance_state_text(m->state), author_from_stored(m->who, m->sudo_user).who,
                                   m->begun_ms, over, m->n_steps, m->lost);
     if (m->at != SLOT_NONE) {
         value_fill(call->arena, row, "node %s, step %s, since_ms %jd", m->steps[m->at].name, step_state_text(m->steps[m->at].state),

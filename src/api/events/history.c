@@ -106,7 +106,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
     if (history_has_backend(entry->kind)) {
         value_fill(call->arena, row, "backend %s", was);
     }
-    const struct author author = author_split(entry->who);
+    const struct author author = author_from_stored(entry->who, entry->sudo_user);
     return value_fill(call->arena, row, "who %s?, sudo_user %s?", author.who, author.sudo_user);
 }
 

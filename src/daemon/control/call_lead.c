@@ -110,21 +110,20 @@ bool call_leader_is_read_confirmed(const struct call_leader *leader, const struc
 static int make_command(struct call *call, const struct api_view *view, struct value_arena *arena,
                         struct command *ret, struct control_reply *ret_reply)
 {
-    char who[WHO_SIZE];
+    struct author author = {.sudo_user = ""};
 
     value_arena_close(&call->note_arena);
     call->note.changes = NULL;
     call->note.wait = NULL;
     call->note.effects = (struct api_effects){0};
     if (call->uid == CALL_GUEST) {
-        TEXT_PRINT(who, "invitation on %.15s", call_origin(call));
+        TEXT_PRINT(author.who, "invitation on %.15s", call_origin(call));
     } else {
-        /* Older versions would show the user as a part of the key `who`. */
-        const char *sudo_user = view->table->format >= SUDO_USER_FORMAT ? call->request.sudo_user : NULL;
-
-        author_format(call->uid, call_origin(call), sudo_user, who);
+        author =
+            author_make_stored(call->uid, call_origin(call), call->request.sudo_user, view->table->format);
     }
-    int result = api_command(view, &call->request, who, arena, ret, ret_reply);
+    int result = api_command(view, &call->request, author.who, arena, ret, ret_reply);
+    TEXT_COPY(ret->sudo_user, author.sudo_user);
     ret->at_ms = view->wall_ms;
     ret->format = view->table->format;
     return result;

@@ -436,6 +436,7 @@ static struct maintenance_command *command(struct core *core, enum maintenance_o
     struct command *c = leader_command(core, COMMAND_MAINTENANCE);
 
     memcpy(c->who, core->table->maintenance.who, sizeof c->who); /* it is in that person's name */
+    memcpy(c->sudo_user, core->table->maintenance.sudo_user, sizeof c->sudo_user);
     c->maintenance.op = op;
     c->maintenance.run = core->table->maintenance.run;
     return &c->maintenance;

@@ -52,7 +52,10 @@ static void add_membership(const struct table *table, struct conditions *list)
             conditions_add(list, is_maintained ? CONDITION_MAINTENANCE : CONDITION_DRAINED, "");
 
         drain->since_ms = member->drained_ms;
-        if (member->drained_by[0] != '\0') {
+        if (member->drained_by_sudo_user[0] != '\0') {
+            snprintf(drain->detail, sizeof drain->detail, " by %s (%s)", member->drained_by,
+                     member->drained_by_sudo_user);
+        } else if (member->drained_by[0] != '\0') {
             snprintf(drain->detail, sizeof drain->detail, " by %s", member->drained_by);
         }
     }

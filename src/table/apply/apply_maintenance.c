@@ -299,6 +299,7 @@ static void begin(const struct apply *apply, const struct maintenance_command *c
     m->run = m->beat = apply->index;
     m->begun_ms = apply->command->at_ms;
     memcpy(m->who, apply->command->who, sizeof m->who);
+    memcpy(m->sudo_user, apply->command->sudo_user, sizeof m->sudo_user);
     m->runner = c->runner;
     m->restart = c->restart;
     m->reboot = c->reboot;

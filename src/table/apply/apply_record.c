@@ -69,6 +69,7 @@ static void add_history_entry(const struct apply *apply, enum history_kind kind,
     apply->table->n_events++;
     TEXT_COPY(entry->subject, subject);
     TEXT_COPY(entry->who, apply->command->who);
+    TEXT_COPY(entry->sudo_user, apply->command->sudo_user);
 }
 
 void apply_add_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
@@ -214,8 +215,10 @@ void apply_record_drain_time_and_user(const struct apply *apply, struct node *no
 
     node->drained_ms = should_record ? apply->command->at_ms : 0;
     memset(node->drained_by, 0, sizeof node->drained_by);
+    memset(node->drained_by_sudo_user, 0, sizeof node->drained_by_sudo_user);
     if (should_record) {
         memcpy(node->drained_by, apply->command->who,
                strnlen(apply->command->who, sizeof node->drained_by - 1));
+        TEXT_COPY(node->drained_by_sudo_user, apply->command->sudo_user);
     }
 }

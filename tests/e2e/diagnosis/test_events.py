@@ -227,7 +227,7 @@ def test_announce_from_any_node(cluster):
 
 def test_history_names_the_user_behind_sudo(cluster, monkeypatch):
     """At least two of the nodes forward their request to the leader."""
-    for name, user, recorded in (("a", "alice", "alice"), ("b", "b" * 40, "b" * 18), ("c", "not (a) name", None)):
+    for name, user, recorded in (("a", "alice", "alice"), ("b", "b" * 40, "b" * 31), ("c", "not (a) name", None)):
         monkeypatch.setenv("SUDO_USER", user)
         cluster[name].vipctl("drain", name)
         cluster[name].vipctl("undrain", name)
@@ -235,6 +235,15 @@ def test_history_names_the_user_behind_sudo(cluster, monkeypatch):
         assert (event["who"], event.get("sudo_user")) == (f"uid 0 on {name}", recorded)
     for command in ("history", "events"):
         assert "alice" in cluster["a"].vipctl_raw(command, "--node", "a").stdout
+
+
+def test_history_has_both_a_long_node_name_and_the_user_behind_sudo(monkeypatch):
+    with Cluster(1, profile=CALM, names=["lb-prod-fra-2"]) as alone:
+        (node,) = alone.start().wait_formed()
+        monkeypatch.setenv("SUDO_USER", "operator")
+        node.vipctl("vip", "add", alone.vip4(0))
+        (event,) = [row for row in node.rows("history") if row["kind"] == "vip-add"]
+        assert (event["who"], event["sudo_user"]) == ("uid 0 on lb-prod-fra-2", "operator")
 
 
 def test_since_says_when_events_are_left_out(cluster):

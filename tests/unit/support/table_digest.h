@@ -105,6 +105,9 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
     if (node->drained_ms != 0) { /* of the third */
         hash = digest_text(digest_number(hash, (uint64_t)node->drained_ms), node->drained_by);
     }
+    if (node->drained_by_sudo_user[0] != '\0') { /* since format 8 */
+        hash = digest_text(hash, node->drained_by_sudo_user);
+    }
     return hash;
 }
 
@@ -216,6 +219,9 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     if (entry->cause.kind != CONDITION_NONE) { /* since format 7 */
         hash = fnv64_update(hash, &entry->cause, sizeof entry->cause);
     }
+    if (entry->sudo_user[0] != '\0') { /* since format 8 */
+        hash = digest_text(hash, entry->sudo_user);
+    }
     return digest_text(digest_text(digest_text(hash, entry->subject), entry->who), table_history_was(table, at));
 }
 
@@ -223,6 +229,9 @@ static uint64_t digest_maintenance(uint64_t hash, const struct maintenance *m)
 {
     hash = digest_number(digest_number(digest_number(hash, m->state), m->run), m->changed);
     hash = digest_text(digest_number(digest_number(hash, (uint64_t)m->begun_ms), (uint64_t)m->ended_ms), m->who);
+    if (m->sudo_user[0] != '\0') { /* since format 8 */
+        hash = digest_text(hash, m->sudo_user);
+    }
     hash = digest_number(digest_number(hash, m->runner), m->beat);
     hash = digest_number(hash, (uint64_t)m->lost | (uint64_t)m->held << 1 | (uint64_t)m->restart << 2 |
                             (uint64_t)m->force << 3);

@@ -821,6 +821,7 @@ static void the_largest_table(void **state)
             .index = UINT64_MAX, .at_ms = INT64_MIN, .kind = HISTORY_VIP_SET, .set = VIP_SET_ALL, .enabled = true, .names_at = UINT64_MAX};
         fill(table.history[i].subject, NAME_SIZE, i);
         fill(table.history[i].who, WHO_SIZE, i);
+        fill(table.history[i].sudo_user, WHO_SIZE, i);
         fill(table.history_was[i], NAME_SIZE, i);
         memset(table.history[i].mac, 0xff, MAC_SIZE);
     }
