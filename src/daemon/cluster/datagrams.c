@@ -3,10 +3,24 @@
 #include "daemon/cluster/datagrams.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/throttle.h"
+#include "daemon/cluster/marking.h"
 #include "wire/flows.h"
 #include "wire/heartbeat.h"
+
+/* These are whole datagrams of format 8. A probe is always marked, so its reply shows that the mark passes. */
+#define MARK_MESSAGE_SIZE 5
+static const uint8_t MARK_PROBE[MARK_MESSAGE_SIZE] = {'V', 'I', 'P', 'M', 1};
+static const uint8_t MARK_REPLY[MARK_MESSAGE_SIZE] = {'V', 'I', 'P', 'M', 2};
+
+/* The way to one member. */
+struct path
+{
+    struct endpoint to;
+    struct marking marking;
+};
 
 struct datagrams
 {
@@ -18,16 +32,57 @@ struct datagrams
     struct datagram *datagram;
     struct throttle drops; /* of messages about dropped datagrams: one a minute */
     uint64_t drops_told;   /* how many the kernel had dropped at the last such message */
+    struct path paths[NODES_MAX]; /* by the member's slot */
 };
 
-/* Nothing is sent to a node before there is a connection to it (EV_REACHED then). */
-static void send_to(struct datagrams *datagrams, uint64_t to, const uint8_t *bytes, size_t len)
+/* Every member reads the cluster's format, known or not what else it reads: an ack has to say for how long it is good (N1). */
+static uint32_t datagram_format(const struct datagrams *datagrams, uint64_t to)
+{
+    return MAX(peers_protocol(members_peers(datagrams->members), to), datagrams->context->table->format);
+}
+
+static struct marking *get_marking(struct datagrams *datagrams, const struct node *node)
+{
+    struct path *path = &datagrams->paths[node - datagrams->context->table->nodes];
+
+    if (!endpoint_equal(&path->to, &node->at)) {
+        *path = (struct path){.to = node->at};
+    }
+    return &path->marking;
+}
+
+/* Nothing is sent to a node before there is a connection to it (EV_REACHED then). Returns whether there has been one. */
+static bool seal_and_send(struct datagrams *datagrams, const struct node *node, const uint8_t *bytes, size_t len, bool is_marked)
 {
     uint8_t sealed[DATAGRAM_MAX + SEAL_OVERHEAD];
+
+    if (datagrams->datagram == NULL || peers_seal(members_peers(datagrams->members), node->id, bytes, len, sealed) != 0) {
+        return false;
+    }
+    /* The socket counts a datagram that is lost. */
+    if (is_marked) {
+        (void)datagram_send(datagrams->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
+    } else {
+        (void)datagram_send_unmarked(datagrams->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
+    }
+    return true;
+}
+
+/* A probe that is due follows the datagram, so it needs no timer, and members that exchange nothing are not probed. */
+static void send_to(struct datagrams *datagrams, uint64_t to, const uint8_t *bytes, size_t len)
+{
     const struct node *node = context_find_node(datagrams->context, to);
 
-    if (node && datagrams->datagram && peers_seal(members_peers(datagrams->members), to, bytes, len, sealed) == 0) {
-        (void)datagram_send(datagrams->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
+    if (node == NULL) {
+        return;
+    }
+    struct marking *marking = get_marking(datagrams, node);
+    uint32_t format = datagram_format(datagrams, to);
+    if (!seal_and_send(datagrams, node, bytes, len, marking_is_on(marking, format))) {
+        return;
+    }
+    if (marking_take_due_probe(marking, format, daemon_now_ms())) {
+        (void)seal_and_send(datagrams, node, MARK_PROBE, sizeof MARK_PROBE, true); /* A lost probe is repeated. */
     }
 }
 
@@ -36,12 +91,6 @@ void datagrams_send_flows(struct datagrams *datagrams, int node, const uint8_t *
     if (peers_protocol(members_peers(datagrams->members), datagrams->context->table->nodes[node].id) >= 2) {
         send_to(datagrams, datagrams->context->table->nodes[node].id, bytes, len);
     }
-}
-
-/* Every member reads the cluster's format, known or not what else it reads: an ack has to say for how long it is good (N1). */
-static uint32_t datagram_format(const struct datagrams *datagrams, uint64_t to)
-{
-    return MAX(peers_protocol(members_peers(datagrams->members), to), datagrams->context->table->format);
 }
 
 void datagrams_send_heartbeat(struct datagrams *datagrams, uint64_t to, const struct heartbeat *heartbeat)
@@ -122,6 +171,24 @@ static void take_message(struct datagrams *datagrams, uint64_t id, const void *b
     }
 }
 
+/* Replies to a probe of the mark, or records such a reply. Returns false for any other datagram. */
+static bool receive_mark_message(struct datagrams *datagrams, uint64_t id, const void *bytes, size_t len)
+{
+    if (len != MARK_MESSAGE_SIZE) {
+        return false;
+    }
+    const struct node *node = context_find_node(datagrams->context, id);
+    bool is_probe = memcmp(bytes, MARK_PROBE, len) == 0;
+    bool is_reply = memcmp(bytes, MARK_REPLY, len) == 0;
+    if (node != NULL && is_probe) {
+        bool is_marked = marking_is_on(get_marking(datagrams, node), datagram_format(datagrams, id));
+        (void)seal_and_send(datagrams, node, MARK_REPLY, sizeof MARK_REPLY, is_marked); /* The member repeats its probe. */
+    } else if (node != NULL && is_reply) {
+        marking_record_reply(get_marking(datagrams, node), daemon_now_ms());
+    }
+    return is_probe || is_reply;
+}
+
 /* The session says whose it is. */
 static void datagrams_received(void *ud, const struct endpoint *from, const void *data, size_t len)
 {
@@ -135,6 +202,9 @@ static void datagrams_received(void *ud, const struct endpoint *from, const void
     int rv = peers_open(members_peers(datagrams->members), data, len, plain, &len, &id);
     if ((rv && rv != -ENOKEY) || datagram_counters(datagrams->datagram)->dropped - datagrams->drops_told >= DROPS_NEWS) {
         tell_dropped(datagrams);
+    }
+    if (!rv && receive_mark_message(datagrams, id, plain, len)) {
+        return;
     }
     if (!rv && !flows_is_flow_datagram(plain, len)) {
         take_message(datagrams, id, plain, len);

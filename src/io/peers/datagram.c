@@ -144,7 +144,23 @@ static void count_error(struct datagram_counters *counters, int error)
     }
 }
 
-bool datagram_send(struct datagram *datagram, const struct endpoint *to, const void *data, size_t len)
+/* Sends like sendto(), but overrides the socket's DSCP with 0. */
+static ssize_t send_unmarked(const struct datagram *datagram, struct sockaddr_storage *name, socklen_t name_len, const void *data, size_t len)
+{
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {0};
+    struct iovec vector = {.iov_base = (void *)(uintptr_t)data, .iov_len = len};
+    struct msghdr header = {
+        .msg_name = name, .msg_namelen = name_len, .msg_iov = &vector, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
+    struct cmsghdr *option = CMSG_FIRSTHDR(&header);
+    bool is_ipv4 = datagram->at.addr.family == 4;
+
+    option->cmsg_level = is_ipv4 ? IPPROTO_IP : IPPROTO_IPV6;
+    option->cmsg_type = is_ipv4 ? IP_TOS : IPV6_TCLASS;
+    option->cmsg_len = CMSG_LEN(sizeof(int));
+    return sendmsg(datagram->handles.fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static bool send_datagram(struct datagram *datagram, const struct endpoint *to, const void *data, size_t len, bool is_marked)
 {
     struct sockaddr_storage name;
     ssize_t n;
@@ -155,7 +171,11 @@ bool datagram_send(struct datagram *datagram, const struct endpoint *to, const v
     }
     socklen_t name_len = sockaddr_from_endpoint(to, &name);
     do {
-        n = sendto(datagram->handles.fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&name, name_len);
+        if (is_marked) {
+            n = sendto(datagram->handles.fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&name, name_len);
+        } else {
+            n = send_unmarked(datagram, &name, name_len, data, len);
+        }
     } while (n < 0 && errno == EINTR);
     if (n < 0) {
         count_error(&datagram->counters, errno);
@@ -163,6 +183,16 @@ bool datagram_send(struct datagram *datagram, const struct endpoint *to, const v
     }
     datagram->counters.sent++;
     return true;
+}
+
+bool datagram_send(struct datagram *datagram, const struct endpoint *to, const void *data, size_t len)
+{
+    return send_datagram(datagram, to, data, len, true);
+}
+
+bool datagram_send_unmarked(struct datagram *datagram, const struct endpoint *to, const void *data, size_t len)
+{
+    return send_datagram(datagram, to, data, len, false);
 }
 
 /* ------------------------------------------------------------------------------------------------------------ filter */

@@ -33,9 +33,12 @@ NODISCARD int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct
 /* received() is not called after this; the loop frees it. Takes NULL. */
 void datagram_close(struct datagram *datagram);
 
-/* Returns whether the kernel accepted the datagram; if not, it is lost, and one of the counters says why. More than PACKET_MAX bytes, or an
+/* Sends a datagram with DSCP CS6. Returns whether the kernel accepted it; if not, it is lost, and one of the counters says why. More than PACKET_MAX bytes, or an
  * address that is not of the socket's family, count as `failed`. */
 bool datagram_send(struct datagram *datagram, const struct endpoint *to, const void *data, size_t len);
+
+/* Does the same with DSCP 0. */
+bool datagram_send_unmarked(struct datagram *datagram, const struct endpoint *to, const void *data, size_t len);
 
 /* From now on the kernel drops what does not have one of these at `offset` (4 bytes, big endian), before it takes up room in
  * the queue: so a flood of what nobody wants does not crowd out the rest. n = 0: drops all. n at most
