@@ -166,6 +166,10 @@ static const char *const CAUSES[] = {
     /** Another program added a VIP's address to an interface, and vipd removed it. The node reports this
      * for an hour, or until its vipd restarts. */
     [PROBLEM_ADDRESS_ADDED_EXTERNALLY] = "address-added-externally",
+    /** For 20 s or more, the node has received packets for a VIP that it does not hold, and its packet fence
+     * [has dropped them](../configure/firewalls.md#port-forwards). The report ends 15 s after the last one.
+     */
+    [PROBLEM_VIP_PACKETS_DROPPED] = "vip-packets-dropped",
     /** The host has a routing rule for its own address, and vipd could not add [the same rule for a
      * VIP](configuration.md#routes-and-rules-that-vipd-adds). */
     [PROBLEM_RULE_MISSING] = "rule-missing",

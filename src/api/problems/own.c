@@ -304,6 +304,30 @@ static void diagnose_host_network(const struct api_call *call)
     }
 }
 
+/* Adds a problem if another host keeps sending this node the packets of a VIP that it does not hold. */
+static void diagnose_dropped_vip_packets(const struct api_call *call)
+{
+    const struct addr *vip = call->daemon->dropped_vip;
+
+    if (vip == NULL) {
+        return;
+    }
+    const char *address = vip->family != 0 ? api_format(call, "%s", ADDR_TEXT(vip)) : "a VIP";
+    api_add_finding(
+        call,
+        api_format(call, "node %s keeps dropping packets for %s, which it does not hold", call->daemon->node,
+                   address),
+        &(struct finding){
+            .check = "fence",
+            .cause = PROBLEM_VIP_PACKETS_DROPPED,
+            .effect = "the senders get no reply, even if the node has a redirect or DNAT rule for the VIP",
+            .advice = "If the node is a backend of another load balancer with direct server return, add the "
+                      "VIP to its lo "
+                      "(see docs/configure/firewalls.md). Otherwise, look for a router or client with an "
+                      "outdated neighbour entry or route.",
+        });
+}
+
 /* Returns the advice for a node whose kernel has refused each packet fence that `configured` permits. */
 static const char *advise_on_missing_fence(enum config_fence configured)
 {
@@ -535,6 +559,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     }
     diagnose_host_network(&call);
     diagnose_packet_fence(&call);
+    diagnose_dropped_vip_packets(&call);
     diagnose_disk_space(&call);
     diagnose_unfinished_key_rotation(&call);
     diagnose_interfaces(&call);

@@ -284,6 +284,7 @@ struct api_view view_make_with_diagnostics(struct view_source *r, bool local)
             own->bare_link = link->prefixes[i].addr.family == intruder->family ? NULL : own->bare_link;
         }
     }
+    own->dropped_vip = packet_fence_get_dropped_vip(r->deps.fence);
     own->lacks_rule = vip_routes_describe_uncopied_rule(r->deps.routes);
     return view;
 }

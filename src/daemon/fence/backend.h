@@ -53,6 +53,11 @@ struct fence_ops
                             enum fence_kernel state);
     int (*set_link)(struct fence_backend *backend, uint32_t ifindex, const struct fence_link *link);
     int (*delete_link)(struct fence_backend *backend, uint32_t ifindex);
+
+    /* Returns whether a misdirected packet was dropped since the last call. `ret_digest` gets the result of
+     * fence_digest_address() for its VIP, or 0 if the fence does not know that. It is NULL without a fence.
+     */
+    bool (*poll_drops)(struct fence_backend *backend, uint64_t *ret_digest);
 };
 
 #endif

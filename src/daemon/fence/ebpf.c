@@ -130,6 +130,14 @@ static int delete_link(struct fence_backend *backend, uint32_t ifindex)
     return fence_delete_link(ebpf->fence, ifindex);
 }
 
+static bool poll_drops(struct fence_backend *backend, uint64_t *ret_digest)
+{
+    struct ebpf *ebpf = (struct ebpf *)backend;
+
+    *ret_digest = fence_take_dropped_digest(ebpf->fence);
+    return *ret_digest != 0;
+}
+
 static const struct fence_ops EBPF_OPS = {
     .name = "kernel",
     .has_earlier = has_earlier_fence,
@@ -146,6 +154,7 @@ static const struct fence_ops EBPF_OPS = {
     .set_kernel_state = set_kernel_state,
     .set_link = set_link,
     .delete_link = delete_link,
+    .poll_drops = poll_drops,
 };
 
 struct fence_backend *ebpf_backend_new(const struct context *context, struct fence *fence,

@@ -292,6 +292,14 @@ static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
     return tolerate_suspension(nftables, nft_fence_set_vip_links(nftables->fence, vips, links, n));
 }
 
+static bool poll_drops(struct fence_backend *backend, uint64_t *ret_digest)
+{
+    const struct nftables *nftables = (struct nftables *)backend;
+
+    *ret_digest = 0; /* NAT has replaced the VIP by the time of the drop. */
+    return nft_fence_has_dropped_packets(nftables->fence);
+}
+
 static const struct fence_ops NFTABLES_OPS = {
     .name = "nftables",
     .has_earlier = has_earlier_fence,
@@ -305,6 +313,7 @@ static const struct fence_ops NFTABLES_OPS = {
     .replace_vips = replace_vips,
     .set_here = set_here,
     .set_vip_links = set_vip_links,
+    .poll_drops = poll_drops,
 };
 
 int nftables_backend_open(const struct context *context, struct own_report *own_report,

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "daemon/fence/drop_watch.h"
 #include "daemon/fence/ebpf.h"
 #include "daemon/fence/nftables.h"
 #include "daemon/fence/none.h"
@@ -30,6 +31,7 @@ struct packet_fence
     bool has_lock;
     bool has_begun_attaching;
     bool is_attached;
+    struct drop_watch drops;
 };
 
 /* ---------------------------------------------------------------- Using the backend */
@@ -100,6 +102,26 @@ void packet_fence_set_lease(struct packet_fence *fence, time_ns end)
 void packet_fence_seal(struct packet_fence *fence)
 {
     fence->backend->ops->seal(fence->backend);
+}
+
+void packet_fence_poll_drops(struct packet_fence *fence)
+{
+    const struct context *context = fence->context;
+    uint64_t digest = 0;
+
+    if (fence->backend->ops->poll_drops == NULL ||
+        !fence->backend->ops->poll_drops(fence->backend, &digest)) {
+        return;
+    }
+    /* A node without a quorum does not know who has the VIPs, and reports that problem instead. */
+    if (core_has_quorum(context->core, daemon_now())) {
+        drop_watch_record(&fence->drops, context->table, context_own_slot(context), digest, daemon_now_ms());
+    }
+}
+
+const struct addr *packet_fence_get_dropped_vip(const struct packet_fence *fence)
+{
+    return drop_watch_is_lasting(&fence->drops, daemon_now_ms()) ? &fence->drops.vip : NULL;
 }
 
 const char *packet_fence_get_last_error(const struct packet_fence *fence)

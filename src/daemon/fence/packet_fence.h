@@ -89,6 +89,13 @@ const char *packet_fence_explain_kind(const struct packet_fence *fence);
 /* Returns the error that the last check or repair of the fence has found, or "". */
 const char *packet_fence_get_last_error(const struct packet_fence *fence);
 
+/* Asks the fence whether it has dropped misdirected packets. Call it every second. */
+void packet_fence_poll_drops(struct packet_fence *fence);
+
+/* Returns the VIP whose misdirected packets the fence keeps dropping, or NULL. The address has the family 0
+ * if the fence does not know the VIP. */
+const struct addr *packet_fence_get_dropped_vip(const struct packet_fence *fence);
+
 /* Returns the current backend, which is never NULL. It changes when the fence is opened or closed. */
 struct fence_backend *packet_fence_get_backend(const struct packet_fence *fence);
 

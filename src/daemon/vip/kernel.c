@@ -316,6 +316,7 @@ static void on_check(void *ud)
     }
     fence_map_prune_strays(kernel->deps.map);
     fence_map_poll_interfaces(kernel->deps.map);
+    packet_fence_poll_drops(kernel->deps.fence);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
 }

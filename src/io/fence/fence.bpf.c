@@ -483,6 +483,12 @@ static __always_inline bool is_for_abandoned_vmac(const struct work *work)
     return here && *here == FENCE_HERE_VMAC;
 }
 
+static __always_inline int drop_misdirected(const struct work *work)
+{
+    relay_report_drop(&work->relay);
+    return drop(FENCE_DROP_IP_IN);
+}
+
 /* Keeps an incoming frame from the host's stack if it is misdirected (relay.bpf.h). Returns the tc action. */
 static __always_inline int divert_misdirected_frame(struct __sk_buff *skb, struct work *work)
 {
@@ -512,7 +518,7 @@ static __always_inline int divert_misdirected_frame(struct __sk_buff *skb, struc
         return TC_ACT_UNSPEC;
     }
     if (!forwards || !has_redirect_neigh) {
-        return drop(FENCE_DROP_IP_IN);
+        return drop_misdirected(work);
     }
     return relay_frame(skb, &work->relay);
 }
@@ -524,7 +530,7 @@ static __always_inline int divert_misdirected_packet(struct __sk_buff *skb, stru
         return TC_ACT_UNSPEC;
     }
     if (!is_forwarding_on(skb, work) || !relay_decrement_ttl(skb, &work->relay, 0)) {
-        return drop(FENCE_DROP_IP_IN);
+        return drop_misdirected(work);
     }
     mark_as_others(skb);
     return (int)bpf_redirect(skb->ifindex, 0);
@@ -539,7 +545,8 @@ static __always_inline bool has_relayed_mark(const struct __sk_buff *skb)
 static __always_inline int filter_relayed_frame(struct __sk_buff *skb, struct work *work)
 {
     if (relay_is_loop(skb, &work->relay)) {
-        return drop(FENCE_DROP_IP_IN);
+        (void)relay_read_destination(skb, &work->relay, ETH_HLEN); /* After a failure, the digest is 0. */
+        return drop_misdirected(work);
     }
     mark_as_others(skb);
     return TC_ACT_UNSPEC;

@@ -324,6 +324,19 @@ void fence_set_has_balancer(const struct fence *fence, bool has_balancer)
     __atomic_store_n(&fence->lease[FENCE_LEASE_HAS_BALANCER], has_balancer, __ATOMIC_RELEASE);
 }
 
+uint64_t fence_take_dropped_digest(struct fence *fence)
+{
+    return __atomic_exchange_n(&fence->lease[FENCE_LEASE_DROPPED], 0, __ATOMIC_RELAXED);
+}
+
+uint64_t fence_digest_address(const struct addr *addr)
+{
+    uint64_t words[2] = {0};
+
+    memcpy(words, addr->bytes, addr_size(addr));
+    return FENCE_DIGEST(words);
+}
+
 void fence_seal(struct fence *fence)
 {
     fence->sealed = true;

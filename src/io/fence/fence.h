@@ -125,6 +125,12 @@ NODISCARD int fence_delete_link(struct fence *fence, uint32_t ifindex);
 /* Sets whether the load balancer runs after the fence, and so gets those packets first. Any thread may call this function. */
 void fence_set_has_balancer(const struct fence *fence, bool has_balancer);
 
+/* Returns the digest of a VIP for which a misdirected packet was dropped since the last call, or 0 if there was none. */
+uint64_t fence_take_dropped_digest(struct fence *fence);
+
+/* Returns the digest of an address. Two IPv6 addresses may have the same. */
+uint64_t fence_digest_address(const struct addr *addr);
+
 /* When those that expire are gone; it only grows. */
 void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns);
 

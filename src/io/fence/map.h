@@ -15,6 +15,9 @@ struct fence_key
     __u64 addr[2];
 };
 
+/* The digest of an address, from its two words as in a key. It fits one word, so that it can be stored without a lock. */
+#define FENCE_DIGEST(words) ((words)[0] ^ (words)[1])
+
 /* Whether the host may speak as a VIP: value of the set. */
 enum fence_here
 {
@@ -31,6 +34,7 @@ enum fence_lease
     FENCE_LEASE_HAS_BALANCER, /* 1 if the load balancer runs after the fence */
     FENCE_LEASE_YIELDS,  /* CLOCK_BOOTTIME in ns: from then on, without their daemon, programs at tcx leave all to the filters */
     FENCE_LEASE_YIELDED, /* they do */
+    FENCE_LEASE_DROPPED, /* The programs store the digest of a VIP whose misdirected packet they drop, and the daemon resets it to 0. */
     FENCE_LEASE_N
 };
 

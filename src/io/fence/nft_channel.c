@@ -334,6 +334,21 @@ int nft_channel_count_tables_passing_traffic(struct nft_channel *channel, enum n
     return n_open;
 }
 
+static bool has_table_dropped_packets(const struct nft_channel *channel, enum nft_copy copy)
+{
+    const struct nft_table table = nft_make_table_name(NFPROTO_INET, channel->run, copy);
+
+    return nft_find_element(channel->queries, &table, nft_get_set_name(NFT_SET_DROPPED), 0) == 0;
+}
+
+bool nft_channel_has_dropped_packets(const struct nft_channel *channel)
+{
+    if (has_table_dropped_packets(channel, NFT_COPY_MAIN)) {
+        return true;
+    }
+    return channel->has_spare && has_table_dropped_packets(channel, NFT_COPY_SPARE);
+}
+
 bool nft_channel_is_spare_table_stale(const struct nft_channel *channel)
 {
     return channel->is_spare_stale;

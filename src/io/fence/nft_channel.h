@@ -41,6 +41,9 @@ NODISCARD bool nft_channel_send_command(struct nft_channel *channel, const struc
  * Returns 0 to 2, or a negative errno. */
 NODISCARD int nft_channel_count_tables_passing_traffic(struct nft_channel *channel, enum nft_copy copy);
 
+/* Returns whether a table has the element of NFT_SET_DROPPED. If the query fails, the result is false. */
+bool nft_channel_has_dropped_packets(const struct nft_channel *channel);
+
 /* Returns whether a spare table has missed a command, or was found missing, since the last call of
  * nft_channel_mark_spare_tables_in_sync(). */
 bool nft_channel_is_spare_table_stale(const struct nft_channel *channel);

@@ -704,6 +704,11 @@ static int create_all_tables(struct nft_fence *fence, bool uses_spare)
     return create_tables(fence, NFT_COPY_SPARE, 0);
 }
 
+bool nft_fence_has_dropped_packets(const struct nft_fence *fence)
+{
+    return nft_channel_has_dropped_packets(fence->channel);
+}
+
 bool nft_fence_is_spare_table_stale(const struct nft_fence *fence)
 {
     return fence->is_active && nft_channel_is_spare_table_stale(fence->channel);

@@ -66,6 +66,9 @@ NODISCARD int nft_fence_set_here(struct nft_fence *fence, const struct addr *vip
 NODISCARD int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr *vips,
                                       const struct fence_vip_links *links, size_t n);
 
+/* Returns whether such a packet was dropped in the last two seconds. */
+bool nft_fence_has_dropped_packets(const struct nft_fence *fence);
+
 /* Sets the end of the lease; with 0 the fence drops all traffic of VIPs. If the lease becomes shorter, the
  * function waits until that is in force. It does not wait for a longer lease, because a lost renewal can only
  * make the fence drop packets early. */

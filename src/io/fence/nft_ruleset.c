@@ -70,6 +70,7 @@ static const struct set_definition SETS[] = {
     [NFT_SET_TIMER] = {"timer", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_READY] = {"ready", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_ACKS] = {"acks", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
+    [NFT_SET_DROPPED] = {"dropped", TYPE_MARK, sizeof(uint32_t), IN_INET},
 };
 _Static_assert(LENGTH(SETS) == NFT_SETS_N, "every set has a definition");
 _Static_assert(NFT_SET_TIMER - NFT_SET_SLICES == NFT_SLICE_SIZES_N, "every size of slices has a set");
@@ -560,6 +561,11 @@ static void add_rules_against_dnat(struct nft_batch *batch)
     add_rules_for_misdirected_packets(batch, "untranslated", PACKET_OTHERHOST, PACKET_HOST);
 
     nft_add_base_chain(batch, "translated", NF_INET_PRE_ROUTING, PRIORITY_LATE + 1);
+    nft_add_rule(batch, "translated"); /* The drop has its own rule, because this one can fail. */
+    match_meta_u8(batch, NFT_META_PKTTYPE, PACKET_OTHERHOST);
+    load_timer_key(batch);
+    nft_append_dynset_expression(batch, SETS[NFT_SET_DROPPED].name, NFT_DYNSET_OP_UPDATE,
+                                 NFT_DROPPED_TIMEOUT_MS);
     nft_add_rule(batch, "translated");
     match_meta_u8(batch, NFT_META_PKTTYPE, PACKET_OTHERHOST);
     nft_append_verdict(batch, NF_DROP);

@@ -22,6 +22,8 @@
 
 #define NFT_KEY_BYTES_MAX 20 /* an IPv6 address and the index of an interface */
 
+#define NFT_DROPPED_TIMEOUT_MS 2000
+
 enum nft_set
 {
     /* These sets have all VIPs of the cluster. */
@@ -40,9 +42,11 @@ enum nft_set
     NFT_SET_SLICES_SMALL,
     NFT_SET_SLICES_MEDIUM,
     NFT_SET_SLICES_LARGE,
-    NFT_SET_TIMER, /* the lease timer: one element, which expires before the lease ends */
-    NFT_SET_READY, /* has one element once the table has been filled */
-    NFT_SET_ACKS,  /* the sequence numbers of the commands that were executed lately */
+    NFT_SET_TIMER,   /* the lease timer: one element, which expires before the lease ends */
+    NFT_SET_READY,   /* has one element once the table has been filled */
+    NFT_SET_ACKS,    /* the sequence numbers of the commands that were executed lately */
+    NFT_SET_DROPPED, /* has one element if a translated packet was dropped in the last NFT_DROPPED_TIMEOUT_MS
+                      */
     NFT_SETS_N,
 };
 

@@ -1,6 +1,7 @@
 /* Relays or drops a misdirected packet: one that has arrived on a VIP's interface although this host does not
  * have the VIP. The host's stack must not get such a packet, because netfilter would apply DNAT to it
- * (docs/design/fence.md). The packet fence and the load balancer both include this file. */
+ * (docs/design/fence.md). The packet fence and the load balancer both include this file, after lease.bpf.h.
+ */
 
 /* These are values of skb->tc_index. */
 #define DEFERRED_MARK 0x7620 /* The packet is misdirected, unless the load balancer handles it. */
@@ -52,6 +53,18 @@ static __always_inline __u64 relay_read_destination(struct __sk_buff *skb, struc
         return err == 0 ? 6 : 0;
     }
     return 0;
+}
+
+/* Tells the daemon that a misdirected packet is dropped. Its destination must have been read. Only the first
+ * packet writes, because all processors read the lease beside it. */
+static __always_inline void relay_report_drop(const struct relay *relay)
+{
+    const __u32 key = FENCE_LEASE_DROPPED;
+    volatile __u64 *digest = bpf_map_lookup_elem(&lease, &key);
+
+    if (digest && *digest == 0) {
+        *digest = FENCE_DIGEST(relay->destination.words);
+    }
 }
 
 /* Decrements the TTL of the IP header at `offset`. Returns false if the packet must be dropped. */
@@ -127,6 +140,7 @@ static __always_inline int relay_finish_deferred_frame(struct __sk_buff *skb, st
         }
     }
     if (!skb->cb[CB_FORWARDS]) {
+        relay_report_drop(relay);
         return TC_ACT_SHOT;
     }
     return relay_frame(skb, relay);

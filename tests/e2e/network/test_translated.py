@@ -1,5 +1,6 @@
 """Tests that a node translates no packet for a VIP that it does not hold, and that its other traffic is unaffected."""
 
+import json
 import secrets
 import signal
 import socket
@@ -23,6 +24,7 @@ from published_ports import (
     send_label,
     set_forwarding,
 )
+from waits import eventually
 
 both_fences = pytest.mark.parametrize("fence", ["kernel", "nftables"])
 
@@ -59,6 +61,33 @@ def test_a_running_node_translates_only_for_its_own_vips(fence):
         flows = site.establish_flows(a)
         site.move_vips(c)
         site.assert_translates_nothing(a, flows)
+
+
+@pytest.mark.parametrize("fence, has_service", [
+    ("kernel", False),
+    pytest.param("kernel", True, marks=pytest.mark.release),
+    pytest.param("nftables", False, marks=pytest.mark.release),
+])  # fmt: skip
+def test_doctor_reports_a_node_that_keeps_dropping_packets_for_a_vip(fence, has_service):
+    """The client acts as another load balancer, which has c as a backend for direct server return."""
+    with Site(fence) as site:
+        a, _, c = site
+        site.begin()
+        set_forwarding(c, 0)
+        if has_service:
+            a.vipctl("service", "add", "shop", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{c.ip4}:{SERVER_PORT}", "--wait")
+        site.pin_client(c.mac())
+        flows = site.open_flows([VIP4], [NFT_REDIRECT], [UDP])
+
+        def list_dropping_nodes():
+            send_label(flows, "request")
+            rows = json.loads(a.vipctl_raw("doctor", "-o", "json").stdout)["rows"]
+            return [row["node"] for row in rows if row["cause"] == "vip-packets-dropped" and not row["ok"]]
+
+        eventually(list_dropping_nodes, ["c"], every=1)
+        ip("-n", c.netns, "address", "add", f"{VIP4}/32", "dev", "lo")
+        site.wait_delivered(flows, "c")
+        eventually(list_dropping_nodes, [], every=1)
 
 
 @pytest.mark.parametrize("fence, fault", [("kernel", "hang"), ("nftables", "kill"), ("kernel", "partition")])
