@@ -1,4 +1,4 @@
-"""Compares the main figures with those of the last release. The same code measures both versions."""
+"""Compares the main figures with those of release 0.6, to which the targets refer. The same code measures both versions."""
 
 import contextlib
 import functools
@@ -20,7 +20,7 @@ IDLE_MEMORY, HTTPS_CPU = "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
 
 
 def build():
-    """Builds the last release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
+    """Builds that release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
     source = TOP / "build" / "baseline" / RELEASE_0_6
     programs = source / "build" / "release"
     if not (programs / "build.ninja").exists():
