@@ -104,6 +104,7 @@ struct node
     bool draining; /* vipctl drain */
     int64_t drained_ms; /* ... since then, Unix, and by whom; to show */
     char drained_by[WHO_SIZE];
+    char drained_by_sudo_user[WHO_SIZE];
     bool leaving;  /* in orderly shutdown; ends when a run other than leaving_run reports */
     uint64_t leaving_run;
     enum node_status status;
@@ -179,6 +180,7 @@ struct settings
     bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
     bool has_min_lease_of_timing; /* With `timing: auto`, a node without delays has exactly the lease of `timing.fastest`. */
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
+    bool ignores_last_backends; /* The redundancy and a maintenance do not ask whether a service depends on a node. */
 };
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000
