@@ -2,6 +2,8 @@
 """Prints the end-to-end tests that are new or changed since a commit, as arguments for pytest. Uncommitted work counts too.
 
     changed.py [BASE]      The default is the commit at which this branch left its upstream, or HEAD.
+    changed.py --model [BASE]
+                           Prints the changed files that concern the model in tests/model instead.
 
 A change outside of the test functions, such as one of a fixture or a table, selects the whole file. A change of the harness selects
 nothing, because it concerns most tests: run `tests/run --all` for it.
@@ -14,6 +16,8 @@ import subprocess
 import sys
 
 TEST_FILES = ":(glob)tests/e2e/**/test_*.py"
+MODEL_FILES = ["tests/model", "docs/design/returning-nodes.md", "src/table/branch.c", "src/daemon/cluster/admission*.c",
+               "src/daemon/cluster/branches.c", "src/daemon/cluster/yield.c", "src/ownership/holder/roll_call.c"]
 HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.MULTILINE)
 
 
@@ -49,9 +53,14 @@ def select_tests(path, changed_lines):
 
 def main():
     default = run_git("merge-base", "HEAD", "@{upstream}") or "HEAD"
-    base = sys.argv[1] if len(sys.argv) > 1 else default.strip()
+    arguments = [argument for argument in sys.argv[1:] if argument != "--model"]
+    base = arguments[0] if arguments else default.strip()
     if run_git("rev-parse", "--verify", "--end-of-options", f"{base}^{{commit}}") is None:
         sys.exit(f"changed.py: '{base}' is not a commit of this repository")
+    if "--model" in sys.argv:
+        print(run_git("ls-files", "--others", "--exclude-standard", "--", *MODEL_FILES), end="")
+        print(run_git("diff", "--name-only", base, "--", *MODEL_FILES), end="")
+        return
     for path in run_git("ls-files", "--others", "--exclude-standard", "--", TEST_FILES).splitlines():
         print(path)
     for path in run_git("diff", "--name-only", "--no-renames", "--diff-filter=d", base, "--", TEST_FILES).splitlines():
