@@ -311,9 +311,10 @@ static void report_comparison(const struct admission *admission, const struct he
     if (!credentials_is_sender_trusted(admission->deps.credentials, hello)) {
         return;
     }
-    /* A connected member has accepted this node as the winner, and may be about to delete its own log. */
+    /* A member that was connected has accepted this node as the winner, and may have deleted its own log
+     * since it sent this hello. */
     if (comparison->meeting == MEETING_YIELD &&
-        peers_is_connected(members_peers(admission->deps.members), hello->from)) {
+        peers_was_recently_connected(members_peers(admission->deps.members), hello->from)) {
         return;
     }
     branches_report(admission->branches, comparison, hello->from);

@@ -44,6 +44,7 @@ void conn_close(struct conn *conn, const char *why)
     }
     if (was_active) {
         peer->active = NULL;
+        peer->lost_ms = peers_now(peers);
         peers->counters.lost++;
         if (!peers->handles.closed) {
             peers->ops.disconnected(peers->ud, id, why);

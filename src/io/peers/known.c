@@ -39,6 +39,16 @@ bool peers_is_connected(const struct peers *peers, uint64_t id)
     return peer != NULL && peer->active != NULL;
 }
 
+bool peers_was_recently_connected(const struct peers *peers, uint64_t id)
+{
+    const struct peer *peer = peers_find(peers, id);
+
+    if (peer == NULL) {
+        return false;
+    }
+    return peer->active != NULL || (peer->lost_ms != 0 && peers_now(peers) < peer->lost_ms + peers->config.peer_timeout_ms);
+}
+
 bool peers_was_asked(const struct peers *peers, uint64_t id)
 {
     const struct peer *peer = peers_find(peers, id);

@@ -182,6 +182,8 @@ size_t peers_sessions(const struct peers *peers, uint64_t ret[PEERS_SESSIONS_MAX
 uint32_t peers_protocol(const struct peers *peers, uint64_t id);
 
 bool peers_is_connected(const struct peers *peers, uint64_t id);
+/* Returns whether the peer is connected, or was so recently that a hello which arrives now may be older than that connection. */
+bool peers_was_recently_connected(const struct peers *peers, uint64_t id);
 /* Whether the first attempt at this peer is over: it is connected, was not reached, or one side refused the other. */
 bool peers_was_asked(const struct peers *peers, uint64_t id);
 /* Why there is no connection to this peer: the reason of the last refusal, by this side or the other, since there was one; "" = none. */

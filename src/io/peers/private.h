@@ -95,6 +95,7 @@ struct peer
     bool blind;          /* the attempt under way began when nothing had been heard of the peer */
     uint64_t dial_ms;    /* start of the last attempt */
     uint64_t heard_ms;   /* last hint, 0 = never */
+    uint64_t lost_ms;    /* when its last connection in use ended, 0 = never */
     uint64_t first_dial_ms;
     uint64_t due_ms;     /* of the next attempt, PEERS_NEVER = none planned */
     struct session sessions[SESSIONS_PER_PEER];
