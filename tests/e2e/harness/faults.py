@@ -8,12 +8,12 @@ import signal
 import time
 
 from ground import FREEZER, MEMORY, Ground
+from stories import unblock_port
 
 BULK_N = 100  # VIPs that are added and deleted at once, so that the log grows
 BULK = "10.77.200."
 ORDER_S = 2  # how long vipctl tries
 TWO_FAULTS_CHANCE = 0.35  # This share of the rounds has a second fault.
-ENDS_S = 30  # a daemon that was told to
 
 
 class Fault:
@@ -83,7 +83,7 @@ class Kill(OnOne):
 
     def do(self, node):
         self.ground.may_end.add(node)
-        node.kill()
+        self.ground.end(node)
         if self.rng.random() < 0.4:
             self.ground.start_node(node)
             return ", started at once"
@@ -99,7 +99,7 @@ class CrashLoop(OnOne):
         self.ground.may_end.add(node)
         times = self.rng.randint(2, 6)
         for _ in range(times):
-            node.kill()
+            self.ground.end(node)
             self.ground.start_node(node)
             time.sleep(self.rng.uniform(0, 0.15))  # how far it gets is what is varied
         return f" {times} times"
@@ -112,10 +112,7 @@ class KillAll(OnAll):
         nodes = self.ground.awake()
         self.touched = set(self.ground.nodes)
         self.ground.may_end |= set(nodes)
-        for node in nodes:
-            node.signal(signal.SIGKILL)
-        for node in nodes:
-            node.process.wait(10)
+        self.ground.end(*nodes)
         return f"{self.kind} {names(nodes)}" if nodes else None
 
 
@@ -126,14 +123,12 @@ class KillLeaderAndOwner(Fault):
 
     def strike(self):
         nodes = {self.ground.led_by(), self.ground.owned_by(self.rng.choice(self.vips))} & set(self.ground.awake())
+        nodes = nodes or {self.victim()} - {None}  # On a slow machine, no node may have named them in time.
         if not nodes:
             return None
         self.touched = nodes
         self.ground.may_end |= nodes
-        for node in nodes:
-            node.signal(signal.SIGKILL)
-        for node in nodes:
-            node.process.wait(10)
+        self.ground.end(*nodes)
         return f"{self.kind} {names(nodes)}"
 
 
@@ -146,7 +141,7 @@ class Terminate(OnOne):
     def do(self, node):
         self.ground.may_end.add(node)
         self.ground.terminated.add(node)
-        node.signal(signal.SIGTERM)
+        node.process.terminate()
 
 
 class RestartKeeping(OnOne):
@@ -157,8 +152,7 @@ class RestartKeeping(OnOne):
 
     def do(self, node):
         self.ground.may_end.add(node)
-        node.signal(signal.SIGUSR2)
-        node.process.wait(ENDS_S)
+        self.ground.end(node, by=signal.SIGUSR2)
         if self.rng.random() < 0.7:
             self.ground.start_node(node)
             return ", started at once"
@@ -178,7 +172,7 @@ class Renew(OnOne):
         self.ground.may_end.add(node)
         self.ground.renewing.add(node)
         if self.rng.random() < 0.5:
-            node.kill()
+            self.ground.end(node)
             helper = next((other for other in self.ground.awake() if other is not node), None)
             if helper is not None:
                 helper.vipctl_raw("node", "remove", node.name, "--force", "--timeout", f"{ORDER_S}s")
@@ -210,11 +204,10 @@ class Stop(OnOne):
     hold_s = (1.0, 3.0)
 
     def do(self, node):
-        node.stop()
+        self.ground.pause(node)
 
     def relent(self):
-        if self.node.running and self.node.state() == "T":
-            self.node.cont()
+        self.ground.resume(self.node)
 
 
 class StopShortly(Stop):
@@ -229,12 +222,12 @@ class StopAll(OnAll):
     weight = 1
 
     def do(self, node):
-        node.stop()
+        self.ground.pause(node)
 
     def relent(self):
         for node in self.ground.nodes:
-            if node.running and node not in self.ground.frozen_nodes and node.state() == "T":
-                node.cont()
+            if node not in self.ground.frozen_nodes:
+                self.ground.resume(node)
 
 
 class Freeze(OnOne):
@@ -385,7 +378,7 @@ class PortDead(OnOne):
         node.carry(False)
 
     def relent(self):
-        self.node.carry(True)
+        unblock_port(self.node)
 
 
 class DiskFull(Fault):
@@ -401,7 +394,7 @@ class DiskFull(Fault):
         ground.may_end.add(node)
         ground.fill_disk()
         if self.rng.random() < 0.3:
-            node.kill()
+            ground.end(node)
             ground.start_node(node)
             return f"{self.kind} {node.name}, started there"
         return f"{self.kind} {node.name}, {self._grow(node)}"
@@ -422,7 +415,7 @@ class DiskFull(Fault):
         self.ground.free_disk()
         node = self.ground.small
         if node.running and node not in self.ground.frozen_nodes and node.state() != "T":
-            node.kill()
+            self.ground.end(node)
             self.ground.start_node(node)
 
 

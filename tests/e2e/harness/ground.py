@@ -13,7 +13,8 @@ import cluster as clusters
 import control
 import kernel
 import witness as witnesses
-from cluster import Cluster, ip, ip_batch, wait_until
+from cluster import CRASH_SIGNALS, Cluster, ip, ip_batch, wait_until
+from stories import unblock_port
 
 
 def find_cgroup2():
@@ -47,6 +48,7 @@ class Ground(Cluster):
         self.terminated = set()
         self.renewing = set()  # nodes that are being removed, and come back as new ones
         self.may_end = set()  # nodes whose daemon was ended, or may end by itself, in this round
+        self.crashes = []  # It has the node and the exit status of each daemon that had crashed when the next one was started.
         super().__init__(n, **kwargs)
         try:
             self.small = rng.choice(self.nodes)
@@ -140,7 +142,35 @@ class Ground(Cluster):
 
     # -- single deeds --
 
+    # A daemon can end at any moment, because of another fault of the round. These deeds therefore accept one that has just ended, and
+    # mend() decides whether it was allowed to.
+
+    @staticmethod
+    def end(*nodes, by=signal.SIGKILL):
+        for node in nodes:
+            node.process.send_signal(by)
+        for node in nodes:
+            node.process.wait(clusters.PATIENCE_S)
+
+    @staticmethod
+    def pause(node):
+        node.process.send_signal(signal.SIGSTOP)
+        wait_until(lambda: not node.running or node.state() == "T", f"{node.name} stopped")
+
+    @staticmethod
+    def resume(node):
+        node.process.send_signal(signal.SIGCONT)
+
+    def restart_doomed(self):
+        """Starts the daemons that the kernel has killed for lack of memory after they were fed."""
+        for node in list(self.doomed):
+            if not node.running and node.process.returncode == -signal.SIGKILL:
+                self.doomed.remove(node)
+                self.start_node(node)
+
     def start_node(self, node):
+        if node.process is not None and -node.process.returncode in CRASH_SIGNALS:
+            self.crashes.append((node, node.process.returncode))
         self.terminated.discard(node)
         node.start()
         self.enter_cgroups(node)
@@ -163,8 +193,8 @@ class Ground(Cluster):
 
     def freeze(self, node):
         self._set_frozen(node, True)
+        self.frozen_nodes.add(node)  # close() must thaw it even if the wait fails.
         wait_until(lambda: self._is_frozen(node), f"{node.name} frozen")
-        self.frozen_nodes.add(node)
 
     def thaw(self, only=None):
         """Thaws all frozen daemons, or only that of one node."""
@@ -241,19 +271,18 @@ class Ground(Cluster):
         self.heal()
         ended = []
         for node in self:
-            if node.cut:
-                node.carry(True)
             if not kernel.links(node.netns)["eth0"].up:
                 node.link("up")
-            if node.running and node.state() == "T":
-                node.cont()
+            if node.cut:
+                unblock_port(node)
+            self.resume(node)
             if node in self.terminated and node.running:
                 node.process.wait(clusters.PATIENCE_S)
             if node in self.renewing:
                 continue
             if not node.running:
                 status = node.process.returncode
-                if node not in self.may_end or status in (-signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS):
+                if node not in self.may_end:
                     ended.append((node, status))
                 self.doomed.discard(node)
                 self.start_node(node)
@@ -262,12 +291,14 @@ class Ground(Cluster):
         self.renewing.clear()
         self.may_end.clear()
         self.terminated.clear()
-        return ended
+        return ended + self.crashes
 
     def renew(self, node):
         """Until the cluster has forgotten the node; then it begins anew, without a disk."""
+        self.doomed.discard(node)
 
         def forgotten():
+            self.restart_doomed()  # The removal needs a quorum.
             rows = next((rows for rows in (other.rows("node", "list") for other in self.awake() if other is not node) if rows), [])
             here = next((row for row in rows if row["name"] == node.name), None)
             if here is not None and not here.get("removing"):
@@ -275,8 +306,7 @@ class Ground(Cluster):
             return rows and here is None
 
         wait_until(forgotten, f"{node.name} removed", every=0.1)
-        node.process.kill()  # unless it has ended by itself, as it does at this moment
-        node.process.wait(clusters.PATIENCE_S)
+        self.end(node)  # unless it has ended by itself, as it does at this moment
         for path in node.data.iterdir():
             path.unlink()  # the folder may be a disk of its own
         self.any(but=[node.name]).vipctl("node", "add", node.name, node.endpoint)

@@ -3,7 +3,9 @@
 A step is a verb and its arguments. The verbs are the methods that have the decorator @verb, and the name of a parameter says what it
 accepts (ARGUMENT_PATTERNS). `names` has one letter for each node."""
 
+import errno
 import inspect
+import os
 import re
 import signal
 import time
@@ -76,6 +78,23 @@ def wait_until_forwarded(nodes):
     """Waits for the switch, except where a node has set its own link down or its port is blocked."""
     waiting = [node for node in nodes if kernel.links(node.netns)["eth0"].up and not node.cut]
     wait_until(lambda: all(node.forwards() for node in waiting), "the switch forwards")
+
+
+def unblock_port(node):
+    """Lets the switch's port pass frames again. The kernel refuses that until it has noticed the port's carrier."""
+
+    def try_to_unblock():
+        if not kernel.links(node.netns)["eth0"].up or not kernel.links(node.cluster.bridge)[f"p-{node.name}"].up:
+            node.cut = False  # The switch unblocks a port when its carrier returns.
+            return True
+        try:
+            node.carry(True)
+        except RuntimeError as error:
+            if os.strerror(errno.ENETDOWN) not in str(error):
+                raise
+        return not node.cut
+
+    wait_until(try_to_unblock, f"the port of {node.name} is unblocked")
 
 
 class Stage:
@@ -336,7 +355,10 @@ class DaemonStage(Stage):
     @verb
     def port(self, name, state):
         """While the switch's port is off, it passes nothing, but the link keeps its carrier."""
-        self.network[name].carry(state == "on")
+        if state == "on":
+            unblock_port(self.network[name])
+        else:
+            self.network[name].carry(False)
 
     @verb
     def gateway(self, state):

@@ -102,6 +102,13 @@ class Host(SystemdHost):
         wait_until(has_booted, f"{self.name} has booted", every=0.2)
         self.run("journalctl", "--flush")  # From here on, the journal survives a power loss.
 
+    def compare_network(self):
+        """Returns what the host has lost since its boot, and what it has gained. A dump may miss an object while vipd changes another
+        one, so a loss counts only if a second dump shows it too."""
+        network = self.read_network()
+        lost = self.network_at_boot - network
+        return lost and lost - self.read_network(), network - self.network_at_boot
+
     def read_network(self):
         """Returns the host's IPv4 addresses, routes and rules, and its qdiscs, as a set of (kind, description)."""
 

@@ -100,6 +100,7 @@ class State:
     def __init__(self, plan):
         self.plan = plan
         self.off, self.unplugged, self.drained = set(), set(), set()
+        self.perhaps_drained = set()  # A drain of these nodes has timed out, and may still take effect.
         self.partitioned = set()  # A firewall drops vipd's packets between this node and the others.
         self.broken = set()  # It has (VIP, node) for each server that cannot start.
         self.hanging = None  # The hook or unit of this VIP hangs when a node releases the VIP.

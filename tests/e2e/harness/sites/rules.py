@@ -273,15 +273,13 @@ class Referee:
     def _check_running_hosts(self):
         for name in self.state.running:
             host = self.site.hosts[name]
-            network = host.read_network()
-            qdiscs = {item for item in network - host.network_at_boot if item[0] == "qdisc" and HAS_TCX}
-            self._report_host(host, host.network_at_boot - network, qdiscs)
+            lost, gained = host.compare_network()
+            self._report_host(host, lost, {item for item in gained if item[0] == "qdisc" and HAS_TCX})
 
     def _check_stopped_hosts(self):
         for host in self.site.hosts.values():
             host.systemctl("stop", "vipd")
-            network = host.read_network()
-            self._report_host(host, host.network_at_boot - network, network - host.network_at_boot)
+            self._report_host(host, *host.compare_network())
 
     def _report_host(self, host, lost, gained):
         for verb, items in (("lost", lost), ("gained", gained)):

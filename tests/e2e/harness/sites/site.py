@@ -63,7 +63,7 @@ class Site(Stage):
         wait_until(self._is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
         first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
         first.vipctl("notify", "test", "pager")
-        assert self.read_notifications(), "the test message has not arrived"
+        wait_until(self.read_notifications, "the test message arrives")
 
     def _start_program(self, command, output):
         with open(output, "ab") as file:
@@ -184,7 +184,8 @@ class Site(Stage):
         self.hosts[name].systemctl("kill", f"--signal={number.name}", "vipd")
 
     def _restart(self, name):
-        self.hosts[name].systemctl("restart", "vipd")
+        # The command fails if the new daemon exits once, as it does when it yields. The rules judge what comes of that.
+        self.hosts[name].run("systemctl", "restart", "vipd", check=False)
 
     def end_hang(self):
         for host in self.hosts.values():

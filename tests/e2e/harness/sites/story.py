@@ -4,6 +4,7 @@ A fault of a host or of the network is a line in the vocabulary of stories.py. T
 
 import concurrent.futures
 
+from cluster import DONE, NOT_FOUND, TIMED_OUT
 from sites.plan import WITNESS, State
 
 STEPS_MIN, STEPS_MAX = 2, 6
@@ -272,7 +273,10 @@ class Drain(Step):
         def has_released():
             return not any(site.network[self.node].has(vip.address) for vip in site.plan.vips)
 
-        if site.console.try_vipctl("drain", self.node) is None:
+        code = site.console.run("vipctl", "drain", self.node, check=False).returncode
+        if code == TIMED_OUT:
+            site.state.perhaps_drained.add(self.node)
+        if code != DONE:
             return False
         site.clock.wait(has_released, CHECK_VERDICT_S)  # The node may keep a VIP that would not work elsewhere.
         return True
@@ -340,6 +344,15 @@ class BadMaintenance(Maintenance):
     is_valid = False
 
 
+def remove_node(site, host, name):
+    """Returns whether the node could be removed. A command that has timed out may have removed it too."""
+
+    def try_to_remove():
+        return host.run("vipctl", "node", "remove", name, "--force", "--wait", check=False).returncode in (DONE, NOT_FOUND)
+
+    return site.clock.wait(try_to_remove, REMOVAL_S)
+
+
 class Replace(Step):
     """Follows docs/repair/recovery.md."""
 
@@ -355,7 +368,7 @@ class Replace(Step):
         host.systemctl("stop", "vipd")
         if site.plan.arbiter:
             other.try_vipctl("takeover", self.node, "--force")
-        if not site.clock.wait(lambda: other.try_vipctl("node", "remove", self.node, "--force", "--wait"), REMOVAL_S):
+        if not remove_node(site, other, self.node):
             host.systemctl("start", "vipd")
             return False
         site.join(host, other.vipctl("invite")["token"], "--replace")
@@ -365,6 +378,11 @@ class Replace(Step):
 def have_one_leader(site):
     leaders = {host.read_status().get("leader") for host in site.hosts.values()}
     return len(leaders) == 1 and None not in leaders
+
+
+def insist(site, *words):
+    """Repeats a command that fails, because the console's daemon may be restarting. Returns whether it has succeeded in time."""
+    return site.clock.wait(lambda: site.console.try_vipctl(*words) is not None, ELECTION_S)
 
 
 class Mend(Step):
@@ -387,12 +405,12 @@ class Mend(Step):
         # A node that has missed a takeover may lead by itself until it meets the others, and would then discard these commands.
         site.clock.wait(lambda: have_one_leader(site), ELECTION_S)
         for vip in {vip for vip, _ in state.broken if "unit" in vip.features}:
-            site.console.try_vipctl("vip", "set", vip, "--unit", vip.unit)
-        for name in state.drained:
-            site.console.try_vipctl("undrain", name)
+            insist(site, "vip", "set", vip, "--unit", vip.unit)
+        for name in state.drained | state.perhaps_drained:
+            insist(site, "undrain", name)
 
     def record(self, state):
-        for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.broken):
+        for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.perhaps_drained, state.broken):
             faults.clear()
 
 
