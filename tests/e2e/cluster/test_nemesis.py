@@ -3,12 +3,15 @@
 import os
 import random
 import re
+import signal
 
 import pytest
 
 import pair_faults
+from cluster import Cluster
+from compacted import column
 from faults import KINDS
-from ground import find_cgroup2
+from ground import Ground, find_cgroup2
 from nemesis_runs import TIMEOUT_S, begin, end, nemesis, violation_first
 from pairs import ARBITERS
 from seeds import RUN_SEED
@@ -87,6 +90,35 @@ def test_a_pair_survives_random_faults(arbiter, say):
     assert re.search(rf"^rounds {PAIR_ROUNDS}, .*double ownership 0 ms", text, re.MULTILINE), text
     assert re.search(r"^takeovers [1-9]", text, re.MULTILINE), text
     say("; ".join(text.splitlines()[-2:]))
+
+
+@pytest.mark.release
+@pytest.mark.limit(TIMEOUT_S + 60)
+@pytest.mark.parametrize("arbiter", ["none", "gateway"])
+def test_an_aged_pair_survives_random_faults(arbiter):
+    code, text = nemesis("--nodes", "2", "--arbiter", arbiter, "--aged", "--rounds", str(PAIR_ROUNDS), "--seed", str(RUN_SEED))
+    assert code == 0, violation_first(text)
+
+
+def test_an_aged_node_has_a_snapshot_and_no_vip():
+    with Cluster(1) as cluster:
+        DaemonStage(cluster.start().wait_formed()).play("age")
+        assert column(cluster["a"], "SELECT idx FROM snapshot")
+        assert cluster["a"].vipctl("vip", "list") == []
+
+
+def test_a_fault_accepts_what_another_one_has_just_done():
+    with Ground(1, random.Random(0)) as ground:
+        (node,) = ground
+        ground.start_node(node)
+        ground.end(node, by=signal.SIGABRT)
+        node.link("down")
+        for kind in ("stop", "terminate", "port-dead", "kill", "restart-keeping", "crash-loop"):
+            fault = KINDS[kind](ground, random.Random(0), [])
+            fault.node = node
+            fault.do(node)
+            fault.relent()
+        assert ground.mend() == [(node, -signal.SIGABRT)], "a later daemon must not hide the crash"
 
 
 @pytest.mark.parametrize("nodes", ["3", "2"])

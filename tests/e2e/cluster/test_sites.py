@@ -11,14 +11,15 @@ import pytest
 from cluster import wait_until
 from pairs import ARBITERS
 from seeds import RUN_SEED
-from sites import story
+from sites import returns, single_faults, story
+from sites.batch import select_seeds, summarize
 from sites.excuses import find_causing_stall_ms
-from sites.plan import FEATURE_CHANCES, NODE_NAMES, SERVICE_FEATURE_CHANCES
+from sites.plan import FEATURE_CHANCES, NODE_NAMES, ROUTER_WEIGHTS, SERVICE_FEATURE_CHANCES, State
 from sites.rules import Referee
-from sites.run import draw, play
+from sites.run import draw, get_plot, play
 from sites.site import Site
 from sites.violations import RULES, Violation, read_known
-from nemesis_runs import TIMEOUT_S, nemesis, violation_first
+from nemesis_runs import TIMEOUT_S, begin, end, nemesis, violation_first
 
 # CI runs these seeds, each with its timing.
 FIXED_SEEDS = {
@@ -27,13 +28,26 @@ FIXED_SEEDS = {
 }
 # These cost too much for CI. Each tells the story of a fault that vipd has had, except 63, which has mode dnat and a wide range of ports.
 RELEASE_SEEDS = {63, 1767, 10149, 10649, 16330, 104381, 134425}
+# These are for releases too, and have the default timing. Each is about returning hosts or a single fault.
+SHORT_SEEDS = {
+    44: "removed-nodes-with-a-snapshot",
+    32: "majority-boots-cut-off",
+    742: "only-voter-boots-cut-off",
+    34: "two-takeovers",
+    292: "two-takeovers-and-new-nodes",
+    16: "storage-network",
+    138: "room-with-the-master-router",
+    68: "link-between-rooms",
+    8: "routers-that-cannot-be-seen",
+}
 PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are on a.
 NEW_SEEDS_N = 12
+HOST_PROGRAMS = ["systemd-nspawn", "nginx", "keepalived"]
 KNOWN = read_known()
 OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
 
 pytestmark = [pytest.mark.weight(2), pytest.mark.limit(TIMEOUT_S + 60)]
-needs_hosts = pytest.mark.skipif(not all(map(shutil.which, ["systemd-nspawn", "nginx"])), reason="packages are missing: tests/install all")
+needs_hosts = pytest.mark.skipif(not all(map(shutil.which, HOST_PROGRAMS)), reason="packages are missing: tests/install all")
 
 
 def skip_if_inconclusive(text):
@@ -58,6 +72,13 @@ def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
     missed = [name for name, entry in KNOWN.items() if entry["seed"] == seed and f"  known as {name}:" not in text]
     has_stalled = "  stall: " in text  # A VIP may then have left the node that the story strikes.
     assert not missed or has_stalled, f"if {missed} is fixed, delete it from tests/known-violations.toml\n{text}"
+
+
+@needs_hosts
+@pytest.mark.release
+@pytest.mark.parametrize("seed", SHORT_SEEDS, ids=SHORT_SEEDS.get)
+def test_a_short_story_shows_no_violation(seed, say):
+    run_story(seed, say)
 
 
 @needs_hosts
@@ -162,7 +183,21 @@ def test_seeds_draw_every_shape_feature_and_step():
     assert {plan.fence for plan, _ in drawn} == {"kernel", "nftables"}
     assert any(vip.features >= {"check", "unit"} for plan, _ in drawn for vip in plan.vips), "no check has the scope owner"
     assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == {*FEATURE_CHANCES, *SERVICE_FEATURE_CHANCES}
-    assert {type(step) for _, steps in drawn for step in steps} == {*story.KINDS, *story.KINDS_AFTER_SILENCE, story.Mend}
+    assert {plan.routers.kind for plan, _ in drawn if plan.routers} == set(ROUTER_WEIGHTS)
+    assert {plan.has_storage_network for plan, _ in drawn} == {False, True}
+    mixed_kinds = {*story.KINDS, *story.KINDS_AFTER_SILENCE, story.Age, story.Mend}
+    short_kinds = {*returns.KINDS, *single_faults.KIND_WEIGHTS, single_faults.Restore}
+    assert {type(step) for _, steps in drawn for step in steps} == mixed_kinds | short_kinds
+
+
+def test_a_person_takes_over_only_from_hosts_that_are_off():
+    for plan, steps in map(draw, select_seeds(0, 200, ["returns"])):
+        state = State(plan)
+        for step in steps:
+            if isinstance(step, returns.TakeOver):
+                _, switched_off, *_ = step.format_line().replace(";", "").split()
+                assert set(step.names) <= state.off | set(switched_off), f"{plan}\n{step}"
+            step.record(state)
 
 
 def test_the_lines_of_a_story_have_known_verbs():
@@ -177,6 +212,31 @@ def test_an_entry_covers_only_its_rules_in_its_circumstances():
     assert Violation("advice", "", {"no-quorum", "node-off", "held"}).find_entry(known) == "entry"
     assert Violation("advice", "", {"no-quorum"}).find_entry(known) is None
     assert Violation("status", "", {"no-quorum", "node-off"}).find_entry(known) is None
+
+
+def test_only_a_stated_assumption_excuses_a_fault_of_a_room():
+    facts = {"routers:unicast", "fault-of-room", "conditional-promise"}
+    assert Violation("one-holder", "", facts).is_documented_limit
+    assert not Violation("advice", "", facts).is_documented_limit
+    assert not any(Violation("one-holder", "", facts - {fact}).is_documented_limit for fact in facts)
+
+
+def test_a_range_of_seeds_can_leave_plots_out():
+    assert select_seeds(9, 3, ["mixed", "returns", "single-faults"]) == [9, 10, 11]
+    assert [get_plot(seed) for seed in select_seeds(9, 5, ["returns"])] == ["returns"] * 5
+
+
+def test_the_line_of_a_story_names_its_result():
+    assert summarize(0, "step 1, at 9 s: a boots\n") == ("passed", "")
+    assert summarize(0, "  inconclusive: status: web is not served\n") == ("inconclusive", "status: web is not served")
+    assert summarize(1, "  limit: redundancy: x\nVIOLATION: one-holder: y\n") == ("FAILED", "one-holder: y")
+    assert summarize(1, "VIOLATION: Traceback (most recent call last):\n  File x\nRuntimeError: y\n") == ("FAILED", "RuntimeError: y")
+
+
+def test_a_range_of_seeds_goes_on_after_a_failure(tmp_path):
+    without_programs = ["env", f"VIPD_BIN={tmp_path}", f"TMPDIR={tmp_path}"]
+    code, text = end(begin("--site", "--seed", "1", "--stories", "2", before=without_programs))
+    assert code == 1 and re.findall(r"^(\d+) .* FAILED ", text, re.MULTILINE) == ["1", "2"], text
 
 
 def test_a_site_refuses_the_options_of_rounds():

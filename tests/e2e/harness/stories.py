@@ -3,15 +3,18 @@
 A step is a verb and its arguments. The verbs are the methods that have the decorator @verb, and the name of a parameter says what it
 accepts (ARGUMENT_PATTERNS). `names` has one letter for each node."""
 
+import contextlib
 import errno
 import inspect
 import os
 import re
 import signal
+import sqlite3
 import time
 
+import compacted
 import kernel
-from cluster import CRASH_SIGNALS, DONE, PATIENCE_S, SafetyViolation, ip, ip_batch, wait_until
+from cluster import CRASH_SIGNALS, DONE, NOT_FOUND, PATIENCE_S, SafetyViolation, ip, ip_batch, wait_until
 
 SWITCHED_GATEWAY = "10.77.0.249"  # This is a second address of the client, so a story can remove it.
 SETTLE_S = 4  # This outlasts a lease and an arbiter's takeover.
@@ -39,6 +42,12 @@ def split_story(story):
     """Returns the verb and the list of arguments of each step."""
     steps = [step.split() or [""] for step in story.split(";")]
     return [(word, arguments) for word, *arguments in steps]
+
+
+def has_snapshot(path):
+    """Returns whether a node's database contains a Raft snapshot."""
+    with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as database:
+        return database.execute("SELECT idx FROM snapshot").fetchone() is not None
 
 
 def list_ports(node):
@@ -103,6 +112,7 @@ class Stage:
     def __init__(self, network):
         self.network = network
         self.off = set()  # These are the names of the hosts without power.
+        self.without_heartbeats = set()  # The heartbeat cables of these hosts are unplugged, and stay so when they boot.
 
     @classmethod
     def check(cls, story, names):
@@ -138,6 +148,30 @@ class Stage:
     def wait(self, seconds=SETTLE_S):
         """The time is part of the story, such as the length of a fault."""
         time.sleep(float(seconds))
+
+    @verb
+    def age(self):
+        """Grows the log until every running node has stored a Raft snapshot, as in a cluster that has been in use for some time. The
+        nodes must reach each other. Sixteen large entries cost less than thousands of small ones, and they leave no VIP behind."""
+        databases = self._list_databases()
+
+        def count_snapshots():
+            return sum(map(has_snapshot, databases))
+
+        def grow_log():
+            self._try_vipctl("vip", "add", "--disabled", "--force", "--route", compacted.ROUTES, *compacted.ADDRESSES)
+            wait_until(lambda: self._try_vipctl("vip", "del", *compacted.ADDRESSES) in (DONE, NOT_FOUND), "the VIPs are deleted again")
+
+        wait_until(lambda: count_snapshots() or grow_log(), "a node has a snapshot")
+        wait_until(lambda: count_snapshots() == len(databases), "every running node has a snapshot")
+
+    def _list_databases(self):
+        """Returns the paths of the running nodes' databases."""
+        raise NotImplementedError
+
+    def _try_vipctl(self, *words):
+        """Runs a command on a running node, and returns its exit code."""
+        raise NotImplementedError
 
     # Power
 
@@ -227,6 +261,22 @@ class Stage:
         wait_until_forwarded(self.get_nodes(set(names) - self.off))
 
     @verb
+    def unplug_heartbeats(self, names):
+        """Pulls the cables to a separate cluster network."""
+        self.without_heartbeats.update(names)
+        self._keep_heartbeats_unplugged()
+
+    @verb
+    def plug_heartbeats(self, names):
+        self.without_heartbeats.difference_update(names)
+        ip_batch([f"link set q-{name} up" for name in names], self.network.bridge)
+
+    def _keep_heartbeats_unplugged(self):
+        """A subclass calls this after it has connected a host, and before the daemon starts."""
+        if self.without_heartbeats:
+            ip_batch([f"link set q-{name} down" for name in self.without_heartbeats], self.network.bridge)
+
+    @verb
     def partition(self, names):
         """A firewall drops vipd's packets between these nodes and the others."""
         self.network.isolate(*names)
@@ -295,7 +345,14 @@ class DaemonStage(Stage):
 
     def _boot(self, names):
         restore_power(self.get_nodes(names))
+        self._keep_heartbeats_unplugged()
         self.start(names)
+
+    def _list_databases(self):
+        return [node.data / "vipd.db" for node in self.network if node.running]
+
+    def _try_vipctl(self, *words):
+        return self.network.any().vipctl_raw(*words).returncode
 
     def _restart(self, name):
         self.suspend(name)
@@ -411,6 +468,7 @@ class DaemonStage(Stage):
             if not kernel.links(node.netns)["eth0"].up:
                 self.link(node.name, "on")
         self.plug(names)
+        self.plug_heartbeats(sorted(self.without_heartbeats))
         self.boot(sorted(self.off))
         for node in self.network:
             if node.cut:

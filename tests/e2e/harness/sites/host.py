@@ -1,13 +1,18 @@
 """One host of a site: systemd, vipd under its own units, and an nginx for each VIP."""
 
+import contextlib
 import json
+import os
+import pathlib
 import shutil
+import signal
 
+import kernel
 from cluster import BIN, DONE, ip, ip_batch, run, wait_until
-from pairs import GATEWAY
-from sites.plan import DNAT_PORT, WITNESS
+from sites.plan import DNAT_PORT, ROOMS, WITNESS
 from systemd_hosts import SystemdHost
 
+STORAGE_BRIDGE = "br2"
 NGINX_CONFIG = """daemon off;
 master_process off;
 user root;
@@ -47,9 +52,14 @@ class Host(SystemdHost):
         super().__init__(node)
         shutil.copy(BIN / "vipd-notify", self.path("/opt/vipd/libexec/vipd"))
         self.vips = [] if self.name == WITNESS else plan.vips
-        self.links = [("eth0", node.mac(), f"{node.ip4}/16", f"p-{self.name}", "br0")]
+        self.gateway, self.has_storage_network = plan.gateway, plan.has_storage_network
+        switch = f"room-{self.name}" if plan.routers and self.name in ROOMS else "br0"
+        self.links = [("eth0", node.mac(), f"{node.ip4}/16", f"p-{self.name}", switch)]
         if plan.has_cluster_network:
             self.links.append(("eth1", node.mac("eth1"), f"{node.cluster_ip4}/24", f"q-{self.name}", "br1"))
+        if plan.has_storage_network:
+            number = plan.nodes.index(self.name) + 1
+            self.links.append(("eth2", f"02:00:0a:50:00:{number:02x}", f"10.80.0.{number}/24", f"s-{self.name}", STORAGE_BRIDGE))
         self.network_at_boot = set()
         for name in ("vipd.yaml", "cluster.key"):
             self.path(f"/etc/vipd/{name}").unlink()
@@ -58,6 +68,11 @@ class Host(SystemdHost):
             self.write("/etc/systemd/system/vipd.service.d/fence.conf", NFTABLES_DROP_IN)
         for vip in self.vips:
             self._install_server(vip)
+
+    @property
+    def ports(self):
+        """The host's ports at the switches."""
+        return [port for *_, port, _ in self.links]
 
     def _install_server(self, vip):
         self.configure_server(vip, is_valid=True)
@@ -82,17 +97,36 @@ class Host(SystemdHost):
     def renew_namespace(self):
         """A host that boots has none of the addresses, programs and connections that its kernel had before."""
         netns, switch = self.node.netns, self.node.cluster.bridge
-        ip_batch([f"link del {port}" for *_, port, _ in self.links], switch)
+        old_ports = kernel.links(switch)
+        ip_batch([f"link del {port}" for port in self.ports if port in old_ports], switch)
         ip_batch([f"netns del {netns}", f"netns add {netns}"])
         ip("-n", self.node.cluster.watcher, "netns", "set", netns, "auto")
         for dev, mac, address, port, bridge in self.links:
             ip_batch([f"link add {port} up master {bridge} type veth peer name {dev} address {mac} netns {netns}"], switch)
             ip_batch([f"link set {dev} up", f"addr add {address} dev {dev}"], netns)
-        ip_batch(["link set lo up", f"route add default via {GATEWAY}"], netns)
+        ip_batch(["link set lo up", f"route add default via {self.gateway}"], netns)
         for vip in self.vips:
             if "dnat" in vip.features:
                 self.node.exec("nft", "-f", "-", input=DNAT_RULE.format(vip=vip, port=DNAT_PORT, own=self.node.ip4))
         self.network_at_boot = self.read_network()
+
+    def power_on(self, before=()):
+        super().power_on(before)
+        if self.has_storage_network:  # vipd probes a host's addresses in turn, so one more of them would hide the storage network's.
+            ip_batch([f"addr del {self.node.ip6}/64 dev eth0"], self.node.netns)
+
+    def pause_daemon(self):
+        """Stops vipd and its programs at once. A command on the host would take longer than a short lease lasts."""
+        if self.process is None:
+            return
+        group = pathlib.Path(self.root.with_suffix(".cgroups").read_text().splitlines()[0])
+        for folder, _, _ in os.walk(group):
+            if os.path.basename(folder) != "vipd.service":
+                continue
+            with contextlib.suppress(OSError):  # The unit may be ending.
+                for pid in pathlib.Path(folder, "cgroup.procs").read_text().split():
+                    with contextlib.suppress(ProcessLookupError):
+                        os.kill(int(pid), signal.SIGSTOP)
 
     def wait_booted(self):
         def has_booted():

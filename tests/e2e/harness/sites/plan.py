@@ -3,10 +3,10 @@
 import dataclasses
 import random
 
-from pairs import ARBITERS
+from pairs import ARBITERS, GATEWAY
 
-NODE_NAMES = {"pair": "ab", "witness": "abw", "three": "abc", "five": "abcde"}
-SHAPE_WEIGHTS = {"pair": 4, "witness": 2, "three": 3, "five": 1}
+NODE_NAMES = {"pair": "ab", "witness": "abw", "three": "abc", "five": "abcde", "growing": "abcd"}
+NEWCOMERS = {"growing": "cd"}  # These hosts join during the story.
 WITNESS = "w"
 VIP_NAMES = ["web", "db", "mail"]
 # With "nodes", a VIP lists its nodes, as it does after an import from keepalived.
@@ -16,6 +16,22 @@ SERVICE_PORT, DNAT_PORT, FIRST_SERVER_PORT = 80, 81, 8000
 # dnat, whose backend is not a node.
 SERVICE_FEATURE_CHANCES = {"range": 0.4, "gateway": 0.4}
 PORT_RANGE, GATEWAY_PORT = range(10000, 20000), 82
+ROOMS = "ab"  # In a site with redundant routers, each of these nodes has its own room.
+VRRP_GATEWAY = "10.77.0.249"
+VRRP_ADVERTS_S = [1, 0.1]
+# The last two kinds reply from their own MAC addresses. With "unicast", the nodes do not even receive the advertisements.
+ROUTER_WEIGHTS = {"virtual-mac": 6, "multicast": 2, "unicast": 2}
+
+
+@dataclasses.dataclass(frozen=True)
+class Routers:
+    """Two routers that share the nodes' gateway by VRRP."""
+
+    kind: str  # This is a key of ROUTER_WEIGHTS.
+    advert_s: float
+
+    def __str__(self):
+        return f"VRRP every {self.advert_s} s ({self.kind})"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,19 +78,41 @@ def fork_rng(rng, purpose):
     return random.Random(f"{purpose} {rng.getstate()}")
 
 
+def draw_weighted(rng, weights):
+    """Returns a key of the dictionary."""
+    return rng.choices(list(weights), list(weights.values()))[0]
+
+
 class Plan:
-    """A random site."""
+    """A random site with any features."""
+
+    shape_weights = {"pair": 4, "witness": 2, "three": 3, "five": 1}
+    cluster_network_chance, storage_network_chance = 0.3, 0.25
+    routers = None
+    is_whole_before_faults = False  # The story mends each fault before the next one.
 
     def __init__(self, rng):
-        (self.shape,) = rng.choices(list(SHAPE_WEIGHTS), list(SHAPE_WEIGHTS.values()))
+        self.shape = draw_weighted(rng, self.shape_weights)
         self.nodes = list(NODE_NAMES[self.shape])
+        self.newcomers = list(NEWCOMERS.get(self.shape, ""))
         self.holders = [name for name in self.nodes if name != WITNESS]
-        self.arbiter = rng.choice(["none", *ARBITERS]) if self.shape == "pair" else None
-        if self.arbiter == "gateway":
-            self.arbiter = fork_rng(rng, "arbiter").choice(["auto", "gateway"])
+        self.arbiter = self._draw_arbiter(rng) if len(self.nodes) - len(self.newcomers) == 2 else None
         self.fence = rng.choice(["kernel", "nftables"])
-        self.has_cluster_network = rng.random() < 0.3
-        self.vips = [self._draw_vip(rng, number) for number in range(rng.randint(2, len(VIP_NAMES)))]
+        self.has_cluster_network = rng.random() < self.cluster_network_chance
+        # The hosts share this network, of which vipd is told nothing.
+        self.has_storage_network = fork_rng(rng, "second network").random() < self.storage_network_chance
+        self.vips = self._draw_vips(rng)
+
+    @property
+    def gateway(self):
+        return VRRP_GATEWAY if self.routers else GATEWAY
+
+    def _draw_arbiter(self, rng):
+        arbiter = rng.choice(["none", *ARBITERS])
+        return fork_rng(rng, "arbiter").choice(["auto", "gateway"]) if arbiter == "gateway" else arbiter
+
+    def _draw_vips(self, rng):
+        return [self._draw_vip(rng, number) for number in range(rng.randint(2, len(VIP_NAMES)))]
 
     def _draw_vip(self, rng, number):
         features = {feature for feature, chance in FEATURE_CHANCES.items() if rng.random() < chance}
@@ -90,8 +128,45 @@ class Plan:
         nodes = ", ".join(f"{name} (witness)" if name == WITNESS else name for name in self.nodes)
         arbiter = f"; arbiter {self.arbiter}" if self.arbiter else ""
         network = "; a separate cluster network" if self.has_cluster_network else ""
+        network += "; a storage network" if self.has_storage_network else ""
+        network += f"; two rooms with {self.routers}" if self.routers else ""
         vips = "".join(f"\n  {vip} on {vip.home}: {', '.join(sorted(vip.features)) or 'plain'}" for vip in self.vips)
         return f"nodes {nodes}{arbiter}; fence {self.fence}{network}{vips}"
+
+
+class SimplePlan(Plan):
+    """A site for a short story. Each of a and b is the home of one VIP, which has no hook, unit or service."""
+
+    arbiter_weights = None
+
+    def _draw_arbiter(self, rng):
+        return draw_weighted(rng, self.arbiter_weights)
+
+    def _draw_vips(self, rng):
+        return [Vip(number, home, self._draw_features(rng)) for number, home in enumerate("ab")]
+
+    @staticmethod
+    def _draw_features(rng):
+        return frozenset(["dnat"] if rng.random() < FEATURE_CHANCES["dnat"] else [])
+
+
+class ReturnsPlan(SimplePlan):
+    shape_weights = {"pair": 5, "witness": 2, "three": 9, "five": 1, "growing": 3}
+    arbiter_weights = {"none": 2, "auto": 1}
+    cluster_network_chance = 0.5
+
+
+class SingleFaultsPlan(SimplePlan):
+    shape_weights = {"pair": 8, "witness": 1, "three": 1}
+    arbiter_weights = {"auto": 6, "gateway": 1, "shared-folder": 1}
+    storage_network_chance, rooms_chance = 0.5, 0.55
+    is_whole_before_faults = True
+
+    def __init__(self, rng):
+        super().__init__(rng)
+        # The manual forbids the setting `arbiter=gateway` with such routers.
+        if self.holders == list(ROOMS) and self.arbiter != "gateway" and rng.random() < self.rooms_chance:
+            self.routers = Routers(draw_weighted(rng, ROUTER_WEIGHTS), rng.choice(VRRP_ADVERTS_S))
 
 
 class State:
@@ -99,15 +174,23 @@ class State:
 
     def __init__(self, plan):
         self.plan = plan
-        self.off, self.unplugged, self.drained = set(), set(), set()
+        self.off, self.unplugged, self.drained = set(plan.newcomers), set(), set()
+        self.unjoined, self.removed = set(plan.newcomers), set()
+        self.without_heartbeats, self.without_storage = set(), set()  # These cables are unplugged.
+        self.routers_off, self.are_rooms_split = set(), False
+        self.taker = None  # The story has taken over on this node, which serves from then on.
         self.perhaps_drained = set()  # A drain of these nodes has timed out, and may still take effect.
         self.partitioned = set()  # A firewall drops vipd's packets between this node and the others.
         self.broken = set()  # It has (VIP, node) for each server that cannot start.
         self.hanging = None  # The hook or unit of this VIP hangs when a node releases the VIP.
 
     @property
+    def members(self):
+        return [name for name in self.plan.nodes if name not in self.unjoined | self.removed]
+
+    @property
     def running(self):
-        return [name for name in self.plan.nodes if name not in self.off]
+        return [name for name in self.members if name not in self.off]
 
     @property
     def reachable(self):
@@ -115,7 +198,11 @@ class State:
 
     @property
     def connected(self):
-        return [name for name in self.reachable if name not in self.partitioned]
+        return [name for name in self.reachable if name not in self.partitioned | self.without_heartbeats]
+
+    @property
+    def is_network_split(self):
+        return bool(self.partitioned or self.without_heartbeats or self.are_rooms_split)
 
     def list_able_nodes(self, vip):
         """Returns the nodes on which the client would be served if they had the address."""

@@ -8,6 +8,7 @@ import kernel
 from cluster import ip
 from sites.client import fetch_page
 from sites.plan import DNAT_PORT
+from sites.returns import Remove, TakeOver
 from sites.story import Mend
 from sites.violations import Violation
 
@@ -40,17 +41,20 @@ class Referee:
         self.violations = []
         self.down = set()  # These VIPs have stayed down, and the reports of their outages have been checked.
         self.acknowledged = set()
+        self.acknowledged_by_taker = set()  # The story's last takeover has been followed by these changes. Its side must not yield.
         self.has_person_taken_over = False
+        self.was_promise_conditional = False  # Before this step, the status has named what its arbiter assumes.
         self.old_notifications_n = 0  # These cannot report the outage of the current step.
 
     def run_step(self, step):
         site = self.site
         start = self.clock.now
-        if not self.state.partitioned:  # A node reports the loss of its quorum once, even if it loses its VIPs only in a later step.
+        if not self.state.is_network_split:  # A node reports the loss of its quorum once, even if it loses its VIPs only in a later step.
             self.old_notifications_n = len(site.read_notifications())
         holders = {vip: site.find_holder(vip) for vip in self.vips if vip not in self.down}
         hanging = self.state.hanging
-        was_redundant = step.is_failure_of_node and self._promises_redundancy()
+        promise = self._read_promise() if step.is_failure_of_node else {}
+        was_redundant, self.was_promise_conditional = promise.get("survives"), "assumes" in promise.get("pair", {})
         must_recover = step.is_passing and site.console.read_status().get("node_quorum")
         self.steps.append(step)
         if step.perform(site) is False:
@@ -60,6 +64,9 @@ class Referee:
         if step.kind == Mend.kind:
             self._check_end()
             return
+        self._note_change_of_cluster(step)
+        if step.makes_site_whole and not self.clock.wait(site.is_ready, RECOVERY_S):
+            self._report("recovery", None, "the fault is mended, but the site does not become what it was")
         if hanging:
             self._check_not_delayed(hanging, set(holders) - {hanging})
         hopeless = {vip for vip in self.down if not self.state.list_able_nodes(vip)}
@@ -77,6 +84,8 @@ class Referee:
                 self._check_notified(vip, self.old_notifications_n)
             if vip in self.down and was_redundant:
                 self._report_lost_redundancy(vip)
+            elif vip in self.down and site.plan.is_whole_before_faults and step.is_failure_of_node and holder != step.node:
+                self._report("redundancy", vip, f"{vip} stays down, although its node {holder} would have kept it without an arbiter")
             if vip in self.down and must_recover and not self._has_broken_server(vip):
                 self._report("recovery", vip, f"the fault has passed, but {vip} stays down")
         self._check_status()
@@ -84,6 +93,13 @@ class Referee:
         self._check_one_holder()
         self._check_running_hosts()
         self._make_change()
+
+    def _note_change_of_cluster(self, step):
+        if step.kind == TakeOver.kind:
+            self.has_person_taken_over = True
+            self.acknowledged_by_taker.clear()
+        elif step.kind == Remove.kind:  # A removed node saves nothing, so the changes that only it had are lost.
+            self.acknowledged &= self.acknowledged_by_taker
 
     def _has_broken_server(self, vip):
         return any(broken == vip for broken, _ in self.state.broken)
@@ -98,6 +114,13 @@ class Referee:
             "node-unplugged": state.unplugged,
             "node-partitioned": state.partitioned,
             "node-drained": state.drained,
+            "node-removed": state.removed,
+            "heartbeats-unplugged": state.without_heartbeats,
+            "cluster-network": plan.has_cluster_network,
+            "storage-network": plan.has_storage_network,
+            f"routers:{plan.routers and plan.routers.kind}": plan.routers,
+            "conditional-promise": self.was_promise_conditional,
+            "fault-of-room": self.steps[-1].is_fault_of_room,
             "server-broken": self._has_broken_server(vip),
             "manual-takeover": self.has_person_taken_over,
             f"arbiter:{plan.arbiter}": plan.arbiter,
@@ -126,16 +149,18 @@ class Referee:
 
     # Truth
 
-    def _promises_redundancy(self):
-        """A status counts only once vipd has had the time to notice every host that is off or behind a firewall."""
+    def _read_promise(self):
+        """Returns the status. It counts only once vipd has had the time to notice every host that is off or cut off."""
         missing = self.state.off | self.state.partitioned
+        if not self.site.plan.has_cluster_network:
+            missing |= self.state.unplugged
 
         def knows_who_is_off():
             rows = self.site.console.read_status().get("nodes", [])
             return not any(row["name"] in missing and row["status"] in ("up", "drained") for row in rows)
 
         self.clock.wait(knows_who_is_off, FAILOVER_S)
-        return self.site.console.read_status().get("survives")
+        return self.site.console.read_status()
 
     def _report_lost_redundancy(self, vip):
         if "unit" in vip.features and set(self.state.list_able_nodes(vip)) <= self.state.partitioned:
@@ -160,10 +185,9 @@ class Referee:
     def _check_advice(self):
         curable = {vip for vip in self.down if self.state.list_able_nodes(vip)}
         remaining, tried = curable, {}
-        if remaining and self.state.partitioned:
-            print("  the person repairs the firewall")  # docs/repair/quorum.md puts that before a takeover.
-            self.site.heal()
-            self.state.partitioned.clear()
+        if remaining and self.state.is_network_split:
+            print("  the person repairs the network")  # docs/repair/quorum.md puts that before a takeover.
+            self.site.rejoin_network()
             remaining = self._wait_served(remaining, FAILOVER_S)
         for _ in range(ADVICE_ROUNDS):
             if not remaining or not self._follow_advice(min(remaining, key=str), tried):
@@ -241,6 +265,8 @@ class Referee:
         name = f"change-{number}"
         if self.site.console.try_vipctl("vip", "add", f"10.77.2.{number}/16", "--name", name, "--disabled", "--timeout", "1s"):
             self.acknowledged.add(name)
+            if self.state.taker:
+                self.acknowledged_by_taker.add(name)
 
     def _list_saved_changes(self):
         """A person may take over on a node that lacks changes. The nodes that have them must then save them when they yield."""
@@ -252,21 +278,30 @@ class Referee:
         accepted = {"up", "drained"} if self.has_person_taken_over else {"up"}  # A takeover may have lost an undrain.
 
         def are_all_up():
-            statuses = (host.read_status() for host in self.site.hosts.values())
+            statuses = (host.read_status() for host in self.site.members)
             return all(status.get("node_quorum") and all(row["status"] in accepted for row in status["nodes"]) for status in statuses)
 
         if self.clock.wait(are_all_up, RECOVERY_S):
             lost = self.acknowledged - {row["name"] for row in self.site.console.vipctl("vip", "list")}
             if self.has_person_taken_over:
-                lost -= self._list_saved_changes()
+                lost -= self._list_saved_changes() - self.acknowledged_by_taker
             if lost:
                 self._report("nothing-lost", None, f"acknowledged changes are lost: {', '.join(sorted(lost))}")
         else:
             self._report("recovery", None, "everything is mended, but not all nodes are up")
+        self._check_removed_nodes()
         for vip in self._wait_served(self.vips, RECOVERY_S):
             self._report("recovery", vip, f"everything is mended, but {vip} is not served")
         self._check_one_holder()
         self._check_stopped_hosts()
+
+    def _check_removed_nodes(self):
+        def list_running():
+            states = {name: self.site.hosts[name].run("systemctl", "is-active", "vipd", check=False).stdout for name in self.state.removed}
+            return sorted(name for name, state in states.items() if state.strip() not in ("inactive", "failed"))
+
+        if not self.clock.wait(lambda: not list_running(), RECOVERY_S):
+            self._report("recovery", None, f"vipd still runs on {', '.join(list_running())}, which the cluster has removed")
 
     # The host is left as found
 

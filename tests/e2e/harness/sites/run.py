@@ -5,20 +5,33 @@ import random
 import time
 import traceback
 
+from sites import returns, single_faults
 from sites.excuses import excuse_long_stall, excuse_lost_lease
-from sites.plan import Plan
+from sites.plan import Plan, ReturnsPlan, SingleFaultsPlan
 from sites.rules import Referee
 from sites.site import Site
 from sites.story import draw_story
 from sites.violations import read_known
 
 TAIL_LINES = 40
+# Each plot has the class of its sites, and the function that draws its stories.
+PLOTS = {
+    "mixed": (Plan, draw_story),
+    "returns": (ReturnsPlan, returns.draw_story),
+    "single-faults": (SingleFaultsPlan, single_faults.draw_story),
+}
+PLOTS_BY_LAST_DIGIT = {"2": "returns", "4": "returns", "6": "single-faults", "8": "single-faults"}
+
+
+def get_plot(seed):
+    return PLOTS_BY_LAST_DIGIT.get(str(seed)[-1], "mixed")
 
 
 def draw(seed):
     """Returns the plan and the story."""
-    plan = Plan(random.Random(f"{seed}/site"))
-    return plan, draw_story(random.Random(f"{seed}/story"), plan)
+    plan_class, draw_steps = PLOTS[get_plot(seed)]
+    plan = plan_class(random.Random(f"{seed}/site"))
+    return plan, draw_steps(random.Random(f"{seed}/story"), plan)
 
 
 def describe(seed):
@@ -26,8 +39,8 @@ def describe(seed):
     return f"site {seed}: {plan}\nstory:" + "".join(f"\n  {number}. {step}" for number, step in enumerate(story, 1))
 
 
-def play(site, story, known):
-    """Stops at the first step with violations that are neither known nor explained by a stall, and returns them."""
+def play(site, story, known, accepts_limits=True):
+    """Stops at the first step with violations that are neither known, nor documented, nor explained by a stall, and returns them."""
     referee = Referee(site)
     starts = [time.monotonic()]
     for number, step in enumerate(story, 1):
@@ -48,12 +61,14 @@ def play(site, story, known):
             entry = violation.find_entry(known)
             if entry is not None:
                 print(f"  known as {entry}: {violation}")
+            elif violation.is_documented_limit and accepts_limits:
+                print(f"  limit: {violation}")
             elif violation.rule in excused:
                 print(f"  inconclusive: {violation}")
             else:
                 new.append(violation)
-        if new:
-            return new
+        if new or any(violation.rule == "one-holder" and violation.is_documented_limit for violation in referee.violations):
+            return new  # The observer would report these two holders at each further step.
     return []
 
 
@@ -72,7 +87,7 @@ def print_evidence(site):
 
 
 def run_site(seed, profile, is_strict):
-    """Returns the exit code. With is_strict, known violations count too."""
+    """Returns the exit code. With is_strict, known violations and documented limits count too."""
     print(describe(seed), flush=True)
     plan, story = draw(seed)
     start = time.monotonic()
@@ -80,7 +95,7 @@ def run_site(seed, profile, is_strict):
         site = Site(plan, stack)
         try:
             site.start(profile)
-            failures = play(site, story, {} if is_strict else read_known())
+            failures = play(site, story, {} if is_strict else read_known(), accepts_limits=not is_strict)
         except Exception:  # A command of the manual has failed, or the test itself. The evidence is needed in both cases.
             failures = [traceback.format_exc()]
         if not failures:

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import signal
 import sys
 
 import inbox
@@ -10,9 +11,10 @@ from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
 from pairs import ETCD_URL, GATEWAY, PROGRAMS, Pair
 from sites import stall_meter
 from sites.client import Client, Clock
-from sites.host import Host
+from sites.host import STORAGE_BRIDGE, Host
 from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State
-from stories import Stage, disconnect
+from sites.rooms import Rooms
+from stories import Stage, verb
 from witness import spawn
 
 WEBHOOK_PORT, SMTP_PORT = 8080, 8025
@@ -27,7 +29,11 @@ class Site(Stage):
     def __init__(self, plan, stack):
         self.plan, self.stack, self.state = plan, stack, State(plan)
         options = {"names": plan.nodes, "separate": plan.has_cluster_network}
-        super().__init__(stack.enter_context(Pair(plan.arbiter, **options) if plan.arbiter else Cluster(len(plan.nodes), **options)))
+        network = Pair(plan.arbiter, **options) if plan.shape == "pair" else Cluster(len(plan.nodes), **options)
+        super().__init__(stack.enter_context(network))
+        if plan.has_storage_network:
+            ip_batch([f"link add {STORAGE_BRIDGE} up type bridge mcast_snooping 0"], self.network.bridge)
+        self.rooms = Rooms(self.network, stack, plan.routers) if plan.routers else None
         self.hosts = {node.name: Host(node, plan) for node in self.network}
         for host in self.hosts.values():
             stack.callback(host.power_off)
@@ -43,8 +49,10 @@ class Site(Stage):
         """Returns when the cluster is complete and the client is served. Without a `profile`, the timing is vipd's default."""
         self._start_inbox()
         self._install_arbiter()
-        self.boot(self.plan.nodes)
-        first, *others = self.hosts.values()
+        self.boot(self.state.members)
+        if self.rooms:
+            self.rooms.wait_for_master()
+        first, *others = self.members
         # Each join takes as long as a lease, so a slow profile is set afterwards.
         token = first.vipctl("init", "--address", first.node.endpoint, *(["--timing", "default"] if profile else []))["token"]
         sets_arbiter = self.plan.arbiter not in (None, "auto")
@@ -60,7 +68,7 @@ class Site(Stage):
             self._add_vip(first, vip)
             self.clients[vip] = Client(self.network.client, vip, self.clock)
             self.stack.callback(self.clients[vip].close)
-        wait_until(self._is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
+        wait_until(self.is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
         first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
         first.vipctl("notify", "test", "pager")
         wait_until(self.read_notifications, "the test message arrives")
@@ -128,7 +136,8 @@ class Site(Stage):
         ip_batch([f"addr add {vip.distant_client}/32 dev lo"], self.network.client)
         host.vipctl("service", "add", f"{vip}-dnat", "--vip", vip, "--port", GATEWAY_PORT, "--to", address, "--mode", "dnat")
 
-    def _is_ready(self):
+    def is_ready(self):
+        """Moves the VIPs to their homes. Returns whether they are served there, and the site has all the redundancy that it can have."""
         if not all(client.is_served for client in self.clients.values()):
             return False
         strays = [vip for vip in self.plan.vips if self.find_holder(vip) != vip.home]
@@ -138,13 +147,19 @@ class Site(Stage):
         if strays:
             return False
         status = self.console.read_status()
+        if self.plan.routers and "gateway_failure" in status.get("pair", {}):  # The pair has declined its gateway.
+            return all(row["status"] == "up" for row in status["nodes"])
         is_complete = "pair" in status if self.plan.arbiter == "none" else status.get("survives")
         return is_complete and not status["problems"]
 
     @property
     def console(self):
         """The host on which the administrator types."""
-        return self.hosts[(self.state.connected or self.state.reachable)[0]]
+        return self.hosts[self.state.taker or (self.state.connected or self.state.reachable)[0]]
+
+    @property
+    def members(self):
+        return [self.hosts[name] for name in self.state.members]
 
     @staticmethod
     def join(host, token, *options):
@@ -160,6 +175,7 @@ class Site(Stage):
     def _boot(self, names):
         for name in names:
             self.hosts[name].renew_namespace()
+        self._keep_heartbeats_unplugged()
         self._renew_observer()
         for name in names:
             self.hosts[name].power_on()
@@ -167,7 +183,9 @@ class Site(Stage):
             self.hosts[name].wait_booted()
 
     def _cut_power(self, names):
-        disconnect(self.get_nodes(names))
+        for name in names:
+            self.hosts[name].pause_daemon()  # In its last moment, it would notice the loss of its network, and win a shared folder's lock.
+        ip_batch([f"link set {port} nomaster" for name in names for port in self.hosts[name].ports], self.network.bridge)
         for name in names:
             self.hosts[name].power_off()
 
@@ -186,6 +204,40 @@ class Site(Stage):
     def _restart(self, name):
         # The command fails if the new daemon exits once, as it does when it yields. The rules judge what comes of that.
         self.hosts[name].run("systemctl", "restart", "vipd", check=False)
+
+    def _list_databases(self):
+        return [self.hosts[name].path("/var/lib/vipd/vipd.db") for name in self.state.running]
+
+    def _try_vipctl(self, *words):
+        return self.console.run("vipctl", *words, check=False).returncode
+
+    @verb
+    def kill(self, name):
+        """The daemon is killed, and systemd starts it again."""
+        self._signal(name, signal.SIGKILL)
+
+    @verb
+    def storage_cable(self, name, state):
+        ip_batch([f"link set s-{name} {'up' if state == 'on' else 'down'}"], self.network.bridge)
+
+    @verb
+    def router(self, name, state):
+        """The router in that node's room loses its power, or boots."""
+        self.rooms.set_power(name, is_on=state == "on")
+
+    @verb
+    def room_link(self, state):
+        self.rooms.set_link(is_up=state == "on")
+
+    def rejoin_network(self):
+        """Ends the faults that separate running nodes which the client reaches."""
+        self.heal()
+        self.plug_heartbeats(sorted(self.without_heartbeats))
+        if self.state.are_rooms_split:
+            self.room_link("on")
+        self.state.partitioned.clear()
+        self.state.without_heartbeats.clear()
+        self.state.are_rooms_split = False
 
     def end_hang(self):
         for host in self.hosts.values():

@@ -5,9 +5,10 @@ A fault of a host or of the network is a line in the vocabulary of stories.py. T
 import concurrent.futures
 
 from cluster import DONE, NOT_FOUND, TIMED_OUT
-from sites.plan import WITNESS, State
+from sites.plan import WITNESS, State, fork_rng
 
 STEPS_MIN, STEPS_MAX = 2, 6
+AGE_CHANCE = 0.25
 SILENCE_CHANCE, SILENCE_STEPS_MAX = 0.5, 3
 PAUSES_S = [0.1, 0.7, 4]  # They outlast the shortest lease, that of the profile default, and the longest one.
 CHECK_VERDICT_S = 8  # A default check has reached a new verdict by then.
@@ -25,6 +26,8 @@ class Step:
     is_planned = False  # The step must not harm the client.
     is_fault_of_vip = False  # The step must not disturb any VIP but its own.
     is_failure_of_node = False  # No VIP may stay down if the status has said that any one node can fail.
+    is_fault_of_room = False  # The step can take a node's gateway away, or give each node its own.
+    makes_site_whole = False  # The site must get back the redundancy that it had at first.
     is_passing = False  # The fault ends with the step, so a cluster that had a quorum must serve again without a person.
     may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
     effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
@@ -51,6 +54,14 @@ class Step:
 
     def record(self, state):
         """Notes the step's lasting effect."""
+
+
+class Age(Step):
+    kind, text = "age", "the cluster has been in use for long enough to have a Raft snapshot"
+    line = "age"
+
+    def is_possible(self, state):
+        return state.connected == state.members
 
 
 class PowerLoss(Step):
@@ -121,7 +132,7 @@ class BlackoutWithUps(Blackout):
 class Unplug(Step):
     kind, text = "unplug", "the cable of {node} to the VIPs' network is pulled"
     line = "unplug {node}"
-    may_follow_hang = True
+    is_failure_of_node = may_follow_hang = True
     effect_s = 4
 
     def is_possible(self, state):
@@ -376,7 +387,7 @@ class Replace(Step):
 
 
 def have_one_leader(site):
-    leaders = {host.read_status().get("leader") for host in site.hosts.values()}
+    leaders = {host.read_status().get("leader") for host in site.members}
     return len(leaders) == 1 and None not in leaders
 
 
@@ -397,11 +408,18 @@ class Mend(Step):
     def perform(self, site):
         state = site.state
         site.end_hang()
-        site.heal()
+        site.rejoin_network()
+        for name in state.without_storage:
+            site.storage_cable(name, "on")
+        for name in state.routers_off:
+            site.router(name, "on")
         for vip, name in state.broken:
             site.hosts[name].deploy_server(vip, is_valid=True)
         site.plug(state.unplugged)
-        site.boot(sorted(state.off))
+        if state.off:
+            site.boot(sorted(state.off))
+        if state.routers_off:
+            site.rooms.wait_for_master()
         # A node that has missed a takeover may lead by itself until it meets the others, and would then discard these commands.
         site.clock.wait(lambda: have_one_leader(site), ELECTION_S)
         for vip in {vip for vip, _ in state.broken if "unit" in vip.features}:
@@ -412,6 +430,8 @@ class Mend(Step):
     def record(self, state):
         for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.perhaps_drained, state.broken):
             faults.clear()
+        state.without_storage.clear()
+        state.routers_off.clear()
 
 
 KINDS = [PowerLoss, Shutdown, Boot, Blackout, BlackoutWithUps, Unplug, Plug, Restart, Break, BreakEverywhere, Repair, Hang, Drain, Undrain,
@@ -436,10 +456,12 @@ def draw_step(rng, state, kinds):
 def draw_story(rng, plan):
     """Returns a list of steps."""
     state, story = State(plan), []
+    fork = fork_rng(rng, "age")
+    prelude = [Age(fork, state)] if fork.random() < AGE_CHANCE else []
     length = rng.randint(STEPS_MIN, STEPS_MAX)
     while len(story) < length or state.hanging:
         story.append(draw_step(rng, state, KINDS))
     if rng.random() < SILENCE_CHANCE:
         story.append(draw_step(rng, state, SILENCE_KINDS))
         story += [draw_step(rng, state, KINDS_AFTER_SILENCE) for _ in range(rng.randrange(SILENCE_STEPS_MAX))]
-    return [*story, Mend(rng, state)]
+    return [*prelude, *story, Mend(rng, state)]

@@ -11,6 +11,8 @@ FAILOVER_RULES = {"redundancy", "planned-work", "independence"}
 # A long stall can explain a violation of these rules. Nothing excuses the other rules.
 TIMED_RULES = FAILOVER_RULES | {"status", "notification", "advice", "recovery"}
 RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
+# A pair cannot see that such routers are redundant. A fault of a room then breaks the assumption that its status has stated.
+LIMIT_RULES, LIMIT_FACTS = {"one-holder", "redundancy"}, {"routers:unicast", "fault-of-room", "conditional-promise"}
 
 
 @dataclasses.dataclass
@@ -24,6 +26,10 @@ class Violation:
 
     def __str__(self):
         return f"{self.rule}: {self.text} [{' '.join(sorted(self.facts))}]"
+
+    @property
+    def is_documented_limit(self):
+        return self.rule in LIMIT_RULES and self.facts >= LIMIT_FACTS
 
     def find_entry(self, known):
         """Returns the name of the first entry of `known` that covers this violation, or None."""
