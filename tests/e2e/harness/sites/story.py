@@ -4,9 +4,11 @@ A fault of a host or of the network is a line in the vocabulary of stories.py. T
 
 import concurrent.futures
 
-from sites.plan import WITNESS, State
+from cluster import DONE, NOT_FOUND, TIMED_OUT
+from sites.plan import WITNESS, State, fork_rng
 
 STEPS_MIN, STEPS_MAX = 2, 6
+AGE_CHANCE = 0.25
 SILENCE_CHANCE, SILENCE_STEPS_MAX = 0.5, 3
 PAUSES_S = [0.1, 0.7, 4]  # They outlast the shortest lease, that of the profile default, and the longest one.
 CHECK_VERDICT_S = 8  # A default check has reached a new verdict by then.
@@ -24,6 +26,8 @@ class Step:
     is_planned = False  # The step must not harm the client.
     is_fault_of_vip = False  # The step must not disturb any VIP but its own.
     is_failure_of_node = False  # No VIP may stay down if the status has said that any one node can fail.
+    is_fault_of_room = False  # The step can take a node's gateway away, or give each node its own.
+    makes_site_whole = False  # The site must get back the redundancy that it had at first.
     is_passing = False  # The fault ends with the step, so a cluster that had a quorum must serve again without a person.
     may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
     effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
@@ -50,6 +54,14 @@ class Step:
 
     def record(self, state):
         """Notes the step's lasting effect."""
+
+
+class Age(Step):
+    kind, text = "age", "the cluster has been in use for long enough to have a Raft snapshot"
+    line = "age"
+
+    def is_possible(self, state):
+        return state.connected == state.members
 
 
 class PowerLoss(Step):
@@ -120,7 +132,7 @@ class BlackoutWithUps(Blackout):
 class Unplug(Step):
     kind, text = "unplug", "the cable of {node} to the VIPs' network is pulled"
     line = "unplug {node}"
-    may_follow_hang = True
+    is_failure_of_node = may_follow_hang = True
     effect_s = 4
 
     def is_possible(self, state):
@@ -272,7 +284,10 @@ class Drain(Step):
         def has_released():
             return not any(site.network[self.node].has(vip.address) for vip in site.plan.vips)
 
-        if site.console.try_vipctl("drain", self.node) is None:
+        code = site.console.run("vipctl", "drain", self.node, check=False).returncode
+        if code == TIMED_OUT:
+            site.state.perhaps_drained.add(self.node)
+        if code != DONE:
             return False
         site.clock.wait(has_released, CHECK_VERDICT_S)  # The node may keep a VIP that would not work elsewhere.
         return True
@@ -340,6 +355,15 @@ class BadMaintenance(Maintenance):
     is_valid = False
 
 
+def remove_node(site, host, name):
+    """Returns whether the node could be removed. A command that has timed out may have removed it too."""
+
+    def try_to_remove():
+        return host.run("vipctl", "node", "remove", name, "--force", "--wait", check=False).returncode in (DONE, NOT_FOUND)
+
+    return site.clock.wait(try_to_remove, REMOVAL_S)
+
+
 class Replace(Step):
     """Follows docs/repair/recovery.md."""
 
@@ -355,7 +379,7 @@ class Replace(Step):
         host.systemctl("stop", "vipd")
         if site.plan.arbiter:
             other.try_vipctl("takeover", self.node, "--force")
-        if not site.clock.wait(lambda: other.try_vipctl("node", "remove", self.node, "--force", "--wait"), REMOVAL_S):
+        if not remove_node(site, other, self.node):
             host.systemctl("start", "vipd")
             return False
         site.join(host, other.vipctl("invite")["token"], "--replace")
@@ -363,8 +387,13 @@ class Replace(Step):
 
 
 def have_one_leader(site):
-    leaders = {host.read_status().get("leader") for host in site.hosts.values()}
+    leaders = {host.read_status().get("leader") for host in site.members}
     return len(leaders) == 1 and None not in leaders
+
+
+def insist(site, *words):
+    """Repeats a command that fails, because the console's daemon may be restarting. Returns whether it has succeeded in time."""
+    return site.clock.wait(lambda: site.console.try_vipctl(*words) is not None, ELECTION_S)
 
 
 class Mend(Step):
@@ -379,21 +408,30 @@ class Mend(Step):
     def perform(self, site):
         state = site.state
         site.end_hang()
-        site.heal()
+        site.rejoin_network()
+        for name in state.without_storage:
+            site.storage_cable(name, "on")
+        for name in state.routers_off:
+            site.router(name, "on")
         for vip, name in state.broken:
             site.hosts[name].deploy_server(vip, is_valid=True)
         site.plug(state.unplugged)
-        site.boot(sorted(state.off))
+        if state.off:
+            site.boot(sorted(state.off))
+        if state.routers_off:
+            site.rooms.wait_for_master()
         # A node that has missed a takeover may lead by itself until it meets the others, and would then discard these commands.
         site.clock.wait(lambda: have_one_leader(site), ELECTION_S)
         for vip in {vip for vip, _ in state.broken if "unit" in vip.features}:
-            site.console.try_vipctl("vip", "set", vip, "--unit", vip.unit)
-        for name in state.drained:
-            site.console.try_vipctl("undrain", name)
+            insist(site, "vip", "set", vip, "--unit", vip.unit)
+        for name in state.drained | state.perhaps_drained:
+            insist(site, "undrain", name)
 
     def record(self, state):
-        for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.broken):
+        for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.perhaps_drained, state.broken):
             faults.clear()
+        state.without_storage.clear()
+        state.routers_off.clear()
 
 
 KINDS = [PowerLoss, Shutdown, Boot, Blackout, BlackoutWithUps, Unplug, Plug, Restart, Break, BreakEverywhere, Repair, Hang, Drain, Undrain,
@@ -418,10 +456,12 @@ def draw_step(rng, state, kinds):
 def draw_story(rng, plan):
     """Returns a list of steps."""
     state, story = State(plan), []
+    fork = fork_rng(rng, "age")
+    prelude = [Age(fork, state)] if fork.random() < AGE_CHANCE else []
     length = rng.randint(STEPS_MIN, STEPS_MAX)
     while len(story) < length or state.hanging:
         story.append(draw_step(rng, state, KINDS))
     if rng.random() < SILENCE_CHANCE:
         story.append(draw_step(rng, state, SILENCE_KINDS))
         story += [draw_step(rng, state, KINDS_AFTER_SILENCE) for _ in range(rng.randrange(SILENCE_STEPS_MAX))]
-    return [*story, Mend(rng, state)]
+    return [*prelude, *story, Mend(rng, state)]
