@@ -77,6 +77,11 @@ bool consensus_epoch_admit_message(struct consensus *c, const struct raft_messag
     if (c->raft.snapshot.installing) {
         return false;
     }
+    /* This server has given up its own takeover, and has forgotten what it did in that epoch. */
+    if (epoch_is_of_node(epoch, c->raft.id)) {
+        report_superseded(c, epoch, true);
+        return false;
+    }
     enum log_comparison comparison;
     if (message->type == RAFT_APPEND_ENTRIES) {
         comparison = compare_entries(c, &message->append_entries);

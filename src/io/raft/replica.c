@@ -227,14 +227,30 @@ static struct replica_cut find_takeover_by_hand(const struct consensus *consensu
     return (struct replica_cut){.from = REPLICA_CUT_IMPOSSIBLE};
 }
 
+/* Returns whether the node `self`, which is now in `epoch`, may have voted or released VIPs in `other_epoch`.
+ * It must not return there without its log. A node's own takeover outnumbers all epochs in which it has been.
+ */
+static bool may_have_been_in_epoch(uint64_t self, uint32_t epoch, uint32_t other_epoch)
+{
+    if (epoch_is_of_node(other_epoch, self)) {
+        return true;
+    }
+    return other_epoch < epoch && (!epoch_is_of_node(epoch, self) ||
+                                   epoch_count_takeovers(other_epoch) < epoch_count_takeovers(epoch));
+}
+
 struct replica_cut replica_find_cut(const struct consensus *consensus, const struct table *table,
                                     uint64_t self, uint32_t winning_epoch)
 {
     struct replica_cut cut = {.from = REPLICA_CUT_IMPOSSIBLE};
 
     if (branch_discards_log(table->epoch.number, winning_epoch)) {
+        uint32_t epoch = epoch_from_term(consensus_term(consensus));
+        if (may_have_been_in_epoch(self, epoch, winning_epoch)) {
+            return cut;
+        }
         cut.from = REPLICA_CUT_ALL;
-        if (epoch_from_term(consensus_term(consensus)) > winning_epoch) {
+        if (epoch > winning_epoch) {
             cut.lowered_term = epoch_get_base_term(winning_epoch);
         }
         return cut;
