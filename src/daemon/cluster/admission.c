@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 #include "daemon/cluster/branches.h"
 #include "daemon/cluster/yield.h"
+#include "ownership/lease/epoch.h"
 
 #define CREDENTIALS_FORMAT 2 /* From this data format on, the table has the members' public keys. */
 #define EXCLUDED_BY_STORE_KEY "excluded-by"
@@ -86,7 +87,8 @@ static struct admission_self collect_own_admission_state(const struct admission 
         .is_member = storage_is_member(admission->deps.storage),
         .has_founding_peers = context->config->n_peers > 0,
         .runs_raft = raft_node_consensus(admission->deps.raft) != NULL,
-        .knows_all_members = context->table->format >= CREDENTIALS_FORMAT && context->caught_up && has_leader,
+        .knows_all_members = context->table->format >= CREDENTIALS_FORMAT && context->caught_up &&
+                             has_leader && !epoch_is_outdated(context->core),
         .ms_since_join = daemon_now_ms() - admission->joined_ms,
     };
 }
