@@ -160,6 +160,10 @@ static void keep_members(struct members *members)
     struct kept_member kept[NODES_MAX];
     size_t n = 0;
 
+    /* Until the log is applied, the table may be a snapshot that lacks members which the disk has. */
+    if (members->n_unlisted > 0 && !members->context->caught_up) {
+        return;
+    }
     memset(kept, 0, sizeof kept);
     FOR_OTHERS(slot, node, members->context) {
         kept[n].id = node->id;
@@ -305,16 +309,16 @@ void members_begin(struct members *members)
     size_t len = 0;
 
     members->peers_changed = UINT64_MAX;
-    if (members->context->table->cluster_id) {
-        members_table_changed(members);
-        return;
-    }
     int err = store_get(storage_store(members->deps.storage), "members", kept, sizeof kept, &len);
-    if (err == 0 && len > 0 && len % sizeof *kept == 0) {
-        FOR_FIRST(member, kept, len / sizeof *kept) {
+    size_t n_kept = err == 0 && len % sizeof *kept == 0 ? len / sizeof *kept : 0;
+    FOR_FIRST(member, kept, n_kept) { /* A snapshot lacks the members that have joined since. */
+        if (table_may_have(members->context->table, member->id) && !context_find_node(members->context, member->id)) {
             keep_connected(members, member->id, &member->at);
             members_note_unlisted(members, member->id);
         }
+    }
+    members_table_changed(members);
+    if (n_kept > 0 || members->context->table->cluster_id) {
         return;
     }
     for (int i = 0; i < members->context->config->n_peers; i++) {

@@ -24,6 +24,13 @@ def boot(*nodes):
         node.start()
 
 
+def join(node, member):
+    member.vipctl("node", "add", node.name, node.endpoint)
+    node.extra["join"] = f'["{member.endpoint}"]'
+    node.write_config()
+    node.start()
+
+
 def add_stored_vip(cluster, address, *options):
     """Adds a VIP, and waits until every running node has it on its disk."""
     cluster.add_vip(address, *options)
@@ -108,10 +115,7 @@ def test_nodes_that_joined_only_the_losing_side_stop():
             take_over(node, other, options=["--force"])
         a.vipctl("vip", "add", cluster.vip4(1))
         for node in (c, d):
-            b.vipctl("node", "add", node.name, node.endpoint)
-            node.extra["join"] = f'["{b.endpoint}"]'
-            node.write_config()
-            node.start()
+            join(node, b)
         for node in (c, d):
             eventually(lambda node=node: {row["name"] for row in node.rows("node", "list") if row["status"] == "up"}, {"b", "c", "d"})
 
@@ -295,3 +299,22 @@ def test_of_two_takeovers_by_the_gateway_the_side_with_changes_wins():
         a.start()
         pair.wait_paired()
         assert b.running and list_addresses(a) == {vip, only_of_b}
+
+
+# ---------------------------------------------------------------- A power cut without a takeover
+
+
+def test_two_nodes_that_joined_after_the_last_snapshot_find_each_other():
+    with Cluster(3, CALM, founders=1) as cluster:
+        a, b, c = cluster
+        cluster.start("a").wait_formed()
+        compacted.compact(a, a, 0)
+        for node in (b, c):
+            join(node, a)
+        cluster.wait_formed()
+        eventually(lambda: sum(row["role"] == "voter" for row in a.rows("node", "list")), 3)
+        vip = cluster.vip4(0)
+        add_stored_vip(cluster, vip)
+        cut_power(list(cluster))
+        boot(b, c)
+        cluster.wait_held(vip, but=["a"])
