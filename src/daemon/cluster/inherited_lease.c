@@ -1,4 +1,4 @@
-/* Passes the end of an only voter's lease to its next process. See inherited_lease.h. */
+/* Passes the end of a node's lease to its next process. See inherited_lease.h. */
 
 #include "daemon/cluster/inherited_lease.h"
 

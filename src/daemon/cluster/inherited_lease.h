@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_CLUSTER_INHERITED_LEASE_H
 #define VIPD_DAEMON_CLUSTER_INHERITED_LEASE_H
 
-/* Tells the next process of an only voter until when the lease of this one is valid. A process that adopts
+/* Tells the next process until when the lease of this one is valid. A process that adopts
  * the addresses by then need not look for another branch (docs/design/returning-nodes.md). */
 
 #include "daemon/cluster/storage.h"

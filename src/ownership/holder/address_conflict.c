@@ -208,8 +208,8 @@ bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip)
     if (!roll_call_must_probe(core) || core->agent.adopted[vip] == 0 || !tenure_is_current(core, vip)) {
         return false;
     }
-    if (!bit_get(core->agent.silent, vip)) {
-        return false; /* This process has already announced the VIP. */
+    if (!bit_get(core->agent.silent, vip) || core->roll_call.has_inherited_lease) {
+        return false; /* The VIP is being served already. */
     }
     const struct link *link = core_link_for(core, (int)vip);
     return link != NULL && link->up && !vip_skips_probe(&core->table->vips[vip]) &&
@@ -332,7 +332,8 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return; /* A probe counts only if both hosts are about to take the address (RFC 5227, 2.1.1). */
     }
     if (!is_present) {
-        get_watch(core, vip)->unanswered_at = 0; /* A rival may have taken the VIP since the last probe (N8). */
+        get_watch(core, vip)->unanswered_at =
+            0; /* A rival may have taken the VIP since the last probe (N8). */
     }
     bool is_known = is_mac_of_member(core, event->foreign.mac);
     /* The provider alone decides who has an attached VIP. */

@@ -21,10 +21,35 @@ void roll_call_require_member(struct core *core, uint64_t id)
     core->roll_call.required_id = id;
 }
 
+/* Returns the other members that have run at some time, and have not responded. */
+static uint64_t find_absent_members(const struct core *core)
+{
+    uint64_t members = 0;
+
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (slot != core->slot && member->identity != 0) {
+            members |= 1ull << slot;
+        }
+    }
+    return members & ~core->roll_call.responded;
+}
+
 time_ns roll_call_get_inheritable_lease(const struct core *core)
 {
-    /* The next process of any other node is confirmed by the acks that it needs anyway. */
-    return core->roll_call.is_confirmed && is_only_voter(core) ? core->lease.end : 0;
+    if (core->roll_call.is_waiting || core->agent.n_present == 0) {
+        return 0;
+    }
+    if (is_only_voter(core)) {
+        return core->agent.gate;
+    }
+    /* Any other node needs acks after its start. These confirm it, unless the voters are returning
+     * themselves. */
+    bool is_standby = !in_set(core->table->voters, core->slot);
+    if (core->roll_call.is_certain || find_absent_members(core) == 0 ||
+        (is_standby && core->roll_call.is_confirmed)) {
+        return 0;
+    }
+    return core->agent.gate;
 }
 
 void roll_call_inherit_lease(struct core *core, time_ns end)
@@ -89,19 +114,6 @@ bool roll_call_is_accounted_for(const struct core *core, int node)
     return node != SLOT_NONE && (core->roll_call.has_taken_over || in_set(core->roll_call.responded, node));
 }
 
-/* Returns the other members that have run at some time, and have not responded. */
-static uint64_t find_absent_members(const struct core *core)
-{
-    uint64_t members = 0;
-
-    FOR_MEMBERS_OF(slot, member, core) {
-        if (slot != core->slot && member->identity != 0) {
-            members |= 1ull << slot;
-        }
-    }
-    return members & ~core->roll_call.responded;
-}
-
 /* ---------------------------------------------------------------- The wait for absent members */
 
 static bool has_vip_without_probe(const struct table *table)
@@ -129,10 +141,9 @@ void roll_call_begin(struct core *core, time_ns now)
     bool has_adopted = core->agent.adopt_by != 0;
 
     /* No takeover can have moved a VIP while the previous process's lease is valid. */
-    if (has_adopted && now < core->roll_call.inherited_lease_end) {
-        confirm(core);
-    }
-    if (core->roll_call.is_confirmed || core->roll_call.has_taken_over || !RULE(N8)) {
+    core->roll_call.has_inherited_lease = has_adopted && now < core->roll_call.inherited_lease_end;
+    if (core->roll_call.is_confirmed || core->roll_call.has_taken_over ||
+        core->roll_call.has_inherited_lease || !RULE(N8)) {
         return;
     }
     /* Before it asks the arbiter, a node has already waited for the other node. */

@@ -14,7 +14,8 @@
  * member has no time limit. This function must be called before the first event. */
 void roll_call_require_member(struct core *core, uint64_t id);
 
-/* Returns the end of this node's lease if the next process may skip the roll call until then, or else 0. */
+/* Returns the end of this node's lease if the next process needs to know it, or else 0. A process that adopts
+ * the addresses before that time keeps them without a wait or a probe. */
 time_ns roll_call_get_inheritable_lease(const struct core *core);
 
 /* Passes that time to the next process. This function must be called before the first event. */

@@ -234,6 +234,20 @@ static void test_a_valid_lease_of_the_previous_process_spares_the_wait(void **st
     assert_int_equal(site->n_removals, 0);
 }
 
+static void test_a_returning_node_passes_its_lease_to_its_next_process(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    start(site, false);
+    run_for(site, 100);
+    assert_int_equal(roll_call_get_inheritable_lease(site->bed->core), 0);
+    bed_kernel(site->bed, VIP, true);
+    assert_true(roll_call_get_inheritable_lease(site->bed->core) > site->bed->now);
+
+    hear(site, NODE_C, true);
+    assert_int_equal(roll_call_get_inheritable_lease(site->bed->core), 0);
+}
+
 static void test_serving_unopposed_confirms_until_the_lease_is_lost(void **state)
 {
     struct site *site = open_site(3, state);
@@ -286,6 +300,7 @@ int main(void)
         cmocka_unit_test_teardown(test_an_adopted_address_stays_behind_the_closed_fence_until_its_probe,
                                   close_site),
         cmocka_unit_test_teardown(test_a_valid_lease_of_the_previous_process_spares_the_wait, close_site),
+        cmocka_unit_test_teardown(test_a_returning_node_passes_its_lease_to_its_next_process, close_site),
         cmocka_unit_test_teardown(test_serving_unopposed_confirms_until_the_lease_is_lost, close_site),
         cmocka_unit_test_teardown(test_a_takeover_confirms_unless_a_member_was_removed, close_site),
     };
