@@ -401,6 +401,7 @@ struct core
         bool is_confirmed;    /* This node is not returning. */
         bool is_certain;      /* No other branch can exist, so the confirmation does not lapse. */
         bool has_taken_over;  /* An administrator has taken over here, and this node is not confirmed yet. */
+        bool is_forced;       /* That takeover had --force. */
         bool has_inherited_lease; /* The adopted addresses were held without a gap, and need no probe. */
         bool has_removed;     /* The table has lost a member at some time. */
         uint32_t epoch;       /* the table's epoch that these members are about */

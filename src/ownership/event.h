@@ -55,7 +55,7 @@ enum epoch_news
     EPOCH_OWN_TAKEOVER,  /* An administrator takes over on this node. The number is 0 if members are awaited. */
     EPOCH_HIGHER_WINS,   /* A member's hello has shown a winning branch in this higher epoch. */
     EPOCH_MUST_YIELD,    /* This node's log contradicts that of the winning branch, which is in this epoch. */
-    EPOCH_RIVAL_REFUSED, /* This node has refused a member of another branch. */
+    EPOCH_RIVAL_REFUSED, /* This node has met a node of a losing branch, and has refused it or leads it. */
 };
 
 enum raft_role
@@ -222,6 +222,7 @@ struct event
             /* With EPOCH_RIVAL_REFUSED: that member's id, and what it has said of its branch. */
             uint64_t node, takeover_number;
             bool serves;
+            bool is_forced; /* With EPOCH_OWN_TAKEOVER: the administrator has overruled signs of life. */
         } epoch;
     };
 };

@@ -475,7 +475,8 @@ const struct condition_type CONDITION_TYPES[] = {
                          "{node} was off"},
         .in[VIEW_ADDRESS] = {"Address conflict: host {detail} answers for the address. It may be a node that "
                              "took over while {node} was off, so {node} does not take the address, and "
-                             "probes again every 5 s. Repair the network between the nodes. If that host "
+                             "probes again every 5 s. Repair the network between the nodes. If one side has "
+                             "removed the other's nodes, reset the outdated side. If that host "
                              "is no node, take the VIP anyway with: vipctl vip set {vip} --probe no"},
         CONFLICT_PROBLEM("answers for it, and may be a node that has taken over (vipd waits until it is gone)"),
     },

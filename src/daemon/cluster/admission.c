@@ -446,6 +446,17 @@ static bool is_only_in_losing_branch(struct admission *admission, const struct h
            (identity != 0 && identity != hello->identity);
 }
 
+/* A node that is no member cannot prove its identity. But the report of its loss only brings a probe forward.
+ */
+static void report_loser_that_stops(struct admission *admission, const struct hello *hello)
+{
+    const struct branch_comparison comparison = branches_compare(admission->branches, hello);
+
+    if (comparison.meeting != MEETING_SAME_BRANCH && branch_wins(&comparison.own, &comparison.other)) {
+        POST_EVENT(admission->context, EV_EPOCH, .epoch.news = EPOCH_RIVAL_REFUSED);
+    }
+}
+
 int admission_check_hello(struct admission *admission, const struct hello *hello, const struct addr *from,
                           char reason[HELLO_REASON_SIZE])
 {
@@ -502,6 +513,9 @@ void admission_fill_refusal_reply(struct admission *admission, const struct hell
     }
     reply->gone =
         admission_was_sender_removed(context->table, hello) || is_only_in_losing_branch(admission, hello);
+    if (reply->gone) {
+        report_loser_that_stops(admission, hello);
+    }
     branches_fill_hello(admission->branches, reply); /* The comparison may have completed the description. */
     reply->format = storage_format(admission->deps.storage);
 }

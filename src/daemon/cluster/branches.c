@@ -105,12 +105,15 @@ void branches_report(const struct branches *branches, const struct branch_compar
 
     switch (comparison->meeting) {
     case MEETING_SAME_BRANCH:
-    case MEETING_LEAD:
         return;
     case MEETING_FOLLOW:
         event.epoch.news = EPOCH_HIGHER_WINS;
         break;
+    case MEETING_LEAD:
     case MEETING_REFUSE:
+        if (!branch_wins(&comparison->own, other)) {
+            return;
+        }
         event.epoch.news = EPOCH_RIVAL_REFUSED;
         break;
     case MEETING_YIELD:

@@ -131,7 +131,7 @@ void raft_node_set_abandoned_epoch(struct raft_node *node, uint32_t epoch)
 }
 
 uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table, uint64_t off,
-                               uint64_t min_term)
+                               uint64_t min_term, bool is_forced)
 {
     const struct context *context = node->context;
     uint32_t newest_epoch = epoch_from_term(MAX(consensus_term(node->consensus), min_term));
@@ -146,7 +146,8 @@ uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table
             is_alone = false;
         }
     }
-    POST_EVENT(context, EV_EPOCH, .epoch = {.news = EPOCH_OWN_TAKEOVER, .number = is_alone ? epoch : 0});
+    POST_EVENT(context, EV_EPOCH,
+               .epoch = {.news = EPOCH_OWN_TAKEOVER, .number = is_alone ? epoch : 0, .is_forced = is_forced});
     int result = replica_begin_epoch(node->consensus, table, epoch, off, daemon_wall_ms(), daemon_now_ms());
     raft_node_fail_on_error(node, result, "takeover");
     return result == 0 ? epoch : 0;

@@ -64,9 +64,10 @@ void raft_node_tick_if_due(struct raft_node *node);
 void *raft_node_command_buffer(const struct raft_node *node);
 
 /* Makes this node the only voter in a new epoch, above that of its own term and of `min_term`. `off` has the
- * slots, in `table`, of the members that are switched off. Returns the epoch, or 0 if nothing was done. */
+ * slots, in `table`, of the members that are switched off. `is_forced` is the option --force. Returns the
+ * epoch, or 0 if nothing was done. */
 uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table, uint64_t off,
-                               uint64_t min_term);
+                               uint64_t min_term, bool is_forced);
 
 /* Makes raft_node_begin_epoch() choose epochs above `epoch`, which this node has given up (cluster/yield.h).
  */

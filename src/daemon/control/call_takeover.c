@@ -142,8 +142,9 @@ static void take_over_unless_arbiter_refuses(struct call_takeover *handler, stru
         return;
     }
     TEXT_PRINT(decided_by, "vipctl takeover of uid %u", call->uid);
-    handler->has_taken_over = arbiter_take_over_by_hand(handler->deps.arbiter, handler->peer.terms.number,
-                                                        decided_by, fsm_get_stored_table(handler->deps.fsm));
+    handler->has_taken_over =
+        arbiter_take_over_by_hand(handler->deps.arbiter, handler->peer.terms.number, decided_by,
+                                  fsm_get_stored_table(handler->deps.fsm), call->request.force);
     if (!handler->has_taken_over) {
         call_refuse(call, ERROR_PEER_ALIVE, "vipctl status shows whether that node is back",
                     "the Raft log changed during the test, so node %s may still be running",

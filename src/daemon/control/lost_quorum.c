@@ -292,7 +292,8 @@ static void take_over_here(struct lost_quorum *handler, const struct table *tabl
     }
     join_names(table, handler->named, names);
     arbiter_owe_claim(handler->deps.arbiter, table, handler->named);
-    handler->epoch = raft_node_begin_epoch(handler->deps.raft, table, handler->named, highest_term);
+    handler->epoch =
+        raft_node_begin_epoch(handler->deps.raft, table, handler->named, highest_term, call->request.force);
     if (handler->epoch == 0) {
         call_refuse(call, ERROR_UNSAFE, "run the command on another node, or see docs/repair/recovery.md",
                     "node %s cannot become a voter now", handler->context->name);

@@ -93,7 +93,7 @@ bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *dec
 }
 
 bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const char *decided_by,
-                               const struct table *stored)
+                               const struct table *stored, bool is_forced)
 {
     struct pair_peer peer;
 
@@ -104,7 +104,8 @@ bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const c
         return false;
     }
     int slot = table_node_by_id(stored, peer.id);
-    if (slot == SLOT_NONE || raft_node_begin_epoch(arbiter->deps.raft, stored, 1ull << slot, 0) == 0) {
+    if (slot == SLOT_NONE ||
+        raft_node_begin_epoch(arbiter->deps.raft, stored, 1ull << slot, 0, is_forced) == 0) {
         return false;
     }
     report_takeover(arbiter, &peer, decided_by);

@@ -41,7 +41,7 @@ bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *dec
 /* Does the same on an administrator's word, which begins a new epoch if the format of `stored` has epochs.
  * `stored` is the result of fsm_get_stored_table(). */
 bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const char *decided_by,
-                               const struct table *stored);
+                               const struct table *stored, bool is_forced);
 
 /* Records the claim that this node will owe when it has taken over by hand from the members `off` of
  * `stored`, if one of them is a voter of a pair. */

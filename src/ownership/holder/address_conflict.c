@@ -28,6 +28,8 @@
 
 /* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
 #define RIVAL_SILENCE_NS (2 * PROBE_REPEAT_NS)
+/* A rival whose branch has lost needs about this long to release its VIPs. */
+#define RIVAL_LEAVES_NS (300 * MS)
 /* Two rivals that have seen each other's probes must not repeat them at the same time. */
 #define RIVAL_JITTER_MS 1000
 /* A returning node takes a VIP within this time of its probe, or probes it again. */
@@ -255,6 +257,19 @@ static bool record_claim_of_rival(struct core *core, unsigned vip, const struct 
     return true;
 }
 
+void address_conflict_expect_rivals_to_leave(struct core *core, time_ns now)
+{
+    FOR_VIP_BITS(vip, core, core->agent.watched[w]) {
+        struct conflict_watch *watch = get_watch(core, vip);
+
+        if (watch->found.is_rival && !watch->is_probing) {
+            watch->seen_at = 0;
+            watch->probe_at = MIN(watch->probe_at, now + RIVAL_LEAVES_NS);
+            core->agent.watch_at = 0;
+        }
+    }
+}
+
 /* Ends the search for a rival once this node is confirmed, or the rival has joined its branch. */
 static void forget_rival_if_due(struct core *core, unsigned vip, struct actions *actions)
 {
@@ -413,7 +428,7 @@ static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns n
     const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
 
     if (watch->found.is_rival) {
-        return now < watch->seen_at + RIVAL_SILENCE_NS;
+        return watch->seen_at != 0 && now < watch->seen_at + RIVAL_SILENCE_NS;
     }
     /* table/first_probe.h explains this case. */
     return watch->found.kind == CONFLICT_TAKEN && core->table->vips[vip].first_probe != FIRST_PROBE_UNGUARDED;

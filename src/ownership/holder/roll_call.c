@@ -57,9 +57,10 @@ void roll_call_inherit_lease(struct core *core, time_ns end)
     core->roll_call.inherited_lease_end = end;
 }
 
-void roll_call_record_takeover(struct core *core)
+void roll_call_record_takeover(struct core *core, bool is_forced)
 {
     core->roll_call.has_taken_over = true;
+    core->roll_call.is_forced = is_forced;
     core->roll_call.epoch_before_takeover = MAX(core->table->epoch.number, epoch_from_term(core->lead.term));
     core->roll_call.is_waiting = false;
     core->due.vips = true;
@@ -111,7 +112,9 @@ void roll_call_record_answer(struct core *core, const struct answer *answer)
 
 bool roll_call_is_accounted_for(const struct core *core, int node)
 {
-    return node != SLOT_NONE && (core->roll_call.has_taken_over || in_set(core->roll_call.responded, node));
+    bool is_declared_off = core->roll_call.has_taken_over && core->roll_call.is_forced;
+
+    return node != SLOT_NONE && (is_declared_off || in_set(core->roll_call.responded, node));
 }
 
 /* ---------------------------------------------------------------- The wait for absent members */
@@ -267,10 +270,6 @@ static bool may_confirm_itself(struct core *core, time_ns now)
 {
     if (core->table->format < BRANCH_FORMAT) {
         return true; /* Older versions would fence a node that probes. */
-    }
-    /* An administrator cannot name a removed node, which may serve in a branch of its own. */
-    if (core->roll_call.has_taken_over && !core->roll_call.has_removed) {
-        return true;
     }
     return has_served_unopposed(core, now);
 }

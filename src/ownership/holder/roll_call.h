@@ -28,8 +28,9 @@ void roll_call_record_heartbeat(struct core *core, int node, const struct heartb
 /* Records a voter's answer. */
 void roll_call_record_answer(struct core *core, const struct answer *answer);
 
-/* Records that an administrator takes over on this node, and so declares that the absent members are off. */
-void roll_call_record_takeover(struct core *core);
+/* Records that an administrator takes over on this node, which ends the wait. If the takeover `is_forced`,
+ * replies from the absent members' MAC addresses do not count either. */
+void roll_call_record_takeover(struct core *core, bool is_forced);
 
 /* Begins the wait if it is needed. It is called once, when the node has applied the log on its disk. */
 void roll_call_begin(struct core *core, time_ns now);

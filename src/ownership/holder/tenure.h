@@ -82,6 +82,9 @@ uint32_t address_conflict_get_rival_probe_ms(const struct timing *timing);
 /* Returns whether this node is returning, and has yet to probe the address that it has adopted (rule N8). */
 bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip);
 
+/* Lets the next probe end each conflict with a rival, because another branch has just lost. */
+void address_conflict_expect_rivals_to_leave(struct core *core, time_ns now);
+
 /* Starts those probes. Returns whether any adopted address is still waiting for its result. */
 bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct actions *actions);
 

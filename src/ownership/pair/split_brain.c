@@ -90,6 +90,7 @@ static void handle_refused_rival(struct core *core, const struct event *event, s
     if (number != 0 && event->epoch.takeover_number == number) {
         record_split_brain(core, event->epoch.node, actions);
     }
+    address_conflict_expect_rivals_to_leave(core, event->now);
     if (event->epoch.serves) {
         announce_vips_again(core, event->now);
     }
@@ -100,7 +101,7 @@ void pair_handle_epoch_event(struct core *core, const struct event *event, struc
     switch (event->epoch.news) {
     case EPOCH_OWN_TAKEOVER:
         epoch_record_begun_alone(core, event->epoch.number);
-        roll_call_record_takeover(core);
+        roll_call_record_takeover(core, event->epoch.is_forced);
         break;
     case EPOCH_HIGHER_WINS:
         epoch_record_reported(core, event->epoch.number, event->now);

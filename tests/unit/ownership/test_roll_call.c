@@ -268,25 +268,40 @@ static void test_serving_unopposed_confirms_until_the_lease_is_lost(void **state
     assert_true(roll_call_must_probe(site->bed->core));
 }
 
-static void test_a_takeover_confirms_unless_a_member_was_removed(void **state)
+static void test_a_takeover_probes_and_only_force_overrules_a_member(void **state)
 {
-    const struct event takeover = {.type = EV_EPOCH, .epoch.news = EPOCH_OWN_TAKEOVER};
-    struct site *site = open_site(2, state);
+    static const struct
+    {
+        bool is_forced, is_member, is_added;
+    } ROWS[] = {{false, false, false}, {false, true, false}, {true, false, false}, {true, true, true}};
 
-    step(site, takeover);
-    start(site, false);
-    run_for(site, 100);
-    assert_true(site->is_added);
-    assert_int_equal(site->n_probes, 0);
-    close_site(state);
+    FOR_ALL(row, ROWS) {
+        if (*state != NULL) {
+            close_site(state);
+        }
+        struct site *site = open_site(2, state);
+        site->answerer = row->is_member ? site->bed->table->nodes[NODE_B].links[0].mac : STRANGER;
+        step(site, (struct event){.type = EV_EPOCH,
+                                  .epoch = {.news = EPOCH_OWN_TAKEOVER, .is_forced = row->is_forced}});
+        start(site, false);
+        run_for(site, 200);
+        site->answerer = NULL;
+        step(site, (struct event){.type = EV_PROBE, .probe.moved = site->bed->table->vips[VIP].moved});
+        assert_int_equal(site->is_added, row->is_added);
+    }
+}
 
-    site = open_site(2, state);
-    site->bed->table->next_id++;
+static void test_a_rival_that_has_lost_is_probed_again_at_once(void **state)
+{
+    struct site *site = open_site(3, state);
+
     site->answerer = STRANGER;
-    step(site, takeover);
     start(site, false);
     run_for(site, 100);
-    assert_false(site->is_added);
+    site->answerer = NULL;
+    step(site, (struct event){.type = EV_EPOCH, .epoch.news = EPOCH_RIVAL_REFUSED});
+    run_for(site, 1000);
+    assert_true(site->is_added);
 }
 
 int main(void)
@@ -302,7 +317,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_valid_lease_of_the_previous_process_spares_the_wait, close_site),
         cmocka_unit_test_teardown(test_a_returning_node_passes_its_lease_to_its_next_process, close_site),
         cmocka_unit_test_teardown(test_serving_unopposed_confirms_until_the_lease_is_lost, close_site),
-        cmocka_unit_test_teardown(test_a_takeover_confirms_unless_a_member_was_removed, close_site),
+        cmocka_unit_test_teardown(test_a_takeover_probes_and_only_force_overrules_a_member, close_site),
+        cmocka_unit_test_teardown(test_a_rival_that_has_lost_is_probed_again_at_once, close_site),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
