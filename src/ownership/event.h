@@ -83,6 +83,7 @@ struct report
     struct conflict_item conflicts[CONFLICTS_MAX];
     struct kernel_errors kernel_errors;
     struct node_faults faults;
+    uint64_t yielded_ms; /* the Unix time at which the node last gave up its branch, or 0 */
     bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
     /* The links are the last members, and the entries after n_links have no defined value. */
     uint16_t n_links;

@@ -317,6 +317,7 @@ struct command
             struct kernel_errors kernel_errors;
             struct node_faults faults;
             bool links_full;
+            uint64_t yielded_ms;
             uint16_t n_links;
             const struct link *links;
             uint8_t n_tracked;

@@ -93,8 +93,9 @@ enum history_kind
     HISTORY_UNIT_RUNS,
     HISTORY_NOT_SERVING, /* Since format 7. The VIP is held by `from`, but is not serving (table/serving.h). */
     HISTORY_NOT_SERVING_END,
+    HISTORY_YIELDED_BRANCH, /* Since format 8. Node `to` has given up its branch, and has saved its configuration. */
 };
-#define HISTORY_KINDS_N 82
+#define HISTORY_KINDS_N 83
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */

@@ -124,6 +124,7 @@ struct node
     uint32_t reads_first, reads_last; /* formats that it reads, likewise; 0 = not said yet */
     struct kernel_errors kernel_errors;
     struct node_faults faults;
+    uint64_t yielded_ms; /* as in the node's last report */
     bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
     /* The links are the last members, because node_clear() and table_copy() skip the unused entries. */
     uint16_t n_links;

@@ -255,6 +255,8 @@ const char *history_kind_text(enum history_kind kind)
         return "takeover";
     case HISTORY_SPLIT_BRAIN:
         return "split-brain";
+    case HISTORY_YIELDED_BRANCH:
+        return "changes-saved";
     case HISTORY_BACKEND_FAILS:
         return "backend-fails";
     case HISTORY_BACKEND_PASSES:

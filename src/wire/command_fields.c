@@ -59,7 +59,8 @@ static FIELDS(NODE_REPORT,
     LIST(command, report.kernel_errors.items, report.kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
     TEXT(command, report.faults.fence, .since = 6),
     TEXT(command, report.faults.services, .since = 6),
-    LIST(command, report.faults.blocked.slots, report.faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7));
+    LIST(command, report.faults.blocked.slots, report.faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
+    UINT(command, report.yielded_ms, .since = 8));
 
 static FIELDS(DRAIN,
     NODE(command, drain.node),

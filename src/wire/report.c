@@ -90,7 +90,8 @@ static FIELDS(REPORT,
     LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
     TEXT(report, faults.fence, .since = 6),
     TEXT(report, faults.services, .since = 6),
-    LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7));
+    LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
+    UINT(report, yielded_ms, .since = 8));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 

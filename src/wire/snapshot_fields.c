@@ -97,7 +97,8 @@ FIELDS(SNAPSHOT_NODE,
     LIST(node, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
     TEXT(node, faults.fence, .since = 6),
     TEXT(node, faults.services, .since = 6),
-    LIST(node, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7));
+    LIST(node, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
+    UINT(node, yielded_ms, .since = 8));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),

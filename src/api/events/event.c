@@ -220,6 +220,13 @@ const struct event_kind EVENT_KINDS[] = {
         .flags = EVENT_NOTIFIED,
         .severity = SEVERITY_WARNING,
     },
+    [HISTORY_YIELDED_BRANCH] = {
+        .message = "node $ has returned from the losing side of a takeover; any changes that only that side had are in "
+                   "split-brain-TIME.yaml in the node's data directory",
+        .flags = EVENT_NOTIFIED,
+        .severity = SEVERITY_WARNING,
+        .alert = "VipdChangesSaved",
+    },
     [HISTORY_SPLIT_BRAIN] = {
         .message = "split brain: both nodes took over, and may have held the same VIPs; the changes of $ are kept, and the other "
                    "node saves its own changes in its data directory",

@@ -33,6 +33,7 @@ static const struct phrase EVENT_KINDS[] = {
     {"recover", "cluster recovered"},
     {"takeover", "takeover"},
     {"split-brain", "split brain"},
+    {"changes-saved", "changes saved in a file"},
     {"settings", "settings changed"},
     {"apply", "document applied"},
     {"rebalance", "rebalance"},

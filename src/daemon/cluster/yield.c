@@ -17,6 +17,7 @@
 
 #define FILE_NAME_SIZE 64
 #define ABANDONED_EPOCH_STORE_KEY "abandoned-epoch"
+#define YIELD_TIME_STORE_KEY "yielded-ms"
 
 /* Writes the table as a cluster document, with its secrets. The store syncs the file before it next changes
  * the log. Returns 0 or a negative errno. */
@@ -77,6 +78,14 @@ uint32_t yield_load_abandoned_epoch(struct storage *storage)
     return (uint32_t)MIN(epoch, EPOCH_MAX);
 }
 
+uint64_t yield_load_time(struct storage *storage)
+{
+    uint64_t yielded_ms = 0;
+
+    /* An error only keeps an event out of the history. */
+    return store_get_u64(storage_store(storage), YIELD_TIME_STORE_KEY, &yielded_ms) == 0 ? yielded_ms : 0;
+}
+
 /* Has the log cut when the daemon ends. Returns 0, or a negative errno if nothing will be cut. */
 static int schedule_cut(struct storage *storage, const struct replica_cut *cut, uint32_t own_epoch,
                         uint32_t winning_epoch)
@@ -100,7 +109,14 @@ static int schedule_cut(struct storage *storage, const struct replica_cut *cut, 
 /* Returns whether the configuration was saved. Otherwise the daemon stops for good, and keeps its log. */
 static bool save_or_stop(const struct context *context, struct storage *storage, const struct table *table)
 {
-    if (table->cluster_id == 0 || save_and_log(context, storage, table, true)) {
+    if (table->cluster_id == 0) {
+        return true;
+    }
+    if (save_and_log(context, storage, table, true)) {
+        /* The node reports this time after its next start, so that the history has an event. */
+        (void)log_error(
+            LOG_STORE, "the time of the yield cannot be stored",
+            store_set_u64(storage_store(storage), YIELD_TIME_STORE_KEY, (uint64_t)daemon_wall_ms()));
         return true;
     }
     log_write(LOG_FATAL,

@@ -23,4 +23,7 @@ void yield_save_superseded(const struct context *context, struct storage *storag
  * entries of that epoch, so this node must not begin it again. */
 uint32_t yield_load_abandoned_epoch(struct storage *storage);
 
+/* Returns the Unix time in milliseconds at which this node last yielded and saved its configuration, or 0. */
+uint64_t yield_load_time(struct storage *storage);
+
 #endif

@@ -24,6 +24,7 @@ struct links
     struct links_deps deps;
     struct timer update_timer;
     uint8_t credential[CREDENTIAL_SIZE];
+    uint64_t yielded_ms;
     bool has_prober;
     uint64_t cluster_link_down_ms;
     struct lost_subnet lost[LOST_SUBNETS_MAX];
@@ -342,6 +343,7 @@ static void fill_report_identity_and_links(const struct links *links, struct rep
     report->n_links = (uint16_t)netlink_links(context->netlink, report->links, (int)link_names_limit(format));
     report->kernel_errors = previous->kernel_errors;
     report->faults = previous->faults;
+    report->yielded_ms = links->yielded_ms;
     report->links_full = interfaces_exceed_limit(context->netlink, links_limit(format));
 }
 
@@ -488,6 +490,11 @@ void links_free(struct links *links)
 void links_set_credential(struct links *links, const uint8_t credential[CREDENTIAL_SIZE])
 {
     memcpy(links->credential, credential, CREDENTIAL_SIZE);
+}
+
+void links_set_yield_time(struct links *links, uint64_t yielded_ms)
+{
+    links->yielded_ms = yielded_ms;
 }
 
 void links_expect_prober(struct links *links)

@@ -39,6 +39,9 @@ void links_free(struct links *links);
 /* Sets the public key of this node's credential, which every health report carries. */
 void links_set_credential(struct links *links, const uint8_t credential[CREDENTIAL_SIZE]);
 
+/* Sets the time at which this node last gave up its branch, which every health report carries. */
+void links_set_yield_time(struct links *links, uint64_t yielded_ms);
+
 /* Records that the reachability prober runs. Without it, every interface is reported as one on which other
  * hosts answer. */
 void links_expect_prober(struct links *links);

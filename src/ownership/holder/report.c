@@ -1,6 +1,7 @@
 /* The report: what a node says of itself, its interfaces above all, until the table has it. */
 
 #include "ownership/holder/holder_private.h"
+#include "table/branch.h"
 
 #include <string.h>
 
@@ -27,6 +28,9 @@ bool report_known(const struct table *table, int node, const struct report *r)
     const struct node *n = &table->nodes[node];
     bool news = table->format >= 2 && memcmp(n->credential, r->credential, CREDENTIAL_SIZE) != 0;
     if (table->format >= 6 && n->links_full != r->links_full) {
+        return false;
+    }
+    if (table->format >= BRANCH_FORMAT && n->yielded_ms != r->yielded_ms) {
         return false;
     }
     if (table->format >= KERNEL_ERRORS_FORMAT && !kernel_errors_equal(&n->kernel_errors, &r->kernel_errors)) {

@@ -71,6 +71,7 @@ void request_report(struct core *core, const struct report *report, struct actio
     command->report.n_links = report->n_links;
     command->report.links = report->links; /* The event's report stays valid until the actions were executed. */
     command->report.links_full = report->links_full;
+    command->report.yielded_ms = report->yielded_ms;
     command->report.kernel_errors = report->kernel_errors;
     command->report.faults = report->faults;
     command->report.n_tracked = report->n_tracked;

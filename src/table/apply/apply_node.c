@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "table/apply/apply.h"
+#include "table/branch.h"
 #include "table/blocked.h"
 #include "table/condition.h"
 #include "table/detail.h"
@@ -328,6 +329,10 @@ void apply_report(const struct apply *apply)
     if (node->links_full != command->report.links_full) {
         node->links_full = command->report.links_full;
         apply_mark_table_changed(apply);
+    }
+    if (apply->table->format >= BRANCH_FORMAT && node->yielded_ms != command->report.yielded_ms) {
+        node->yielded_ms = command->report.yielded_ms;
+        apply_record_node_change(apply, HISTORY_YIELDED_BRANCH, REASON_NEW, slot);
     }
     node->kernel_errors = command->report.kernel_errors; /* They are only shown, so no plan becomes outdated. */
     report_links(apply, slot);

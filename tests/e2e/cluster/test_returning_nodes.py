@@ -235,7 +235,7 @@ def test_a_node_that_starts_yields_to_the_later_takeover_that_serves():
             witness.assert_never_on_two()
         assert b.running and count_releases(b) == n_releases
         assert list_addresses(a) == {vip}
-        eventually(lambda: [row["kind"] for row in b.rows("history")].count("split-brain"), 1)
+        eventually(lambda: [row["kind"] for row in b.rows("history")].count("changes-saved"), 1)
 
 
 def test_of_two_takeovers_that_boot_together_the_later_change_wins():

@@ -75,6 +75,9 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
     hash = digest_number(digest_number(hash, node->identity), node->capacity);
     hash = digest_number(digest_number(hash, node->reads_first), node->reads_last);
     hash = digest_text(digest_links(hash, node->links, node->n_links), node->version);
+    if (node->yielded_ms != 0) { /* since format 8 */
+        hash = digest_number(hash, node->yielded_ms);
+    }
     if (node->links_full) { /* It came with format 6, and leaves the digests of older tables as they were. */
         hash = digest_number(hash, 1);
     }
