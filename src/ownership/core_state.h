@@ -397,7 +397,8 @@ struct core
 
     struct /* roll_call.c */
     {
-        bool is_waiting;      /* This node takes no VIP yet (N8). */
+        bool is_waiting;      /* This node waits for the absent members (N8). */
+        bool waits_with_all;  /* The wait also delays the VIPs that can be probed. */
         bool is_confirmed;    /* This node is not returning. */
         bool is_certain;      /* No other branch can exist, so the confirmation does not lapse. */
         bool has_taken_over;  /* An administrator has taken over here, and this node is not confirmed yet. */

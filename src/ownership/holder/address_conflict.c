@@ -205,6 +205,17 @@ static bool needs_rival_probe(const struct core *core, unsigned vip, time_ns now
     return unanswered_at == 0 || now >= unanswered_at + UNANSWERED_VALID_NS;
 }
 
+bool address_conflict_may_have_rival(const struct core *core, unsigned vip)
+{
+    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
+
+    if (watch->found.is_rival) {
+        return true;
+    }
+    return roll_call_must_probe(core) && !vip_skips_probe(&core->table->vips[vip]) &&
+           watch->unanswered_at == 0;
+}
+
 bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip)
 {
     if (!roll_call_must_probe(core) || core->agent.adopted[vip] == 0 || !tenure_is_current(core, vip)) {

@@ -21,7 +21,7 @@ static bool forbidden_present(const struct core *core, time_ns now)
         if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
             return true;
         }
-        if (core->roll_call.is_waiting || address_conflict_awaits_rival_probe(core, vip)) {
+        if (roll_call_delays_vip(core, vip) || address_conflict_awaits_rival_probe(core, vip)) {
             return true;
         }
     }
@@ -291,6 +291,15 @@ static void add_permitted(struct core *core, int first, time_ns now, struct acti
             actions->more = true;
             return;
         }
+        if (roll_call_delays_vip(core, (unsigned)vip)) {
+            continue;
+        }
+        if (address_conflict_may_have_rival(core, (unsigned)vip)) { /* No hook may run for a VIP that another branch serves. */
+            if (right_permitted(core, (unsigned)vip, now)) {
+                (void)address_conflict_prepare_add(core, (unsigned)vip, &n, now, actions);
+            }
+            continue;
+        }
         bool ready = hook_prepare_take(core, (unsigned)vip, &n, now, actions); /* asked for while others still let go */
         if (!right_permitted(core, (unsigned)vip, now)) {
             continue;
@@ -383,9 +392,6 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
     core->hook.due = NEVER;
     release_update_delays(core, now);
     bool all_dropped = drop_forbidden(core, now, actions);
-    if (core->roll_call.is_waiting) {
-        return;
-    }
     if (all_dropped && core_is_leased(core, now) && address_conflict_probe_adopted_vips(core, now, actions)) {
         return;
     }
@@ -417,7 +423,7 @@ static void take_results(struct core *core, time_ns now, struct actions *actions
 /* Returns whether the next batch of additions may follow without a look at the other VIPs. */
 static bool may_continue_adding(const struct core *core, time_ns now)
 {
-    if (core->agent.next_to_add == 0 || !core->agent.breath || core->roll_call.is_waiting) {
+    if (core->agent.next_to_add == 0 || !core->agent.breath) {
         return false;
     }
     return agent_is_fence_open(core, now) && core->agent.released >= core->moved && now < core->hook.due;

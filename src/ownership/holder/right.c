@@ -2,6 +2,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/holder/roll_call.h"
 
 bool right_denied(const struct core *core, unsigned vip)
 {
@@ -20,7 +21,7 @@ static bool adopted(const struct core *core, unsigned vip)
 bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
-    if (core->roll_call.is_waiting && !adopted(core, vip)) { /* An adopted address stays behind the closed packet fence. */
+    if (roll_call_delays_vip(core, vip) && !adopted(core, vip)) { /* An adopted address stays behind the closed packet fence. */
         return false;
     }
     return (core->caught_up || !RULE(N2_CATCH)) && lease_is_admitted(core) && v->used &&

@@ -10,6 +10,8 @@
 #define UNOPPOSED_NS (10000 * MS)
 /* While a branch has no lease, a rival finds the VIPs free. A shorter gap than this is an ordinary stall. */
 #define LAPSE_NS (1000 * MS)
+/* The network of a host that has kept its addresses is up, so a running member answers within a handshake. */
+#define WAIT_AFTER_CRASH_NS (300 * MS)
 
 static bool is_only_voter(const struct core *core)
 {
@@ -129,16 +131,6 @@ static bool has_vip_without_probe(const struct table *table)
     return false;
 }
 
-/* Returns whether probes alone could miss a rival. */
-static bool needs_wait(const struct core *core, bool has_adopted)
-{
-    /* Adopted addresses and the acks of other voters both show that the network was working a moment ago. */
-    if (is_only_voter(core) && !has_adopted) {
-        return true;
-    }
-    return core->table->format >= BRANCH_FORMAT && has_vip_without_probe(core->table);
-}
-
 void roll_call_begin(struct core *core, time_ns now)
 {
     bool has_adopted = core->agent.adopt_by != 0;
@@ -150,9 +142,25 @@ void roll_call_begin(struct core *core, time_ns now)
         return;
     }
     /* Before it asks the arbiter, a node has already waited for the other node. */
-    bool has_waited = core->pair.taken_number != 0;
-    core->roll_call.is_waiting =
-        core->roll_call.required_id != 0 || (!has_waited && needs_wait(core, has_adopted));
+    if (core->pair.taken_number != 0 && core->roll_call.required_id == 0) {
+        return;
+    }
+    /* Adopted addresses and the acks of other voters both show that the network was working a moment ago. */
+    bool doubts_network = is_only_voter(core) && !has_adopted;
+    bool doubts_probes = core->table->format >= BRANCH_FORMAT && has_vip_without_probe(core->table);
+
+    core->roll_call.is_waiting = core->roll_call.required_id != 0 || doubts_network || doubts_probes;
+    /* The packet fence cannot be open for some adopted addresses, and closed for others. */
+    core->roll_call.waits_with_all = core->roll_call.required_id != 0 || doubts_network || has_adopted;
+    if (has_adopted) {
+        core->roll_call.ends_at = now + WAIT_AFTER_CRASH_NS;
+    }
+}
+
+bool roll_call_delays_vip(const struct core *core, unsigned vip)
+{
+    return core->roll_call.is_waiting &&
+           (core->roll_call.waits_with_all || vip_skips_probe(&core->table->vips[vip]));
 }
 
 static bool has_timed_out(struct core *core, time_ns now, struct actions *actions)

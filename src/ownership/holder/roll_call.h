@@ -40,6 +40,9 @@ void roll_call_table_changed(struct core *core);
 /* Ends the wait and confirms this node as soon as that is allowed, or lets the confirmation lapse. */
 void roll_call_step(struct core *core, time_ns now, struct actions *actions);
 
+/* Returns whether the VIP in this slot must wait for the absent members. */
+bool roll_call_delays_vip(const struct core *core, unsigned vip);
+
 /* Returns whether this node must probe a VIP before it takes it, even if a node has held that VIP before. */
 bool roll_call_must_probe(const struct core *core);
 

@@ -79,6 +79,9 @@ void address_conflict_waive_probe(struct core *core, unsigned vip);
 /* Returns how long a returning node probes a VIP. */
 uint32_t address_conflict_get_rival_probe_ms(const struct timing *timing);
 
+/* Returns whether a rival answers for the VIP, or this node is returning and has not probed it yet. */
+bool address_conflict_may_have_rival(const struct core *core, unsigned vip);
+
 /* Returns whether this node is returning, and has yet to probe the address that it has adopted (rule N8). */
 bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip);
 

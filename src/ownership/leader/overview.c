@@ -154,7 +154,8 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
         return 0;
     }
     time_ns rival_probe = last->is_returning ? address_conflict_get_rival_probe_ms(&core->table->timing) * MS : 0;
-    *ret_more = hooks + MAX(probes, rival_probe) + (last->awaits_members ? ROLL_CALL_NS : 0);
+    *ret_more = hooks + MAX(probes, hooks != 0 ? 2 * rival_probe : rival_probe) + /* A returning node probes again after a slow hook. */
+                (last->awaits_members ? ROLL_CALL_NS : 0);
     return least;
 }
 

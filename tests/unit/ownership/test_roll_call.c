@@ -24,7 +24,7 @@ struct site
     struct bed *bed;
     bool has_acks;           /* Node b acks, and is returning itself. */
     const uint8_t *answerer; /* the MAC address that answers probes, or NULL */
-    unsigned n_probes, n_removals;
+    unsigned n_probes, n_removals, n_hooks;
     bool is_probing, is_added;
 };
 
@@ -57,6 +57,7 @@ static int close_site(void **state)
 static void record_actions(struct site *site)
 {
     site->n_probes += bed_count(site->bed, ACT_PROBE);
+    site->n_hooks += bed_count(site->bed, ACT_HOOK);
     site->n_removals += bed_count(site->bed, ACT_ADDR_DEL);
     site->is_probing |= bed_find(site->bed, ACT_PROBE) != NULL;
     site->is_added |= bed_find(site->bed, ACT_ADDR_ADD) != NULL;
@@ -197,6 +198,33 @@ static void test_a_vip_without_a_probe_waits_for_the_absent_member(void **state)
     assert_int_equal(site->n_probes, 0);
 }
 
+static void test_a_vip_without_a_probe_delays_no_other_vip(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    bed_move(site->bed, bed_vip(site->bed, VIP + 1), NODE_B);
+    start(site, false);
+    run_for(site, 100);
+    assert_true(site->bed->core->roll_call.is_waiting);
+    assert_true(site->is_added);
+}
+
+static void test_no_hook_runs_for_a_vip_that_a_rival_serves(void **state)
+{
+    struct site *site = open_site(3, state);
+    const struct hook hooks[HOOK_POINTS_N] = {
+        [HOOK_BEFORE_TAKE] = {.program = "promote", .timeout_ms = 1000}};
+
+    table_set_vip_hooks(site->bed->table, VIP, hooks);
+    site->answerer = STRANGER;
+    start(site, false);
+    run_for(site, 6000);
+    assert_int_equal(site->n_hooks, 0);
+    site->answerer = NULL;
+    run_for(site, 15000);
+    assert_true(site->n_hooks > 0 && site->is_added);
+}
+
 static void test_an_adopted_address_stays_behind_the_closed_fence_until_its_probe(void **state)
 {
     struct site *site = open_site(2, state);
@@ -227,7 +255,7 @@ static void test_a_valid_lease_of_the_previous_process_spares_the_wait(void **st
     site->bed->table->vips[VIP].settings.no_probe = true;
     roll_call_inherit_lease(site->bed->core, site->bed->now);
     start(site, true);
-    run_for(site, 1900);
+    run_for(site, 200);
     assert_false(is_fence_open(site));
     run_for(site, 200);
     assert_true(is_fence_open(site));
@@ -312,6 +340,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_rival_must_be_silent_for_two_probes, close_site),
         cmocka_unit_test_teardown(test_a_rival_that_joins_the_branch_frees_the_vip_at_once, close_site),
         cmocka_unit_test_teardown(test_a_vip_without_a_probe_waits_for_the_absent_member, close_site),
+        cmocka_unit_test_teardown(test_a_vip_without_a_probe_delays_no_other_vip, close_site),
+        cmocka_unit_test_teardown(test_no_hook_runs_for_a_vip_that_a_rival_serves, close_site),
         cmocka_unit_test_teardown(test_an_adopted_address_stays_behind_the_closed_fence_until_its_probe,
                                   close_site),
         cmocka_unit_test_teardown(test_a_valid_lease_of_the_previous_process_spares_the_wait, close_site),
