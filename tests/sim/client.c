@@ -438,7 +438,8 @@ static bool fill(struct sim_node *node, int s)
         node->spec.address = (struct prefix){address_of(address), 24};
         node->spec.settings.enabled = true;
         node->spec.settings.yield = world.seed % 4 == 0 && address % 4 == 0;
-        node->spec.settings.no_probe = address % 8 == 1;
+        /* Such a VIP makes every returning node wait, which would hide what happens without the wait. */
+        node->spec.settings.no_probe = address % 8 == 1 && (!world.takeovers || world.seed / 4 % 2 == 0);
         hooks_of(address, &node->spec);
         c->type = COMMAND_VIP_ADD;
         c->vip_add.n_vips = 1;

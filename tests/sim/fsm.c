@@ -197,6 +197,7 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
     int rv = replica_restore_snapshot(index, data, len, &table);
 
     if (rv == 0) {
+        oracle_check_snapshot(node, &table);
         *node->table = table;
         world.stats->installed += node->phase == STARTED && node->started_raft;
         world_note("restored", node->slot, index, 0);

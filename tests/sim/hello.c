@@ -37,7 +37,8 @@ struct peer
 {
     uint64_t run; /* the process with which it has a session for datagrams, which outlives the connection */
     bool is_connected;
-    uint64_t working_at; /* when the connection last worked */
+    uint64_t working_at;    /* when the connection last worked */
+    uint64_t doubted_until; /* Until then, a hello may be older than the last connection. */
     uint64_t dial_at, retry_ns;
     uint64_t closed_at; /* The handshakes that began before this time have ended. */
 };
@@ -134,6 +135,7 @@ static void disconnect_end(int host, int other)
 
     if (peer->is_connected) {
         peer->is_connected = false;
+        peer->doubted_until = world.now + HANDSHAKE_TIMEOUT_NS;
         tell_of_connection(host, other, INPUT_LOST);
     }
 }
@@ -159,7 +161,8 @@ void hello_on_role_changed(const struct sim_node *node, uint64_t term, uint64_t 
         if (world.nodes[other].id != leader_id) {
             disconnect_end(node->slot, other);
             disconnect_end(other, node->slot);
-            processes[node->slot].peers[other] = (struct peer){.closed_at = world.now};
+            processes[node->slot].peers[other].run = 0;
+            processes[node->slot].peers[other].closed_at = world.now;
         }
     }
 }
@@ -262,11 +265,27 @@ static void send_message(const struct sim_node *node, int to, const struct messa
     net_send(node->slot, to, INPUT_HELLO, message, sizeof *message);
 }
 
+/* Returns the id under which the node dials the host, or 0. Until the node has a leader, its table may be as
+ * old as its snapshot, and lack the voters that it needs for an election. */
+static uint64_t find_id_to_dial(const struct sim_node *node, int host)
+{
+    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
+    unsigned n_servers =
+        node->replica.caught_up ? 0 : consensus_servers(node->consensus, servers, LENGTH(servers));
+
+    FOR_FIRST(server, servers, n_servers) {
+        if (streq(server->address, world.nodes[host].name)) {
+            return server->id;
+        }
+    }
+    return node->disk.store.members[host];
+}
+
 void hello_dial_members(struct sim_node *node)
 {
     for (int other = 0; other < world.n && is_running(node); other++) {
         struct peer *peer = &processes[node->slot].peers[other];
-        uint64_t id = node->disk.store.members[other];
+        uint64_t id = find_id_to_dial(node, other);
 
         if (other == node->slot || id == 0 || peer->is_connected || world.now < peer->dial_at) {
             continue;
@@ -327,6 +346,7 @@ static struct comparison compare_branches(const struct sim_node *node, int from,
 
 static void report_comparison(struct sim_node *node, int from, const struct comparison *comparison)
 {
+    const struct peer *peer = &processes[node->slot].peers[from];
     const struct branch *other = &comparison->other;
     struct event event = {.type = EV_EPOCH,
                           .epoch = {.number = other->epoch,
@@ -349,7 +369,7 @@ static void report_comparison(struct sim_node *node, int from, const struct comp
         rivals_check_defeat(node, &comparison->own, other);
         break;
     case MEETING_YIELD:
-        if (processes[node->slot].peers[from].is_connected) {
+        if (peer->is_connected || world.now < peer->doubted_until) {
             return;
         }
         event.epoch.news = EPOCH_MUST_YIELD;

@@ -61,6 +61,13 @@ void oracle_applied(const struct sim_node *node)
     }
 }
 
+void oracle_check_snapshot(const struct sim_node *node, const struct table *restored)
+{
+    if (restored->epoch.number != node->table->epoch.number && node->table->applied >= restored->epoch.index) {
+        world_violated(VIOLATION_SAFETY, "%c enters an epoch that lacks entries which it has applied", 'a' + node->slot);
+    }
+}
+
 void oracle_check_some_log_remains(void)
 {
     for (int host = 0; host < world.n; host++) {

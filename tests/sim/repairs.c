@@ -29,14 +29,14 @@ static const struct sim_node *find_working_leader(void)
     return core_has_quorum(leader->core, clock_own(leader)) ? leader : NULL;
 }
 
-/* A voter is lost to a branch if its disk was erased, or if it has yielded to a lower epoch. */
+/* A voter is lost to a branch if its disk was erased, or if it has left for another epoch. */
 static bool has_enough_voters(const struct table *table)
 {
     int n_voters = 0;
 
     FOR_BITS(slot, table->voters) {
         int host = find_host(&table->nodes[slot]);
-        if (host >= 0 && epoch_from_term(world.nodes[host].disk.term) >= table->epoch.number) {
+        if (host >= 0 && epoch_from_term(world.nodes[host].disk.term) == table->epoch.number) {
             n_voters++;
         }
     }
@@ -115,7 +115,7 @@ static bool must_join_again(const struct sim_node *node, const struct sim_node *
     return !is_member(table, node->slot) && !can_learn_of_removal(node, table);
 }
 
-void repairs_wipe_strangers(void)
+void repairs_wipe_stranded_nodes(void)
 {
     const struct sim_node *leader = find_working_leader();
 

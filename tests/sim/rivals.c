@@ -10,13 +10,16 @@
 
 /* An obstacle still counts for this long, because a lost hello is repeated only after half a second. */
 #define AFTERMATH_NS (1000 * MS)
+/* A node that has had no lease for this long must probe again. The time allows for a slow clock. */
+#define LAPSE_NS (1200 * MS)
 
 static struct
 {
     uint64_t rivals_until;
     uint64_t out_of_reach_until;
     uint64_t off_link_until;
-    uint32_t excused; /* the addresses that may have two holders until the rivals are gone */
+    uint64_t leased_at[SIM_NODES]; /* when the host was last seen with a lease */
+    uint32_t excused;              /* the addresses that may have two holders until the rivals are gone */
     bool has_two_holders;
 } state;
 
@@ -93,13 +96,18 @@ static void check_reach_of_rivals(const struct sim_node *node, const struct sim_
 
 void rivals_check_reach(void)
 {
-    if (world.calm || world.now > state.rivals_until) {
-        rivals_start_mode();
-    }
     if (world.calm) {
+        rivals_start_mode();
         return;
     }
+    if (world.now > state.rivals_until) {
+        state.excused = 0;
+        state.has_two_holders = false;
+    }
     FOR_FIRST(node, world.nodes, world.n) {
+        if (node->alive && core_is_leased(node->core, clock_own(node))) {
+            state.leased_at[node->slot] = world.now;
+        }
         FOR_FIRST(other, world.nodes, world.n) {
             if (are_rivals(node, other)) {
                 check_reach_of_rivals(node, other);
@@ -117,7 +125,8 @@ bool rivals_are_out_of_reach(void)
 static bool may_rival_hold_without_probe(const struct sim_node *node, int address)
 {
     FOR_FIRST(other, world.nodes, world.n) {
-        if (!are_rivals(node, other) || !other->alive) {
+        if (!are_rivals(node, other) || !other->alive ||
+            world.now > state.leased_at[other->slot] + LAPSE_NS) {
             continue;
         }
         if (!roll_call_must_probe(other->core) || other->kernel.addresses[address].present) {

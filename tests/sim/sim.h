@@ -585,7 +585,7 @@ bool takeovers_is_in_progress(void);
 
 /* repairs.c */
 bool repairs_is_one_cluster(char why[200]);
-void repairs_wipe_strangers(void);
+void repairs_wipe_stranded_nodes(void);
 int repairs_find_host_to_take_over(void); /* Returns -1 unless a wiped disk has ended the quorum. */
 
 /* rivals.c */
@@ -802,6 +802,7 @@ void oracle_applied(const struct sim_node *node);
 bool oracle_could_hold(const struct sim_node *node); /* in the end, when it is admitted again */
 bool oracle_held(char why[200]); /* calm: every VIP that can be held is held by its owner */
 bool oracle_even(char why[200]);
+void oracle_check_snapshot(const struct sim_node *node, const struct table *restored);
 void oracle_check_some_log_remains(void);
 void oracle_end(void);
 void oracle_tell(void);

@@ -13,6 +13,7 @@
 #define TAKEOVERS_PER_ROUND_MAX 3
 #define RETURN_NS (3000 * MS)       /* This is longer than a returning node waits for the absent members. */
 #define LONG_RETURN_NS (15000 * MS) /* This is longer than it takes to be confirmed without them. */
+#define LAPSE_NS (1500 * MS)        /* This is longer than a confirmation outlasts a short lease. */
 
 enum phase
 {
@@ -211,7 +212,9 @@ static void poll_takeover(void)
 
     if (has_finished || world.now >= state.phase_ends_at) {
         state.replaces_hosts = world.roster && chance_permille(&state.chance, 700);
-        enter_phase(PHASE_TAKEN_OVER, chance_below(&state.chance, 30 * world.unit + 1000 * MS));
+        /* After an early return, the leader still has the entries at which the logs differ. */
+        uint64_t max_ns = chance_permille(&state.chance, 250) ? world.unit : 30 * world.unit + 1000 * MS;
+        enter_phase(PHASE_TAKEN_OVER, chance_below(&state.chance, max_ns));
     }
 }
 
@@ -241,6 +244,19 @@ static void replace_host(void)
     }
 }
 
+/* Pauses the running hosts, so that the others find the VIPs free when they return to the link. */
+static void pause_running_hosts(void)
+{
+    uint64_t pause_ns = LAPSE_NS + chance_span(&state.chance, RETURN_NS / 6, RETURN_NS);
+
+    FOR_BITS(host, get_all_hosts() & ~state.off) {
+        world_note("paused", host, pause_ns, 0);
+        world.nodes[host].stalled_until = world.now + pause_ns;
+    }
+    world.apart = state.off;
+    enter_phase(PHASE_RETURNING, chance_permille(&state.chance, 300) ? 0 : LAPSE_NS);
+}
+
 static void take_over_again_or_begin_return(void)
 {
     if (state.off != 0 && state.n_takeovers < TAKEOVERS_PER_ROUND_MAX &&
@@ -253,6 +269,9 @@ static void take_over_again_or_begin_return(void)
     }
     if (chance_permille(&state.chance, 300)) {
         switch_off(get_all_hosts());
+    } else if (chance_permille(&state.chance, 250)) {
+        pause_running_hosts();
+        return;
     }
     enter_phase(PHASE_RETURNING, 0);
 }
@@ -290,7 +309,7 @@ static void poll_merge(void)
     if (world.now < state.phase_ends_at) {
         return;
     }
-    repairs_wipe_strangers();
+    repairs_wipe_stranded_nodes();
     int host = repairs_find_host_to_take_over();
     if (host < 0) {
         enter_phase(PHASE_MERGING, get_patience_ns());
