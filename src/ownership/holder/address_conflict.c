@@ -331,8 +331,9 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
     if (event->foreign.probes && (is_present || !core_probing(core, slot))) {
         return; /* A probe counts only if both hosts are about to take the address (RFC 5227, 2.1.1). */
     }
+    /* A rival may have taken the VIP since the last probe (rule N8). */
     if (!is_present) {
-        get_watch(core, vip)->unanswered_at = 0; /* A rival may have taken the VIP since the last probe (N8). */
+        get_watch(core, vip)->unanswered_at = 0;
     }
     bool is_known = is_mac_of_member(core, event->foreign.mac);
     /* The provider alone decides who has an attached VIP. */
