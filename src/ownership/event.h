@@ -55,7 +55,7 @@ enum epoch_news
     EPOCH_OWN_TAKEOVER,  /* An administrator takes over on this node. The number is 0 if members are awaited. */
     EPOCH_HIGHER_WINS,   /* A member's hello has shown a winning branch in this higher epoch. */
     EPOCH_MUST_YIELD,    /* This node's log contradicts that of the winning branch, which is in this epoch. */
-    EPOCH_RIVAL_REFUSED, /* This node has refused a member of another branch. */
+    EPOCH_RIVAL_REFUSED, /* This node has met a node of a losing branch, and has refused it or leads it. */
 };
 
 enum raft_role
@@ -83,6 +83,7 @@ struct report
     struct conflict_item conflicts[CONFLICTS_MAX];
     struct kernel_errors kernel_errors;
     struct node_faults faults;
+    uint64_t yielded_ms; /* the Unix time at which the node last gave up its branch, or 0 */
     bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
     /* The links are the last members, and the entries after n_links have no defined value. */
     uint16_t n_links;
@@ -222,6 +223,7 @@ struct event
             /* With EPOCH_RIVAL_REFUSED: that member's id, and what it has said of its branch. */
             uint64_t node, takeover_number;
             bool serves;
+            bool is_forced; /* With EPOCH_OWN_TAKEOVER: the administrator has overruled signs of life. */
         } epoch;
     };
 };

@@ -14,7 +14,8 @@
  * member has no time limit. This function must be called before the first event. */
 void roll_call_require_member(struct core *core, uint64_t id);
 
-/* Returns the end of this node's lease if the next process may skip the roll call until then, or else 0. */
+/* Returns the end of this node's lease if the next process needs to know it, or else 0. A process that adopts
+ * the addresses before that time keeps them without a wait or a probe. */
 time_ns roll_call_get_inheritable_lease(const struct core *core);
 
 /* Passes that time to the next process. This function must be called before the first event. */
@@ -27,8 +28,9 @@ void roll_call_record_heartbeat(struct core *core, int node, const struct heartb
 /* Records a voter's answer. */
 void roll_call_record_answer(struct core *core, const struct answer *answer);
 
-/* Records that an administrator takes over on this node, and so declares that the absent members are off. */
-void roll_call_record_takeover(struct core *core);
+/* Records that an administrator takes over on this node, which ends the wait. If the takeover `is_forced`,
+ * replies from the absent members' MAC addresses do not count either. */
+void roll_call_record_takeover(struct core *core, bool is_forced);
 
 /* Begins the wait if it is needed. It is called once, when the node has applied the log on its disk. */
 void roll_call_begin(struct core *core, time_ns now);
