@@ -131,6 +131,7 @@ static void notice_stall(struct core *core, time_ns now)
     time_ns gap = now > core->last_now ? now - core->last_now : 0;
     time_ns bound = 2 * core_interval(core) > core_suspect(core) / 2 ? 2 * core_interval(core) : core_suspect(core) / 2;
     if (core->table->cluster_id && gap > bound) {
+        roll_call_record_pause(core, gap, now);
         for (int i = 0; i < NODES_MAX; i++) {
             core->hearing[i].since = now;
             core->lead.unreleased[i].since = now;

@@ -410,6 +410,7 @@ struct core
         uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
         time_ns ends_at;      /* of the wait; 0 until the network is up */
         time_ns lapses_at;    /* when the confirmation ends if this node has no lease */
+        time_ns backlog_until; /* Until then, datagrams may be from before a pause, and confirm nothing. */
         time_ns serving_since;       /* since when the branch has served, or last had a rival; or 0 */
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
     } roll_call;

@@ -10,6 +10,8 @@
 #define UNOPPOSED_NS (10000 * MS)
 /* While a branch has no lease, a rival finds the VIPs free. A shorter gap than this is an ordinary stall. */
 #define LAPSE_NS (1000 * MS)
+/* After a pause, the daemon needs at most this long to read the datagrams that have waited for it. */
+#define BACKLOG_NS (100 * MS)
 
 static bool is_only_voter(const struct core *core)
 {
@@ -80,9 +82,19 @@ static void confirm(struct core *core)
 
 /* ---------------------------------------------------------------- What the other members say */
 
+void roll_call_record_pause(struct core *core, time_ns length, time_ns now)
+{
+    if (length >= LAPSE_NS) {
+        core->roll_call.backlog_until = now + BACKLOG_NS;
+    }
+}
+
 static void record_response(struct core *core, int node, bool is_returning)
 {
     core->roll_call.responded |= 1ull << node;
+    if (core->last_now < core->roll_call.backlog_until) {
+        return; /* The sender's confirmation may have lapsed since it sent this. */
+    }
     /* In older formats, the sender may not know the flag. */
     if (!is_returning && core->table->format >= BRANCH_FORMAT) {
         confirm(core);

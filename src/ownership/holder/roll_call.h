@@ -25,6 +25,9 @@ void roll_call_inherit_lease(struct core *core, time_ns end);
 void roll_call_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat,
                                 bool is_split_brain);
 
+/* Records that the daemon has not run for `length` until `now`. */
+void roll_call_record_pause(struct core *core, time_ns length, time_ns now);
+
 /* Records a voter's answer. */
 void roll_call_record_answer(struct core *core, const struct answer *answer);
 
