@@ -86,6 +86,9 @@ foreach(first 1 101)
   add_test(NAME sim_takeovers_pair_${first} COMMAND sim --takeovers --pair --faults 60 --seeds ${first}..${last})
   set_tests_properties(sim_takeovers_${first} sim_takeovers_pair_${first} PROPERTIES COST 40)
 endforeach()
+# With few other faults, the returning hosts meet a side that serves.
+add_test(NAME sim_takeovers_few_faults COMMAND sim --takeovers --faults 30 --seeds 1..200)
+set_tests_properties(sim_takeovers_few_faults PROPERTIES COST 40)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)

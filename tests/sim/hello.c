@@ -359,9 +359,12 @@ static void report_comparison(struct sim_node *node, int from, const struct comp
     }
     switch (comparison->meeting) {
     case MEETING_SAME_BRANCH:
-    case MEETING_LEAD:
         return;
+    case MEETING_LEAD:
     case MEETING_REFUSE:
+        if (!branch_wins(&comparison->own, other)) {
+            return;
+        }
         event.epoch.news = EPOCH_RIVAL_REFUSED;
         break;
     case MEETING_FOLLOW:
@@ -451,6 +454,15 @@ static bool is_sender_gone(const struct sim_node *node, int from, const struct h
            table_node_by_id(node->table, hello->from) == SLOT_NONE;
 }
 
+static void report_loser_that_stops(struct sim_node *node, int from, const struct hello *hello)
+{
+    const struct comparison comparison = compare_branches(node, from, hello);
+
+    if (comparison.meeting != MEETING_SAME_BRANCH && branch_wins(&comparison.own, &comparison.other)) {
+        node_event(node, &(struct event){.type = EV_EPOCH, .epoch.news = EPOCH_RIVAL_REFUSED});
+    }
+}
+
 static void reply_to_hello(struct sim_node *node, int from, const struct message *message)
 {
     const struct hello *hello = &message->hello;
@@ -462,6 +474,9 @@ static void reply_to_hello(struct sim_node *node, int from, const struct message
 
     if (!is_refused && hello->from == node->disk.store.excluded_by) {
         node->disk.store.excluded_by = 0;
+    }
+    if (is_gone) {
+        report_loser_that_stops(node, from, hello);
     }
     reply.hello.refused = is_refused;
     reply.hello.gone = is_gone;

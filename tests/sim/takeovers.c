@@ -181,8 +181,11 @@ void takeovers_handle_input(struct sim_node *node)
     uint32_t epoch = epoch_get_next(MAX(known_epoch, node->disk.store.abandoned_epoch), node->id);
     uint64_t named = find_named_members(stored);
     bool is_alone = __builtin_popcount(state.off) == world.n - 1;
+    /* Only takeovers_force() takes over after the faults. */
     node_event(node, &(struct event){.type = EV_EPOCH,
-                                     .epoch = {.news = EPOCH_OWN_TAKEOVER, .number = is_alone ? epoch : 0}});
+                                     .epoch = {.news = EPOCH_OWN_TAKEOVER,
+                                               .number = is_alone ? epoch : 0,
+                                               .is_forced = world.calm}});
     if (replica_begin_epoch(node->consensus, stored, epoch, named, 0, clock_own(node) / MS) != 0) {
         return;
     }
