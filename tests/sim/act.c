@@ -162,6 +162,9 @@ static void lease(struct sim_node *node, const struct action *action)
     if (!RULE(N5_ABSOLUTE) && end > node->step_at) {
         end = clock_own(node) + (end - node->step_at);
     }
+    if (end != 0) {
+        oracle_check_lease(node);
+    }
     foreign_check_gate(node, end);
     kernel_lease(node, end);
 }

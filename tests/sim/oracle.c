@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "../unit/support/table_digest.h"
+#include "ownership/lease/epoch.h"
 #include "sim.h"
 
 void oracle_holders(int address)
@@ -58,6 +59,17 @@ void oracle_applied(const struct sim_node *node)
     } else if (world.digests[index] != digest) {
         world_violated(VIOLATION_SAFETY, "%c's table at %llu differs from what another node had there", 'a' + node->slot,
                        (unsigned long long)index);
+    }
+}
+
+/* The probes of a returning node would hide most of the harm that such a lease can do. */
+void oracle_check_lease(const struct sim_node *node)
+{
+    if (node->table->epoch.awaited != 0) {
+        world_violated(VIOLATION_SAFETY, "%c has a lease before the takeover has ended", 'a' + node->slot);
+    }
+    if (epoch_is_table_behind(node->core) && !epoch_is_of_node(epoch_from_term(consensus_term(node->consensus)), node->id)) {
+        world_violated(VIOLATION_SAFETY, "%c has a lease although it is in a higher epoch than its table", 'a' + node->slot);
     }
 }
 

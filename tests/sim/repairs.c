@@ -1,6 +1,7 @@
 /* Finds out whether the branches of the mode --takeovers have become one cluster again, and which of the
  * documented repairs an administrator must make if they have not. */
 
+#include "ownership/holder/roll_call.h"
 #include "sim.h"
 
 /* Returns the host that has this member's data directory, or -1. */
@@ -105,6 +106,11 @@ static bool cannot_accept_leader(const struct sim_node *node, const struct sim_n
     return leader->id < node->table->next_id && !is_member(node->table, leader->slot);
 }
 
+static bool is_serving(const struct sim_node *node)
+{
+    return node->alive && roll_call_is_serving(node->core, clock_own(node));
+}
+
 static bool must_join_again(const struct sim_node *node, const struct sim_node *leader)
 {
     const struct table *table = leader->table;
@@ -112,7 +118,11 @@ static bool must_join_again(const struct sim_node *node, const struct sim_node *
     if (is_in_abandoned_epoch(node, table) || cannot_accept_leader(node, leader)) {
         return true;
     }
-    return !is_member(table, node->slot) && !can_learn_of_removal(node, table);
+    if (is_member(table, node->slot)) {
+        return false;
+    }
+    /* A node that serves does not stop for an idle branch, and that branch does not believe it. */
+    return !can_learn_of_removal(node, table) || (is_serving(node) && !is_serving(leader));
 }
 
 void repairs_wipe_stranded_nodes(void)
