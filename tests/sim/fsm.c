@@ -228,6 +228,7 @@ static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
         node->found_proposed = false;
     }
     if (leader) {
+        oracle_check_election(node, term);
         world.stats->elections++;
         ambush_trigger(TRIGGER_LEAD, node->slot);
     }

@@ -73,6 +73,17 @@ void oracle_check_lease(const struct sim_node *node)
     }
 }
 
+void oracle_check_election(const struct sim_node *node, uint64_t term)
+{
+    const struct sim_disk *disk = &node->disk;
+    uint32_t epoch = epoch_from_term(term);
+
+    if (disk->n > 0 && epoch_from_term(disk->records[disk->n - 1].term) < epoch && !epoch_is_of_node(epoch, node->id) &&
+        epoch_from_term(disk->snapshot.term) < epoch) {
+        world_violated(VIOLATION_SAFETY, "%c leads an epoch that its log has not reached", 'a' + node->slot);
+    }
+}
+
 void oracle_check_snapshot(const struct sim_node *node, const struct table *restored)
 {
     if (restored->epoch.number != node->table->epoch.number && node->table->applied >= restored->epoch.index) {

@@ -803,6 +803,7 @@ bool oracle_could_hold(const struct sim_node *node); /* in the end, when it is a
 bool oracle_held(char why[200]); /* calm: every VIP that can be held is held by its owner */
 bool oracle_even(char why[200]);
 void oracle_check_lease(const struct sim_node *node); /* which it is about to pass to its kernel */
+void oracle_check_election(const struct sim_node *node, uint64_t term);
 void oracle_check_snapshot(const struct sim_node *node, const struct table *restored);
 void oracle_check_some_log_remains(void);
 void oracle_end(void);
