@@ -1,6 +1,7 @@
 /* Finds out whether the branches of the mode --takeovers have become one cluster again, and which of the
  * documented repairs an administrator must make if they have not. */
 
+#include "ownership/holder/roll_call.h"
 #include "sim.h"
 
 /* Returns the host that has this member's data directory, or -1. */
@@ -29,14 +30,14 @@ static const struct sim_node *find_working_leader(void)
     return core_has_quorum(leader->core, clock_own(leader)) ? leader : NULL;
 }
 
-/* A voter is lost to a branch if its disk was erased, or if it has yielded to a lower epoch. */
+/* A voter is lost to a branch if its disk was erased, or if it has left for another epoch. */
 static bool has_enough_voters(const struct table *table)
 {
     int n_voters = 0;
 
     FOR_BITS(slot, table->voters) {
         int host = find_host(&table->nodes[slot]);
-        if (host >= 0 && epoch_from_term(world.nodes[host].disk.term) >= table->epoch.number) {
+        if (host >= 0 && epoch_from_term(world.nodes[host].disk.term) == table->epoch.number) {
             n_voters++;
         }
     }
@@ -105,6 +106,11 @@ static bool cannot_accept_leader(const struct sim_node *node, const struct sim_n
     return leader->id < node->table->next_id && !is_member(node->table, leader->slot);
 }
 
+static bool is_serving(const struct sim_node *node)
+{
+    return node->alive && roll_call_is_serving(node->core, clock_own(node));
+}
+
 static bool must_join_again(const struct sim_node *node, const struct sim_node *leader)
 {
     const struct table *table = leader->table;
@@ -112,10 +118,14 @@ static bool must_join_again(const struct sim_node *node, const struct sim_node *
     if (is_in_abandoned_epoch(node, table) || cannot_accept_leader(node, leader)) {
         return true;
     }
-    return !is_member(table, node->slot) && !can_learn_of_removal(node, table);
+    if (is_member(table, node->slot)) {
+        return false;
+    }
+    /* A node that serves does not stop for an idle branch, and that branch does not believe it. */
+    return !can_learn_of_removal(node, table) || (is_serving(node) && !is_serving(leader));
 }
 
-void repairs_wipe_strangers(void)
+void repairs_wipe_stranded_nodes(void)
 {
     const struct sim_node *leader = find_working_leader();
 
