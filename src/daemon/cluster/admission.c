@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/buffer.h"
 #include "daemon/cluster/branches.h"
 #include "daemon/cluster/yield.h"
 #include "ownership/lease/epoch.h"
@@ -40,7 +39,8 @@ struct admission *admission_new(const struct context *context, const struct admi
     admission->branches = branches_new(context, &(struct branches_deps){.storage = deps->storage,
                                                                         .raft = deps->raft,
                                                                         .fsm = deps->fsm,
-                                                                        .members = deps->members});
+                                                                        .members = deps->members,
+                                                                        .credentials = deps->credentials});
     admission->founding_digest = config_founding_digest(context->config);
     admission->joined_ms = daemon_now_ms();
     return admission;
@@ -306,22 +306,6 @@ static void handle_claim_of_removal(struct admission *admission, const struct he
     stop_after_removal(admission, reply->name);
 }
 
-/* Passes the result of a comparison with a hello's sender to the core, if that sender can be believed. */
-static void report_comparison(const struct admission *admission, const struct hello *hello,
-                              const struct branch_comparison *comparison)
-{
-    if (!credentials_is_sender_trusted(admission->deps.credentials, hello)) {
-        return;
-    }
-    /* A member that was connected has accepted this node as the winner, and may have deleted its own log
-     * since it sent this hello. */
-    if (comparison->meeting == MEETING_YIELD &&
-        peers_was_recently_connected(members_peers(admission->deps.members), hello->from)) {
-        return;
-    }
-    branches_report(admission->branches, comparison, hello->from);
-}
-
 bool admission_handle_newer_format(struct admission *admission, const struct hello *hello)
 {
     const struct admission_self self = collect_own_admission_state(admission);
@@ -352,7 +336,7 @@ void admission_handle_refusal(struct admission *admission, const struct hello *r
     if (reply->gone) {
         handle_claim_of_removal(admission, reply, &comparison);
     } else {
-        report_comparison(admission, reply, &comparison);
+        branches_report(admission->branches, &comparison, reply);
     }
 }
 
@@ -405,28 +389,6 @@ void admission_fill_outgoing_hello(const struct admission *admission, uint64_t t
     branches_fill_hello(admission->branches, hello);
 }
 
-/* Compares the branches of this node and of a member that could be admitted. Returns whether the connection
- * may be used, and otherwise writes the cause to `reason`. */
-static bool check_branch(struct admission *admission, const struct hello *hello,
-                         char reason[HELLO_REASON_SIZE])
-{
-    const struct branch_comparison comparison = branches_compare(admission->branches, hello);
-
-    report_comparison(admission, hello, &comparison);
-    switch (comparison.meeting) {
-    case MEETING_SAME_BRANCH:
-    case MEETING_LEAD:
-    case MEETING_FOLLOW:
-        return true;
-    case MEETING_REFUSE:
-    case MEETING_YIELD:
-        break;
-    }
-    text_format(reason, HELLO_REASON_SIZE, "nodes %.30s and %.30s are on different sides of a takeover",
-                admission->context->name, hello->name);
-    return false;
-}
-
 /* Returns whether the sender has joined only a losing branch, so that this node's table will never list it.
  */
 static bool is_only_in_losing_branch(struct admission *admission, const struct hello *hello)
@@ -444,17 +406,6 @@ static bool is_only_in_losing_branch(struct admission *admission, const struct h
     uint64_t identity = members_get_data_directory_id(admission->deps.members, hello->from);
     return table_node_by_id(self.table, hello->from) == SLOT_NONE ||
            (identity != 0 && identity != hello->identity);
-}
-
-/* A node that is no member cannot prove its identity. But the report of its loss only brings a probe forward.
- */
-static void report_loser_that_stops(struct admission *admission, const struct hello *hello)
-{
-    const struct branch_comparison comparison = branches_compare(admission->branches, hello);
-
-    if (comparison.meeting != MEETING_SAME_BRANCH && branch_wins(&comparison.own, &comparison.other)) {
-        POST_EVENT(admission->context, EV_EPOCH, .epoch.news = EPOCH_RIVAL_REFUSED);
-    }
 }
 
 int admission_check_hello(struct admission *admission, const struct hello *hello, const struct addr *from,
@@ -482,7 +433,7 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
         text_copy(reason, HELLO_REASON_SIZE, decision.reason);
         return -EACCES;
     }
-    if (!check_branch(admission, hello, reason)) {
+    if (!branches_admit(admission->branches, hello, reason)) {
         return -EACCES;
     }
     if (hello->from == admission->excluded_by) {
@@ -514,7 +465,7 @@ void admission_fill_refusal_reply(struct admission *admission, const struct hell
     reply->gone =
         admission_was_sender_removed(context->table, hello) || is_only_in_losing_branch(admission, hello);
     if (reply->gone) {
-        report_loser_that_stops(admission, hello);
+        branches_report_removed_sender(admission->branches, hello);
     }
     branches_fill_hello(admission->branches, reply); /* The comparison may have completed the description. */
     reply->format = storage_format(admission->deps.storage);

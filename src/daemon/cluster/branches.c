@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/buffer.h"
 #include "daemon/timer.h"
 #include "ownership/holder/roll_call.h"
 
@@ -92,17 +93,21 @@ struct branch_comparison branches_compare(struct branches *branches, const struc
     return comparison;
 }
 
-void branches_report(const struct branches *branches, const struct branch_comparison *comparison, uint64_t id)
+void branches_report(const struct branches *branches, const struct branch_comparison *comparison,
+                     const struct hello *hello)
 {
     const struct branch *other = &comparison->other;
     struct event event = {
         .type = EV_EPOCH,
         .epoch = {.number = other->epoch,
-                  .node = id,
+                  .node = hello->from,
                   .takeover_number = other->takeover_number,
                   .serves = other->serves},
     };
 
+    if (!credentials_is_sender_trusted(branches->deps.credentials, hello)) {
+        return;
+    }
     switch (comparison->meeting) {
     case MEETING_SAME_BRANCH:
         return;
@@ -117,10 +122,43 @@ void branches_report(const struct branches *branches, const struct branch_compar
         event.epoch.news = EPOCH_RIVAL_REFUSED;
         break;
     case MEETING_YIELD:
+        /* A member that was connected has accepted this node as the winner, and may have deleted its own log
+         * since it sent this hello. */
+        if (peers_was_recently_connected(members_peers(branches->deps.members), hello->from)) {
+            return;
+        }
         event.epoch.news = EPOCH_MUST_YIELD;
         break;
     }
     context_post_event(branches->context, &event);
+}
+
+bool branches_admit(struct branches *branches, const struct hello *hello, char reason[HELLO_REASON_SIZE])
+{
+    const struct branch_comparison comparison = branches_compare(branches, hello);
+
+    branches_report(branches, &comparison, hello);
+    switch (comparison.meeting) {
+    case MEETING_SAME_BRANCH:
+    case MEETING_LEAD:
+    case MEETING_FOLLOW:
+        return true;
+    case MEETING_REFUSE:
+    case MEETING_YIELD:
+        break;
+    }
+    text_format(reason, HELLO_REASON_SIZE, "nodes %.30s and %.30s are on different sides of a takeover",
+                branches->context->name, hello->name);
+    return false;
+}
+
+void branches_report_removed_sender(struct branches *branches, const struct hello *hello)
+{
+    const struct branch_comparison comparison = branches_compare(branches, hello);
+
+    if (comparison.meeting != MEETING_SAME_BRANCH && branch_wins(&comparison.own, &comparison.other)) {
+        POST_EVENT(branches->context, EV_EPOCH, .epoch.news = EPOCH_RIVAL_REFUSED);
+    }
 }
 
 /* The members have accepted this node in its previous epoch. One of them may serve in a branch that wins

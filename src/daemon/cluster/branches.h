@@ -4,6 +4,7 @@
 /* Compares this node's branch with the one that a hello describes, and passes the result to the core. The
  * rules are in table/branch.h. */
 
+#include "daemon/cluster/credentials.h"
 #include "daemon/cluster/fsm.h"
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
@@ -19,6 +20,7 @@ struct branches_deps
     const struct raft_node *raft;
     struct fsm *fsm;
     const struct members *members;
+    const struct credentials *credentials;
 };
 
 /* The result of comparing this node's branch with that of a hello's sender. */
@@ -38,9 +40,18 @@ void branches_fill_hello(const struct branches *branches, struct hello *hello);
 /* Compares the branches. A node without a log, or of another cluster, counts as being in the same branch. */
 struct branch_comparison branches_compare(struct branches *branches, const struct hello *hello);
 
-/* Tells the core what follows from a comparison with the member `id`, which has proved its identity. */
+/* Tells the core what follows from a comparison with the sender of `hello`, if that sender can be believed.
+ */
 void branches_report(const struct branches *branches, const struct branch_comparison *comparison,
-                     uint64_t id);
+                     const struct hello *hello);
+
+/* Compares and reports the branch of a member that could otherwise be admitted. Returns whether the
+ * connection may be used, and otherwise writes the cause to `reason`. */
+bool branches_admit(struct branches *branches, const struct hello *hello, char reason[HELLO_REASON_SIZE]);
+
+/* Tells the core if a node that is being refused as no member belongs to a losing branch, and will therefore
+ * stop. Such a node cannot prove its identity, but this report only brings a probe forward. */
+void branches_report_removed_sender(struct branches *branches, const struct hello *hello);
 
 /* Handles a change of Raft's role or term. A node that follows a leader into another epoch reconnects to the
  * other members. */

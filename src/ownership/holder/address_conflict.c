@@ -7,33 +7,20 @@
  * the host has been silent for SILENCE_NS, and does not reply to a probe either.
  *
  * A claim by a member, or within one lease of the VIP's move, is a late packet. It only closes the fence.
- *
- * A returning node (roll_call.h) probes every VIP first (rule N8). Any host that replies then is a rival,
- * which may have taken over, unless it is a member that has responded in this node's branch.
  */
 
 #include <string.h>
 
+#include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "table/vmac.h"
 
-#define PROBE_REPEAT_NS (5000 * MS)
 #define PROBE_RETRY_NS (200 * MS) /* after a probe that could not be sent */
-#define PROBE_INTERVAL_MIN_MS 20
-#define PROBE_INTERVAL_MAX_MS 70
 #define SILENCE_NS (30000 * MS)
 #define DEFEND_INTERVAL_NS (10000 * MS) /* RFC 5227, 1.1 */
 #define LATE_CLAIM_LOG_INTERVAL_NS (1000 * MS)
-
-/* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
-#define RIVAL_SILENCE_NS (2 * PROBE_REPEAT_NS)
-/* A rival whose branch has lost needs about this long to release its VIPs. */
-#define RIVAL_LEAVES_NS (300 * MS)
-/* Two rivals that have seen each other's probes must not repeat them at the same time. */
-#define RIVAL_JITTER_MS 1000
-/* A returning node takes a VIP within this time of its probe, or probes it again. */
-#define UNANSWERED_VALID_NS (2000 * MS)
 
 /* VRRP and CARP routers send once a second, so probes at this interval find one with the same virtual MAC. */
 #define VMAC_PROBE_INTERVAL_MS 1100
@@ -41,21 +28,9 @@
 /* A node records at most so many defended VIPs, so that forged packets cannot flood the history. */
 #define DEFENDED_MAX 64
 
-static struct conflict_watch *get_watch(struct core *core, unsigned vip)
-{
-    return &core->agent.tenures[vip].conflict;
-}
-
-static uint32_t get_arp_probe_interval_ms(const struct timing *timing)
-{
-    uint32_t interval_ms = MAX(timing->interval_ms, PROBE_INTERVAL_MIN_MS);
-
-    return MIN(interval_ms, PROBE_INTERVAL_MAX_MS);
-}
-
 static uint32_t get_probe_interval_ms(const struct timing *timing, const struct vip *vip)
 {
-    return vip->settings.vmac != 0 ? VMAC_PROBE_INTERVAL_MS : get_arp_probe_interval_ms(timing);
+    return vip->settings.vmac != 0 ? VMAC_PROBE_INTERVAL_MS : conflict_watch_get_interval_ms(timing);
 }
 
 uint32_t core_probe_ms(const struct timing *timing, const struct vip *vip)
@@ -74,40 +49,15 @@ bool address_conflict_blocks_vip(const struct core *core, unsigned vip)
            tenure_is_current(core, vip);
 }
 
-static void set_kind(struct core *core, unsigned vip, enum conflict_kind kind)
-{
-    struct conflict *found = &get_watch(core, vip)->found;
-
-    if (found->kind == kind) {
-        return;
-    }
-    core->agent.n_defended += kind == CONFLICT_DEFENDED;
-    core->agent.n_defended -= found->kind == CONFLICT_DEFENDED;
-    found->kind = kind;
-    found->is_rival = false;
-    tenure_mark_changed(core, vip);
-}
-
-static void log_host(const struct core *core, enum log_id id, unsigned vip, const uint8_t mac[MAC_SIZE],
-                     struct actions *actions)
-{
-    uint64_t number = 0;
-
-    for (int i = 0; i < MAC_SIZE; i++) {
-        number = number << 8 | mac[i];
-    }
-    core_log(actions, id, core->slot, (int)vip, number);
-}
-
 void address_conflict_reset(struct core *core, unsigned vip, const struct obstacles *known, time_ns now)
 {
-    set_kind(core, vip, known->conflict.kind);
-    *get_watch(core, vip) = (struct conflict_watch){.found = known->conflict, .seen_at = now};
+    conflict_watch_set_kind(core, vip, known->conflict.kind);
+    *conflict_watch_get(core, vip) = (struct conflict_watch){.found = known->conflict, .seen_at = now};
 }
 
 void address_conflict_waive_probe(struct core *core, unsigned vip)
 {
-    struct conflict_watch *watch = get_watch(core, vip);
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
 
     watch->is_free = watch->found.kind == CONFLICT_NONE;
 }
@@ -115,12 +65,13 @@ void address_conflict_waive_probe(struct core *core, unsigned vip)
 void address_conflict_handle_table_change(struct core *core, unsigned vip)
 {
     const struct vip *row = &core->table->vips[vip];
-    struct conflict_watch *watch = get_watch(core, vip);
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
     enum conflict_kind kind = watch->found.kind;
 
     if ((kind == CONFLICT_TAKEN && vip_skips_probe(row)) ||
         (kind == CONFLICT_YIELDED && !row->settings.yield)) {
-        set_kind(core, vip, CONFLICT_NONE); /* The user wants the VIP to be taken nevertheless. */
+        conflict_watch_set_kind(core, vip,
+                                CONFLICT_NONE); /* The user wants the VIP to be taken nevertheless. */
         watch->is_probing = false;
         watch->is_free = true;
     } else if (kind == CONFLICT_DEFENDED && row->settings.yield && !watch->is_probing) {
@@ -129,175 +80,9 @@ void address_conflict_handle_table_change(struct core *core, unsigned vip)
     }
 }
 
-/* Returns the slot of the member that has an interface with this MAC address, or SLOT_NONE. */
-static int find_member_by_mac(const struct core *core, const uint8_t mac[MAC_SIZE])
-{
-    FOR_EACH_NODE(slot, node, core->table) {
-        FOR_FIRST(link, node->links, node->n_links) {
-            if (memcmp(link->mac, mac, MAC_SIZE) == 0) {
-                return slot;
-            }
-        }
-    }
-    return SLOT_NONE;
-}
-
 static bool is_mac_of_member(const struct core *core, const uint8_t mac[MAC_SIZE])
 {
-    return find_member_by_mac(core, mac) != SLOT_NONE;
-}
-
-static bool needs_first_probe(const struct core *core, unsigned vip)
-{
-    const struct vip *row = &core->table->vips[vip];
-
-    return row->fresh && !vip_skips_probe(row) && !core->agent.tenures[vip].conflict.is_free &&
-           RULE(N6_PROBE);
-}
-
-static void begin_conflict(struct core *core, unsigned vip, enum conflict_kind kind, enum log_id id,
-                           const struct event *event, struct actions *actions)
-{
-    struct conflict *found = &get_watch(core, vip)->found;
-
-    memcpy(found->mac, event->foreign.mac, MAC_SIZE);
-    found->answers_all = kind == CONFLICT_TAKEN && event->foreign.has_all;
-    set_kind(core, vip, kind);
-    log_host(core, id, vip, found->mac, actions);
-}
-
-static void end_conflict(struct core *core, unsigned vip, struct actions *actions)
-{
-    const struct conflict *found = &get_watch(core, vip)->found;
-
-    if (found->kind != CONFLICT_NONE) {
-        log_host(core, LOG_CONFLICT_END, vip, found->mac, actions);
-        set_kind(core, vip, CONFLICT_NONE);
-    }
-}
-
-static void record_unanswered_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
-{
-    struct conflict_watch *watch = get_watch(core, vip);
-
-    watch->is_probing = false;
-    watch->is_free = true;
-    watch->unanswered_at = now;
-    watch->probe_at = 0;
-    core->due.vips = true;
-    end_conflict(core, vip, actions);
-}
-
-/* ---------------------------------------------------------------- Rivals of a returning node (rule N8) */
-
-uint32_t address_conflict_get_rival_probe_ms(const struct timing *timing)
-{
-    return PROBES_N * get_arp_probe_interval_ms(timing);
-}
-
-static bool needs_rival_probe(const struct core *core, unsigned vip, time_ns now)
-{
-    time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
-
-    if (!roll_call_must_probe(core) || vip_skips_probe(&core->table->vips[vip])) {
-        return false;
-    }
-    return unanswered_at == 0 || now >= unanswered_at + UNANSWERED_VALID_NS;
-}
-
-bool address_conflict_may_have_rival(const struct core *core, unsigned vip)
-{
-    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
-
-    if (watch->found.is_rival) {
-        return true;
-    }
-    return roll_call_must_probe(core) && !vip_skips_probe(&core->table->vips[vip]) &&
-           watch->unanswered_at == 0;
-}
-
-bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip)
-{
-    if (!roll_call_must_probe(core) || core->agent.adopted[vip] == 0 || !tenure_is_current(core, vip)) {
-        return false;
-    }
-    if (!bit_get(core->agent.silent, vip) || core->roll_call.has_inherited_lease) {
-        return false; /* The VIP is being served already. */
-    }
-    const struct link *link = core_link_for(core, (int)vip);
-    return link != NULL && link->up && !vip_skips_probe(&core->table->vips[vip]) &&
-           core->agent.tenures[vip].conflict.unanswered_at == 0;
-}
-
-static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_SIZE])
-{
-    return roll_call_is_accounted_for(core, find_member_by_mac(core, mac));
-}
-
-/* Handles a claim while this node looks for a rival. Returns false if the claim is an ordinary one. */
-static bool record_claim_of_rival(struct core *core, unsigned vip, const struct event *event,
-                                  struct actions *actions)
-{
-    struct conflict_watch *watch = get_watch(core, vip);
-
-    if (!tenure_is_current(core, vip) ||
-        !(watch->found.is_rival || (watch->is_probing && watch->seeks_rival))) {
-        return false;
-    }
-    bool is_ordinary_probe =
-        needs_first_probe(core, vip) || (watch->found.kind != CONFLICT_NONE && !watch->found.is_rival);
-    if (is_ordinary_probe && !is_mac_of_member(core, event->foreign.mac)) {
-        return false;
-    }
-    if (event->foreign.of_mac || is_mac_of_own_branch(core, event->foreign.mac)) {
-        return true;
-    }
-    if (event->foreign.has_all) { /* No node answers for every address. */
-        record_unanswered_probe(core, vip, event->now, actions);
-        return true;
-    }
-    watch->seen_at = event->now;
-    if (watch->is_probing) {
-        watch->is_probing = false;
-        watch->probe_at = event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS;
-    }
-    if (watch->found.kind == CONFLICT_NONE) {
-        begin_conflict(core, vip, CONFLICT_TAKEN, LOG_RIVAL, event, actions);
-        watch->found.is_rival = true;
-    }
-    return true;
-}
-
-void address_conflict_expect_rivals_to_leave(struct core *core, time_ns now)
-{
-    FOR_VIP_BITS(vip, core, core->agent.watched[w]) {
-        struct conflict_watch *watch = get_watch(core, vip);
-
-        if (watch->found.is_rival && !watch->is_probing) {
-            watch->seen_at = 0;
-            watch->probe_at = MIN(watch->probe_at, now + RIVAL_LEAVES_NS);
-            core->agent.watch_at = 0;
-        }
-    }
-}
-
-/* Ends the search for a rival once this node is confirmed, or the rival has joined its branch. */
-static void forget_rival_if_due(struct core *core, unsigned vip, struct actions *actions)
-{
-    struct conflict_watch *watch = get_watch(core, vip);
-    bool is_returning = roll_call_must_probe(core);
-
-    if (watch->found.is_rival && (!is_returning || is_mac_of_own_branch(core, watch->found.mac))) {
-        end_conflict(core, vip, actions);
-        watch->is_probing = false;
-        watch->probe_at = 0;
-    }
-    bool is_probe_needless =
-        !is_returning && watch->found.kind == CONFLICT_NONE && !needs_first_probe(core, vip);
-    if (watch->is_probing && watch->seeks_rival && is_probe_needless) {
-        watch->is_probing = false;
-        watch->probe_at = 0;
-    }
+    return conflict_watch_find_member(core, mac) != SLOT_NONE;
 }
 
 /* ---------------------------------------------------------------- Claims of other hosts */
@@ -305,7 +90,7 @@ static void forget_rival_if_due(struct core *core, unsigned vip, struct actions 
 /* Records the claim of a host outside the cluster. Returns whether the VIP has a conflict afterwards. */
 static bool record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
 {
-    struct conflict_watch *watch = get_watch(core, vip);
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
     bool yields = core->table->vips[vip].settings.yield;
     bool was_probing = watch->is_probing;
     bool is_undecided =
@@ -319,12 +104,12 @@ static bool record_claim(struct core *core, unsigned vip, const struct event *ev
         core->due.vips = true;
     }
     if (watch->found.kind == CONFLICT_NONE && was_probing) {
-        begin_conflict(core, vip, CONFLICT_TAKEN, LOG_TAKEN, event, actions);
+        conflict_watch_begin(core, vip, CONFLICT_TAKEN, LOG_TAKEN, event, actions);
     } else if (is_undecided && bit_get(core->agent.present, vip) && !may_be_late) {
         if (yields) {
-            begin_conflict(core, vip, CONFLICT_YIELDED, LOG_YIELDED, event, actions);
+            conflict_watch_begin(core, vip, CONFLICT_YIELDED, LOG_YIELDED, event, actions);
         } else if (core->agent.n_defended < DEFENDED_MAX) {
-            begin_conflict(core, vip, CONFLICT_DEFENDED, LOG_DEFENDED, event, actions);
+            conflict_watch_begin(core, vip, CONFLICT_DEFENDED, LOG_DEFENDED, event, actions);
         }
     }
     if (watch->found.kind == CONFLICT_DEFENDED) {
@@ -350,7 +135,7 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return;
     }
     unsigned vip = (unsigned)slot;
-    if (record_claim_of_rival(core, vip, event, actions)) {
+    if (rival_record_claim(core, vip, event, actions)) {
         return;
     }
     bool is_present = bit_get(core->agent.present, vip);
@@ -359,7 +144,7 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
     }
     /* A rival may have taken the VIP since the last probe (rule N8). */
     if (!is_present) {
-        get_watch(core, vip)->unanswered_at = 0;
+        conflict_watch_get(core, vip)->unanswered_at = 0;
     }
     bool is_known = is_mac_of_member(core, event->foreign.mac);
     /* The provider alone decides who has an attached VIP. */
@@ -381,7 +166,7 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
     close_fence_until_acked(core, event->now);
     if (!is_known && event->now >= core->agent.told_at) {
         core->agent.told_at = event->now + LATE_CLAIM_LOG_INTERVAL_NS;
-        log_host(core, LOG_FOREIGN, vip, event->foreign.mac, actions);
+        conflict_watch_log_host(core, LOG_FOREIGN, vip, event->foreign.mac, actions);
     }
 }
 
@@ -394,7 +179,7 @@ void address_conflict_defend(struct core *core, time_ns now, struct actions *act
         return;
     }
     FOR_VIP_BITS(vip, core, core->agent.claimed[w]) {
-        struct conflict_watch *watch = get_watch(core, vip);
+        struct conflict_watch *watch = conflict_watch_get(core, vip);
         bool is_held = tenure_is_current(core, vip) && bit_get(core->agent.present, vip);
 
         if (is_held && now < watch->defend_at) {
@@ -417,7 +202,7 @@ void address_conflict_defend(struct core *core, time_ns now, struct actions *act
 static void start_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     const struct vip *row = &core->table->vips[vip];
-    struct conflict_watch *watch = get_watch(core, vip);
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
     struct action *action = core_act(actions, ACT_PROBE, 0);
 
     action->probe.vip = (uint16_t)vip;
@@ -425,9 +210,9 @@ static void start_probe(struct core *core, unsigned vip, time_ns now, struct act
     action->probe.interval_ms = get_probe_interval_ms(&core->table->timing, row);
     watch->is_probing = true;
     watch->seeks_rival = roll_call_must_probe(core) && watch->found.kind != CONFLICT_DEFENDED;
-    if (watch->seeks_rival && !needs_first_probe(core, vip) &&
+    if (watch->seeks_rival && !conflict_watch_needs_first_probe(core, vip) &&
         (watch->found.kind == CONFLICT_NONE || watch->found.is_rival)) {
-        action->probe.interval_ms = get_arp_probe_interval_ms(&core->table->timing);
+        action->probe.interval_ms = conflict_watch_get_interval_ms(&core->table->timing);
     }
     watch->probe_at = now + core_probe_ms(&core->table->timing, row) * MS + TENURE_RESULT_TIMEOUT_NS;
     tenure_set_watched(core, vip, true);
@@ -439,7 +224,7 @@ static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns n
     const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
 
     if (watch->found.is_rival) {
-        return watch->seen_at != 0 && now < watch->seen_at + RIVAL_SILENCE_NS;
+        return rival_may_be_pausing(watch, now);
     }
     /* table/first_probe.h explains this case. */
     return watch->found.kind == CONFLICT_TAKEN && core->table->vips[vip].first_probe != FIRST_PROBE_UNGUARDED;
@@ -448,7 +233,7 @@ static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns n
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions)
 {
     unsigned vip = event->probe.vip;
-    struct conflict_watch *watch = get_watch(core, vip);
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
 
     if (!core_probing(core, (int)vip) || core->agent.tenures[vip].moved != event->probe.moved) {
         return; /* A host has replied, or the probe is about an earlier move. */
@@ -463,7 +248,7 @@ void address_conflict_handle_probe_end(struct core *core, const struct event *ev
         watch->probe_at = event->now + PROBE_REPEAT_NS;
         return;
     }
-    record_unanswered_probe(core, vip, event->now, actions);
+    conflict_watch_record_silence(core, vip, event->now, actions);
 }
 
 /* Returns when the running probe counts as lost, or else when the next one may start. */
@@ -478,10 +263,10 @@ static time_ns get_due_time(const struct conflict_watch *watch)
 bool address_conflict_prepare_add(struct core *core, unsigned vip, unsigned *n_actions, time_ns now,
                                   struct actions *actions)
 {
-    const struct conflict_watch *watch = get_watch(core, vip);
+    const struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-    if (!conflict_withholds_address(watch->found.kind) && !needs_first_probe(core, vip) &&
-        !needs_rival_probe(core, vip, now)) {
+    if (!conflict_withholds_address(watch->found.kind) && !conflict_watch_needs_first_probe(core, vip) &&
+        !rival_needs_probe(core, vip, now)) {
         return true;
     }
     if (!watch->is_probing && now >= get_due_time(watch)) {
@@ -500,9 +285,9 @@ bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct 
         return false;
     }
     FOR_VIP_BITS(vip, core, core->agent.present[w]) {
-        const struct conflict_watch *watch = get_watch(core, vip);
+        const struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-        if (!address_conflict_awaits_rival_probe(core, vip)) {
+        if (!rival_delays_adopted_vip(core, vip)) {
             continue;
         }
         is_any_waiting = true;
@@ -521,9 +306,9 @@ bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct 
 
 bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    struct conflict_watch *watch = get_watch(core, vip);
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-    forget_rival_if_due(core, vip, actions);
+    rival_forget_if_due(core, vip, actions);
     if (now >= watch->probe_at) {
         watch->is_probing = false;
         if (watch->found.kind == CONFLICT_NONE) {

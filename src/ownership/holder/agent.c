@@ -10,6 +10,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 
 #define RETRY (200 * MS)
@@ -21,7 +22,7 @@ static bool forbidden_present(const struct core *core, time_ns now)
         if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
             return true;
         }
-        if (roll_call_delays_vip(core, vip) || address_conflict_awaits_rival_probe(core, vip)) {
+        if (roll_call_delays_vip(core, vip) || rival_delays_adopted_vip(core, vip)) {
             return true;
         }
     }
@@ -294,7 +295,7 @@ static void add_permitted(struct core *core, int first, time_ns now, struct acti
         if (roll_call_delays_vip(core, (unsigned)vip)) {
             continue;
         }
-        if (address_conflict_may_have_rival(core, (unsigned)vip)) { /* No hook may run for a VIP that another branch serves. */
+        if (rival_may_have_vip(core, (unsigned)vip)) { /* No hook may run for a VIP that another branch serves. */
             if (right_permitted(core, (unsigned)vip, now)) {
                 (void)address_conflict_prepare_add(core, (unsigned)vip, &n, now, actions);
             }

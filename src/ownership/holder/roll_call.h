@@ -3,7 +3,7 @@
 
 /* Finds out whether the cluster has gone on without this node while it was off (rule N8, and
  * docs/design/returning-nodes.md). A daemon is "returning" from its start until it is confirmed. Meanwhile
- * address_conflict.c probes each VIP before it is taken. Where a probe proves nothing, the node first waits
+ * each VIP is probed before it is taken (rival.h). Where a probe proves nothing, the node first waits
  * for the absent members, whose refusal would stop it. */
 
 #include "ownership/core.h"

@@ -76,19 +76,8 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
 /* Lets the address be added without a probe, unless a conflict is known. */
 void address_conflict_waive_probe(struct core *core, unsigned vip);
 
-/* Returns how long a returning node probes a VIP. */
-uint32_t address_conflict_get_rival_probe_ms(const struct timing *timing);
-
-/* Returns whether a rival answers for the VIP, or this node is returning and has not probed it yet. */
-bool address_conflict_may_have_rival(const struct core *core, unsigned vip);
-
-/* Returns whether this node is returning, and has yet to probe the address that it has adopted (rule N8). */
-bool address_conflict_awaits_rival_probe(const struct core *core, unsigned vip);
-
-/* Lets the next probe end each conflict with a rival, because another branch has just lost. */
-void address_conflict_expect_rivals_to_leave(struct core *core, time_ns now);
-
-/* Starts those probes. Returns whether any adopted address is still waiting for its result. */
+/* Starts the probes of adopted addresses (rival.h). Returns whether any adopted address is still waiting for
+ * its result. */
 bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct actions *actions);
 
 /* These functions handle EV_FOREIGN and EV_PROBE. */

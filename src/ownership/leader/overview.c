@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "ownership/holder/release.h"
+#include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/lease/released.h"
@@ -153,7 +154,7 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
     if (which == SLOT_NONE || bit_get(core->lead.unsettled, (unsigned)which)) {
         return 0;
     }
-    time_ns rival_probe = last->is_returning ? address_conflict_get_rival_probe_ms(&core->table->timing) * MS : 0;
+    time_ns rival_probe = last->is_returning ? rival_get_probe_ms(&core->table->timing) * MS : 0;
     *ret_more = hooks + MAX(probes, hooks != 0 ? 2 * rival_probe : rival_probe) + /* A returning node probes again after a slow hook. */
                 (last->awaits_members ? ROLL_CALL_NS : 0);
     return least;

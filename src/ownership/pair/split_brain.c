@@ -1,6 +1,7 @@
 /* What a node does when it learns of a takeover that competes with its own history. See pair.h. */
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
@@ -90,7 +91,7 @@ static void handle_refused_rival(struct core *core, const struct event *event, s
     if (number != 0 && event->epoch.takeover_number == number) {
         record_split_brain(core, event->epoch.node, actions);
     }
-    address_conflict_expect_rivals_to_leave(core, event->now);
+    rival_expect_release(core, event->now);
     if (event->epoch.serves) {
         announce_vips_again(core, event->now);
     }

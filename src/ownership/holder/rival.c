@@ -1,0 +1,128 @@
+/* Looks for a rival before a returning node takes a VIP. See rival.h. */
+
+#include "ownership/holder/rival.h"
+
+#include "ownership/holder/conflict_watch.h"
+#include "ownership/holder/holder_private.h"
+#include "ownership/holder/roll_call.h"
+
+/* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
+#define RIVAL_SILENCE_NS (2 * PROBE_REPEAT_NS)
+/* A rival whose branch has lost needs about this long to release its VIPs. */
+#define RIVAL_LEAVES_NS (300 * MS)
+/* Two rivals that have seen each other's probes must not repeat them at the same time. */
+#define RIVAL_JITTER_MS 1000
+/* A returning node takes a VIP within this time of its probe, or probes it again. */
+#define UNANSWERED_VALID_NS (2000 * MS)
+
+uint32_t rival_get_probe_ms(const struct timing *timing)
+{
+    return PROBES_N * conflict_watch_get_interval_ms(timing);
+}
+
+bool rival_needs_probe(const struct core *core, unsigned vip, time_ns now)
+{
+    time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
+
+    if (!roll_call_must_probe(core) || vip_skips_probe(&core->table->vips[vip])) {
+        return false;
+    }
+    return unanswered_at == 0 || now >= unanswered_at + UNANSWERED_VALID_NS;
+}
+
+bool rival_may_have_vip(const struct core *core, unsigned vip)
+{
+    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
+
+    if (watch->found.is_rival) {
+        return true;
+    }
+    return roll_call_must_probe(core) && !vip_skips_probe(&core->table->vips[vip]) &&
+           watch->unanswered_at == 0;
+}
+
+bool rival_delays_adopted_vip(const struct core *core, unsigned vip)
+{
+    if (!roll_call_must_probe(core) || core->agent.adopted[vip] == 0 || !tenure_is_current(core, vip)) {
+        return false;
+    }
+    if (!bit_get(core->agent.silent, vip) || core->roll_call.has_inherited_lease) {
+        return false; /* The VIP is being served already. */
+    }
+    const struct link *link = core_link_for(core, (int)vip);
+    return link != NULL && link->up && !vip_skips_probe(&core->table->vips[vip]) &&
+           core->agent.tenures[vip].conflict.unanswered_at == 0;
+}
+
+static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_SIZE])
+{
+    return roll_call_is_accounted_for(core, conflict_watch_find_member(core, mac));
+}
+
+bool rival_record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
+{
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
+
+    if (!tenure_is_current(core, vip) ||
+        !(watch->found.is_rival || (watch->is_probing && watch->seeks_rival))) {
+        return false;
+    }
+    bool is_ordinary_probe = conflict_watch_needs_first_probe(core, vip) ||
+                             (watch->found.kind != CONFLICT_NONE && !watch->found.is_rival);
+    if (is_ordinary_probe && conflict_watch_find_member(core, event->foreign.mac) == SLOT_NONE) {
+        return false;
+    }
+    if (event->foreign.of_mac || is_mac_of_own_branch(core, event->foreign.mac)) {
+        return true;
+    }
+    if (event->foreign.has_all) { /* No node answers for every address. */
+        conflict_watch_record_silence(core, vip, event->now, actions);
+        return true;
+    }
+    watch->seen_at = event->now;
+    if (watch->is_probing) {
+        watch->is_probing = false;
+        watch->probe_at = event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS;
+    }
+    if (watch->found.kind == CONFLICT_NONE) {
+        conflict_watch_begin(core, vip, CONFLICT_TAKEN, LOG_RIVAL, event, actions);
+        watch->found.is_rival = true;
+    }
+    return true;
+}
+
+void rival_expect_release(struct core *core, time_ns now)
+{
+    FOR_VIP_BITS(vip, core, core->agent.watched[w]) {
+        struct conflict_watch *watch = conflict_watch_get(core, vip);
+
+        if (watch->found.is_rival && !watch->is_probing) {
+            watch->seen_at = 0;
+            watch->probe_at = MIN(watch->probe_at, now + RIVAL_LEAVES_NS);
+            core->agent.watch_at = 0;
+        }
+    }
+}
+
+void rival_forget_if_due(struct core *core, unsigned vip, struct actions *actions)
+{
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
+    bool is_returning = roll_call_must_probe(core);
+
+    if (watch->found.is_rival && (!is_returning || is_mac_of_own_branch(core, watch->found.mac))) {
+        conflict_watch_end(core, vip, actions);
+        watch->is_probing = false;
+        watch->probe_at = 0;
+    }
+    bool is_probe_needless =
+        !is_returning && watch->found.kind == CONFLICT_NONE && !conflict_watch_needs_first_probe(core, vip);
+    if (watch->is_probing && watch->seeks_rival && is_probe_needless) {
+        watch->is_probing = false;
+        watch->probe_at = 0;
+    }
+}
+
+bool rival_may_be_pausing(const struct conflict_watch *watch, time_ns now)
+{
+    return watch->seen_at != 0 && now < watch->seen_at + RIVAL_SILENCE_NS;
+}

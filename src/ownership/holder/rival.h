@@ -1,0 +1,34 @@
+#ifndef VIPD_OWNERSHIP_HOLDER_RIVAL_H
+#define VIPD_OWNERSHIP_HOLDER_RIVAL_H
+
+/* A returning node (roll_call.h) probes every VIP first (rule N8). Any host that replies then is a rival,
+ * which may have taken over, unless it is a member that has responded in this node's branch.
+ * address_conflict.c sends the probes. In all functions, `vip` is the slot of a VIP. */
+
+#include "ownership/core_state.h"
+
+/* Returns how long a returning node probes a VIP. */
+uint32_t rival_get_probe_ms(const struct timing *timing);
+
+/* Returns whether the VIP must be probed before it is added now. */
+bool rival_needs_probe(const struct core *core, unsigned vip, time_ns now);
+
+/* Returns whether a rival answers for the VIP, or this node is returning and has not probed it yet. */
+bool rival_may_have_vip(const struct core *core, unsigned vip);
+
+/* Returns whether this node is returning, and has yet to probe the address that it has adopted. */
+bool rival_delays_adopted_vip(const struct core *core, unsigned vip);
+
+/* Handles an EV_FOREIGN while this node looks for a rival. Returns false if the claim is an ordinary one. */
+bool rival_record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions);
+
+/* Returns whether a conflict with a rival outlasts a probe that has got no reply. */
+bool rival_may_be_pausing(const struct conflict_watch *watch, time_ns now);
+
+/* Lets the next probe end each conflict with a rival, because another branch has just lost. */
+void rival_expect_release(struct core *core, time_ns now);
+
+/* Ends the search for a rival once this node is confirmed, or the rival has joined its branch. */
+void rival_forget_if_due(struct core *core, unsigned vip, struct actions *actions);
+
+#endif
