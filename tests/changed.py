@@ -17,7 +17,8 @@ import sys
 
 TEST_FILES = ":(glob)tests/e2e/**/test_*.py"
 MODEL_FILES = ["tests/model", "docs/design/returning-nodes.md", "src/table/branch.c", "src/daemon/cluster/admission*.c",
-               "src/daemon/cluster/branches.c", "src/daemon/cluster/yield.c", "src/ownership/holder/roll_call.c"]
+               "src/daemon/cluster/branches.c", "src/daemon/cluster/yield.c", "src/ownership/holder/roll_call.c",
+               "src/ownership/holder/rival.c"]
 HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.MULTILINE)
 
 

@@ -133,7 +133,7 @@ def test_what_an_earlier_run_left_is_removed(scene, left):
 def test_drain_under_ping(scene, is_timed, say):
     cluster = scene.cluster
     vip, leader = scene.owned_by_leader()
-    fences = cluster.list_fences()
+    last_event = max(row["number"] for row in cluster.any().vipctl("history"))
     start = time.monotonic_ns()
     cluster.any(but=[leader.name]).vipctl("drain", leader.name, "--wait")
     rows = cluster.any(but=[leader.name]).rows("node", "list")
@@ -144,7 +144,7 @@ def test_drain_under_ping(scene, is_timed, say):
     wait_announced(scene, vip, took_over(scene, vip, leader), start)
     say(f"outage of {vip}: {scene.witness.of(vip).ping_outage_ms(since=start):.0f} ms")
     scene.witness.assert_never_on_two()
-    assert cluster.list_fences() == fences, "the move waited for the end of a lease"
+    assert not [row for row in cluster.list_fences() if row["number"] > last_event], "the move waited for the end of a lease"
     assert not is_timed or scene.witness.of(vip).ping_outage_ms(since=start) < HAND_OVER_MS
     cluster.any().vipctl("undrain", leader.name, "--wait")
     back(scene, leader)
