@@ -1,4 +1,4 @@
-"""Tests nodes that return after a takeover, in any order and on networks that keep them from the others (docs/design/returning-nodes.md)."""
+"""Tests nodes that return after a takeover, in any order and also cut off from the others (docs/design/returning-nodes.md)."""
 
 import pytest
 
