@@ -9,7 +9,7 @@ from cluster import ip
 from sites.client import fetch_page
 from sites.plan import DNAT_PORT
 from sites.returns import Remove, TakeOver
-from sites.story import Mend
+from sites.story import Mend, remove_node
 from sites.violations import Violation
 
 FAILOVER_S = 11  # A default check fails within 7 s, and the slowest timing needs 3 s for a failover.
@@ -19,6 +19,7 @@ MOVE_S = 5  # The client may be unserved this long while a unit stops on one nod
 BURST_N, BURST_DELAY_S = 6, 60  # After so many notifications, vipd delays each further one.
 ADVICE_ROUNDS = 3
 STALE_TIMEOUT_S = 0.3
+MUST_JOIN_AGAIN = "cannot undo its side's takeover"  # A node that has followed the losing takeover logs this, and stops.
 HAS_TCX = tuple(map(int, re.findall(r"\d+", platform.release())[:2])) >= (6, 6)
 
 
@@ -274,6 +275,19 @@ class Referee:
         files = [file for folder in folders for name in ("split-brain", "superseded") for file in folder.glob(f"{name}-*.yaml")]
         return {name for file in files for name in re.findall(r"change-\d+", file.read_text())}
 
+    def _rejoin_followers_of_lost_takeover(self):
+        """Follows the advice in the logs of such nodes. Returns whether there are some, and whether all have joined again."""
+        site = self.site
+        stopped = [host for host in site.members if MUST_JOIN_AGAIN in host.read_daemon_log()]
+        if site.console in stopped:
+            return False
+        for host in stopped:
+            print(f"  advice on {host.name}: it is removed, and joins again")
+            if not remove_node(site, site.console, host.name):
+                return False
+            site.join(host, site.console.vipctl("invite")["token"], "--replace")
+        return bool(stopped)
+
     def _check_end(self):
         accepted = {"up", "drained"} if self.has_person_taken_over else {"up"}  # A takeover may have lost an undrain.
 
@@ -281,10 +295,12 @@ class Referee:
             statuses = (host.read_status() for host in self.site.members)
             return all(status.get("node_quorum") and all(row["status"] in accepted for row in status["nodes"]) for status in statuses)
 
-        if self.clock.wait(are_all_up, RECOVERY_S):
+        is_whole = self.clock.wait(are_all_up, RECOVERY_S)
+        saved = self._list_saved_changes()  # A node that joins again deletes its files.
+        if is_whole or (self._rejoin_followers_of_lost_takeover() and self.clock.wait(are_all_up, RECOVERY_S)):
             lost = self.acknowledged - {row["name"] for row in self.site.console.vipctl("vip", "list")}
             if self.has_person_taken_over:
-                lost -= self._list_saved_changes() - self.acknowledged_by_taker
+                lost -= saved - self.acknowledged_by_taker
             if lost:
                 self._report("nothing-lost", None, f"acknowledged changes are lost: {', '.join(sorted(lost))}")
         else:
