@@ -42,6 +42,12 @@ static bool is_pair_without_arbiter(const struct table *table)
     return n_nodes == 2 && !arbiter_is_named(&table->settings);
 }
 
+static bool has_two_voters_and_no_arbiter(const struct table *table)
+{
+    return is_pair_without_arbiter(table) && !table->settings.pair_has_one_voter &&
+           table->pair.arbiter[0] == '\0';
+}
+
 static bool draws_vips_back(const struct table *table)
 {
     FOR_VIPS(slot, vip, table) {
@@ -73,26 +79,28 @@ static bool has_service_with_backends_on_nodes(const struct table *table)
 }
 
 const struct changed_default CHANGED_DEFAULTS[] = {
-    {"backend-redundancy", 7, true, has_service_with_backends_on_nodes,
+    {"backend-redundancy", 0, 7, true, has_service_with_backends_on_nodes,
      "the redundancy is at risk, and a maintenance is refused, while one node has a service's last working "
      "backends"},
-    {"bgp.as-path", 6, true, has_routed_vips,
+    {"bgp.as-path", 0, 6, true, has_routed_vips,
      "the new owner's route also wins after a second failure, but routers must accept 11 AS numbers"},
-    {"bgp.extensions", 6, true, runs_bird,
+    {"bgp.extensions", 0, 6, true, runs_bird,
      "routes survive a router's graceful restart; the change resets the sessions"},
-    {"bgp.port", 6, true, runs_bird,
+    {"bgp.port", 0, 6, true, runs_bird,
      "another BGP daemon can run on the nodes, but routers must accept the nodes' connections; the change "
      "resets the sessions"},
-    {"bgp.table", 6, true, runs_bird,
+    {"bgp.table", 0, 6, true, runs_bird,
      "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
-    {"flap-damping", 7, true, draws_vips_back,
+    {"flap-damping", 0, 7, true, draws_vips_back,
      "a VIP stays where it works until a node whose link or check flaps has been stable for 10 to 20 s"},
-    {"min-lease", 7, true, has_automatic_timing,
+    {"min-lease", 0, 7, true, has_automatic_timing,
      "a failover can take half as long, but a node's first stall of 30 ms can cause one; VIPs with units or "
      "providers get a lease of half a second"},
-    {"pair-voters", 6, true, is_pair_without_arbiter,
+    {"pair-drain", 7, 8, true, has_two_voters_and_no_arbiter,
+     "a drain makes the other node the only voter, so the drained host can be switched off"},
+    {"pair-voters", 0, 6, true, is_pair_without_arbiter,
      "either node keeps its VIPs when the other fails, but automatic failover needs an arbiter"},
-    {"when-free", 6, true, is_any_cluster,
+    {"when-free", 0, 6, true, is_any_cluster,
      "a new VIP whose address another host uses stays unheld, unless it is added with --when-free"},
 };
 const int CHANGED_DEFAULTS_N = LENGTH(CHANGED_DEFAULTS);
@@ -122,7 +130,7 @@ uint32_t defaults_get_value(const struct attribute *attribute, uint32_t format)
 {
     const struct changed_default *change = defaults_find_change(attribute);
 
-    if (change != NULL && format < change->format) {
+    if (change != NULL && format >= change->earlier_since && format < change->format) {
         return change->earlier_value;
     }
     return attribute->standard;

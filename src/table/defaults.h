@@ -12,7 +12,8 @@
 struct changed_default
 {
     const char *name; /* the setting's name in SETTING_ATTRIBUTES, whose `standard` is the new default */
-    uint32_t format;  /* the first data format with the new default */
+    uint32_t earlier_since; /* the first data format with the earlier value, or 0 if all older ones have it */
+    uint32_t format;        /* the first data format with the new default */
     uint32_t earlier_value;
     bool (*affects)(const struct table *table); /* whether the setting makes a difference to this cluster */
     const char *effect; /* what the new default does, as a clause for `vipctl doctor` */

@@ -181,6 +181,7 @@ struct settings
     bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
     bool has_min_lease_of_timing; /* With `timing: auto`, a node without delays has exactly the lease of `timing.fastest`. */
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
+    bool drain_keeps_vote; /* A drained node of a pair keeps its vote even without an arbiter. */
     bool ignores_last_backends; /* The redundancy and a maintenance do not ask whether a service depends on a node. */
 };
 #define FAILBACK_MAX_MS 86400000u

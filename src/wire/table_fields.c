@@ -60,7 +60,8 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, lacks_flap_damping, .since = 7),
     BOOL(settings, when_free, .since = 7),
     BOOL(settings, has_min_lease_of_timing, .since = 7),
-    BOOL(settings, ignores_last_backends, .since = 8));
+    BOOL(settings, ignores_last_backends, .since = 8),
+    BOOL(settings, drain_keeps_vote, .since = 8));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

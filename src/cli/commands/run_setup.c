@@ -141,6 +141,7 @@ static const struct setting
     { "min-lease", NULL, "min_lease", SETTING_WORD },
     { "flap-damping", NULL, "flap_damping", SETTING_WORD },
     { "backend-redundancy", NULL, "backend_redundancy", SETTING_WORD },
+    { "pair-drain", NULL, "pair_drain", SETTING_WORD },
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },
     { "when-free", NULL, "when_free", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },

@@ -694,6 +694,8 @@ static const struct command table[] = {
         "                   stable; or off\n"
         "backend-redundancy on: the last working backends of a service count against the\n"
         "                   redundancy, and a maintenance does not stop them; or off\n"
+        "pair-drain         moves-vote: without an arbiter, a drain leaves the other of two\n"
+        "                   nodes as the only voter; or keeps-vote\n"
         "pair-voters        which of two nodes vote if there is no arbiter: both or one\n"
         "when-free          on: treat every new VIP as if it had --when-free; or off\n"
         "rebalance          never (default), or auto: move VIPs to spread them evenly\n"

@@ -37,20 +37,20 @@ bool departure_is_own_stop_recorded(const struct core *core)
     return self->leaving && self->leaving_run == core->run;
 }
 
-/* With `arbiter: auto`, only the takeover terms show whether the pair has chosen its gateway. */
-static bool is_pair_with_arbiter(const struct core *core)
-{
-    const struct table *table = core->table;
-
-    return pair_needs_terms(core) && (arbiter_is_named(&table->settings) || table->pair.arbiter[0] != '\0');
-}
-
 /* With an arbiter, a drained node of a pair keeps its vote, so that it can take over. The other node does not
  * depend on it, because it can take over too. Without an arbiter, the other node would lose its quorum when
  * the drained one is switched off, and a takeover by hand needs no vote. */
+static bool does_drained_node_of_pair_vote(const struct table *table)
+{
+    /* With `arbiter: auto`, only the takeover terms show whether the pair has chosen its gateway. */
+    bool has_arbiter = arbiter_is_named(&table->settings) || table->pair.arbiter[0] != '\0';
+
+    return table->format >= EPOCH_FORMAT && (has_arbiter || table->settings.drain_keeps_vote);
+}
+
 static bool does_drain_move_vote(const struct core *core)
 {
-    if (core->table->format >= EPOCH_FORMAT && is_pair_with_arbiter(core) && RULE(P2_DRAIN)) {
+    if (pair_needs_terms(core) && does_drained_node_of_pair_vote(core->table) && RULE(P2_DRAIN)) {
         return false;
     }
     return count_voters(core) <= DRAIN_VOTERS_MAX;

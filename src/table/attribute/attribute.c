@@ -157,6 +157,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "how long an owner keeps its VIPs if a voter fails while another one is down"},
     {"min-lease", 0, &ATTRIBUTE_WORD, MEMBER(settings, has_min_lease_of_timing), .since = 7, .words = {"auto", "timing"},
      .help = "whether the shortest lease of the automatic timing depends on a node's VIPs"},
+    {"pair-drain", 0, &ATTRIBUTE_WORD, MEMBER(settings, drain_keeps_vote), .since = 8, .words = {"moves-vote", "keeps-vote"},
+     .help = "whether a drain makes the other node the only voter in a cluster of two that has no arbiter"},
     {"pair-voters", 0, &ATTRIBUTE_WORD, MEMBER(settings, pair_has_one_voter), .since = 7, .words = {"both", "one"},
      .help = "which nodes vote in a cluster of two that has no arbiter"},
     {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},

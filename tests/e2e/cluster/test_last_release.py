@@ -37,3 +37,21 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
             cluster.wait_held(vip)
             witness.assert_single()
         assert not a.vipctl("diff", "-f", document)["differs"]
+
+
+def test_drained_node_of_a_pair_keeps_its_vote_until_the_setting_changes():
+    old_vipd = build_vipd(LAST_RELEASE)
+    with Cluster(2, profile=CALM) as cluster:
+        a, b = (node.start(vipd=old_vipd) for node in cluster)
+        cluster.wait_formed()
+        a.vipctl("settings", "set", "arbiter=none")
+        finish_upgrade(b, a)
+        wait_until(lambda: "pair" in a.vipctl("status"), "the two voters form a pair")
+
+        a.vipctl("drain", "b", "--wait")
+        cluster.add_vip(cluster.vip4(0), "--name", "web")  # The leader would have demoted b before this change.
+        assert a.vipctl("node", "show", "b")["role"] == "voter"
+        assert "vipctl settings set pair-drain=moves-vote" in a.vipctl_raw("doctor").stdout
+
+        a.vipctl("settings", "set", "pair-drain=moves-vote")
+        wait_until(lambda: a.vipctl("node", "show", "b")["role"] == "standby", "b has handed its vote over")

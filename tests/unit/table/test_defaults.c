@@ -60,10 +60,11 @@ static void assert_defaults_of_format(uint32_t format)
 {
     FOR_FIRST(change, CHANGED_DEFAULTS, CHANGED_DEFAULTS_N) {
         const struct attribute *setting = defaults_get_setting(change);
+        bool is_earlier = format >= change->earlier_since && format < change->format;
 
         assert_int_not_equal(change->earlier_value, setting->standard);
         assert_int_equal(attribute_get_number(setting, &table.settings),
-                         format < change->format ? change->earlier_value : setting->standard);
+                         is_earlier ? change->earlier_value : setting->standard);
     }
     assert_int_equal(table.settings.long_lease_ms, LONG_LEASE_DEFAULT_MS);
 }
@@ -92,15 +93,18 @@ static void test_cluster_that_went_through_format_6_has_its_defaults(void **stat
     assert_defaults_of_format(6);
 }
 
-/* Format 7 cannot store the setting, but vipd 0.7 has the new rule. */
-static void test_cluster_that_went_through_format_7_counts_last_backends(void **state)
+/* Format 7 cannot store these settings, but vipd 0.7 has other rules than vipd 0.6. */
+static void test_cluster_that_went_through_format_7_has_its_rules(void **state)
 {
     create_cluster(6);
     assert_true(table.settings.ignores_last_backends);
+    assert_false(table.settings.drain_keeps_vote);
     switch_format(7);
     assert_false(table.settings.ignores_last_backends);
+    assert_true(table.settings.drain_keeps_vote);
     switch_format(FORMAT_LAST);
     assert_false(table.settings.ignores_last_backends);
+    assert_true(table.settings.drain_keeps_vote);
 }
 
 static void test_command_from_before_the_switch_keeps_the_stored_value(void **state)
@@ -129,7 +133,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cluster_of_each_format_keeps_its_defaults),
         cmocka_unit_test(test_cluster_that_went_through_format_6_has_its_defaults),
-        cmocka_unit_test(test_cluster_that_went_through_format_7_counts_last_backends),
+        cmocka_unit_test(test_cluster_that_went_through_format_7_has_its_rules),
         cmocka_unit_test(test_command_from_before_the_switch_keeps_the_stored_value),
         cmocka_unit_test(test_when_free_of_a_document_applies_to_its_own_vips),
     };
