@@ -492,6 +492,7 @@ struct core
 
         uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
         time_ns yield_at;            /* when the loser of a split brain ends, or 0 */
+        bool awaits_winner;          /* The loser has yet to see that the winner goes on serving. */
         time_ns announce_at;         /* the earliest time for the winner to announce its VIPs again */
         uint32_t winning_epoch; /* the epoch of the branch to which this node yields */
     } pair;

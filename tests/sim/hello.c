@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "daemon/cluster/admission_rules.h"
-#include "ownership/holder/roll_call.h"
+#include "ownership/pair/pair.h"
 #include "ownership/lease/epoch.h"
 #include "sim.h"
 #include "table/format.h"
@@ -201,7 +201,7 @@ static struct branch describe_branch(const struct sim_node *node)
     const struct table *table =
         processes[node->slot].needs_whole_log ? yield_get_stored_table(node) : node->table;
 
-    return branch_describe(table, get_epoch(node), roll_call_is_serving(node->core, clock_own(node)));
+    return pair_describe_branch(node->core, table, get_epoch(node), clock_own(node));
 }
 
 static struct log_position get_heard_log(const struct sim_node *node, uint64_t id)

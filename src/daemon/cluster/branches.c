@@ -6,7 +6,7 @@
 
 #include "base/buffer.h"
 #include "daemon/timer.h"
-#include "ownership/holder/roll_call.h"
+#include "ownership/pair/pair.h"
 
 struct branches
 {
@@ -52,8 +52,7 @@ static struct branch describe_own_branch(const struct branches *branches)
     const struct table *table =
         branches->needs_whole_log ? fsm_get_stored_table(branches->deps.fsm) : context->table;
 
-    return branch_describe(table, epoch_from_term(get_term(branches)),
-                           roll_call_is_serving(context->core, daemon_now()));
+    return pair_describe_branch(context->core, table, epoch_from_term(get_term(branches)), daemon_now());
 }
 
 void branches_fill_hello(const struct branches *branches, struct hello *hello)

@@ -211,9 +211,23 @@ bool roll_call_must_probe(const struct core *core)
     return !core->roll_call.is_confirmed && core->table->format >= BRANCH_FORMAT && RULE(N8_PROBE);
 }
 
+static bool does_node_hold_vip(const struct core *core, time_ns now)
+{
+    if (core->lease.foreign == 0) {
+        return core->agent.n_present > 0 && agent_is_fence_open(core, now);
+    }
+    /* Rule N6 has closed the packet fence for a moment, which is just what happens when two branches meet. */
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (core_took(core, (int)vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool does_branch_hold_vip(const struct core *core, time_ns now)
 {
-    if (core->agent.n_present > 0 && agent_is_fence_open(core, now)) {
+    if (does_node_hold_vip(core, now)) {
         return true;
     }
     FOR_BITS(node, core->roll_call.responded) {

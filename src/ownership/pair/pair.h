@@ -10,6 +10,7 @@
  * withdraws the takeover terms, and lease/pair_lease.c has the rules for leases and acks. */
 
 #include "ownership/core.h"
+#include "table/branch.h"
 
 /* Returns the slots of the cluster's two members as a set. Returns 0 if the cluster does not have exactly two
  * members, if one is being removed, or if the data format has no pairs. */
@@ -30,6 +31,15 @@ bool pair_needs_terms(const struct core *core);
  * heartbeat is of that kind; nothing else in it may be used then, because it refers to another log. */
 bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbeat, time_ns now,
                              struct actions *actions);
+
+/* Ends the wait of a node that has lost a split brain. The node yields, unless the winner has stopped
+ * serving. */
+void pair_yield(struct core *core, struct actions *actions);
+
+/* Describes this node's branch for a hello. `table` is its newest table, and `epoch` that of its Raft term.
+ */
+struct branch pair_describe_branch(const struct core *core, const struct table *table, uint32_t epoch,
+                                   time_ns now);
 
 /* Returns whether this node has taken over from the other node, and has changed the configuration since. */
 bool pair_has_changes_since_takeover(const struct core *core);

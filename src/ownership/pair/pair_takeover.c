@@ -241,8 +241,7 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
     reset_state_for_new_takeover_terms(core);
     if (core->pair.yield_at != 0) {
         if (is_due_or_set_timer(core->pair.yield_at, now, actions)) {
-            core->pair.yield_at = NEVER;
-            core_act(actions, ACT_YIELD, 0)->number = core->pair.winning_epoch;
+            pair_yield(core, actions);
         }
         return;
     }

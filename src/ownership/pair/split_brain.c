@@ -46,6 +46,45 @@ static void begin_to_yield(struct core *core, uint32_t winning_epoch, time_ns yi
     }
 }
 
+/* The winner may itself yield, because of a hello that this node sent before it lost. So this node gives up
+ * its log only if the winner is still serving late in the wait. */
+static void lose_against_sender(struct core *core, const struct heartbeat *heartbeat, time_ns now)
+{
+    if (core->pair.yield_at == 0) {
+        core->pair.awaits_winner = true;
+    }
+    begin_to_yield(core, heartbeat->epoch, now + core_suspect(core));
+    if (heartbeat->lease_ms > 0 && now + core_suspect(core) / 2 >= core->pair.yield_at) {
+        core->pair.awaits_winner = false;
+    }
+}
+
+void pair_yield(struct core *core, struct actions *actions)
+{
+    if (core->pair.awaits_winner) {
+        core->pair.awaits_winner = false;
+        core->pair.yield_at = 0;
+        core->pair.winning_epoch = 0;
+        actions->more = true;
+        return;
+    }
+    core->pair.yield_at = NEVER;
+    core_act(actions, ACT_YIELD, 0)->number = core->pair.winning_epoch;
+}
+
+struct branch pair_describe_branch(const struct core *core, const struct table *table, uint32_t epoch,
+                                   time_ns now)
+{
+    struct branch branch = branch_describe(table, epoch, roll_call_is_serving(core, now));
+
+    /* A node that has lost must not win the next comparison, or both branches would yield. */
+    if (core->pair.yield_at != 0) {
+        branch.has_changes = false;
+        branch.revised_ms = 0;
+    }
+    return branch;
+}
+
 bool pair_has_changes_since_takeover(const struct core *core)
 {
     return core->table->format >= BRANCH_FORMAT && pair_get_own_takeover_number(core) != 0 &&
@@ -79,7 +118,7 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     if (wins_against_sender(core, heartbeat)) {
         announce_vips_again(core, now);
     } else {
-        begin_to_yield(core, heartbeat->epoch, now + core_suspect(core));
+        lose_against_sender(core, heartbeat, now);
     }
     return true;
 }

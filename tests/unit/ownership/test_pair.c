@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "ownership/pair/pair.h"
 #include "table/arbiter.h"
 
 #define NODE_B 1
@@ -170,6 +171,68 @@ static void test_nobody_has_a_lease_while_a_member_is_awaited(void **state)
 }
 
 /* Makes this node the leader of a pair whose terms name the gateway because of `arbiter: auto`. */
+/* Lets this node take over and change the configuration. Returns a heartbeat of the other node, which has
+ * taken over under the same terms, and wins by its epoch. */
+static struct heartbeat begin_split_brain(struct bed *bed)
+{
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+
+    bed->table->takeover.node = 1;
+    bed->table->takeover.number = bed->table->pair.number;
+    bed->table->takeover.index = bed->table->applied;
+    (void)bed_vip(bed, 0);
+    bed->table->revised_ms = 1;
+    beat.takeover_number = bed->table->pair.number;
+    beat.epoch = epoch_get_next(0, beat.from);
+    beat.lease_ms = 100;
+    return beat;
+}
+
+/* Runs for two heartbeat timeouts, and passes `beat` to the node until `beats_until_ms`. */
+static bool yields_to(struct bed *bed, struct heartbeat beat, uint64_t beats_until_ms)
+{
+    for (uint64_t ms = 10; ms < 2 * (uint64_t)bed->table->timing.suspect_ms; ms += 10) {
+        bed->now = bed->core->started + ms * MS;
+        beat.seq++;
+        if (ms <= beats_until_ms) {
+            bed_hear(bed, &beat);
+        } else {
+            bed_step(bed, (struct event){.type = EV_TIMER});
+        }
+        if (bed_find(bed, ACT_YIELD) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void test_loser_of_a_split_brain_yields_only_to_a_winner_that_goes_on(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_false(yields_to(bed, begin_split_brain(bed), 10));
+}
+
+static void test_loser_of_a_split_brain_yields(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_true(yields_to(bed, begin_split_brain(bed), UINT64_MAX));
+}
+
+static void test_loser_of_a_split_brain_wins_no_later_comparison(void **state)
+{
+    struct bed *bed = *state;
+    const struct heartbeat beat = begin_split_brain(bed);
+    const struct branch stalled_winner = {.epoch = 0, .takeover_node = 0};
+
+    struct branch own = pair_describe_branch(bed->core, bed->table, 0, bed->now);
+    assert_true(branch_wins(&own, &stalled_winner));
+    bed_hear(bed, &beat);
+    own = pair_describe_branch(bed->core, bed->table, 0, bed->now);
+    assert_false(branch_wins(&own, &stalled_winner));
+}
+
 static void lead_with_automatic_arbiter(struct bed *bed)
 {
     struct report report = bed_report(0, true);
@@ -220,6 +283,12 @@ static void test_rejected_gateway_is_withdrawn_only_while_the_other_node_acks(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_yields, set_up_pair_with_gateway,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_yields_only_to_a_winner_that_goes_on,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_wins_no_later_comparison,
+                                        set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_rejected_gateway_is_withdrawn_only_while_the_other_node_acks,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_reply_after_the_end_of_the_lease_does_not_revive_it,
