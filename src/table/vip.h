@@ -144,6 +144,7 @@ struct vip_settings
     bool no_reset; /* its connections are left alone when it moves as planned */
     bool source;   /* what its node sends by its routes comes from it */
     bool source_subnet; /* The owner uses the VIP as its source address within the VIP's subnet. */
+    bool stateless; /* The servers behind the VIP may run on several nodes at once (table/stateless.h). */
     bool bgp;      /* clients reach it by a route that its node announces to routers; it is in no subnet */
     bool every_node; /* ... and the nodes beside it as well: they forward connections of its services */
     uint16_t vmac; /* 0 = none; else the number in its virtual MAC address, or VMAC_FROM_ADDRESS (table/vmac.h) */

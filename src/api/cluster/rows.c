@@ -117,7 +117,7 @@ static void put_attributes(const struct api_call *call, struct value *row, const
 {
     const struct table *table = call->table;
     const struct vip_texts texts = table_get_vip_strings(table, (int)(vip - table->vips));
-    uint32_t given = vip_find_non_default_attributes(&vip->settings, &texts) & ~(uint32_t)(VIP_SET_ENABLED | VIP_SET_DEV | VIP_SET_VMAC);
+    uint32_t given = vip_find_non_default_attributes(&vip->settings, &texts) & ~(uint32_t)(VIP_SET_ENABLED | VIP_SET_DEV | VIP_SET_VMAC | VIP_SET_STATELESS);
     uint64_t failing = api_get_failing_checks(table, vip, vip->owner);
     struct hook hooks[HOOK_POINTS_N];
     char mac[VMAC_TEXT_SIZE];
@@ -176,7 +176,7 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
         struct move_explanation move = api_explain_last_move(table, vip);
         value_fill(call->arena, row, "why %s, cause %s", move.message, move.code);
     }
-    value_fill(call->arena, row, "moved %ju, enabled %d", vip->moved, vip->settings.enabled);
+    value_fill(call->arena, row, "moved %ju, enabled %d, stateless %d", vip->moved, vip->settings.enabled, vip->settings.stateless);
     if (vip->prev != SLOT_NONE && vip->prev != vip->owner && vip_state_moves(state)) {
         value_fill(call->arena, row, "from %s", api_get_node_name(table, vip->prev));
     }

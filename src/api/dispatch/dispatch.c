@@ -12,6 +12,7 @@
 #include "api/request/call.h"
 #include "api/request/refusal.h"
 #include "api/service/service_change.h"
+#include "api/vip/stateless_review.h"
 #include "document/cluster_document.h"
 #include "table/first_probe.h"
 #include "wire/value.h"
@@ -189,7 +190,7 @@ static bool translate_request(const struct api_call *call, struct command *comma
         api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
         return false;
     }
-    return true;
+    return api_review_stateless_vips(call, command);
 }
 
 int api_command(const struct api_view *view, const struct control_request *request, const char *who,

@@ -17,6 +17,7 @@
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
+#include "api/vip/stateless_review.h"
 #include "document/cluster_document.h"
 #include "document/deflated.h"
 #include "table/upgrade.h"
@@ -105,6 +106,9 @@ struct value *api_diff_document(const struct api_call *call)
     struct command command = {
         .type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = document->changes
     };
+    if (changes && !api_review_stateless_vips(call, &command)) {
+        return NULL;
+    }
     const struct api_effects effects = api_trial(call->view, &command, call->arena, &outcome);
     if (changes && outcome.code != OUTCOME_DONE && outcome.code != OUTCOME_STALE) {
         api_outcome(call->view, call->request, &outcome, call->arena, reply);

@@ -71,6 +71,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "systemd units that run only on the node that holds the VIP, in start order; \"none\" clears the list"},
     {"source-subnet", VIP_SET_SOURCE_SUBNET, &ATTRIBUTE_BOOL, SETTING_FIELD(source_subnet), .since = 7, .value = "yes|no",
      .help = "use the VIP as the source address for the hosts in its own subnet (default: no)"},
+    {"stateless", VIP_SET_STATELESS, &ATTRIBUTE_BOOL, SETTING_FIELD(stateless), .since = 8, .value = "yes|no",
+     .help = "the servers behind the VIP may run on several nodes at once: open connections then survive a move, and the VIP is served without a quorum (default: no)"},
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);

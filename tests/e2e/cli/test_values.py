@@ -42,6 +42,7 @@ INVALID_VALUES = [
     ("vip", "route", "route", "route", ["via", "default via nowhere", "default vi\u0430 10.77.0.1", "a\tb", LONG]),
     ("vip", "rule", "rule", "rule", ["from", "from nowhere table 1", "a\tb", LONG]),
     ("vip", "source", "source", "source", WORDS),
+    ("vip", "stateless", "stateless", "stateless", WORDS),
     ("vip", "source-subnet", "source-subnet", "source_subnet", WORDS),
     ("vip", "bgp", "bgp", "bgp", WORDS),
     ("vip", "every-node", "every-node", "every_node", WORDS),

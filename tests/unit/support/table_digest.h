@@ -145,7 +145,7 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     hash = digest_number(hash, (uint64_t)vip->moved_ms);
     hash = digest_number(hash, vip->reason);
     hash = digest_number(hash, (uint64_t)vip->settings.no_probe | (uint64_t)vip->settings.yield << 1 | (uint64_t)vip->fresh << 2 |
-                            (uint64_t)vip->settings.no_reset << 3);
+                            (uint64_t)vip->settings.no_reset << 3 | (uint64_t)vip->settings.stateless << 4);
     hash = digest_hooks(hash, table_vip_hooks(table, slot));
     hash = digest_number(hash, vip->settings.failback);
     hash = digest_number(fnv64_update(hash, vip->obstacles.conflict.mac, MAC_SIZE), single_obstacle_get_kind(&vip->obstacles));

@@ -1,0 +1,22 @@
+#ifndef VIPD_TABLE_STATELESS_H
+#define VIPD_TABLE_STATELESS_H
+
+/* The servers behind a stateless VIP may run on several nodes at once (docs/design/stateless.md). Every other
+ * VIP is exclusive. */
+
+#include "table/table.h"
+
+#define STATELESS_FORMAT 8 /* the first data format that has stateless VIPs */
+#define STATELESS_ERROR_SIZE 384
+
+/* Returns whether the VIP is stateless. The leader refuses the attribute for a VIP that must exist only once,
+ * but two concurrent changes can produce such a VIP. It then counts as exclusive. */
+bool stateless_applies_to_vip(const struct table *table, const struct vip *vip);
+
+/* Returns whether any VIP has the attribute `stateless`. */
+bool stateless_is_used(const struct table *table);
+
+/* Returns whether all stateless VIPs and their groups are valid. Otherwise it writes the first error. */
+bool stateless_validate_table(const struct table *table, char ret_error[STATELESS_ERROR_SIZE]);
+
+#endif
