@@ -26,6 +26,8 @@ X(YIELDED, LOG_WARN, "address conflict: another host announces a VIP that this n
 X(CLOCK_STEADY, LOG_NOTE, "this node's clock runs at normal speed again", "")
 X(CLOCK_SLEWED, LOG_WARN, "this node's clock is being slewed (sped up or slowed down), so the node shortens its own lease and waits longer for other nodes' leases to expire", "vipctl doctor shows the rate; the condition clears when the time is correct")
 X(CLOCK_UNFIT, LOG_ERROR, "this node's clock is being slewed too fast for a safe lease, so the node holds no VIP", "wait until the time is correct, or limit the rate with chrony's maxslewrate")
+X(LINK_TAKE, LOG_WARN, "serving a stateless VIP without a quorum, because no other host answers for it", "vipctl status shows why the cluster cannot give it an owner")
+X(LINK_YIELD, LOG_NOTE, "leaving a stateless VIP to another host that answers for it", "")
 X(RIVAL, LOG_WARN, "another host answers for a VIP, and may be a node that took over while this node was off, so this node does not take the VIP", "repair the network between the nodes; if that host is no node, see vipctl explain vip VIP")
 X(CONFLICT_END, LOG_NOTE, "address conflict resolved: the other host no longer announces the VIP", "")
 X(VIP_REFUSED, LOG_ERROR, "this node's kernel rejects the address of a VIP; the VIP moves to another node if possible", "run vipctl explain vip VIP, and check whether something else uses the address on this host")

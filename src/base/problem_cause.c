@@ -67,6 +67,9 @@ static const char *const CAUSES[] = {
     [PROBLEM_VIP_UNHELD] = "vip-unheld",
     /** At least one VIP is [held, but not serving](../configure/health.md#held-but-not-serving). */
     [PROBLEM_VIP_NOT_SERVING] = "vip-not-serving",
+    /** A node serves a stateless VIP [without a quorum](../configure/stateless.md#without-a-quorum). That is
+     * a warning, and no outage. */
+    [PROBLEM_SERVED_WITHOUT_QUORUM] = "served-without-quorum",
     /** VIPs cannot fail over until a fenced node's [long lease](../repair/quorum.md#long-leases) expires. If
      * that node is off, `vipctl takeover` ends the wait. */
     [PROBLEM_LONG_LEASE_WAIT] = "long-lease-wait",

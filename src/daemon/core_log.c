@@ -31,6 +31,8 @@ static const enum log_fields FIELDS_OF_MESSAGE[LOG_IDS_N] = {
     [LOG_FOLLOWER] = FIELDS_TERM,
     [LOG_FOREIGN] = FIELDS_CONFLICT,
     [LOG_TAKEN] = FIELDS_CONFLICT,
+    [LOG_LINK_TAKE] = FIELDS_VIP,
+    [LOG_LINK_YIELD] = FIELDS_CONFLICT,
     [LOG_RIVAL] = FIELDS_CONFLICT,
     [LOG_DEFENDED] = FIELDS_CONFLICT,
     [LOG_YIELDED] = FIELDS_CONFLICT,
@@ -50,7 +52,7 @@ static const enum log_fields FIELDS_OF_MESSAGE[LOG_IDS_N] = {
 
 static void write_message(const struct modules *modules, const struct action *action)
 {
-    const struct table *table = modules->context->table;
+    const struct table *table = modules->vip_context->table;
     enum log_id id = action->log.id;
     uint64_t value = action->log.value;
     bool has_node = action->log.node >= 0 && action->log.node < NODES_MAX;
@@ -99,7 +101,7 @@ static void write_message(const struct modules *modules, const struct action *ac
 
 void core_log_write(const struct modules *modules, const struct action *action)
 {
-    const struct context *context = modules->context;
+    const struct context *context = modules->vip_context;
 
     if (action->log.id == LOG_READD && context_is_stopping(context)) {
         return; /* The address has vanished because kernel_release_all_vips() removed it. */

@@ -27,6 +27,8 @@ struct daemon
 {
     uv_loop_t loop;
     struct context context;
+    struct context vip_context;       /* a copy, see struct modules */
+    const struct table *stored_table; /* the table of vip_context until the node has caught up, or NULL */
     struct modules modules;
     struct dispatcher *dispatcher;
     struct api_metrics metrics;
@@ -39,6 +41,22 @@ struct daemon
     bool has_released_all; /* The daemon has closed, and leaves no VIP to a later process. */
     int exit_status;
 };
+
+/* Passes the changes of the context to its copy. It must follow every change. */
+static void copy_context(struct daemon *d)
+{
+    d->vip_context = d->context;
+    if (d->stored_table != NULL) {
+        d->vip_context.table = d->stored_table;
+        d->vip_context.caught_up = true;
+    }
+}
+
+static void set_phase(struct daemon *d, enum daemon_phase phase)
+{
+    d->context.phase = phase;
+    copy_context(d);
+}
 
 /* ---------------------------------------------------------------- end */
 
@@ -68,6 +86,7 @@ static void close_kernel(struct daemon *d)
     netlink_close(d->context.netlink);
     requester_close(d->context.requester);
     d->context.requester = NULL;
+    copy_context(d);
     attachment_close(modules->attachment);
     services_close(modules->services, has_addresses_left);
     packet_fence_close(modules->fence, has_addresses_left);
@@ -78,7 +97,7 @@ static void close_all(void *ud)
     struct daemon *d = ud;
     const struct modules *modules = &d->modules;
 
-    d->context.phase = PHASE_CLOSED;
+    set_phase(d, PHASE_CLOSED);
     dispatcher_close(d->dispatcher);
     health_close(modules->health);
     prober_close(modules->prober);
@@ -88,6 +107,7 @@ static void close_all(void *ud)
     backends_close(modules->backends);
     check_scheduler_close(d->context.check_scheduler);
     d->context.check_scheduler = NULL;
+    copy_context(d);
     units_close(modules->units);
     bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
     hooks_close(modules->hooks, has_addresses_left);
@@ -114,7 +134,7 @@ static void daemon_stop(struct daemon *d, int status)
     if (context_is_stopping(&d->context)) {
         return;
     }
-    d->context.phase = PHASE_STOPPING;
+    set_phase(d, PHASE_STOPPING);
     kernel_release_all_vips(d->modules.kernel);
     manager_stopping();
     /* not at once: the actions of this step, with the last heartbeat among them, are carried out first */
@@ -125,8 +145,8 @@ static void on_signal(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->loop->data;
     if (d->context.phase == PHASE_RESTARTING) { /* it is to end after all, and no run follows */
-        d->context.phase = PHASE_RUNNING;
         d->context.is_restart = false;
+        set_phase(d, PHASE_RUNNING);
         core_cancel_restart(dispatcher_core(d->dispatcher));
         timer_stop(&d->close_timer);
     }
@@ -134,7 +154,7 @@ static void on_signal(uv_signal_t *handle, int number)
         daemon_stop(d, 0);
         return;
     }
-    d->context.phase = PHASE_SHUTTING_DOWN;
+    set_phase(d, PHASE_SHUTTING_DOWN);
     log_write(LOG_SHUTDOWN, "node=%s", d->context.name);
     manager_stopping();
     POST_EVENT(&d->context, EV_SHUTDOWN);
@@ -168,8 +188,8 @@ static void on_restart(uv_signal_t *handle, int number)
     if (d->context.phase != PHASE_RUNNING) {
         return;
     }
-    d->context.phase = PHASE_RESTARTING;
     d->context.is_restart = true;
+    set_phase(d, PHASE_RESTARTING);
     log_write(LOG_HANDING, "node=%s", d->context.name);
     manager_stopping();
     core_announce_restart(dispatcher_core(d->dispatcher), daemon_now());
@@ -196,6 +216,7 @@ static void open_core(struct daemon *d)
 {
     dispatcher_reset_core(d->dispatcher);
     d->context.core = dispatcher_core(d->dispatcher);
+    copy_context(d);
 }
 
 /* Until the very end: without its handler a signal that comes again would kill what is still at work. */
@@ -237,7 +258,8 @@ static int open_member(struct daemon *d)
 
     open_core(d);
     resets_open(modules->resets);
-    int err = kernel_open_netlink(modules->kernel, &d->context.netlink);
+    int err = kernel_open_netlink(modules->kernel, &d->vip_context.netlink);
+    d->context.netlink = d->vip_context.netlink;
     if (err != 0) {
         return err;
     }
@@ -436,7 +458,19 @@ static void on_table_replaced(void *ud, const struct table *table)
     struct daemon *d = ud;
 
     d->context.table = table;
-    core_replace_table(dispatcher_core(d->dispatcher), table);
+    copy_context(d);
+    if (d->stored_table == NULL) {
+        core_replace_table(dispatcher_core(d->dispatcher), table);
+    }
+}
+
+static void use_stored_table(void *ud, const struct table *table)
+{
+    struct daemon *d = ud;
+
+    d->stored_table = table;
+    copy_context(d);
+    core_use_stored_table(dispatcher_core(d->dispatcher), table);
 }
 
 #define READY_WAIT_MAX_MS 2000
@@ -461,6 +495,11 @@ static void on_caught_up(void *ud)
     struct daemon *d = ud;
 
     d->context.caught_up = true;
+    if (d->stored_table != NULL) {
+        d->stored_table = NULL;
+        core_replace_table(dispatcher_core(d->dispatcher), d->context.table);
+    }
+    copy_context(d);
     if (timer_is_active(&d->ready_timer)) {
         /* This iteration of the loop may still wait for the eBPF programs of services. */
         timer_start(&d->ready_timer, report_ready, NEXT_TURN);
@@ -472,6 +511,7 @@ static void on_renamed(void *ud, const char *name)
     struct daemon *d = ud;
 
     TEXT_COPY(d->context.name, name);
+    copy_context(d);
 }
 
 static void on_joined(void *ud, uint64_t id)
@@ -479,6 +519,7 @@ static void on_joined(void *ud, uint64_t id)
     struct daemon *d = ud;
 
     d->context.self = id;
+    copy_context(d);
 }
 
 static void on_join_finished(void *ud)
@@ -494,7 +535,8 @@ static void on_join_finished(void *ud)
 static void create_modules(struct daemon *d, const struct config *config)
 {
     static const struct context_ops CONTEXT_OPS = {.post_event = on_event, .post_result = on_result, .stop = on_stop};
-    static const struct modules_ops MODULES_OPS = {.table_replaced = on_table_replaced, .caught_up = on_caught_up, .renamed = on_renamed,
+    static const struct modules_ops MODULES_OPS = {.table_replaced = on_table_replaced, .use_stored_table = use_stored_table,
+                                                   .caught_up = on_caught_up, .renamed = on_renamed,
                                                    .joined = on_joined, .join_finished = on_join_finished};
 
     d->context = (struct context){.loop = &d->loop,
@@ -506,10 +548,12 @@ static void create_modules(struct daemon *d, const struct config *config)
                                   .ops = &CONTEXT_OPS,
                                   .ud = d};
     TEXT_COPY(d->context.name, config->node);
-    modules_create(&d->modules, &d->context, &MODULES_OPS);
+    copy_context(d);
+    modules_create(&d->modules, &d->context, &d->vip_context, &MODULES_OPS);
     d->context.table = fsm_table(d->modules.fsm);
     d->dispatcher = dispatcher_new(&d->context, &d->modules);
     d->context.core = dispatcher_core(d->dispatcher);
+    copy_context(d);
     timer_init(&d->close_timer, &d->context, d);
     timer_init(&d->ready_timer, &d->context, d);
     d->close_timer.runs_after_close = true;

@@ -33,7 +33,7 @@ struct event_queue
 struct dispatcher
 {
     const struct context *context;
-    const struct modules *modules;
+    struct modules *modules;
     struct core *core;
     struct clock clock;
     uv_prepare_t before_wait;
@@ -135,6 +135,9 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         break;
     case ACT_LEASE:
         kernel_set_lease(modules->kernel, action->lease_end);
+        break;
+    case ACT_LINK_DEADLINE:
+        kernel_set_link_deadline(modules->kernel, action->link.deadline, action->link.have_vips_changed);
         break;
     case ACT_ADDR_DEL:
         kernel_replace_earlier_fence(modules->kernel);
@@ -412,6 +415,7 @@ static void run_self_checks(void *ud)
 
     core_set_disk(dispatcher->core, storage_poll_disk(modules->storage));
     give_back_working_memory_when_quiet(dispatcher);
+    modules_use_stored_table_if_due(dispatcher->modules);
     view_send_report(modules->view);
     /* Other nodes check their hook programs in view_send_report(), but the leader sends no such report. */
     if (core_leader(dispatcher->core) == dispatcher->context->self) {
@@ -487,7 +491,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);
     }
-    if (is_full_poll || dispatcher->has_datapath || dispatcher->context->table->services_end > 0) {
+    if (is_full_poll || dispatcher->has_datapath || modules->vip_context->table->services_end > 0) {
         poll_services(dispatcher);
     }
     resets_poll(modules->resets);
@@ -549,7 +553,7 @@ static void poll_modules_before_loop_waits(uv_prepare_t *handle)
 
 /* ---------------------------------------------------------------- Start and stop */
 
-struct dispatcher *dispatcher_new(const struct context *context, const struct modules *modules)
+struct dispatcher *dispatcher_new(const struct context *context, struct modules *modules)
 {
     struct dispatcher *dispatcher = daemon_alloc(sizeof *dispatcher);
 

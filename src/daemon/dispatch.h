@@ -18,7 +18,7 @@ struct dispatcher;
  * Creates the dispatcher, which keeps the event loop running until dispatcher_close(). The ownership state
  * machine is all zeros until dispatcher_reset_core().
  */
-struct dispatcher *dispatcher_new(const struct context *context, const struct modules *modules);
+struct dispatcher *dispatcher_new(const struct context *context, struct modules *modules);
 void dispatcher_free(struct dispatcher *dispatcher);
 
 /* Lets the loop end once its other handles are closed. */

@@ -1,8 +1,67 @@
 #include "daemon/modules.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #include "daemon/cluster/yield.h"
+#include "table/stateless.h"
+
+/* A node that has a leader is about to apply its log, unless a disk commits nothing. */
+#define CATCH_UP_WAIT_MS 3000
+/* No live table has this value in `changed`, so every module notices the return to the live table. */
+#define STORED_TABLE_CHANGED (UINT64_MAX - 1)
+
+/* ---------------------------------------------------------------- A start without a quorum */
+
+static void begin_to_hold_vips(struct modules *modules)
+{
+    /* The programs of services are attached together with the fence. */
+    services_wait_until_programs_are_loaded(modules->services);
+    kernel_caught_up(modules->kernel);
+}
+
+static bool should_try_stored_table(const struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    if (context->caught_up || modules->has_tried_stored_table || context->phase != PHASE_RUNNING) {
+        return false;
+    }
+    if (context->config->witness || !storage_is_member(modules->storage) ||
+        adopt_count_earlier_addresses(modules->adopt) > 0) {
+        return false;
+    }
+    return core_leader(context->core) == 0 || daemon_wall_ms() >= context->started_ms + CATCH_UP_WAIT_MS;
+}
+
+void modules_use_stored_table_if_due(struct modules *modules)
+{
+    if (!should_try_stored_table(modules)) {
+        return;
+    }
+    modules->has_tried_stored_table = true;
+    struct table *table = fsm_build_stored_table(modules->fsm);
+    if (table == NULL || !stateless_is_used(table)) {
+        free(table);
+        return;
+    }
+    table->changed = STORED_TABLE_CHANGED;
+    modules->stored_table = table;
+    modules->ops->use_stored_table(modules->context->ud, table);
+    kernel_table_changed(modules->kernel);
+    begin_to_hold_vips(modules);
+    POST_EVENT(modules->context, EV_APPLIED);
+}
+
+static void return_to_live_table(struct modules *modules)
+{
+    modules->ops->caught_up(modules->context->ud);
+    free(modules->stored_table);
+    modules->stored_table = NULL;
+    kernel_table_changed(modules->kernel);
+    links_update(modules->links);
+    vip_routes_schedule_repair(modules->routes);
+}
 
 /* ---------------------------------------------------------------- Callbacks of cluster/ */
 
@@ -27,6 +86,9 @@ static void on_command_applied(void *ud, const struct command *command, const st
     struct modules *modules = ud;
 
     members_skip_command(modules->members, command, changed_before);
+    if (modules->stored_table != NULL) {
+        return;
+    }
     kernel_skip_command(modules->kernel, command, changed_before);
     if (outcome->code == OUTCOME_DONE) {
         kernel_command_applied(modules->kernel, command);
@@ -76,11 +138,13 @@ static void on_raft_log_caught_up(void *ud)
 {
     struct modules *modules = ud;
 
+    if (modules->stored_table != NULL) {
+        return_to_live_table(modules);
+        return;
+    }
     kernel_table_changed(modules->kernel);
     modules->ops->caught_up(modules->context->ud);
-    services_wait_until_programs_are_loaded(
-        modules->services); /* The programs of services are attached together with the fence. */
-    kernel_caught_up(modules->kernel);
+    begin_to_hold_vips(modules);
 }
 
 static void on_own_node_renamed(void *ud, const char *name)
@@ -394,7 +458,7 @@ static void create_cluster_modules(struct modules *modules)
 
 static void create_vip_modules(struct modules *modules)
 {
-    const struct context *context = modules->context;
+    const struct context *context = modules->vip_context;
 
     const struct fence_listener fence_listener = {.attached = on_fence_attached,
                                                   .coverage_changed = update_links,
@@ -444,25 +508,25 @@ static void create_vip_modules(struct modules *modules)
                                                        .links = modules->links},
                                  &KERNEL_OPS, modules);
     modules->hooks = hooks_new(context);
-    modules->audit = audit_new(context, modules->hooks);
+    modules->audit = audit_new(modules->context, modules->hooks);
     modules->owed_releases = owed_releases_new(context, modules->hooks);
-    modules->units = units_new(context);
-    modules->resets = resets_new(context);
-    modules->move_cleanup = move_cleanup_new(context, modules->resets);
+    modules->units = units_new(modules->context);
+    modules->resets = resets_new(modules->context);
+    modules->move_cleanup = move_cleanup_new(modules->context, modules->resets);
     modules->health = health_new(context, modules->host, modules->units);
 }
 
 static void create_service_modules(struct modules *modules)
 {
-    const struct context *context = modules->context;
+    const struct context *context = modules->vip_context;
 
     modules->datapath = datapath_new(context);
     modules->backends = backends_new(context, modules->datapath);
-    modules->backends_report =
-        backends_report_new(context, &(struct backends_report_deps){.members = modules->members,
-                                                                    .attachment = modules->attachment,
-                                                                    .datapath = modules->datapath,
-                                                                    .backends = modules->backends});
+    modules->backends_report = backends_report_new(
+        modules->context, &(struct backends_report_deps){.members = modules->members,
+                                                         .attachment = modules->attachment,
+                                                         .datapath = modules->datapath,
+                                                         .backends = modules->backends});
     modules->flows = flows_new(context, modules->datagrams, modules->datapath);
     modules->flow_counter = flow_counter_new(context, modules->datapath, modules->backends, modules->flows);
     modules->flow_sync = flow_sync_new(context, &(struct flow_sync_deps){.members = modules->members,
@@ -471,9 +535,10 @@ static void create_service_modules(struct modules *modules)
                                                                          .datapath = modules->datapath,
                                                                          .flows = modules->flows,
                                                                          .counter = modules->flow_counter});
-    modules->tickles = tickles_new(context);
-    modules->socket_sync = socket_sync_new(context, modules->members, modules->datagrams, modules->tickles);
-    modules->alarms = alarms_new(context, modules->raft, modules->backends_report);
+    modules->tickles = tickles_new(modules->context);
+    modules->socket_sync =
+        socket_sync_new(modules->context, modules->members, modules->datagrams, modules->tickles);
+    modules->alarms = alarms_new(modules->context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
     modules->services = services_new(context, &(struct services_deps){.own_report = modules->own_report,
@@ -547,11 +612,13 @@ static void create_control_modules(struct modules *modules)
                                                       .notifications = modules->notifications});
 }
 
-void modules_create(struct modules *modules, const struct context *context, const struct modules_ops *ops)
+void modules_create(struct modules *modules, const struct context *context, const struct context *vip_context,
+                    const struct modules_ops *ops)
 {
     modules->context = context;
+    modules->vip_context = vip_context;
     modules->ops = ops;
-    modules->own_report = own_report_new(context);
+    modules->own_report = own_report_new(vip_context);
     create_cluster_modules(modules);
     create_vip_modules(modules);
     modules->prober = prober_new(context, modules->own_report, modules->conflict);
@@ -613,4 +680,5 @@ void modules_free(struct modules *modules)
     raft_node_free(modules->raft);
     storage_free(modules->storage);
     own_report_free(modules->own_report);
+    free(modules->stored_table);
 }

@@ -61,6 +61,8 @@
 struct modules_ops
 {
     void (*table_replaced)(void *ud, const struct table *table);
+    /* The modules of `vip_context`, and the core, are to use this table until the node has caught up. */
+    void (*use_stored_table)(void *ud, const struct table *table);
     void (*caught_up)(void *ud);
     void (*renamed)(void *ud, const char *name);
     void (*joined)(void *ud, uint64_t id);
@@ -72,7 +74,12 @@ struct modules_ops
 struct modules
 {
     const struct context *context;
+    /* The context of the modules that hold VIPs. It equals `context`, except while a node that cannot apply
+     * its log serves stateless VIPs from `stored_table`. */
+    const struct context *vip_context;
     const struct modules_ops *ops;
+    struct table *stored_table;
+    bool has_tried_stored_table;
 
     struct own_report *own_report;
     struct storage *storage;
@@ -128,7 +135,12 @@ struct modules
 };
 
 /* Creates all modules. None of them has opened anything yet. */
-void modules_create(struct modules *modules, const struct context *context, const struct modules_ops *ops);
+void modules_create(struct modules *modules, const struct context *context, const struct context *vip_context,
+                    const struct modules_ops *ops);
+
+/* Lets a node that cannot apply its log serve stateless VIPs from the table that the whole log would give
+ * (docs/design/stateless.md). Call it every second. */
+void modules_use_stored_table_if_due(struct modules *modules);
 
 /* Frees all modules. The loop must have closed its handles. */
 void modules_free(struct modules *modules);

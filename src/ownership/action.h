@@ -32,6 +32,7 @@ enum action_type
     ACT_TAKE_OVER,     /* take over under the terms `number`; if that is done, report EV_ARBITER before the next step */
     ACT_YIELD,         /* another branch wins, which is in the epoch `number`: save the configuration, cut the log, and end */
     ACT_LOG,           /* tell people */
+    ACT_LINK_DEADLINE, /* let the kernel pass the VIPs of core_holds_by_link(), and no others, until link.deadline */
     ACT_EXIT,          /* orderly shutdown is complete */
 };
 
@@ -82,6 +83,11 @@ struct action
             uint16_t vip;
             uint64_t moved;
         } reset;
+        struct
+        {
+            time_ns deadline;
+            bool have_vips_changed;
+        } link;
         struct addr addr; /* ACT_ADDR_DEL */
         struct
         {

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
@@ -55,7 +56,41 @@ void core_assume_silent(struct core *core, uint64_t nodes)
 void core_replace_table(struct core *core, const struct table *table)
 {
     core->table = table;
+    if (core->has_stored_table) {
+        core->has_stored_table = false;
+        core->seen_changed = NEVER;
+    }
     note_ends(core);
+}
+
+void core_use_stored_table(struct core *core, const struct table *table)
+{
+    core->table = table;
+    core->has_stored_table = true;
+    core->seen_changed = NEVER;
+    note_ends(core);
+}
+
+bool core_has_stored_table(const struct core *core)
+{
+    return core->has_stored_table;
+}
+
+/* Only the holder may learn of a table with uncommitted entries. */
+static void stored_table_changed(struct core *core)
+{
+    core->slot = table_node_by_id(core->table, core->self);
+    core->seen_changed = core->table->changed;
+    core->due.vips = true;
+    agent_table_changed(core);
+    health_table_changed(core);
+    link_decision_table_changed(core);
+}
+
+/* Returns whether the event would make the core rely on its table for a promise, a lease or a log entry. */
+static bool needs_live_table(const struct event *event)
+{
+    return event->type == EV_HEARTBEAT || event->type == EV_ANSWER || event->type == EV_REPORT;
 }
 
 /* What follows from a changed table for what this node remembers of others. */
@@ -117,6 +152,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     agent_table_changed(core);
     roll_call_table_changed(core);
     tenure_handle_table_change(core, now);
+    link_decision_table_changed(core);
     dry_run_table_changed(core);
     health_table_changed(core);
     stages_table_changed(core, now);
@@ -250,6 +286,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_PROBE:
         address_conflict_handle_probe_end(core, event, actions);
+        link_decision_handle_probe_end(core, event);
         return;
     case EV_HEALTH:
         health_result(core, event, actions);
@@ -292,6 +329,20 @@ static void dispatch(struct core *core, const struct event *event, struct action
     __builtin_trap(); /* The caller has passed a value that is no event type. */
 }
 
+static void step_all_parts(struct core *core, const struct event *event, time_ns now, struct actions *actions)
+{
+    long_lease_update(core, now);
+    missing_changed(core, now, actions);
+    replies_update(core, event->unconnected, now);
+    agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
+    shutdown_step(core, now, actions);
+    election_step(core, now, actions);
+    pair_step(core, now, actions);
+    leader_step(core, now, actions);
+    beat_step(core, now, actions);
+    stages_step(core, now);
+}
+
 void core_step(struct core *core, const struct event *event, struct actions *actions)
 {
     actions->n = actions->n_logs = 0;
@@ -312,13 +363,17 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->units.starts = event->unit_starts;
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;
-    if (changed) {
+    if (changed && core->has_stored_table) {
+        stored_table_changed(core);
+    } else if (changed) {
         table_changed(core, now, actions);
     }
-    dispatch(core, event, actions);
+    if (!core->has_stored_table || !needs_live_table(event)) {
+        dispatch(core, event, actions);
+    }
     /* Only EV_LINKS may end the wait for the packet fence, because it says on which interfaces the fence is attached. */
     if (event->awaits_fence || event->type == EV_LINKS) {
-        core->agent.awaits_fence = event->awaits_fence && core->caught_up;
+        core->agent.awaits_fence = event->awaits_fence && (core->caught_up || core->has_stored_table);
     }
     bool more = (event->type == EV_KERNEL && event->kernel.more) || (event->type == EV_RESET && event->reset.more);
     bool echo = event->type == EV_KERNEL && !core->agent.results && !changed; /* whatever else is due has its time already */
@@ -328,16 +383,12 @@ void core_step(struct core *core, const struct event *event, struct actions *act
         actions->more = core->more;
         return;
     }
-    long_lease_update(core, now);
-    missing_changed(core, now, actions);
-    replies_update(core, event->unconnected, now);
-    agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
-    shutdown_step(core, now, actions);
-    election_step(core, now, actions);
-    pair_step(core, now, actions);
-    leader_step(core, now, actions);
-    beat_step(core, now, actions);
-    stages_step(core, now);
+    if (core->has_stored_table) {
+        agent_step_without_lease(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
+        pair_step(core, now, actions);
+    } else {
+        step_all_parts(core, event, now, actions);
+    }
     core->deadline = actions->deadline;
     core->latest = actions->latest;
     core->more = actions->more;

@@ -42,6 +42,12 @@ void core_init(struct core *core, uint64_t self, uint64_t run, const struct tabl
 /* A restored table in the place of the one before; EV_APPLIED comes next. */
 void core_replace_table(struct core *core, const struct table *table);
 
+/* Gives a core that has not caught up the table of its whole log, which may have uncommitted entries. The core
+ * then only serves stateless VIPs by the link's decision. It sends and accepts no heartbeats until
+ * core_replace_table() gives it the live table again. EV_APPLIED comes next. */
+void core_use_stored_table(struct core *core, const struct table *table);
+bool core_has_stored_table(const struct core *core);
+
 /* What this node says of itself (ACT_REPORT), as last told by EV_LINKS. */
 const struct report *core_report(const struct core *core);
 
@@ -218,6 +224,16 @@ const struct link *core_link_for(const struct core *core, int vip);
 bool core_is_leased(const struct core *core, time_ns now);
 /* Whether this node may hold the VIP now (N2), or keep it until its next owner is ready; asked again before each announcement and renewal. */
 bool core_may_hold(const struct core *core, int vip, time_ns now);
+/* Returns whether this node holds the stateless VIP, or is about to, by the link's decision instead of a lease. */
+bool core_holds_by_link(const struct core *core, int vip);
+bool core_holds_any_by_link(const struct core *core);
+/* Returns the member that serves the VIP with this address while the cluster gives it no holder, or SLOT_NONE. */
+int core_get_link_holder(const struct core *core, const struct addr *addr);
+/* Returns for how long that member is known to have served the VIP. */
+uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now);
+/* Returns whether the link's decision needs the claims of other hosts for the VIP, and whether its probe is running. */
+bool core_watches_link(const struct core *core, int vip);
+bool core_asks_link(const struct core *core, int vip);
 /* Whether it leaves this node as planned, and its address still answers here: nobody takes it before that is gone. */
 bool core_still_has(const struct core *core, int vip, time_ns now);
 

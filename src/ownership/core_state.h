@@ -126,6 +126,32 @@ struct dry_run
     bool is_running;
 };
 
+/* The stages of a stateless VIP that the cluster does not attend to, in their order (link_decision.c). */
+enum link_stage
+{
+    LINK_IDLE,     /* The cluster attends to the VIP, or this node is no candidate. */
+    LINK_SILENT,   /* The owner is silent, but the cluster may yet replace it. */
+    LINK_UNFIT,    /* A check or an interface fails on this node. */
+    LINK_WATCHING, /* Another host answers for the VIP, and is probed regularly. */
+    LINK_WAITING,  /* Better nodes get the chance to take the VIP. */
+    LINK_PROBING,  /* The last probe is running. */
+    LINK_FREE,     /* Nobody has answered, and the VIP waits for the rest of its group. */
+    LINK_HOLDING,
+};
+
+struct link_watch
+{
+    struct addr addr; /* the address that the other members are about, because slots are reused */
+    uint8_t holder;   /* one more than the slot of the member that answered last, or 0 */
+    enum link_stage stage;
+    time_ns holder_since;
+    time_ns due;         /* when the stage ends, or when a watched or held VIP is next probed */
+    time_ns probe_until; /* when the running probe counts as unanswered, or 0 */
+    time_ns attended_at; /* since when a held VIP has had a leased owner, or 0 */
+    time_ns defended_at; /* when the VIP was last defended against a worse node, or 0 */
+    time_ns recheck_at;  /* when the VIP is announced again after a conflict, or 0 */
+};
+
 /* What was heard of a VIP where its last move put it (reach.c). */
 struct reach_known
 {
@@ -203,6 +229,7 @@ struct core
     int nodes_end;         /* no node of the table has had a slot from here on, nor a VIP one of a word of bits from `words` on */
     unsigned words;
     bool caught_up;
+    bool has_stored_table; /* `table` is the one of core_use_stored_table(). */
     uint64_t start_index; /* the last entry that was on this node's disk at its start; valid once `caught_up` is set */
     bool voted; /* it is a voter, by the table at the last look */
     uint64_t waiters[NODES_MAX]; /* [prev]: owners of VIPs whose last move took them from it */
@@ -416,6 +443,25 @@ struct core
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
     } roll_call;
 
+    struct /* link_decision.c */
+    {
+        uint64_t governed[BIT_WORDS]; /* the VIP slots that the link may decide */
+        uint64_t granted[BIT_WORDS];  /* those in the stage LINK_HOLDING */
+        uint32_t n_governed, n_granted;
+        uint32_t n_active;  /* the number of VIPs that are not in the stage LINK_IDLE */
+        uint64_t holdings;  /* `granted`, as in struct heartbeat */
+        uint64_t nodes;     /* the owners and previous owners of the governed VIPs */
+        bool has_vip_without_owner;
+        bool has_rechecks;
+        bool have_grants_changed; /* The daemon has yet to learn of a change of `granted`. */
+        time_ns deadline;         /* the end of the kernel's permission for the granted VIPs, or 0 */
+        time_ns leased_since;     /* since when a majority has renewed this node's lease, or 0 */
+        time_ns scan_at;          /* the earliest time for the next scan of the governed VIPs */
+        time_ns watch_at;         /* the earliest time for the next probe of a watched or held VIP */
+        uint16_t first_of_group[GROUPS_MAX];
+        struct link_watch watches[VIPS_MAX];
+    } link;
+
     struct /* hook.c */
     {
         struct waiting taking[VIPS_MAX];
@@ -574,6 +620,7 @@ struct core
         uint64_t timing_learned; /* every member has learned of this change of the timing ... */
         time_ns timing_learned_at; /* ... since then */
         uint64_t doubts[NODES_MAX]; /* the set of checks that each node doubts */
+        uint64_t link_holdings[NODES_MAX]; /* the VIPs that each node serves without a quorum, as in struct heartbeat */
         uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
     } lead;
 

@@ -135,6 +135,7 @@ struct heartbeat
     bool is_returning; /* It does not know yet whether the cluster has gone on without it (roll_call.c). */
     bool awaits_members; /* It takes no VIP until the absent members respond, or ROLL_CALL_NS has passed. */
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
+    uint64_t link_holdings; /* the stateless VIPs that it holds by the link's decision (stateless_is_in_holdings()) */
 };
 
 #define ANSWER_REPORTS_MAX 64

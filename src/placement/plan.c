@@ -12,7 +12,8 @@
  *         A VIP does not flee from a failing check to a node on which that check has failed a moment ago.
  *         A group is asked as one; when no node can have all of it, its VIPs go their own ways.
  *      3. The node that it is pinned to (`vip move --to`).
- *      4. Where a check with a weight fails that makes it prefer another node where less fails: that one.
+ *      4. The node that is serving a stateless VIP by the link's decision, so that the return of a quorum moves nothing.
+ *         Where a check with a weight fails that makes it prefer another node where less fails: that one.
  *         With failback: a node that it prefers to the one where it is, once that could have held it for as long as failback
  *         says, and for its hold-down: the group's, else the most cautious of the unit's VIPs', else the cluster's. Without (never), a preference
  *         draws nothing back.
@@ -249,6 +250,28 @@ bool plan_has_returned(const struct plan *plan, int unit)
     return false;
 }
 
+/* Step 4: the candidates that serve the unit by the link's decision. */
+static uint64_t find_serving_candidates(const struct plan *plan, int unit)
+{
+    uint64_t holders = plan_find_link_holders(plan, unit);
+
+    return holders == 0 ? 0 : holders & plan_candidates(plan, unit);
+}
+
+static bool is_served_by_link(const struct plan *plan, int unit)
+{
+    return find_serving_candidates(plan, unit) != 0;
+}
+
+static void put_where_served(struct plan *plan, int unit)
+{
+    uint64_t holders = find_serving_candidates(plan, unit);
+    int home = plan_home(plan, unit);
+
+    plan_put(plan, unit, plan_in(holders, home) ? home : plan_best(plan, unit, holders));
+    plan->scratch->aux[unit] |= PLAN_KEPT | PLAN_CROWDED;
+}
+
 static bool is_at_rest(const struct plan *plan, int unit)
 {
     return is_at_home(plan, unit) && !plan_in(plan->scratch->able[unit] & plan->open, plan_pin(plan, unit)) &&
@@ -364,6 +387,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     for_undecided(ret, any, put_at_fallback_node);
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);
+    for_undecided(ret, is_served_by_link, put_where_served);
     for_undecided(ret, is_at_rest, put_staying);
     for_undecided(ret, any, put_pinned);
     for_undecided(ret, is_drawn, put_drawn);

@@ -33,6 +33,7 @@ struct plan_input
     const uint64_t *doubts; /* by node: the set of passing checks that have failed there a moment ago; NULL = none */
     const int8_t *homes; /* by VIP slot: the node that it was on before the whole cluster was started and shall go back to, or
                           * SLOT_NONE; NULL = none has one */
+    const uint64_t *link_holdings; /* by node: the stateless VIPs that it serves without a quorum (table/stateless.h); NULL = none */
     bool rebalance; /* VIPs that are well where they are may be moved for the sake of even loads */
     bool patient; /* a VIP that nobody has may wait for a better node of which it is not known yet whether it can be there */
     const uint64_t *unsettled; /* bit set over VIP slots whose last move is not settled and that may not be moved now

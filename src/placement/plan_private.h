@@ -93,6 +93,9 @@ bool plan_outside(const struct plan *plan, int vip, int node);
 /* CONDITION_NONE, or that nobody in its subnet answers the node, while others are answered. */
 enum condition_kind plan_heard(const struct plan *plan, int vip, int node);
 
+/* Returns the open nodes that serve the stateless VIP by the link's decision. */
+uint64_t plan_find_link_holders(const struct plan *plan, int vip);
+
 /* plan_health.c */
 uint64_t plan_lowering(const struct table *table);           /* fills plan->lowering */
 int32_t plan_lowered(const struct plan *plan, int unit, int node); /* what failing checks take from the preference */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "placement/plan_private.h"
+#include "table/stateless.h"
 
 /* ------------------------------------------------------------------ forming them */
 
@@ -94,7 +95,8 @@ static bool is_plain(const struct plan *plan, int slot)
 
     return (plan->scratch->aux[slot] & (PLAN_ACTIVE | PLAN_FIXED)) == PLAN_ACTIVE &&
            plan_in(plan->scratch->able[slot], vip->owner) && vip_fails_at(vip) == 0 && vip->group == SLOT_NONE &&
-           own->n_apart == 0 && own->n_prefers == 0 && own->pinned == SLOT_NONE && plan_was_on(plan, slot) == SLOT_NONE;
+           own->n_apart == 0 && own->n_prefers == 0 && own->pinned == SLOT_NONE && plan_was_on(plan, slot) == SLOT_NONE &&
+           plan_find_link_holders(plan, slot) == 0;
 }
 
 /* Another VIP must be apart from it. */
@@ -227,6 +229,21 @@ static int group_home(const struct plan *plan, int unit)
         }
     }
     return best;
+}
+
+uint64_t plan_find_link_holders(const struct plan *plan, int vip)
+{
+    uint64_t holders = 0;
+
+    if (plan->input->link_holdings == NULL || !plan->table->vips[vip].settings.stateless) {
+        return 0;
+    }
+    FOR_BITS(node, plan->open) {
+        if (stateless_is_in_holdings(plan->input->link_holdings[node], (unsigned)vip)) {
+            holders |= 1ull << node;
+        }
+    }
+    return holders;
 }
 
 int plan_was_on(const struct plan *plan, int vip)

@@ -89,6 +89,9 @@ endforeach()
 # With few other faults, the returning hosts meet a side that serves.
 add_test(NAME sim_takeovers_few_faults COMMAND sim --takeovers --faults 30 --seeds 1..200)
 set_tests_properties(sim_takeovers_few_faults PROPERTIES COST 40)
+# Stateless VIPs are served without a quorum, and the exclusive VIPs beside them keep their guarantee.
+add_test(NAME sim_stateless COMMAND sim --stateless --faults 30 --seeds 1..60)
+add_test(NAME sim_stateless_pair COMMAND sim --stateless --pair --auto --faults 30 --seeds 1..60)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)
@@ -106,6 +109,8 @@ foreach(row
     "most_takeovers        ${most} --auto --reach --takeovers --seeds 1..8"
     "most_pair             ${most} --auto --reach --pair --seeds 1..12"
     "most_pair_takeovers   ${most} --auto --pair --takeovers --seeds 1..18"
+    "most_stateless        ${most} --auto --reach --stateless --seeds 1..8"
+    "stateless_takeovers   --stateless --takeovers --faults 30 --seeds 1..20"
     "takeovers_answers     --takeovers --answers --faults 60 --seeds 1..20"
     "faulty                --faulty --auto --answers --maintenance --reach --faults 30 --seeds 3..5"
     "loss                  --loss 10 --seconds 20 --auto --answers --maintenance --reach --seeds 1..2"

@@ -94,7 +94,7 @@ bool act_waits(const struct sim_node *node)
 
 static void add(struct sim_node *node, uint16_t vip)
 {
-    int address = address_index(&node->table->vips[vip].address.addr);
+    int address = address_index(&stateless_get_vip_table(node)->vips[vip].address.addr);
 
     if (address < 0) {
         world_violated(VIOLATION_BUG, "%c adds the address of no VIP", 'a' + node->slot);
@@ -116,9 +116,9 @@ static void announce(struct sim_node *node, uint16_t vip)
 {
     node->announcing[vip] = (struct announcing){
         .on = true,
-        .left = node->table->settings.announce_count,
+        .left = stateless_get_vip_table(node)->settings.announce_count,
         .at = clock_own(node),
-        .address = address_index(&node->table->vips[vip].address.addr),
+        .address = address_index(&stateless_get_vip_table(node)->vips[vip].address.addr),
     };
 }
 
@@ -221,6 +221,7 @@ static void say(const struct sim_node *node, const struct action *action)
         [LOG_DISK_WELL] = "disk well",       [LOG_DISK_DEAD] = "disk dead",
         [LOG_MAINTENANCE] = "maintenance",   [LOG_MAINTENANCE_LOST] = "maintenance lost",
         [LOG_SPLIT_BRAIN] = "split brain",   [LOG_RIVAL] = "rival",
+        [LOG_LINK_TAKE] = "takes by link",   [LOG_LINK_YIELD] = "yields on link",
     };
 
     if (world.stalls && action->log.id == LOG_LEASE_LOST) {
@@ -228,7 +229,7 @@ static void say(const struct sim_node *node, const struct action *action)
     }
     world_say(node->slot, "says: %s%s%c%s%s %llu", TEXTS[action->log.id], action->log.node >= 0 ? " node " : "",
               action->log.node >= 0 ? members_letter(node->table, action->log.node) : ' ', action->log.vip >= 0 ? " vip " : "",
-              action->log.vip >= 0 ? node->table->vips[action->log.vip].name : "", (unsigned long long)action->log.value);
+              action->log.vip >= 0 ? stateless_get_vip_table(node)->vips[action->log.vip].name : "", (unsigned long long)action->log.value);
 }
 
 unsigned act_execute(struct sim_node *node, const struct action *action)
@@ -248,6 +249,9 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
         break;
     case ACT_LEASE:
         lease(node, action);
+        break;
+    case ACT_LINK_DEADLINE:
+        kernel_set_link_deadline(node, action->link.deadline);
         break;
     case ACT_ADDR_DEL:
         address = address_index(&action->addr);

@@ -440,6 +440,8 @@ static bool fill(struct sim_node *node, int s)
         node->spec.settings.yield = world.seed % 4 == 0 && address % 4 == 0;
         /* Such a VIP makes every returning node wait, which would hide what happens without the wait. */
         node->spec.settings.no_probe = address % 8 == 1 && (!world.takeovers || world.seed / 4 % 2 == 0);
+        node->spec.settings.stateless = stateless_has_address(address);
+        c->format = node->spec.settings.stateless ? node->table->format : 0;
         hooks_of(address, &node->spec);
         c->type = COMMAND_VIP_ADD;
         c->vip_add.n_vips = 1;

@@ -64,7 +64,7 @@ void foreign_probe(struct sim_node *node, const struct action *action)
     }
     *probing = (struct probing){.on = true, .left = PROBES_N, .at = clock_own(node), .moved = action->probe.moved,
                                 .interval = action->probe.interval_ms * MS,
-                                .address = address_index(&node->table->vips[action->probe.vip].address.addr)};
+                                .address = address_index(&stateless_get_vip_table(node)->vips[action->probe.vip].address.addr)};
 }
 
 /* A kernel that holds the address answers, whatever its daemon does. */
@@ -86,7 +86,7 @@ static void go_on(struct sim_node *node, int vip, uint64_t own)
 {
     struct probing *probing = &node->probing[vip];
 
-    if (!core_probing(node->core, vip)) {
+    if (!core_probing(node->core, vip) && !core_asks_link(node->core, vip)) {
         probing->on = false;
     } else if (probing->left > 0) {
         probing->left--;
@@ -100,7 +100,7 @@ static void go_on(struct sim_node *node, int vip, uint64_t own)
         struct event event = {.type = EV_PROBE,
                               .probe = {.vip = (uint16_t)vip, .moved = probing->moved, .failed = !probing->sent}};
         probing->on = false;
-        if (probing->sent) {
+        if (probing->sent && probing->moved != 0) {
             node->asked[vip] = probing->moved;
             rivals_record_unanswered_probe(node, probing->address);
         }
@@ -110,7 +110,7 @@ static void go_on(struct sim_node *node, int vip, uint64_t own)
 
 bool foreign_probe_due(struct sim_node *node, uint64_t own)
 {
-    for (int vip = 0; vip < node->table->vips_end; vip++) {
+    for (int vip = 0; vip < stateless_get_vip_table(node)->vips_end; vip++) {
         if (node->probing[vip].on && node->probing[vip].at <= own) {
             go_on(node, vip, own);
             return true;
@@ -124,10 +124,14 @@ bool foreign_probe_due(struct sim_node *node, uint64_t own)
 void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
 {
     struct event event = {.type = EV_FOREIGN, .foreign = {.addr = address_of(address), .probes = is_probe}};
-    int vip = table_vip_by_addr(node->table, &event.foreign.addr);
+    const struct table *table = stateless_get_vip_table(node);
+    int vip = table_vip_by_addr(table, &event.foreign.addr);
 
-    if (vip == SLOT_NONE || from == node->slot || (is_probe && !core_probing(node->core, vip)) ||
-        (node->table->vips[vip].owner != members_slot(node->table, node->slot) && !node->kernel.addresses[address].present)) {
+    if (vip == SLOT_NONE || from == node->slot || (is_probe && !core_probing(node->core, vip))) {
+        return;
+    }
+    if (table->vips[vip].owner != members_slot(table, node->slot) && !node->kernel.addresses[address].present &&
+        !core_watches_link(node->core, vip)) {
         return;
     }
     foreign_mac(from, address, event.foreign.mac);
@@ -139,9 +143,9 @@ void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
 /* A VIP that nobody held is asked for before it is taken, but for what the node owned before it started. */
 void foreign_check_add(const struct sim_node *node, int vip)
 {
-    const struct vip *v = &node->table->vips[vip];
+    const struct vip *v = &stateless_get_vip_table(node)->vips[vip];
 
-    if (v->fresh && !v->settings.no_probe && node->asked[vip] != v->moved && node->kept[vip] != v->moved) {
+    if (!core_holds_by_link(node->core, vip) && v->fresh && !v->settings.no_probe && node->asked[vip] != v->moved && node->kept[vip] != v->moved) {
         world_violated(VIOLATION_FOREIGN, "%c takes VIP %s, which nobody held, without asking for it", 'a' + node->slot, v->name);
     }
 }
@@ -170,7 +174,7 @@ void foreign_step(struct sim_node *node, const struct event *event)
         caught_up(node);
     }
     int address = event->type == EV_FOREIGN && !event->foreign.probes ? address_index(&event->foreign.addr) : -1;
-    if (address >= 0 && node->shut == SHUT_NOT && node->kernel.addresses[address].present &&
+    if (address >= 0 && !stateless_has_address(address) && node->shut == SHUT_NOT && node->kernel.addresses[address].present &&
         core_may_hold(node->core, table_vip_by_addr(node->table, &event->foreign.addr), event->now)) {
         node->shut = SHUT_NEXT;
         node->shut_since = event->now;

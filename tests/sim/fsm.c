@@ -249,6 +249,7 @@ void fsm_progress(struct sim_node *node)
 {
     if (replica_has_just_caught_up(&node->replica, node->table)) {
         node->replica.caught_up = true; /* V2, N2 */
+        stateless_return_to_live_table(node);
         kernel_adopt_attach(node);
         world_say(node->slot, "caught up: %llu of %llu", (unsigned long long)node->table->applied,
                   (unsigned long long)node->replica.target);

@@ -52,10 +52,10 @@ void hooks_ask(struct sim_node *node, const struct action *action)
         plan(node, action->reset.vip, HOOKING_RESET, action->reset.moved, 20 * MS);
         return;
     }
-    const struct vip *vip = &node->table->vips[action->hook.vip];
+    const struct vip *vip = &stateless_get_vip_table(node)->vips[action->hook.vip];
     int address = address_index(&vip->address.addr);
 
-    if (table_hook(node->table, vip, action->hook.point) == NULL) {
+    if (table_hook(stateless_get_vip_table(node), vip, action->hook.point) == NULL) {
         world_violated(VIOLATION_BUG, "%c runs a hook that is none", 'a' + node->slot);
     }
     /* What a process that was stopped since the step does is late, and nobody's fault: the lease may be over by then. */

@@ -18,6 +18,9 @@ static bool passes(const struct sim_node *node, int address)
     if (!RULE(N5)) {
         return true;
     }
+    if ((has_bit(kernel->by_link, address) || !RULE(S2)) && clock_own(node) < kernel->link_deadline) {
+        return true;
+    }
     return !kernel->fence || !(kernel->fenced >> address & 1) || clock_own(node) < kernel->lease_end;
 }
 
@@ -116,6 +119,18 @@ void kernel_lease(struct sim_node *node, uint64_t end)
     oracle_all_holders(node);
 }
 
+void kernel_set_link_deadline(struct sim_node *node, uint64_t deadline)
+{
+    node->kernel.link_deadline = deadline;
+    node->kernel.by_link = 0;
+    FOR_USED_VIPS(slot, vip, stateless_get_vip_table(node)) {
+        if (core_holds_by_link(node->core, slot)) {
+            node->kernel.by_link |= 1u << address_index(&vip->address.addr);
+        }
+    }
+    oracle_all_holders(node);
+}
+
 void kernel_set(struct sim_node *node, uint32_t fenced)
 {
     node->kernel.fenced = fenced;
@@ -128,6 +143,7 @@ void kernel_attach(struct sim_node *node)
     node->kernel.fence = true;
     node->kernel.fenced = 0;
     node->kernel.lease_end = 0;
+    node->kernel.link_deadline = 0;
     oracle_all_holders(node);
 }
 
@@ -157,6 +173,10 @@ void kernel_sent(struct sim_node *node, int address)
     }
     world.stats->announcements++;
     world_note("announced", node->slot, (uint64_t)address, 0);
+    if (stateless_has_address(address)) {
+        net_announce(node->slot, address);
+        return;
+    }
     if (RULE(N5) && clock_own(node) >= node->kernel.lease_end) {
         world_violated(VIOLATION_SAFETY, "%c announced 10.0.0.%d without a lease", 'a' + node->slot, 100 + address);
     }
@@ -175,7 +195,7 @@ void kernel_sent(struct sim_node *node, int address)
 static bool has_vip(const struct sim_node *node, int address)
 {
     struct addr addr = address_of(address);
-    return table_vip_by_addr(node->table, &addr) != SLOT_NONE;
+    return table_vip_by_addr(stateless_get_vip_table(node), &addr) != SLOT_NONE;
 }
 
 /* What an earlier run left behind its fence stays until the table is known (daemon/vip/adopt.c); the rest goes at once. Whether
@@ -272,17 +292,18 @@ void kernel_adopt_take(struct sim_node *node, struct event *event)
 /* What the fence knows: the VIPs of the table, and those of an earlier table whose address is still there (seed 1134). */
 void kernel_table_changed(struct sim_node *node)
 {
+    const struct table *table = stateless_get_vip_table(node);
     uint32_t fenced = 0;
 
-    if (node->fenced_changed == node->table->changed || node->phase < START_LINKS) {
+    if (node->fenced_changed == table->changed || node->phase < START_LINKS) {
         return;
     }
-    node->fenced_changed = node->table->changed;
+    node->fenced_changed = table->changed;
     if (node->attached && node->table->voters_index > node->replica.target) {
         kernel_lease(node, node->own_lease_end); /* The daemon ends an earlier run's lease when the voters change. */
     }
-    for (int i = 0; i < node->table->vips_end; i++) {
-        const struct vip *vip = &node->table->vips[i];
+    for (int i = 0; i < table->vips_end; i++) {
+        const struct vip *vip = &table->vips[i];
         int address = vip->used ? address_index(&vip->address.addr) : -1;
         if (address >= 0) {
             fenced |= 1u << address;
@@ -322,6 +343,7 @@ void kernel_carry_out(struct sim_node *node)
 void kernel_release_all_vips(struct sim_node *node)
 {
     kernel_carry_out(node);
+    node->kernel.link_deadline = 0;
     if (node->kernel.fence) {
         kernel_lease(node, 0);
     }

@@ -37,6 +37,7 @@ static const char *USAGE =
     "  --stalls           hosts stall regularly for --seconds; only a host's first stall may cost its lease\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
+    "  --stateless        some VIPs are stateless, and must be served without a quorum in the end\n"
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
     "  --long-leases      voters stay away until no further one may fail, and the others get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
@@ -305,7 +306,7 @@ int main(int argc, char **argv)
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
         {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
-        {"takeovers", no_argument, NULL, 'O'},
+        {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
         {NULL, 0, NULL, 0},
     };
@@ -378,6 +379,9 @@ int main(int argc, char **argv)
             break;
         case 'p':
             options.pair = true;
+            break;
+        case 'Z':
+            options.stateless = true;
             break;
         case 'O':
             options.takeovers = true;

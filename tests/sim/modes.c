@@ -41,6 +41,7 @@ bool modes_validate(const struct options *options)
         {"--pair", options->pair, MODE_FAILS_NODES},
         {"--long-leases", options->long_leases, MODE_FAILS_NODES},
         {"--takeovers", options->takeovers, MODE_FAILS_NODES},
+        {"--stateless", options->stateless, MODE_FAILS_NODES},
         {"--slow-disks", options->slow_disks, MODE_SCRIPTED},
         {"--survival", options->survival, MODE_SCRIPTED},
         {"--stalls", options->stalls, MODE_SCRIPTED},

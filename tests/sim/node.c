@@ -39,7 +39,7 @@ static uint64_t next_timer(const struct sim_node *node)
     own = node->adopt_due < own ? node->adopt_due : own;
     own = MIN(own, node->attach_due);
 
-    for (int i = 0; i < node->table->vips_end || i < ADDRS; i++) {
+    for (int i = 0; i < stateless_get_vip_table(node)->vips_end || i < ADDRS; i++) {
         if (i < VIPS_MAX && node->announcing[i].on && node->announcing[i].at < own) {
             own = node->announcing[i].at;
         }
@@ -292,7 +292,7 @@ static void on_address(struct sim_node *node, int address)
     event.kernel.addr = address_of(address);
     event.kernel.late = node->flying[address] != 0 && RULE(N3_SERIAL);
     event.kernel.present = node->kernel.addresses[address].present || event.kernel.late;
-    if (!event.kernel.present || table_vip_by_addr(node->table, &event.kernel.addr) != SLOT_NONE) {
+    if (!event.kernel.present || table_vip_by_addr(stateless_get_vip_table(node), &event.kernel.addr) != SLOT_NONE) {
         node_event(node, &event);
     }
 }
@@ -379,7 +379,7 @@ static void on_input(struct sim_node *node)
 
 static bool announce_due(struct sim_node *node, uint64_t own)
 {
-    const struct settings *settings = &node->table->settings;
+    const struct settings *settings = &stateless_get_vip_table(node)->settings;
 
     for (int i = 0; i < VIPS_MAX; i++) {
         struct announcing *a = &node->announcing[i];
@@ -404,8 +404,10 @@ static bool announce_due(struct sim_node *node, uint64_t own)
 
 static void renew(struct sim_node *node, uint64_t own)
 {
-    for (int i = 0; i < node->table->vips_end; i++) {
-        int address = node->table->vips[i].used ? address_index(&node->table->vips[i].address.addr) : -1;
+    const struct table *table = stateless_get_vip_table(node);
+
+    for (int i = 0; i < table->vips_end; i++) {
+        int address = table->vips[i].used ? address_index(&table->vips[i].address.addr) : -1;
         if (address >= 0 && !node->awaits_fence && core_may_hold(node->core, i, own)) {
             kernel_renew(node, address);
         }
@@ -441,6 +443,7 @@ static bool timer(struct sim_node *node)
     if (node->core_due <= own) {
         struct event event = {.type = EV_TIMER};
         node->core_due = UINT64_MAX; /* until the step says */
+        stateless_use_stored_table_if_due(node);
         node_event(node, &event);
         return true;
     }
@@ -478,6 +481,7 @@ static void open_process(struct sim_node *node)
     node->is_off = false;
     node->stopping = node->leaving = node->applied_queued = node->pumping = node->was_member = node->gone = false;
     node->yields = false;
+    node->uses_stored_table = false;
     node->replica.caught_up = node->found_proposed = node->started_raft = false;
     node->run = chance_next(&world.work) | 1;
     node->started_at = world.now;

@@ -12,6 +12,9 @@ void oracle_holders(int address)
 {
     int first = -1;
 
+    if (stateless_has_address(address)) {
+        return; /* stateless.c checks these. */
+    }
     for (int i = 0; i < world.n; i++) {
         if (i == world.faulty || !kernel_holds(&world.nodes[i], address)) {
             continue;

@@ -77,6 +77,9 @@
     X(N8_PROBE, "a returning node takes its VIPs without probing them")                                                \
     X(N8_LAPSE, "a node stays confirmed although it has had no lease for long")                                        \
     X(N8_REMOVED, "a returning node does not expect a rival among the removed nodes")                                  \
+    X(S1, "the link also decides exclusive VIPs")                                                                      \
+    X(S2, "the deadline of stateless VIPs opens the packet fence for all VIPs")                                        \
+    X(S3, "a node without a quorum ignores the hosts that answer for a VIP")                                           \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
     X(P1_RESUME, "a node of a pair that has paused needs the other one's ack")                                         \
     X(P1_ASK, "after a long pause, a node of a pair goes on without waiting for news of a takeover")                   \

@@ -186,6 +186,9 @@ static void dispatch(struct timer *timer)
     case TIMER_TAKEOVER:
         takeovers_handle_timer();
         break;
+    case TIMER_STATELESS:
+        stateless_handle_timer();
+        break;
     case TIMER_HELLO:
         hello_handle_timer();
         break;
@@ -276,7 +279,7 @@ static void loop(uint64_t calm_at, bool no_calm)
             worst(&world.stats->held_ns_worst, &world.stats->held_seed, calm.held_since);
             worst(&world.stats->even_ns_worst, &world.stats->even_seed, calm.even_since);
             is_judged = true;
-            if (!pair_begin_final_test()) {
+            if (world.stateless ? !stateless_begin_final_test() : !pair_begin_final_test()) {
                 return;
             }
         }
@@ -323,6 +326,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
     world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION) || sim_broken[SIM_RULE_P1_ASK] ||
                       is_any_rule_broken(SIM_RULE_N8, SIM_RULE_N8_REMOVED);
+    world.stateless = options->stateless || is_any_rule_broken(SIM_RULE_S1, SIM_RULE_S3);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);

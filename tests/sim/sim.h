@@ -191,6 +191,8 @@ struct sim_kernel
     uint32_t fenced;    /* the set of VIPs that the fence knows */
     uint64_t lease_end; /* own clock */
     uint32_t lease_epoch; /* the epoch in which that lease was granted */
+    uint32_t by_link;       /* the VIPs that pass until `link_deadline`, too */
+    uint64_t link_deadline; /* own clock */
     bool link_up;
     uint64_t inherited_lease_end; /* The daemon stores it with the boot id, so it ends with the kernel. */
 };
@@ -295,6 +297,7 @@ struct sim_node
     uint64_t id, identity; /* id 0: no member; its disk is empty */
     bool was_member; /* of its table, in this run */
     bool gone;       /* it ends because it was removed */
+    bool uses_stored_table; /* The core has the table of the whole log (stateless.c). */
     bool yields;     /* It ends because its branch has lost, and then applies `cut` to its disk. */
     struct replica_cut cut;
     uint32_t winning_epoch;
@@ -430,6 +433,7 @@ struct world
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
     bool slow_disks, survival; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
+    bool stateless; /* some VIPs are stateless (stateless.c) */
     bool takeovers; /* hosts are switched off, and an administrator takes over (takeovers.c) */
     bool long_leases; /* voters stay away for long (long_leases.c) */
     bool pair;        /* two nodes with an arbiter (pair.c) */
@@ -516,6 +520,7 @@ enum timer_kind
     TIMER_LONG_LEASE,
     TIMER_TAKEOVER,
     TIMER_HELLO,
+    TIMER_STATELESS,
 };
 struct timer
 {
@@ -572,6 +577,15 @@ uint32_t disk_sync_ms(const struct sim_node *node);
 /* restarts.c */
 void restarts_start_mode(void);
 void restarts_handle_timer(int host); /* host -1: the next announcement */
+
+/* stateless.c */
+bool stateless_has_address(int address);
+/* Returns the table by which the node's core names VIPs. */
+const struct table *stateless_get_vip_table(const struct sim_node *node);
+void stateless_use_stored_table_if_due(struct sim_node *node);
+void stateless_return_to_live_table(struct sim_node *node);
+bool stateless_begin_final_test(void);
+void stateless_handle_timer(void);
 
 /* takeovers.c */
 void takeovers_start_mode(void);
@@ -665,6 +679,7 @@ void kernel_renew(struct sim_node *node, int address);
 void kernel_expire(struct sim_node *node, int address, uint64_t number);
 void kernel_removed(struct sim_node *node, int address); /* by somebody else */
 void kernel_lease(struct sim_node *node, uint64_t end);
+void kernel_set_link_deadline(struct sim_node *node, uint64_t deadline);
 void kernel_set(struct sim_node *node, uint32_t fenced);
 void kernel_attach(struct sim_node *node);
 bool kernel_flush_one(struct sim_node *node);
@@ -820,7 +835,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases, takeovers;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases, takeovers, stateless;
     bool automatic, stalls;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */

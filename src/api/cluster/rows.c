@@ -13,6 +13,7 @@
 #include "api/problems/reached.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"
@@ -145,8 +146,31 @@ static void put_attributes(const struct api_call *call, struct value *row, const
     }
 }
 
+/* The row of a stateless VIP that `holder` serves by the link's decision. The table's last move says nothing about that. */
+static struct value *make_row_without_quorum(const struct api_call *call, int slot, int holder)
+{
+    const struct vip *vip = &call->table->vips[slot];
+    const struct link *link = table_link_for(call->table, holder, vip);
+    const char *name = api_get_node_name(call->table, holder);
+    struct value *row =
+        value_row(call->arena, "name %s, address %s, dev %s, owner %s, state %s, since_ms %jd, state_since_ms %jd, reason %s", vip->name,
+                  PREFIX_TEXT(&vip->address), link != NULL ? link->name : vip->settings.dev, name, api_vip_state_to_string(VIP_HELD), vip->moved_ms,
+                  call->view->wall_ms - (int64_t)core_get_link_holder_ms(call->daemon->holder, &vip->address.addr, call->now), reason_text(vip->reason));
+
+    api_put_reachability(call, row, REACHED_UNKNOWN);
+    value_fill(call->arena, row, "serving %d, without_quorum %d, why %s, cause %s", true, call->table->nodes[holder].id == call->daemon->id,
+               api_format(call, "%s serves it without a quorum", name), problem_cause_to_string(PROBLEM_SERVED_WITHOUT_QUORUM));
+    value_fill(call->arena, row, "moved %ju, enabled %d, stateless %d", vip->moved, vip->settings.enabled, vip->settings.stateless);
+    put_attributes(call, row, vip);
+    return row;
+}
+
 struct value *api_make_vip_row(const struct api_call *call, int slot)
 {
+    int holder = api_get_link_holder(call->view, slot);
+    if (holder != SLOT_NONE) {
+        return make_row_without_quorum(call, slot, holder);
+    }
     const struct table *table = call->table;
     const struct vip *vip = &table->vips[slot];
     const struct link *link = vip->owner >= 0 ? table_link_for(table, vip->owner, vip) : NULL;
@@ -177,6 +201,9 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
         value_fill(call->arena, row, "why %s, cause %s", move.message, move.code);
     }
     value_fill(call->arena, row, "moved %ju, enabled %d, stateless %d", vip->moved, vip->settings.enabled, vip->settings.stateless);
+    if (vip->settings.stateless) {
+        value_put_bool(call->arena, row, "without_quorum", false);
+    }
     if (vip->prev != SLOT_NONE && vip->prev != vip->owner && vip_state_moves(state)) {
         value_fill(call->arena, row, "from %s", api_get_node_name(table, vip->prev));
     }
@@ -199,8 +226,10 @@ static void count_shares(const struct api_view *view, struct shares *ret)
     memset(ret, 0, sizeof *ret);
     api_count_vips_per_node(table, ret->owned);
     FOR_USED_VIPS(slot, vip, table) {
-        if (vip->owner >= 0 && api_get_vip_state(view, slot, why) == VIP_HELD) {
-            ret->held[vip->owner]++;
+        int node;
+
+        if (api_get_shown_vip_state(view, slot, &node, why) == VIP_HELD && node >= 0) {
+            ret->held[node]++;
         }
     }
 }

@@ -6,6 +6,7 @@
 #include "api/events/history.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "ownership/core.h"
@@ -75,13 +76,16 @@ static bool vip_passes(const struct api_call *call, int slot, const struct vip_f
     const struct vip *vip = &call->table->vips[slot];
     char why[192];
 
-    if (!vip_is_there(vip) || !(vip->owner == SLOT_NONE ? filter->nobody : has_bit(filter->nodes, vip->owner))) {
+    int holder = api_get_link_holder(call->view, slot);
+    int node = holder != SLOT_NONE ? holder : vip->owner;
+
+    if (!vip_is_there(vip) || !(node == SLOT_NONE ? filter->nobody : has_bit(filter->nodes, node))) {
         return false;
     }
     if (filter->group != NULL && !streq(vip->group == SLOT_NONE ? "" : call->table->groups[vip->group].name, filter->group)) {
         return false;
     }
-    return filter->state == NULL || streq(api_vip_state_to_string(api_get_vip_state(call->view, slot, why)), filter->state);
+    return filter->state == NULL || streq(api_vip_state_to_string(api_get_shown_vip_state(call->view, slot, &node, why)), filter->state);
 }
 
 /* {rows, next?: {after}} */

@@ -9,6 +9,7 @@
 #include "api/events/move_cause.h"
 #include "api/notify/notices.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/status/doctor.h"
 #include "base/buffer.h"
@@ -439,6 +440,10 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     if (is_over) {
         TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
         buffer_append(&notice->text, "  The node has a quorum\n");
+    } else if (api_are_all_vips_served_by_link(view)) {
+        notice->severity = SEVERITY_WARNING;
+        TEXT_PRINT(notice->title, "[%s] node %s has no quorum, but all VIPs are served", cluster, node);
+        write_current_problems(notice, &notice->text);
     } else {
         TEXT_PRINT(notice->title, "[%s] node %s has no quorum: VIPs may be down", cluster, node);
         write_current_problems(notice, &notice->text);

@@ -10,6 +10,7 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/problems/hook.h"
+#include "api/problems/without_quorum.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
 #include "wire/value.h"
@@ -109,7 +110,7 @@ static void add_unfinished_takeover_problem(const struct api_call *call, struct 
     finding->effect = "All VIPs are down.";
     finding->advice = "Start the nodes that are down, or repair the network.";
     advise_takeover(call, call->daemon->unconnected, finding);
-    api_add_finding(
+    api_add_quorum_finding(
         call,
         api_format(call, "%s has no quorum: a takeover is waiting for %s", call->daemon->node,
                    api_join_node_names(call, call->table->epoch.awaited & call->daemon->unconnected,
@@ -135,10 +136,11 @@ static void add_stuck_election_problem(const struct api_call *call, struct findi
     finding->effect = "All VIPs may be down. This node's list of voters may be outdated.";
     finding->advice = "Start the nodes that are down, or repair the network.";
     advise_takeover(call, call->daemon->unconnected, finding);
-    api_add_finding(call,
-                    api_format(call, "%s has no quorum%s: it finds no leader, and does not reach %s",
-                               call->daemon->node, api_format_since_time(call, finding->since_ms), names),
-                    finding);
+    api_add_quorum_finding(call,
+                           api_format(call, "%s has no quorum%s: it finds no leader, and does not reach %s",
+                                      call->daemon->node, api_format_since_time(call, finding->since_ms),
+                                      names),
+                           finding);
 }
 
 /* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
@@ -175,12 +177,13 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
                 : "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
         finding.command = api_format(call, "vipctl status  # on %s",
                                      api_join_node_names(call, others, SUGGESTED_NODES_MAX));
-        api_add_finding(call,
-                        api_format(call,
-                                   "%s has no quorum%s: it reaches %d of %d voters, but too few of them "
-                                   "acknowledge its heartbeats",
-                                   daemon->node, since, n_reached, n_voters),
-                        &finding);
+        api_add_quorum_finding(
+            call,
+            api_format(call,
+                       "%s has no quorum%s: it reaches %d of %d voters, but too few of them "
+                       "acknowledge its heartbeats",
+                       daemon->node, since, n_reached, n_voters),
+            &finding);
         return;
     }
     finding.effect = describe_effect_of_silent_voters(call, silent, n_needed);
@@ -192,10 +195,10 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
                          "a cluster of one node with vipd --recover (see docs/repair/recovery.md).";
         advise_takeover(call, (silent & ~daemon->connected) | daemon->unconnected, &finding);
     }
-    api_add_finding(call,
-                    api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
-                               daemon->node, since, n_reached, n_voters, n_needed),
-                    &finding);
+    api_add_quorum_finding(call,
+                           api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
+                                      daemon->node, since, n_reached, n_voters, n_needed),
+                           &finding);
 }
 
 static void add_cluster_link_problem(const struct api_call *call)

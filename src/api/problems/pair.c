@@ -2,6 +2,7 @@
 
 #include "api/api.h"
 #include "api/problems/finding.h"
+#include "api/problems/without_quorum.h"
 #include "api/problems/heartbeat_network.h"
 #include "api/problems/own.h"
 #include "api/request/call.h"
@@ -152,7 +153,7 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
 
     /* `since_ms` is the end of the lease, and so says nothing while the lease continues. */
     int64_t known_since_ms = is_leased ? 0 : since_ms;
-    api_add_finding(
+    api_add_quorum_finding(
         call,
         api_format(call, "%s has no quorum%s: it reaches 1 of 2 voters, and needs 2", call->daemon->node,
                    api_format_since_time(call, known_since_ms)),

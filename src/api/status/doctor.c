@@ -23,7 +23,9 @@
 #include "api/problems/older_reports.h"
 #include "api/problems/own.h"
 #include "api/problems/reached.h"
+#include "api/problems/without_quorum.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/service/service_status.h"
 #include "api/vip/bgp.h"
@@ -380,7 +382,7 @@ static void find_unheld(const struct api_call *call)
     char why[192];
 
     FOR_VIPS(slot, vip, call->table) {
-        if (api_get_vip_state(call->view, slot, why) == VIP_UNHELD && (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot))) {
+        if (api_get_link_holder(call->view, slot) == SLOT_NONE && api_get_vip_state(call->view, slot, why) == VIP_UNHELD && (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot))) {
             if (n < NAMED) {
                 names = api_format(call, "%s%s%s", names, n > 0 ? ", " : "", vip->name);
             }
@@ -644,6 +646,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
     } else {
         find_reported(call, call->view->local ? table_node_by_name(call->table, call->daemon->node) : asked);
     }
+    api_add_without_quorum_finding(call);
     if (call->table->cluster_id != 0 && api_has_quorum(call->view)) { /* else it knows what was, not what is */
         find_leader(call);
         FOR_NODES(slot, call->table) {

@@ -12,6 +12,7 @@
 #include "api/cluster/timing.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/request/vip_cause.h"
 #include "api/service/service_status.h"
@@ -89,7 +90,8 @@ static void put_vips(const struct api_call *call, struct value *result)
     char why[192];
 
     FOR_VIPS(slot, vip, call->table) {
-        enum vip_state state = api_get_vip_state(call->view, slot, why);
+        int node;
+        enum vip_state state = api_get_shown_vip_state(call->view, slot, &node, why);
         total++;
         counts[state == VIP_ATTACHING ? VIP_MOVING : state]++;
         if (state == VIP_UNHELD && unheld != NULL && unheld->n < UNHELD_MAX) {

@@ -83,17 +83,20 @@ bool api_review_stateless_vips(const struct api_call *call, const struct command
     if (!may_concern_stateless_vip(call->table, command)) {
         return true;
     }
+    /* The copy keeps the client sessions of earlier trials, and would take a repeated request for a
+     * duplicate. */
+    struct command anonymous = *command;
+    anonymous.request = 0;
     table_copy(after, call->table);
-    table_apply(after, after->applied + 1, command, &outcome);
+    table_apply(after, after->applied + 1, &anonymous, &outcome);
     if (outcome.code != OUTCOME_DONE) {
         return true; /* The client gets that error when the command is applied. */
     }
     if (!stateless_validate_table(after, error)) {
-        api_reject(
-            call, ERROR_INVALID_ARGUMENT,
-            "a stateless VIP is for servers that run on every node; to change a group, name all of its "
-            "VIPs in one vipctl vip set",
-            "%s", error);
+        api_reject(call, ERROR_INVALID_ARGUMENT,
+                   "a stateless VIP is for servers that run on every node; to change all VIPs of a group, "
+                   "edit the output of vipctl export, and run vipctl apply",
+                   "%s", error);
         return false;
     }
     return review_vips_that_become_exclusive(call, after);

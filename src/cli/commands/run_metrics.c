@@ -159,6 +159,12 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
             sample(metrics, "vip", get_text(row, "name"), get_bool(row, "serving"));
         }
     }
+    begin_family(metrics, METRIC_VIP_WITHOUT_QUORUM);
+    FOR_EACH (row, rows) {
+        if (get_bool(row, "stateless") && (!many || has_text(row, "owner", node))) {
+            sample(metrics, "vip", get_text(row, "name"), get_bool(row, "without_quorum"));
+        }
+    }
     begin_family(metrics, METRIC_VIP_REACHED);
     FOR_EACH (row, rows) {
         if (vipd_type(vipd_get(row, "reached")) == VIPD_BOOL && (!many || has_text(row, "owner", node))) {

@@ -436,6 +436,10 @@ static const char *format_vip_status_cell(const struct vipd_value *row, const ch
         *ret = COLOUR_BAD;
         return "check failing";
     }
+    if (has_text(row, "cause", "served-without-quorum")) {
+        *ret = COLOUR_WARN;
+        return "without a quorum";
+    }
     if (is_vip_healthy(row) && get_bool(row, "every_node")) {
         return get_text_or(row, "why", phrase_for_move_reason(row));
     }

@@ -169,13 +169,14 @@ static bool is_election_overdue(const struct view_source *r)
 
 void view_use_stored_state(struct view_source *r, struct api_view *view)
 {
-    if (r->context->caught_up || core_leader(r->context->core) != 0) {
+    bool is_core_of_stored_table = core_has_stored_table(r->context->core); /* That core does not fit the live table. */
+    if (r->context->caught_up || (core_leader(r->context->core) != 0 && !is_core_of_stored_table)) {
         return;
     }
     const struct table *table = fsm_get_stored_table(r->deps.fsm);
     uint64_t unconnected = find_unconnected_members(r, table);
     bool expects_leader = __builtin_popcountll(table->voters & ~unconnected) >= majority_of(table->voters) && !is_election_overdue(r);
-    if (table_node_by_id(table, r->context->self) == SLOT_NONE || expects_leader) {
+    if (table_node_by_id(table, r->context->self) == SLOT_NONE || (expects_leader && !is_core_of_stored_table)) {
         return;
     }
     AUTO_FREE struct actions *ignored = HEAP_NEW(struct actions, 1);
@@ -216,6 +217,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .waits = describe_wait(r, &pair),
         .pair = pair,
         .unconnected = find_unconnected_members(r, r->context->table),
+        .holder = r->context->core,
         .is_election_overdue = is_election_overdue(r),
         .id = r->context->self,
         .started_ms = r->context->started_ms,

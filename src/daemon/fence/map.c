@@ -108,12 +108,13 @@ static enum fence_here may_speak(const struct fence_map *map, int self, int slot
     const struct report *report = own_report_get(map->own_report);
     const struct link *link = any_down ? links_find(report->links, report->n_links, vip) : NULL;
     bool own = vip->used && self != SLOT_NONE && vip->owner == self;
-    bool may = (!link || link->up) && (own || (map->here[slot] > 0 && netlink_has(map->context->netlink, &map->fenced[slot])));
+    bool is_by_link = map->stored == NULL && core_holds_by_link(map->context->core, slot);
+    bool may = (!link || link->up) && (own || is_by_link || (map->here[slot] > 0 && netlink_has(map->context->netlink, &map->fenced[slot])));
 
     if (!may) {
         return FENCE_HERE_NOT;
     }
-    return vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE;
+    return (vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE) | (is_by_link ? FENCE_HERE_BY_LINK : 0);
 }
 
 static bool needs_vip_links(const struct fence_map *map)
@@ -145,7 +146,8 @@ void fence_map_update_senders(struct fence_map *map)
     FOR_FIRST(link, report->links, report->n_links) {
         any_down |= !link->up;
     }
-    for (int here = FENCE_HERE_NOT; here <= FENCE_HERE_VMAC; here++) {
+    int last = core_holds_any_by_link(map->context->core) ? FENCE_HERE_VMAC | FENCE_HERE_BY_LINK : FENCE_HERE_VMAC;
+    for (int here = FENCE_HERE_NOT; here <= last; here++) {
         size_t n = 0;
         FOR_USED_VIPS(slot, vip, get_table(map)) {
             if (map->here[slot] != here && (int)may_speak(map, self, slot, any_down) == here) {
@@ -235,7 +237,8 @@ void fence_map_address_gone(struct fence_map *map, const struct addr *addr)
 {
     int slot = table_vip_by_addr(get_table(map), addr);
 
-    if (slot != SLOT_NONE && map->here[slot] > 0 && !context_owns_vip(map->context, &get_table(map)->vips[slot])) {
+    if (slot != SLOT_NONE && map->here[slot] > 0 && !context_owns_vip(map->context, &get_table(map)->vips[slot]) &&
+        !core_holds_by_link(map->context->core, slot)) {
         map->here[slot] = 0;
         const struct addr in_fence = fence_address(map, slot);
         write_here(map, &in_fence, 1, FENCE_HERE_NOT);

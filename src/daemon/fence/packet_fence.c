@@ -99,6 +99,15 @@ void packet_fence_set_lease(struct packet_fence *fence, time_ns end)
     fence->backend->ops->set_lease(fence->backend, end);
 }
 
+void packet_fence_set_link_deadline(struct packet_fence *fence, time_ns end)
+{
+    struct fence *ebpf = packet_fence_get_ebpf(fence);
+
+    if (ebpf != NULL) {
+        fence_set_link_deadline(ebpf, end);
+    }
+}
+
 void packet_fence_seal(struct packet_fence *fence)
 {
     fence->backend->ops->seal(fence->backend);

@@ -43,6 +43,10 @@ bool packet_fence_is_unfenced_witness(const struct packet_fence *fence);
 /* Sets the time of CLOCK_BOOTTIME at which the fence closes; 0 closes it at once. */
 void packet_fence_set_lease(struct packet_fence *fence, time_ns end);
 
+/* Sets until when the stateless VIPs that this node holds by the link's decision pass without a lease. Only
+ * the eBPF fence has that deadline. With the other kinds, the lifetimes of the addresses are the limit. */
+void packet_fence_set_link_deadline(struct packet_fence *fence, time_ns end);
+
 /* Makes the packet fence block VIP traffic permanently, whatever lease is set later. It is called when the
  * daemon stops. */
 void packet_fence_seal(struct packet_fence *fence);

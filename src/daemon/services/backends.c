@@ -522,7 +522,7 @@ void backends_poll(struct backends *backends)
 {
     const struct context *context = backends->context;
 
-    if (backends->table_changed == context->table->changed || !core_caught_up(context->core)) {
+    if (backends->table_changed == context->table->changed || !context->caught_up) {
         return;
     }
     if (backends->caught_up_index == 0) {

@@ -147,8 +147,12 @@ enum balance_state datapath_add_vip(struct datapath *datapath, int slot)
             datapath->standby_nodes |= UINT64_C(1) << other;
         }
     }
-    datapath->vips[datapath->n_vips++] = (struct served_vip){
-        .slot = slot, .addr = vip->address.addr, .state = state, .is_anycast = vip_is_everywhere(vip)};
+    datapath->vips[datapath->n_vips++] =
+        (struct served_vip){.slot = slot,
+                            .addr = vip->address.addr,
+                            .state = state,
+                            .is_anycast = vip_is_everywhere(vip),
+                            .is_by_link = core_holds_by_link(context->core, slot)};
     return state;
 }
 
@@ -200,6 +204,9 @@ void datapath_update_vip_states(struct datapath *datapath)
     }
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         enum balance_state state = compute_vip_state(datapath->context, vip->slot, &vip->addr);
+        if (vip->is_by_link != core_holds_by_link(datapath->context->core, vip->slot)) {
+            datapath->is_stale = true; /* The backends on other nodes are reached in another way. */
+        }
         if (state == vip->state) {
             continue;
         }

@@ -22,6 +22,7 @@ struct served_vip
     struct addr addr;
     enum balance_state state;
     bool is_anycast; /* Every node forwards the VIP, so all nodes exchange its flows. */
+    bool is_by_link; /* This node holds the stateless VIP by the link's decision. */
 };
 
 struct datapath;

@@ -145,7 +145,7 @@ static struct balance_vip make_vip_map_entry(struct service_maps *maps, int slot
     struct balance_vip entry = {
         .addr = vip->address.addr,
         .ifindex = link ? netlink_index(context->netlink, link->name) : 0,
-        .owner = vip->owner == self ? -1 : vip->owner,
+        .owner = vip->owner == self || core_holds_by_link(context->core, slot) ? -1 : vip->owner,
         .before = vip->prev == self ? -1 : vip->prev,
         .own = choose_own_address(context, &vip->address.addr),
         .ends_s = datapath_get_connection_resets_end_s(maps->datapath, slot),
@@ -197,6 +197,32 @@ static bool is_backend_on_node(const struct table *table, const struct addr *add
     return (node != SLOT_NONE && !table->nodes[node].witness) || table_vip_by_addr(table, addr) != SLOT_NONE;
 }
 
+static bool has_vip_held_by_link(const struct context *context, const struct service *service)
+{
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (core_holds_by_link(context->core, *vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Another node serves forwarded packets only with a lease, and only from the VIP's owner. So a node that
+ * holds the VIP by the link's decision uses SNAT for a backend there, and in mode direct cannot use that
+ * backend. */
+static void avoid_other_nodes(const struct context *context, const struct service *service,
+                              struct balance_backend *backend)
+{
+    if (!backend->node ||
+        table_node_by_addr(context->table, &backend->at.addr) == context_own_slot(context)) {
+        return;
+    }
+    backend->node = false;
+    if (service->mode == SERVICE_DIRECT) {
+        backend->takes = false;
+    }
+}
+
 static void make_backend_map_entries(const struct service_maps *maps, int slot, const struct service *chooser,
                                      struct balance_backend ret[BACKENDS_MAX])
 {
@@ -219,6 +245,9 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
             .node = is_forwarding_node(context->table, &backend->at.addr),
             .own = own ? *own : (struct addr){0},
         };
+        if (has_vip_held_by_link(context, service)) {
+            avoid_other_nodes(context, service, &ret[i]);
+        }
         if (service->mode == SERVICE_DNAT && !is_backend_on_node(context->table, &backend->at.addr)) {
             ret[i].dnat = true;
             ret[i].subnet_len = find_subnet_length(context, &backend->at.addr);

@@ -194,10 +194,15 @@ void conflict_solicit(struct conflict_detector *detector, const char *dev, const
     }
 }
 
+static bool is_probing(const struct conflict_detector *detector, int vip)
+{
+    return core_probing(detector->context->core, vip) || core_asks_link(detector->context->core, vip);
+}
+
 static bool probe_wanted(void *ud, uint16_t vip)
 {
     struct conflict_detector *detector = ud;
-    return core_probing(detector->context->core, vip);
+    return is_probing(detector, vip);
 }
 
 /* ---------------------------------------------------------------- who has every address */
@@ -294,9 +299,11 @@ static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6
     bool is_here = netlink_has(detector->context->netlink, addr);
     if (!context_owns_vip(detector->context, &detector->context->table->vips[vip]) && !is_here) { /* as its owner this node wants to know who answers a probe, or is silent */
         detector->ops->vip_claimed(detector->ud, vip, mac);
-        return;
+        if (!core_watches_link(detector->context->core, vip)) {
+            return;
+        }
     }
-    bool is_held_back = !probes && core_probing(detector->context->core, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
+    bool is_held_back = !probes && is_probing(detector, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
     bitset_assign(detector->judged.waiting, vip, is_held_back);
     if (!is_held_back) {
         tell_claim(detector, addr, mac, probes, false);

@@ -139,6 +139,17 @@ void kernel_set_lease(struct kernel *kernel, time_ns end)
     kernel_replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
 
+void kernel_set_link_deadline(struct kernel *kernel, time_ns deadline, bool have_vips_changed)
+{
+    packet_fence_set_link_deadline(kernel->deps.fence, deadline);
+    if (!have_vips_changed || context_is_stopping(kernel->context)) {
+        return;
+    }
+    fence_map_update_senders(kernel->deps.map);
+    kernel->ops->holdings_changed(kernel->ud);
+    kernel_replace_earlier_fence(kernel);
+}
+
 /* ---------------------------------------------------------------- the node's own address */
 
 bool kernel_has_own_address(const struct kernel *kernel)

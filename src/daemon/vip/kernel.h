@@ -85,6 +85,10 @@ void kernel_close(struct kernel *kernel);
 /* Executes ACT_LEASE: stores the end of the lease for the packet fence. */
 void kernel_set_lease(struct kernel *kernel, time_ns end);
 
+/* Executes ACT_LINK_DEADLINE: tells the packet fence which stateless VIPs pass without a lease, and until
+ * when. */
+void kernel_set_link_deadline(struct kernel *kernel, time_ns deadline, bool have_vips_changed);
+
 /* Updates the packet fence, the socket filter of the address conflict detector, and BGP, if the table has
  * changed since the last call. */
 void kernel_table_changed(struct kernel *kernel);

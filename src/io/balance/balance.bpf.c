@@ -424,6 +424,9 @@ int vipd_balance_out(struct __sk_buff *skb)
      */
     bool is_health_check =
         origin->vip[0] == work->packet.source[0] && origin->vip[1] == work->packet.source[1];
+    work->vip.family = work->packet.family;
+    work->vip.addr[0] = origin->vip[0];
+    work->vip.addr[1] = origin->vip[1];
     bool has_lease = is_lease_running(work);
     if (!is_health_check && !has_lease) {
         return TC_ACT_SHOT;

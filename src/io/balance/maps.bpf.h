@@ -517,8 +517,8 @@ static __always_inline bool is_vip_on_this_host(struct work *work)
 }
 
 /*
- * Returns whether this node's lease has not expired, and stores the current time in `work`. As in the packet
- * fence, the lease must be read before the clock.
+ * Returns whether this node's lease has not expired, or the link has given work->vip to this node. It stores
+ * the current time in `work`. As in the packet fence, the lease must be read before the clock.
  */
 static __always_inline bool is_lease_running(struct work *work)
 {
@@ -531,7 +531,7 @@ static __always_inline bool is_lease_running(struct work *work)
     __u64 now = bpf_ktime_get_boot_ns();
     work->now_ns = now;
     work->now_s = (__u32)(now / 1000000000);
-    return now < until;
+    return now < until || is_open_by_link(bpf_map_lookup_elem(&vips, &work->vip));
 }
 
 /* Returns whether the packet fence at the tcx hook has handed control to the tc filters, which may include an

@@ -9,6 +9,8 @@
  *         defend an address), and packets to a VIP, while this kernel has the address
  *   out   ARP of any kind whose sender is a VIP, neighbour advertisements of a VIP, and packets from a VIP, but for what came in as such
  *
+ * A stateless VIP that the host holds by the link's decision has a deadline of its own, and passes until then (rule S2).
+ *
  * Always pass: announcements of others (a node must see who took over), packets from a VIP's new owner, packets to it; also where this host
  * only passes them on, for containers, machines behind its bridges and the like.
  *
@@ -242,7 +244,13 @@ static __always_inline __u8 *vip6(const struct __sk_buff *skb, struct work *work
 /* Whether the host may not speak as this VIP now. */
 static __always_inline bool is_mute(const struct work *work, const __u8 *here)
 {
-    return here && !(work->leased && *here);
+    return here && !(work->leased && *here) && !is_open_by_link(here);
+}
+
+/* Returns whether the value from the set belongs to a VIP whose packets need the lease. */
+static __always_inline bool needs_lease(const __u8 *here)
+{
+    return here && !is_open_by_link(here);
 }
 
 /* Linux answers for an address of one interface on every other, with the MAC address of that one: as a VIP with a virtual MAC address only
@@ -250,7 +258,7 @@ static __always_inline bool is_mute(const struct work *work, const __u8 *here)
 static __always_inline bool is_wrong_mac(const struct work *work, const __u8 *here)
 {
     const __u8 *mac = work->arp.sender_hw;
-    return here && *here == FENCE_HERE_VMAC && work->arp.op != bpf_htons(ARP_REQUEST) && !(mac[0] == 0 && mac[1] == 0 && mac[2] == 0x5e && mac[3] == 0);
+    return here && (*here & FENCE_HERE_VMAC) && work->arp.op != bpf_htons(ARP_REQUEST) && !(mac[0] == 0 && mac[1] == 0 && mac[2] == 0x5e && mac[3] == 0);
 }
 
 /* Whether this kernel would take what comes for the VIP that was looked up last. */
@@ -303,7 +311,7 @@ static __always_inline int arp(struct __sk_buff *skb, struct work *work, __u32 o
     if (work->arp.op != bpf_htons(ARP_REQUEST) || sender == target) {
         return TC_ACT_UNSPEC;
     }
-    if (vip4(work, target) && is_local(work)) {
+    if (needs_lease(vip4(work, target)) && is_local(work)) {
         return drop(FENCE_DROP_ARP_IN);
     }
     return TC_ACT_UNSPEC;
@@ -318,7 +326,7 @@ static __always_inline int ipv4(struct __sk_buff *skb, struct work *work, __u32 
     if (bpf_skb_load_bytes(skb, offset + offsetof(struct iphdr, saddr), &work->ip4, sizeof(work->ip4)) != 0) {
         return unreadable(work);
     }
-    if (vip4(work, work->ip4)) {
+    if (needs_lease(vip4(work, work->ip4))) {
         if (direction == OUT) {
             if (skb->tc_index == OTHERS_MARK) {
                 return TC_ACT_UNSPEC;
@@ -333,7 +341,7 @@ static __always_inline int ipv4(struct __sk_buff *skb, struct work *work, __u32 
     if (bpf_skb_load_bytes(skb, offset + offsetof(struct iphdr, daddr), &work->ip4, sizeof(work->ip4)) != 0) {
         return unreadable(work);
     }
-    if (vip4(work, work->ip4) && is_local(work)) {
+    if (needs_lease(vip4(work, work->ip4)) && is_local(work)) {
         return drop(FENCE_DROP_IP_IN);
     }
     return TC_ACT_UNSPEC;
@@ -395,7 +403,7 @@ static __always_inline int ipv6(struct __sk_buff *skb, struct work *work, __u32 
     if (bpf_skb_load_bytes(skb, offset, &work->ip6, sizeof(work->ip6)) != 0) {
         return unreadable(work);
     }
-    if (!work->leased && vip6(skb, work, work->ip6.source)) {
+    if (!work->leased && needs_lease(vip6(skb, work, work->ip6.source))) {
         if (direction == OUT && skb->tc_index != OTHERS_MARK) {
             return drop(FENCE_DROP_IP_OUT);
         }
@@ -403,7 +411,7 @@ static __always_inline int ipv6(struct __sk_buff *skb, struct work *work, __u32 
             mark_as_others(skb);
         }
     }
-    if (!work->leased && direction == IN && vip6(skb, work, work->ip6.target) && is_local(work)) {
+    if (!work->leased && direction == IN && needs_lease(vip6(skb, work, work->ip6.target)) && is_local(work)) {
         return drop(FENCE_DROP_IP_IN);
     }
     return ipv6_payload(skb, work, offset + sizeof(work->ip6), direction);
@@ -480,7 +488,7 @@ static __always_inline bool is_for_abandoned_vmac(const struct work *work)
         return false;
     }
     const __u8 *here = bpf_map_lookup_elem(&vips, &work->key);
-    return here && *here == FENCE_HERE_VMAC;
+    return here && (*here & FENCE_HERE_VMAC);
 }
 
 static __always_inline int drop_misdirected(const struct work *work)

@@ -298,6 +298,11 @@ void fence_set_lease(struct fence *fence, uint64_t end_boottime_ns)
     __atomic_store_n(&fence->lease[FENCE_LEASE_END], fence->sealed ? 0 : end_boottime_ns, __ATOMIC_RELEASE);
 }
 
+void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns)
+{
+    __atomic_store_n(&fence->lease[FENCE_LEASE_LINK_END], fence->sealed ? 0 : end_boottime_ns, __ATOMIC_RELEASE);
+}
+
 /* The tcx programs of a daemon that has ended yield to the tc filters only for an older version, which may be unable to detach them. */
 static void store_yield_time(struct fence *fence)
 {
@@ -340,6 +345,7 @@ uint64_t fence_digest_address(const struct addr *addr)
 void fence_seal(struct fence *fence)
 {
     fence->sealed = true;
+    fence_set_link_deadline(fence, 0);
     fence_set_lease(fence, 0);
 }
 

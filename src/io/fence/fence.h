@@ -139,6 +139,9 @@ void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns);
 void fence_set_lease(struct fence *fence, uint64_t end_boottime_ns);
 uint64_t fence_lease(const struct fence *fence);
 
+/* Sets until when the VIPs with FENCE_HERE_BY_LINK pass without a lease, in the same way. */
+void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns);
+
 /* Closes the gate for good: what sets the lease afterwards sets nothing. For a node that ends. */
 void fence_seal(struct fence *fence);
 

@@ -21,3 +21,20 @@ struct
     __type(key, __u32);
     __type(value, __u64);
 } lease SEC(".maps");
+
+/* Returns whether the host holds a VIP by the link's decision, and the deadline for such VIPs has not passed.
+ * `here` is the VIP's value in the set, or NULL. The deadline is read before the clock. */
+static __always_inline bool is_open_by_link(const __u8 *here)
+{
+    const __u32 key = FENCE_LEASE_LINK_END;
+
+    if (!here || !(*here & FENCE_HERE_BY_LINK)) {
+        return false;
+    }
+    volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
+    if (!end) {
+        return false;
+    }
+    __u64 until = *end;
+    return bpf_ktime_get_boot_ns() < until;
+}

@@ -24,6 +24,7 @@ enum fence_here
     FENCE_HERE_NOT = 0,
     FENCE_HERE,
     FENCE_HERE_VMAC, /* and answers ARP with a virtual MAC address alone */
+    FENCE_HERE_BY_LINK = 4, /* This flag is added to the two values above. The VIP then also passes until FENCE_LEASE_LINK_END. */
 };
 
 /* What the daemon stores without a system call: keys of the map `lease`. */
@@ -35,6 +36,7 @@ enum fence_lease
     FENCE_LEASE_YIELDS,  /* CLOCK_BOOTTIME in ns: from then on, without their daemon, programs at tcx leave all to the filters */
     FENCE_LEASE_YIELDED, /* they do */
     FENCE_LEASE_DROPPED, /* The programs store the digest of a VIP whose misdirected packet they drop, and the daemon resets it to 0. */
+    FENCE_LEASE_LINK_END, /* CLOCK_BOOTTIME in ns: the deadline of the stateless VIPs that this host holds without a lease */
     FENCE_LEASE_N
 };
 

@@ -328,14 +328,23 @@ static uint64_t find_sets_of_vip(const struct fenced_vip *vip)
         vips = NFT_SET_VIPS_LINK_LOCAL;
         here = NFT_SET_HERE_LINK_LOCAL;
     }
-    uint64_t sets = 1U << vips;
+    /* The tables have no second deadline, so the address's lifetime limits a VIP that the link has decided.
+     */
+    uint64_t sets = (vip->here & FENCE_HERE_BY_LINK) != 0 ? 0 : 1U << vips;
     if (vip->here != FENCE_HERE_NOT) {
         sets |= 1U << here;
     }
-    if (vip->here == FENCE_HERE_VMAC && vip->addr.family == 4) {
+    if ((vip->here & FENCE_HERE_VMAC) != 0 && vip->addr.family == 4) {
         sets |= 1U << NFT_SET_VMAC4;
     }
     return sets;
+}
+
+/* The sets of interfaces also send a VIP's outgoing packets to the gate, so a VIP that needs no lease has
+ * none. */
+static struct fence_vip_links get_filtered_links(const struct fenced_vip *vip)
+{
+    return (vip->here & FENCE_HERE_BY_LINK) != 0 ? (struct fence_vip_links){0} : vip->links;
 }
 
 static int compare_vips(const void *a, const void *b)
@@ -370,10 +379,10 @@ static struct vip_change compute_set_changes_of_vip(const struct addr *addr, con
         .addr = *addr, .added = new_sets & ~old_sets, .deleted = old_sets & ~new_sets};
 
     if (before != NULL) {
-        change.old_links = before->links;
+        change.old_links = get_filtered_links(before);
     }
     if (after != NULL) {
-        change.new_links = after->links;
+        change.new_links = get_filtered_links(after);
     }
     return change;
 }
@@ -546,8 +555,9 @@ int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr *vips,
         if (vip == NULL) {
             continue;
         }
-        changes[i] = (struct vip_change){.addr = vips[i], .old_links = vip->links, .new_links = links[i]};
+        const struct fenced_vip before = *vip;
         vip->links = links[i];
+        changes[i] = compute_set_changes_of_vip(&vips[i], &before, vip);
     }
     return write_vip_changes(fence, changes, n);
 }
@@ -633,8 +643,9 @@ static int delete_leftovers(const struct nft_fence *fence)
             continue;
         }
         change->deleted &= ~find_sets_of_vip(vip);
+        const struct fence_vip_links links = get_filtered_links(vip);
         FOR_ALL(ifindex, change->old_links.ifindexes) {
-            if (has_interface(&vip->links, *ifindex)) {
+            if (has_interface(&links, *ifindex)) {
                 *ifindex = 0;
             }
         }

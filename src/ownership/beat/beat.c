@@ -1,6 +1,7 @@
 /* Heartbeats: when the next one goes out, to whom, and what it says. */
 
 #include "ownership/beat/beat_private.h"
+#include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
@@ -132,10 +133,10 @@ static bool needs_time_for_kernel(const struct core *core)
 }
 
 /* Counts the VIPs in the kernel. All interim routes together count as one: the leader then sees each added address as progress (L1), and 0
- * still means that the kernel has no VIP (T1). */
+ * still means that the kernel has no VIP under a lease (T1). */
 static uint32_t count_vips_in_kernel(const struct core *core)
 {
-    return core->agent.n_present - core->agent.n_interim + MIN(core->agent.n_interim, 1);
+    return core->agent.n_present - link_decision_count_addresses(core) - core->agent.n_interim + MIN(core->agent.n_interim, 1);
 }
 
 /* Only the next step passes a node's own ack to the packet fence. An only voter gets no answer that would cause one, so a short lease
@@ -195,6 +196,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .unreachable = core->replies.unreachable,
         .is_returning = core_reports_returning(core),
         .awaits_members = core->roll_call.is_waiting,
+        .link_holdings = link_decision_get_holdings(core, core->slot, now),
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->beat.told.released && core->beat.told.released < core->wanted[core->slot];

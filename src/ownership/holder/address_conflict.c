@@ -13,6 +13,7 @@
 
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_decision.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "table/vmac.h"
@@ -135,7 +136,8 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return;
     }
     unsigned vip = (unsigned)slot;
-    if (rival_record_claim(core, vip, event, actions)) {
+    bool is_rival = rival_record_claim(core, vip, event, actions);
+    if (link_decision_handle_claim(core, vip, event, actions) || is_rival) {
         return;
     }
     bool is_present = bit_get(core->agent.present, vip);

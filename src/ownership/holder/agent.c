@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
@@ -18,7 +19,7 @@
 /* Anything in the kernel that N2 forbids keeps a closed gate closed (N3), and so does an adopted address that N8 forbids. */
 static bool forbidden_present(const struct core *core, time_ns now)
 {
-    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+    FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->link.granted[w]) {
         if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
             return true;
         }
@@ -154,6 +155,12 @@ static void begin_hold(struct core *core, unsigned vip, time_ns now, struct acti
     core_log(actions, LOG_HOLD, core->slot, (int)vip, 0);
 }
 
+/* Returns whether an address that has just been added may be announced. */
+static bool may_begin_hold(const struct core *core, unsigned vip, time_ns now)
+{
+    return (core_is_leased(core, now) && right_allowed(core, vip, now)) || link_decision_holds_vip(core, vip, now);
+}
+
 static void update_presence(struct core *core, int vip, const struct event *event, struct actions *actions)
 {
     const struct addr *addr = &event->kernel.addr;
@@ -183,11 +190,11 @@ static void update_presence(struct core *core, int vip, const struct event *even
         return; /* nothing is held yet */
     }
     if (event->kernel.present) {
-        if (right_denied(core, (unsigned)vip)) {
+        if (right_denied(core, (unsigned)vip) && !core_holds_by_link(core, vip)) {
             core->agent.next_to_add = 0;
             core_log(actions, LOG_INTRUDER, core->slot, vip, 0);
         }
-        if (core_is_leased(core, event->now) && right_allowed(core, (unsigned)vip, event->now)) {
+        if (may_begin_hold(core, (unsigned)vip, event->now)) {
             begin_hold(core, (unsigned)vip, event->now, actions);
         }
     } else {
@@ -206,7 +213,7 @@ static void update_interim_route(struct core *core, unsigned vip, const struct e
 {
     bool was_interim = bit_get(core->agent.interim, vip);
 
-    if (!was_interim && event->kernel.interim && core_is_leased(core, event->now) && right_allowed(core, vip, event->now)) {
+    if (!was_interim && event->kernel.interim && may_begin_hold(core, vip, event->now)) {
         bit_put(core->agent.interim, vip, true);
         core->agent.n_interim++;
         announce_vip(core, vip, event->now, actions);
@@ -234,7 +241,7 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
 {
     unsigned n = 0, asked = 0;
     bool keeping = core_is_leased(core, now) || adopting(core, now);
-    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+    FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->link.granted[w]) {
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
             continue;
         }
@@ -292,7 +299,12 @@ static void add_permitted(struct core *core, int first, time_ns now, struct acti
             actions->more = true;
             return;
         }
-        if (roll_call_delays_vip(core, (unsigned)vip)) {
+        if (roll_call_delays_vip(core, (unsigned)vip) || bit_get(core->link.granted, (unsigned)vip) ||
+            link_decision_blocks_vip(core, (unsigned)vip)) {
+            continue;
+        }
+        if (link_decision_delays_vip(core, (unsigned)vip, now)) {
+            core->hook.due = MIN(core->hook.due, now + core_interval(core));
             continue;
         }
         if (rival_may_have_vip(core, (unsigned)vip)) { /* No hook may run for a VIP that another branch serves. */
@@ -325,6 +337,34 @@ static void add_permitted(struct core *core, int first, time_ns now, struct acti
     }
 }
 
+/* Adds and announces one batch of the VIPs that the link has given to this node. Returns whether there were any. */
+static bool add_granted(struct core *core, time_ns now, struct actions *actions)
+{
+    unsigned n = 0;
+
+    FOR_VIP_BITS(vip, core, core->link.granted[w] & (~core->agent.present[w] | core->agent.silent[w]) & ~core->agent.late[w]) {
+        if (actions->n >= ADDR_BATCH) {
+            break;
+        }
+        if (bit_get(core->agent.present, vip)) {
+            n++;
+            begin_hold(core, vip, now, actions);
+        } else if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
+            core_deadline(actions, core->agent.retry_at);
+        } else if (hook_prepare_take(core, vip, &n, now, actions)) {
+            n++;
+            core_act(actions, ACT_ADDR_ADD, 0)->vip = (uint16_t)vip;
+        }
+    }
+    return n > 0;
+}
+
+/* The leader can give such a VIP to the node that is serving it only if its last move is complete. */
+static bool is_served_by_link_holder(const struct core *core, unsigned vip, time_ns now)
+{
+    return link_decision_delays_vip(core, vip, now) && link_decision_is_held_elsewhere(core, vip, now);
+}
+
 /* `held`: everything that moves up to it gave this node, that its links can carry and that the table does not know to be
  * another host's, is in the kernel and open, but for the few that are named: one that waits for its hook hides none that came later.
  * Without a lease the other host is no excuse: this node cannot even ask for it. */
@@ -345,7 +385,8 @@ static uint64_t compute_held(const struct core *core, time_ns now, struct lacks 
                 continue;
             }
             const struct link *link = core_link_for(core, vip);
-            if (!link || !link->up || (open && tenure_is_excused(core, (unsigned)vip))) {
+            if (!link || !link->up || (open && tenure_is_excused(core, (unsigned)vip)) ||
+                (open && is_served_by_link_holder(core, (unsigned)vip, now))) {
                 continue;
             }
             first = MIN(v->moved, first);
@@ -364,6 +405,9 @@ static uint64_t compute_held(const struct core *core, time_ns now, struct lacks 
 
 static void update_held(struct core *core, time_ns now)
 {
+    if (core->has_stored_table) {
+        return;
+    }
     struct lacks lacks;
     uint64_t held = compute_held(core, now, &lacks);
     if (held != core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0) {
@@ -397,6 +441,10 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
         return;
     }
     if (core->agent.awaits_fence && RULE(N7_ADD)) {
+        return;
+    }
+    if (all_dropped && core->link.n_granted > 0 && add_granted(core, now, actions) && core_is_leased(core, now)) {
+        core->due.vips = actions->more = true; /* The batch has used this step's room. */
         return;
     }
     if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
@@ -465,6 +513,33 @@ static void look_at_all(struct core *core, bool turned, time_ns now, struct acti
     }
 }
 
+static void step_addresses(struct core *core, bool turned, time_ns now, struct actions *actions)
+{
+    if (core->agent.results) {
+        take_results(core, now, actions);
+    } else if (core->due.vips || core->due.settling || core->beat.told.applied != agent_get_reported_index(core)) {
+        look_at_all(core, turned, now, actions);
+    }
+}
+
+static void step_timers(struct core *core, time_ns now)
+{
+    if (core->agent.retry_at && now >= core->agent.retry_at) {
+        core->agent.retry_at = 0;
+        core->due.vips = true;
+    }
+    if (core->hook.due <= now || core->release.due <= now) {
+        core->due.vips = true;
+    }
+}
+
+static void step_hooks(struct core *core, time_ns now, struct actions *actions)
+{
+    hook_step(core, now, actions);
+    time_ns due = MIN(core->hook.due, core->release.due);
+    core_deadline(actions, due > now ? due : now + MS); /* due, and put off: see look_at */
+}
+
 void agent_step(struct core *core, bool turned, time_ns now, struct actions *actions)
 {
     voter_hear_self(core, agent_get_reported_index(core), now);
@@ -473,27 +548,24 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
     roll_call_step(core, now, actions);
     update_gate(core, now, actions);
     update_adoption(core, now, actions);
-    if (core->agent.retry_at && now >= core->agent.retry_at) {
-        core->agent.retry_at = 0;
-        core->due.vips = true;
-    }
-    if (core->hook.due <= now || core->release.due <= now) {
-        core->due.vips = true;
-    }
+    step_timers(core, now);
+    link_decision_step(core, now, actions);
     tenure_step(core, now, actions);
     dry_run_step(core, now, actions);
     if (core->due.defence && agent_is_fence_open(core, now)) {
         address_conflict_defend(core, now, actions);
     }
-    if (core->agent.results) {
-        take_results(core, now, actions);
-    } else if (core->due.vips || core->due.settling || core->beat.told.applied != agent_get_reported_index(core)) {
-        look_at_all(core, turned, now, actions);
-    }
-    lease_return_promises(core, now);
-    hook_step(core, now, actions);
-    time_ns due = MIN(core->hook.due, core->release.due);
-    core_deadline(actions, due > now ? due : now + MS); /* due, and put off: see look_at */
+    step_addresses(core, turned, now, actions);
+    lease_return_promises(core, core->agent.n_present - link_decision_count_addresses(core), now);
+    step_hooks(core, now, actions);
+}
+
+void agent_step_without_lease(struct core *core, bool turned, time_ns now, struct actions *actions)
+{
+    step_timers(core, now);
+    link_decision_step(core, now, actions);
+    step_addresses(core, turned, now, actions);
+    step_hooks(core, now, actions);
 }
 
 void agent_announce_all_again(struct core *core)

@@ -19,6 +19,8 @@ bool agent_is_fence_open(const struct core *core, time_ns now);
 void agent_kernel(struct core *core, const struct event *event, struct actions *actions);
 /* `turned`: the loop has turned since the step before. */
 void agent_step(struct core *core, bool turned, time_ns now, struct actions *actions);
+/* Does the part of agent_step() that serves stateless VIPs from a stored table. */
+void agent_step_without_lease(struct core *core, bool turned, time_ns now, struct actions *actions);
 /* Has every VIP that is in the kernel announced again. */
 void agent_announce_all_again(struct core *core);
 

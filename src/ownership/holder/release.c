@@ -34,7 +34,8 @@ static bool is_leaving_address(const struct core *core, unsigned slot)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    return has_left(core, vip) && addr_equal(&vip->address.addr, &core->agent.where[slot]);
+    return has_left(core, vip) && addr_equal(&vip->address.addr, &core->agent.where[slot]) &&
+           !bit_get(core->link.granted, slot);
 }
 
 /* Returns whether the release may go through its stages. Otherwise the address is removed at once. */
@@ -410,7 +411,9 @@ static struct progress compute_progress(const struct core *core)
 {
     struct progress progress = {.of_all = core->table->applied, .of_undelayed = core->table->applied};
 
-    FOR_VIP_BITS(slot, core, core->agent.present[w]) {
+    /* A VIP that the link has decided is not held under the lease, and must not delay the report of others.
+     */
+    FOR_VIP_BITS(slot, core, core->agent.present[w] & ~core->link.granted[w]) {
         if (!RULE(N3_KERNEL) || !right_denied(core, slot)) {
             continue;
         }

@@ -1,6 +1,7 @@
 /* The right to hold a VIP (N2), by the table, the lease and what other hosts claim. */
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
 
@@ -30,7 +31,7 @@ bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 
 bool right_allowed(const struct core *core, unsigned vip, time_ns now)
 {
-    return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip);
+    return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip) && !link_decision_blocks_vip(core, vip);
 }
 
 const struct link *core_link_for(const struct core *core, int vip)
@@ -54,6 +55,9 @@ bool core_lacks_all_links(const struct core *core)
 
 bool core_may_hold(const struct core *core, int vip, time_ns now)
 {
+    if (vip >= 0 && link_decision_holds_vip(core, (unsigned)vip, now)) {
+        return true;
+    }
     if (vip < 0 || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }

@@ -1,5 +1,6 @@
 /* Moves: when the leader asks the planner, and how a plan gets into the log (L3); deleted VIPs that nobody has any more. */
 
+#include "ownership/holder/link_decision.h"
 #include "ownership/leader/leader_private.h"
 
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
@@ -24,6 +25,20 @@ static time_ns first_results(const struct core *core)
     return core_promise(core) > 500 * MS ? 2 * core_promise(core) : 1000 * MS;
 }
 
+/* Notes which nodes serve stateless VIPs by the link's decision. Returns whether that has changed. */
+static bool collect_link_holdings(struct core *core, time_ns now)
+{
+    bool has_changed = false;
+
+    for (int node = 0; node < core->nodes_end; node++) {
+        uint64_t holdings = link_decision_get_holdings(core, node, now);
+
+        has_changed |= core->lead.link_holdings[node] != holdings;
+        core->lead.link_holdings[node] = holdings;
+    }
+    return has_changed;
+}
+
 /* Whether there is reason to plan anew. */
 static bool update_plan_due(struct core *core, const struct plan_input *input, time_ns now, struct actions *actions)
 {
@@ -40,6 +55,9 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
     }
     core->lead.rebalances = input->rebalance;
     if (doubt_collect_from_nodes(core, now)) {
+        core->due.plan = true;
+    }
+    if (collect_link_holdings(core, now)) {
         core->due.plan = true;
     }
     homes_step(core, now);

@@ -165,14 +165,14 @@ void lease_update(struct core *core)
 
 /* V4: a lease that has ended leaves promises behind for which others would wait. A node whose heartbeats are heard says that it makes
  * nothing of them any more; one that hears nobody would otherwise be promised support for ever. */
-void lease_return_promises(struct core *core, time_ns now)
+void lease_return_promises(struct core *core, uint32_t n_leased_vips, time_ns now)
 {
     core->lease.leased = core->lease.leased || core->agent.running;
     bool ended = core->lease.leased && now >= core->lease.end && now >= core->started + pace_get_longest_lease(core);
     if (core->slot == SLOT_NONE) {
         return;
     }
-    if (!core->lease.returned && ended && core->agent.n_present == 0 && !pair_may_continue_alone(core, now)) {
+    if (!core->lease.returned && ended && n_leased_vips == 0 && !pair_may_continue_alone(core, now)) {
         core->lease.leased = false;
         core->lease.returned = core->due.heartbeat = true;
         core->lease.returned_seq = core->beat.seq;

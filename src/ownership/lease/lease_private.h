@@ -50,7 +50,7 @@ void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
 /* Returns the latest of the times that a majority of the table's voters reaches, or 0 if there is none (rule N1). */
 time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NODES_MAX]);
 void lease_update(struct core *core);
-void lease_return_promises(struct core *core, time_ns now);
+void lease_return_promises(struct core *core, uint32_t n_leased_vips, time_ns now);
 /* Records when this node sent its newest heartbeat. A voter acks that heartbeat itself. */
 void lease_record_sent_heartbeat(struct core *core, time_ns now);
 /* Keeps the packet fence closed until a majority has acked a heartbeat that was sent after `at` (N6). */

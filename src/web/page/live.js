@@ -75,10 +75,16 @@ function applyMovesToVips(events) {
       });
 }
 
+/* Returns a string that changes with the cluster. Without a quorum, a stateless VIP moves without a log entry. */
+function getClusterVersion() {
+  const holdings = known.status?.quorum === false ? known.status.nodes.map((node) => node.vips).join() : "";
+  return `${known.id} ${period} ${holdings}`;
+}
+
 /* Fetches everything except the status, if the cluster has changed. A list of 10,000 VIPs has 2 MB, so the
  * list is fetched at most once in as many milliseconds as it has VIPs. */
 async function fetchChangedData() {
-  const version = `${known.id} ${period}`,
+  const version = getClusterVersion(),
     seen = known.events;
   const due = listed !== version && Date.now() > listedAt + known.vips.length;
   if (fetching || document.hidden || !known.status || (known.fetched === version && !due)) {
@@ -121,7 +127,7 @@ async function fetchChangedData() {
     /* The error is ignored: the next status either causes a retry or reports what is wrong. */
   }
   fetching = false;
-  if (known.fetched === version && `${known.id} ${period}` !== version) {
+  if (known.fetched === version && getClusterVersion() !== version) {
     fetchChangedData();
   }
 }

@@ -101,6 +101,11 @@ function formatHealthHeadline({ quorum, vips, nodes, problems }) {
     missing > 0
       ? `${formatCount(missing, "node is", "nodes are")} missing`
       : `${formatCount(problems.length, "problem needs", "problems need")} attention`;
+  if (!quorum && problems.some((problem) => problem.cause === "served-without-quorum")) {
+    return vips.held === vips.total - vips.disabled
+      ? "This node has no quorum, but every VIP is served"
+      : "This node has no quorum: exclusive VIPs may be down";
+  }
   if (!quorum) {
     return "This node has no quorum: all VIPs may be down";
   }

@@ -14,10 +14,12 @@ const VIPS_PER_PAGE = 10;
 const view = { by: "", down: false, from: 0 };
 const nameCollator = new Intl.Collator("en", { numeric: true });
 
-/* Without a quorum this node does not know the state of any VIP, so the state from the last fetched list is
- * replaced with "unknown". */
+const isServedWithoutQuorum = (vip) => vip.cause === "served-without-quorum";
+
+/* Without a quorum this node knows only the state of stateless VIPs that answer on its link. For the others, the
+ * state from the last fetched list is replaced with "unknown". */
 const maskStateWithoutQuorum = (vip) =>
-  known.status?.quorum === false && vip.state !== "disabled"
+  known.status?.quorum === false && vip.state !== "disabled" && !isServedWithoutQuorum(vip)
     ? { ...vip, state: "unknown", owner: null, reached: null }
     : vip;
 const isHeldButNotServing = (vip) => vip.state === "held" && vip.serving === false;
@@ -74,6 +76,9 @@ function describeVipProblem(vip) {
 function createVipStateBadge(vip) {
   if (vip.reached === false) {
     return createBadge("unreachable", "bad");
+  }
+  if (isServedWithoutQuorum(vip)) {
+    return createBadge("held without a quorum", STATE_TONES.moving);
   }
   return isHeldButNotServing(vip) ? createBadge("not serving", "bad") : createBadge(vip.state);
 }

@@ -226,6 +226,31 @@ static void a_vip_with_a_virtual_mac_address_answers_with_no_other(void **state)
     assert_done(close_fence(false));
 }
 
+static void test_link_deadline_opens_the_fence_only_for_flagged_vips(void **state)
+{
+    const struct addr vips[] = {address(VIP4), address(VIP6)};
+    static const struct frame_spec ipv4 = SPEC(FRAME_IP4, HOST4, VIP4);
+    static const struct frame_spec reply = SPEC(FRAME_ARP_REPLY, VIP4, HOST4);
+    static const struct frame_spec ipv6 = SPEC(FRAME_IP6, HOST6, VIP6);
+
+    open_with_vips();
+    assert_done(fence_vips_here(fence, &vips[0], 1, FENCE_HERE | FENCE_HERE_BY_LINK));
+    assert_true(dropped(FENCE_IN, &ipv4));
+    fence_set_link_deadline(fence, UINT64_MAX);
+    assert_false(dropped(FENCE_IN, &ipv4));
+    assert_false(dropped(FENCE_OUT, &reply));
+    assert_true(dropped(FENCE_IN, &ipv6));
+
+    assert_done(fence_vips_here(fence, &vips[0], 1, FENCE_HERE));
+    assert_done(fence_vips_here(fence, &vips[1], 1, FENCE_HERE | FENCE_HERE_BY_LINK));
+    assert_true(dropped(FENCE_IN, &ipv4));
+    assert_true(dropped(FENCE_OUT, &reply));
+    assert_false(dropped(FENCE_IN, &ipv6));
+    fence_set_link_deadline(fence, bed_now());
+    assert_true(dropped(FENCE_IN, &ipv6));
+    assert_done(close_fence(false));
+}
+
 static void the_lease_is_what_was_stored_and_may_go_back(void **state)
 {
     static const struct frame_spec spec = SPEC(FRAME_IP4, HOST4, VIP4);
@@ -520,6 +545,7 @@ int main(int argc, char **argv)
         FENCE_TEST(a_host_speaks_as_no_vip_that_is_elsewhere),
         FENCE_TEST(a_vip_with_a_virtual_mac_address_answers_with_no_other),
         FENCE_TEST(the_lease_is_what_was_stored_and_may_go_back),
+        FENCE_TEST(test_link_deadline_opens_the_fence_only_for_flagged_vips),
         FENCE_TEST(what_is_sealed_stays_shut),
         FENCE_TEST(drops_are_counted_by_reason),
         FENCE_TEST(the_largest_table_fits_and_one_more_is_refused),

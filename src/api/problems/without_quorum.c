@@ -1,0 +1,69 @@
+/* Reports the stateless VIPs that are served without a quorum. See without_quorum.h. */
+
+#include "api/problems/without_quorum.h"
+
+#include "api/events/notice_events.h"
+#include "api/request/link_holder.h"
+#include "table/stateless.h"
+
+#define NAMED_VIPS_MAX 5
+#define NAMED_NODES_MAX 3
+
+void api_add_quorum_finding(const struct api_call *call, const char *message, const struct finding *finding)
+{
+    struct finding corrected = *finding;
+
+    if (api_are_all_vips_served_by_link(call->view)) {
+        corrected.effect =
+            "Every VIP is stateless, and is being served. The configuration cannot be changed now.";
+    } else if (stateless_is_used(call->table)) {
+        corrected.effect = api_format(call, "%s Stateless VIPs need no quorum.", finding->effect);
+    }
+    api_add_finding(call, message, &corrected);
+}
+
+void api_add_without_quorum_finding(const struct api_call *call)
+{
+    const struct receiver *receiver = call->findings->receiver;
+    const char *first = NULL;
+    const char *names = NULL;
+    uint64_t holders = 0;
+    uint32_t n_vips = 0;
+
+    FOR_VIPS(slot, vip, call->table) {
+        int holder = api_get_link_holder(call->view, slot);
+
+        if (holder == SLOT_NONE ||
+            (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot))) {
+            continue;
+        }
+        if (n_vips == 0) {
+            first = vip->name;
+            names = vip->name;
+        } else if (n_vips < NAMED_VIPS_MAX) {
+            names = api_format(call, "%s, %s", names, vip->name);
+        }
+        holders |= 1ull << holder;
+        n_vips++;
+    }
+    if (n_vips == 0) {
+        return;
+    }
+    const char *nodes = api_join_node_names(call, holders, NAMED_NODES_MAX);
+    const char *message =
+        api_format(call, "the stateless VIP %s is served by %s without a quorum", names, nodes);
+    if (n_vips > 1) {
+        message = api_format(call, "%u stateless VIPs are served by %s without a quorum: %s%s", n_vips, nodes,
+                             names, n_vips > NAMED_VIPS_MAX ? ", ..." : "");
+    }
+    api_add_finding(call, message,
+                    &(struct finding){
+                        .check = "serving",
+                        .cause = PROBLEM_SERVED_WITHOUT_QUORUM,
+                        .vip = n_vips == 1 ? first : NULL,
+                        .effect = "Clients are served. If that node fails, another running node takes over.",
+                        .advice =
+                            "Start the nodes that are down, or repair their network or disks. A stateless "
+                            "VIP needs no takeover.",
+                    });
+}

@@ -1,0 +1,142 @@
+/* Decides which nodes may serve a stateless VIP without a quorum, and in which order. See link_candidates.h.
+ */
+
+#include "ownership/holder/link_candidates.h"
+
+#include "ownership/holder/holder_private.h"
+#include "table/track.h"
+#include "table/vip_texts.h"
+
+bool link_has_quorum_lease(const struct core *core, time_ns now)
+{
+    return core_is_leased(core, now) && now < core->lease.supported_until;
+}
+
+bool link_is_node_leased(const struct core *core, int node, time_ns now)
+{
+    /* A node that does not vote receives no heartbeats, so it relies on the quorum that renews its own lease.
+     */
+    if (node == SLOT_NONE || node == core->slot || !core->voted) {
+        return link_has_quorum_lease(core, now);
+    }
+    const struct hearing *hearing = &core->hearing[node];
+    return hearing->heard != 0 && now < hearing->heard + hearing->last.lease_ms * MS;
+}
+
+bool link_is_vip_unattended(const struct core *core, const struct vip *vip, time_ns now)
+{
+    if (!core->caught_up || !link_is_node_leased(core, vip->owner, now)) {
+        return true;
+    }
+    if (core_previous_owner_has_released(core, (int)(vip - core->table->vips), now)) {
+        return false;
+    }
+    /* Only the owner learns when a silent node's promises end, so the others look at the owner's report. */
+    const struct heartbeat *report = vip->owner == SLOT_NONE ? NULL : &core->hearing[vip->owner].last;
+    if (vip->owner != core->slot && report != NULL &&
+        core_holds(report->held, &report->lacks, (int)(vip - core->table->vips), vip->moved)) {
+        return false;
+    }
+    bool is_previous_owner_known = core->voted || vip->prev == core->slot;
+    if (!is_previous_owner_known) {
+        return vip->owner == core->slot && core->table->nodes[vip->prev].status != NODE_ADMITTED;
+    }
+    return !link_is_node_leased(core, vip->prev, now);
+}
+
+static bool does_table_allow_node(const struct table *table, const struct vip *vip, int slot)
+{
+    const struct node *node = &table->nodes[slot];
+
+    if (!node->used || node->witness || node->draining || node->removing) {
+        return false;
+    }
+    return vip->settings.nodes == 0 || in_set(vip->settings.nodes, slot);
+}
+
+bool link_is_candidate(const struct core *core, const struct vip *vip)
+{
+    if (core->slot == SLOT_NONE || core->shutdown.has_begun || core->pair.yield_at != 0) {
+        return false;
+    }
+    /* Another host answered when the VIP was added, and may only be pausing (table/first_probe.h). */
+    if (vip->first_probe == FIRST_PROBE_MET_HOST) {
+        return false;
+    }
+    return does_table_allow_node(core->table, vip, core->slot);
+}
+
+static bool is_tracked_link_up(const struct report *report, const char *name)
+{
+    FOR_FIRST(tracked, report->tracked, report->n_tracked) {
+        if (streq(tracked->name, name)) {
+            return tracked->up;
+        }
+    }
+    return false;
+}
+
+static bool are_tracked_links_up(const struct core *core, const struct vip *vip)
+{
+    const char *cursor = table_get_vip_string(core->table, vip, VIP_SET_TRACK);
+    char name[DEV_SIZE];
+
+    while (track_parse_next_interface(&cursor, name)) {
+        if (!is_tracked_link_up(&core->agent.report, name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding)
+{
+    const struct link *link = core_link_for(core, (int)(vip - core->table->vips));
+    uint64_t required = table_checks_of(core->table, vip) & core->table->required;
+    uint64_t missing = required & (is_holding ? core->health.failing : ~core->health.passing);
+
+    return link != NULL && link->up && missing == 0 && are_tracked_links_up(core, vip);
+}
+
+static uint32_t find_weight(const struct prefer *prefers, unsigned n_prefers, int node)
+{
+    FOR_FIRST(prefer, prefers, n_prefers) {
+        if (prefer->node == node) {
+            return prefer->weight;
+        }
+    }
+    return 0;
+}
+
+static uint32_t get_preference(const struct table *table, const struct vip *vip, int node)
+{
+    const struct group *group = vip->group == SLOT_NONE ? NULL : &table->groups[vip->group];
+
+    if (group != NULL && group->n_prefers > 0) {
+        return find_weight(group->prefers, group->n_prefers, node);
+    }
+    return find_weight(vip->settings.prefers, vip->settings.n_prefers, node);
+}
+
+bool link_goes_before(const struct table *table, const struct vip *vip, int node, int other)
+{
+    if (node == vip->owner || other == vip->owner) {
+        return other != vip->owner;
+    }
+    uint32_t weight = get_preference(table, vip, node);
+    uint32_t other_weight = get_preference(table, vip, other);
+    return weight != other_weight ? weight > other_weight : node < other;
+}
+
+unsigned link_get_rank(const struct core *core, const struct vip *vip)
+{
+    unsigned rank = 0;
+
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (does_table_allow_node(core->table, vip, slot) &&
+            link_goes_before(core->table, vip, slot, core->slot)) {
+            rank++;
+        }
+    }
+    return rank;
+}

@@ -1,0 +1,32 @@
+#ifndef VIPD_OWNERSHIP_HOLDER_LINK_CANDIDATES_H
+#define VIPD_OWNERSHIP_HOLDER_LINK_CANDIDATES_H
+
+/* Answers the questions that link_decision.c asks about a stateless VIP: whether the cluster gives it a
+ * holder, whether this node could serve it, and which node should go first. These functions have no state. */
+
+#include "ownership/core.h"
+
+/* Returns whether this node has a lease that a majority is still renewing. A lease that it continues alone,
+ * as in a pair or under a long promise, does not count. */
+bool link_has_quorum_lease(const struct core *core, time_ns now);
+
+/* Returns whether `node` has a lease, as far as this node can know. `node` may be SLOT_NONE. */
+bool link_is_node_leased(const struct core *core, int node, time_ns now);
+
+/* Returns whether the VIP's owner is silent, or must wait for a previous owner that is silent. */
+bool link_is_vip_unattended(const struct core *core, const struct vip *vip, time_ns now);
+
+/* Returns whether the table and this daemon's state let this node take the VIP without a quorum. */
+bool link_is_candidate(const struct core *core, const struct vip *vip);
+
+/* Returns whether the VIP's interfaces are up on this node, and its required checks pass. For a node that
+ * `is_holding` the VIP, a check without a result counts as passed. */
+bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding);
+
+/* Returns whether `node` goes before `other`: the owner first, then by preference, then by slot. */
+bool link_goes_before(const struct table *table, const struct vip *vip, int node, int other);
+
+/* Returns how many candidates go before this node. */
+unsigned link_get_rank(const struct core *core, const struct vip *vip);
+
+#endif

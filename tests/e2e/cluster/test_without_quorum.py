@@ -1,0 +1,237 @@
+"""Takes clusters through faults that end their quorum (docs/configure/stateless.md). A client must be served by the stateless VIPs
+without any command, and the exclusive VIP beside them must never have two holders. Node a owns all VIPs at first."""
+
+import contextlib
+
+import pytest
+
+import control
+from cluster import CALM, USAGE, Cluster, SafetyViolation, ip, run, wait_until
+from hook_scripts import events, with_hooks
+from other_hosts import Rogue
+from pairs import Pair
+from restarts import client_can_ping
+from service_probes import read_metric, serve_folder
+from stories import SWITCHED_GATEWAY, DaemonStage, verb
+from waits import after, eventually, stays
+
+STATELESS = ("10.77.1.1", "fd77::1:1")
+EXCLUSIVE = "10.77.1.9"
+
+
+def read_applied_index(node):
+    return (control.ask(node.control, "daemon") or {}).get("index", 0)
+
+
+class Outage(DaemonStage):
+    """A cluster with a group of two stateless VIPs, and with one exclusive VIP."""
+
+    witness = None
+
+    def add_vips(self, *options):
+        cluster = self.network
+        cluster.add_vip(f"{EXCLUSIVE}/16")
+        for address in (f"{STATELESS[0]}/16", f"{STATELESS[1]}/64"):
+            cluster.add_vip(address, "--stateless", "yes", "--group", "front", *options)
+        for address in (EXCLUSIVE, STATELESS[0]):
+            cluster.move(address, cluster["a"])
+            cluster["a"].vipctl("vip", "set", address, "--unpin")
+        self.wait_until_stored()
+
+    def wait_until_stored(self):
+        index = self.network["a"].vipctl("status")["index"]
+        wait_until(lambda: all(read_applied_index(node) >= index for node in self.network), "every node has stored the VIPs")
+
+    @contextlib.contextmanager
+    def observe(self):
+        with self.network.witness(*STATELESS, EXCLUSIVE, period_ms=10) as self.witness:
+            self.expect_served("a")
+            yield
+            intervals, answers = self.witness.of(EXCLUSIVE).doubles()
+            if intervals or answers:
+                raise SafetyViolation(f"the exclusive VIP was held twice: {intervals + answers}")
+
+    def list_answering_nodes(self):
+        return [self.witness.answering(address) for address in STATELESS]
+
+    @verb
+    def expect_served(self, names):
+        """One of these nodes answers for both VIPs, and the client follows it."""
+
+        def is_served():
+            first, second = self.list_answering_nodes()
+            has_one_holder = first == second and len(first) == 1 and first[0] in names
+            return has_one_holder and all(client_can_ping(self.network, address) for address in STATELESS)
+
+        wait_until(is_served, f"one of {names} serves the stateless VIPs")
+
+    @verb
+    def expect_silence(self):
+        eventually(self.list_answering_nodes, [[], []])
+
+    @verb
+    def expect_exclusive_down(self):
+        eventually(lambda: self.witness.answering(EXCLUSIVE), [])
+
+    @verb
+    def expect_by_link(self, name):
+        node = self.network[name]
+        eventually(lambda: {row["name"]: row.get("without_quorum") for row in node.rows("vip", "list")}.get(STATELESS[0]), True)
+
+    @verb
+    def expect_leased(self):
+        """The owner by the table serves the VIPs, and no node relies on the link any more."""
+
+        def find_leased_owner():
+            rows = [self.network.vip(STATELESS[0], at=node) for node in self.network]
+            is_settled = all(row and row["state"] == "held" and row.get("cause") != "served-without-quorum" for row in rows)
+            return is_settled and self.list_answering_nodes() == [[rows[0]["owner"]]] * 2
+
+        wait_until(find_leased_owner, "the owner holds the VIPs under a lease")
+        self.expect_served("".join(node.name for node in self.network))
+
+
+PAIR_ROWS_IN_CI = {
+    "owner-dies": "cut_power a; expect_served b; expect_by_link b; expect_exclusive_down; boot a; expect_leased",
+    "owner-hangs": "pause a; expect_served b; resume a; expect_leased",
+    "blackout": "cut_power ab; boot b; expect_served b; expect_by_link b; boot a; expect_leased",
+}
+PAIR_ROWS = {
+    "aged-blackout": "age; cut_power ab; boot b; expect_served b; boot a; expect_leased",
+    "owner-returns-alone": "cut_power ab; boot a; expect_served a; expect_exclusive_down; boot b; expect_leased",
+    "ups-in-turn": "shut_down b; shut_down a; boot b; expect_served b; boot a; expect_leased",
+    "daemon-gone": "kill a; expect_served b; start a; expect_leased",
+    "other-dies": "cut_power b; expect_by_link a; expect_served a; restart a; expect_served a; reboot a; expect_served a",
+    "cable-pulled": "unplug a; expect_served b; plug a; expect_leased",
+    "firewall": "partition a; expect_by_link a; wait; expect_served a; heal; expect_leased",
+    "port-and-firewall": "partition a; port a off; expect_served b; port a on; wait; expect_served ab; heal; expect_leased",
+    "holder-hangs": "partition a; pause a; expect_served b; resume a; wait; expect_served ab",
+}
+THREE_ROWS_IN_CI = {
+    "holder-dies-too": "partition a; partition b; cut_power a; expect_served bc; cut_power b; expect_served c; pause c; expect_silence",
+}
+THREE_ROWS = {
+    "two-die": "cut_power ab; expect_served c; boot b; expect_served bc; boot a; expect_leased",
+    "blackout-one-boots": "cut_power abc; boot c; expect_served c; boot ab; expect_leased",
+    "owner-cut-off": "port a off; expect_served bc; wait; port a on; expect_leased",
+    "owner-behind-firewall": "partition a; expect_served bc; wait; expect_served bc; heal; expect_leased",
+    "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",
+    "long-lease": "repair c; cut_power a; expect_served b; boot c; wait; expect_served bc",
+    "drained-stays-out": "vipctl drain b --wait; cut_power ac; wait 8; expect_silence",
+}
+
+
+def list_cases(rows_in_ci, other_rows, names):
+    for name, story in rows_in_ci.items():
+        yield pytest.param(CALM, Outage.check(story, names), id=name)
+    for name, story in {**rows_in_ci, **other_rows}.items():
+        yield pytest.param(None, Outage.check(story, names), id=f"{name}-auto", marks=pytest.mark.release)
+
+
+def play(stage, story, say):
+    stage.add_vips()
+    with stage.observe():
+        stage.play(story)
+        say(f"longest outage {stage.witness.of(STATELESS[0]).outage_ms():.0f} ms")
+
+
+@pytest.mark.parametrize(("profile", "story"), list(list_cases(PAIR_ROWS_IN_CI, PAIR_ROWS, "ab")))
+def test_two_machines(profile, story, say):
+    with Pair("none", SWITCHED_GATEWAY, profile=profile) as pair:
+        pair.form()
+        play(Outage(pair), story, say)
+
+
+@pytest.mark.parametrize(("profile", "story"), list(list_cases(THREE_ROWS_IN_CI, THREE_ROWS, "abc")))
+def test_three_machines(profile, story, say):
+    with Cluster(3, profile=profile) as cluster:
+        play(Outage(cluster.start().wait_formed()), story, say)
+
+
+@pytest.mark.release  # A stall of a second makes the serving node give way.
+@pytest.mark.parametrize("fault", ["cut_power a", "cut_power ab; boot b"])
+def test_the_return_of_the_quorum_moves_nothing(fault):
+    with Pair("none", SWITCHED_GATEWAY, profile=None) as pair:
+        pair.form()
+        stage = Outage(pair)
+        stage.add_vips()
+        with stage.observe():
+            stage.play(f"{fault}; expect_served b; boot a")
+            stays(stage.list_answering_nodes, [["b"], ["b"]], until=after(6))
+            stage.expect_leased()
+            assert pair.owner(STATELESS[0]).name == "b"
+
+
+def fetch(cluster, url):
+    return run("ip", "netns", "exec", cluster.client, "curl", "--silent", "--max-time", "2", url, check=False).stdout
+
+
+def test_a_survivor_runs_checks_hooks_routes_and_services_from_its_stored_log():
+    with with_hooks(CALM) as cluster:
+        stage = Outage(cluster)
+        survivor = cluster["c"]
+        (cluster.folder / "site").mkdir()
+        (cluster.folder / "site" / "index.html").write_text("served")
+        ready = cluster.folder / "ready"
+        ready.touch()
+        serve_folder(survivor.netns, "8080", cluster.folder / "site")
+        survivor.vipctl("check", "add", "ready", "--file", ready, "--every", "100ms")
+        stage.add_vips("--require", "ready", "--hook", "after-take=note,after-release=note")
+        survivor.vipctl("vip", "set", STATELESS[0], "--route", "10.99.0.0/24 via 10.77.0.254")
+        backends = ",".join(f"{node.ip4}:8080" for node in cluster)
+        survivor.vipctl("service", "add", "site", "--vip", STATELESS[0], "--port", "80", "--to", backends)
+        stage.wait_until_stored()
+
+        with stage.observe():
+            stage.play("cut_power abc; boot c; expect_served c; expect_by_link c; expect_exclusive_down")
+            eventually(lambda: fetch(cluster, f"http://{STATELESS[0]}/"), "served")
+            eventually(lambda: "10.99.0.0/24" in ip("-n", survivor.netns, "route").stdout)
+            eventually(lambda: events(cluster, "c", STATELESS[0])[-1:], ["after-take"])
+            eventually(lambda: read_metric(survivor, f'vipd_vip_without_quorum{{vip="{STATELESS[0]}"}}'), 1)
+            eventually(lambda: "served-without-quorum" in [problem["cause"] for problem in survivor.vipctl("status")["problems"]])
+
+            ready.unlink()
+            stage.expect_silence()
+            eventually(lambda: events(cluster, "c", STATELESS[0])[-1:], ["after-release"])
+            eventually(lambda: "10.99.0.0/24" not in ip("-n", survivor.netns, "route").stdout)
+            ready.touch()
+            stage.expect_served("c")
+
+
+@pytest.mark.parametrize("fence", ["nftables", pytest.param("addresses", marks=pytest.mark.release)])
+def test_a_survivor_without_ebpf_serves_and_yields_to_a_stranger(fence):
+    with Cluster(3) as cluster:
+        cluster["c"].extra["fence"] = fence
+        stage = Outage(cluster.start().wait_formed())
+        stage.add_vips()
+        stranger = Rogue(cluster)
+        with stage.observe():
+            stage.play("cut_power ab; expect_served c")
+            with stranger.has(STATELESS[0]):
+                eventually(lambda: [cluster["c"].has(address) for address in STATELESS], [False, False])
+            stage.expect_served("c")
+
+
+def test_a_vip_that_must_exist_once_cannot_be_stateless():
+    with Cluster(3) as cluster:
+        stage = Outage(cluster.start().wait_formed())
+        stage.add_vips()
+        a = cluster["a"]
+        a.vipctl("check", "add", "primary", "--file", cluster.folder / "primary", "--role", "yes")
+        for refused in (
+            ("vip", "set", STATELESS[0], "--require", "primary"),
+            ("vip", "set", STATELESS[0], "--unit", "db.service"),
+            ("vip", "set", STATELESS[0], "--stateless", "no"),
+            ("vip", "set", EXCLUSIVE, "--group", "front"),
+            ("vip", "add", "10.77.1.20/16", "--stateless", "yes", "--attach", "hcloud"),
+            ("group", "set", "front", "--require", "primary"),
+        ):
+            a.vipctl(*refused, code=USAGE)
+
+        document = cluster.folder / "exclusive.yaml"
+        document.write_text(a.vipctl_raw("export").stdout.replace("stateless: true", "stateless: false"))
+        stage.cut_power("c")
+        cluster.wait_fenced(cluster["c"], a)
+        a.vipctl("apply", "-f", document, code=USAGE)
+        a.vipctl("apply", "-f", document, "--force")
+        assert a.vipctl("vip", "show", STATELESS[0])["stateless"] is False
