@@ -4,6 +4,7 @@
 
 #include "api/api.h"
 #include "api/request/refusal.h"
+#include "base/heap.h"
 #include "table/stateless.h"
 
 static bool sets_attribute(const struct command *command)
@@ -43,8 +44,9 @@ static const struct node *find_unreachable_holder(const struct api_call *call)
 {
     FOR_EACH_NODE(slot, node, call->table) {
         bool may_serve = !node->witness && !node->draining && node->n_links > 0;
+        bool has_lease = node->status == NODE_ADMITTED && core_node_lease_ms(call->core, slot, call->now) > 0;
 
-        if (may_serve && core_node_lease_ms(call->core, slot, call->now) == 0) {
+        if (may_serve && !has_lease) {
             return node;
         }
     }
@@ -76,19 +78,19 @@ static bool review_vips_that_become_exclusive(const struct api_call *call, const
 
 bool api_review_stateless_vips(const struct api_call *call, const struct command *command)
 {
-    struct table *after = &call->scratch->sandbox;
     char error[STATELESS_ERROR_SIZE];
     struct outcome outcome;
 
     if (!may_concern_stateless_vip(call->table, command)) {
         return true;
     }
-    /* The copy keeps the client sessions of earlier trials, and would take a repeated request for a
-     * duplicate. */
-    struct command anonymous = *command;
-    anonymous.request = 0;
+    AUTO_FREE struct table *after = HEAP_NEW(struct table, 1);
+    if (after == NULL) {
+        api_reject(call, ERROR_OUT_OF_MEMORY, NULL, "out of memory while validating the change");
+        return false;
+    }
     table_copy(after, call->table);
-    table_apply(after, after->applied + 1, &anonymous, &outcome);
+    table_apply(after, after->applied + 1, command, &outcome);
     if (outcome.code != OUTCOME_DONE) {
         return true; /* The client gets that error when the command is applied. */
     }
