@@ -132,11 +132,16 @@ static bool needs_time_for_kernel(const struct core *core)
     return core->agent.waits || core->agent.n_interim > 0;
 }
 
-/* Counts the VIPs in the kernel. All interim routes together count as one: the leader then sees each added address as progress (L1), and 0
- * still means that the kernel has no VIP under a lease (T1). */
+/* Counts the VIPs in the kernel. All that still lack their address together count as one, whether they have an interim route or wait for
+ * the kernel. The leader then sees each added address as progress (L1), and 0 still means that the kernel has no VIP under a lease (T1). */
 static uint32_t count_vips_in_kernel(const struct core *core)
 {
-    return core->agent.n_present - link_decision_count_addresses(core) - core->agent.n_interim + MIN(core->agent.n_interim, 1);
+    uint32_t n_incomplete = 0;
+
+    for (unsigned word = 0; word < core->words; word++) {
+        n_incomplete += (uint32_t)__builtin_popcountll(core->agent.late[word] & core->agent.present[word] & ~core->link.granted[word]);
+    }
+    return core->agent.n_present - link_decision_count_addresses(core) - n_incomplete + MIN(n_incomplete, 1);
 }
 
 /* Only the next step passes a node's own ack to the packet fence. An only voter gets no answer that would cause one, so a short lease

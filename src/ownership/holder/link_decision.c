@@ -643,8 +643,7 @@ uint32_t link_decision_count_addresses(const struct core *core)
     uint32_t n_addresses = 0;
 
     for (unsigned word = 0; word < core->words && core->link.n_granted > 0; word++) {
-        n_addresses += (uint32_t)__builtin_popcountll(core->link.granted[word] & core->agent.present[word] &
-                                                      ~core->agent.interim[word]);
+        n_addresses += (uint32_t)__builtin_popcountll(core->link.granted[word] & core->agent.present[word]);
     }
     return n_addresses;
 }
