@@ -232,6 +232,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->has_unreported_errors =
         own_report_has_unreported_errors(modules->own_report) || vip_routes_are_delayed(modules->routes);
     event->has_exact_fence = packet_fence_get_ebpf(modules->fence) != NULL;
+    event->is_realtime = priority_was_raised();
     event->starts_units = units_list_starts(modules->units, &event->unit_starts);
     event->unconnected = members_unconnected_voters(modules->members);
     event->awaited_service = resting_backends_find_awaited_service(dispatcher->context, modules->backends);

@@ -359,6 +359,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->agent.has_unreported_errors = event->has_unreported_errors;
     core->health.awaited_service = event->awaited_service;
     core->request.has_exact_fence = event->has_exact_fence;
+    core->request.is_realtime = event->is_realtime;
     core->units.are_starting = event->starts_units;
     core->units.starts = event->unit_starts;
     core->pair.has_two_voters = event->has_two_voters;

@@ -341,8 +341,9 @@ struct core
     struct /* lease_request.c */
     {
         struct delay_memory delays, pauses;
-        bool has_costly_vip;  /* This node owns a VIP with units or a provider. */
+        bool is_patient;      /* A needless move of this node's VIPs would be costly. */
         bool has_exact_fence; /* from the last event */
+        bool is_realtime;     /* from the last event */
     } request;
 
     struct /* disk.c */

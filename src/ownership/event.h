@@ -109,6 +109,7 @@ struct event
     bool awaits_fence; /* This process has not attached its packet fence yet (N7). Only EV_LINKS ends that wait. */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
     bool has_exact_fence;       /* The packet fence ends a lease on time, and does not round it down. */
+    bool is_realtime;           /* The host has granted real-time priority to the daemon. */
     bool starts_units;          /* A VIP of this node has units that are not active yet. */
     struct unit_starts unit_starts;
     uint16_t awaited_service;   /* as in struct heartbeat */

@@ -78,6 +78,10 @@ static bool has_service_with_backends_on_nodes(const struct table *table)
     return false;
 }
 
+static const char PATIENT_LEASE_EFFECT[] = "a pause of 0.3 s moves no exclusive VIP, but its failover takes "
+                                           "half a second; a node with only stateless "
+                                           "VIPs can fail over in 60 ms";
+
 const struct changed_default CHANGED_DEFAULTS[] = {
     {"backend-redundancy", 0, 7, true, has_service_with_backends_on_nodes,
      "the redundancy is at risk, and a maintenance is refused, while one node has a service's last working "
@@ -93,9 +97,8 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
     {"flap-damping", 0, 7, true, draws_vips_back,
      "a VIP stays where it works until a node whose link or check flaps has been stable for 10 to 20 s"},
-    {"min-lease", 0, 7, true, has_automatic_timing,
-     "a failover can take half as long, but a node's first stall of 30 ms can cause one; VIPs with units or "
-     "providers get a lease of half a second"},
+    {"min-lease", 0, 7, MIN_LEASE_TIMING, has_automatic_timing, PATIENT_LEASE_EFFECT},
+    {"min-lease", 7, 8, MIN_LEASE_AUTO, has_automatic_timing, PATIENT_LEASE_EFFECT},
     {"pair-drain", 7, 8, true, has_two_voters_and_no_arbiter,
      "a drain makes the other node the only voter, so the drained host can be switched off"},
     {"pair-voters", 0, 6, true, is_pair_without_arbiter,
@@ -115,11 +118,16 @@ const struct attribute *defaults_get_setting(const struct changed_default *chang
     abort();
 }
 
+static bool is_change_of(const struct changed_default *change, const struct attribute *attribute)
+{
+    /* An attribute of another kind of object may have the same name. */
+    return streq(change->name, attribute->name) && defaults_get_setting(change) == attribute;
+}
+
 const struct changed_default *defaults_find_change(const struct attribute *attribute)
 {
     FOR_ALL(change, CHANGED_DEFAULTS) {
-        /* An attribute of another kind of object may have the same name. */
-        if (streq(change->name, attribute->name) && defaults_get_setting(change) == attribute) {
+        if (is_change_of(change, attribute)) {
             return change;
         }
     }
@@ -128,12 +136,20 @@ const struct changed_default *defaults_find_change(const struct attribute *attri
 
 uint32_t defaults_get_value(const struct attribute *attribute, uint32_t format)
 {
-    const struct changed_default *change = defaults_find_change(attribute);
-
-    if (change != NULL && format >= change->earlier_since && format < change->format) {
-        return change->earlier_value;
+    FOR_ALL(change, CHANGED_DEFAULTS) {
+        if (is_change_of(change, attribute) && format >= change->earlier_since && format < change->format) {
+            return change->earlier_value;
+        }
     }
     return attribute->standard;
+}
+
+bool defaults_can_store(const struct attribute *setting, const struct settings *settings, uint32_t format)
+{
+    if (setting->since > format) {
+        return false;
+    }
+    return setting->standard_since <= format || attribute_get_number(setting, settings) != setting->standard;
 }
 
 void defaults_fill_missing(struct settings *settings, uint32_t format)
@@ -142,7 +158,7 @@ void defaults_fill_missing(struct settings *settings, uint32_t format)
         /* The decoder has set the missing fields to zero. */
         bool is_always_zero = setting->standard == 0 && defaults_find_change(setting) == NULL;
 
-        if (setting->since > format && !is_always_zero) {
+        if (!is_always_zero && !defaults_can_store(setting, settings, format)) {
             attribute_set_number(setting, settings, defaults_get_value(setting, format));
         }
     }
@@ -153,7 +169,7 @@ void defaults_copy_missing(struct settings *to, const struct settings *from, uin
     FOR_ALL(change, CHANGED_DEFAULTS) {
         const struct attribute *setting = defaults_get_setting(change);
 
-        if (setting->since > format) {
+        if (!defaults_can_store(setting, from, format)) {
             attribute_set_number(setting, to, attribute_get_number(setting, from));
         }
     }

@@ -9,11 +9,12 @@
 
 #include "table/attribute/attribute.h"
 
+/* A setting has one such row for each of its earlier defaults. */
 struct changed_default
 {
     const char *name; /* the setting's name in SETTING_ATTRIBUTES, whose `standard` is the new default */
     uint32_t earlier_since; /* the first data format with the earlier value, or 0 if all older ones have it */
-    uint32_t format;        /* the first data format with the new default */
+    uint32_t format;        /* the first data format with a newer default */
     uint32_t earlier_value;
     bool (*affects)(const struct table *table); /* whether the setting makes a difference to this cluster */
     const char *effect; /* what the new default does, as a clause for `vipctl doctor` */
@@ -25,11 +26,14 @@ extern const int CHANGED_DEFAULTS_N;
 /* Returns the row of SETTING_ATTRIBUTES whose default has changed. */
 const struct attribute *defaults_get_setting(const struct changed_default *change);
 
-/* Returns how the default of an attribute has changed, or NULL if it never has. */
+/* Returns how the default of an attribute first changed, or NULL if it never has. */
 const struct changed_default *defaults_find_change(const struct attribute *attribute);
 
 /* Returns the default of a numeric or boolean attribute in a cluster with the given data format. */
 uint32_t defaults_get_value(const struct attribute *attribute, uint32_t format);
+
+/* Returns whether the data format can store the value that a numeric or boolean setting has in `settings`. */
+bool defaults_can_store(const struct attribute *setting, const struct settings *settings, uint32_t format);
 
 /* Completes settings that were decoded from `format`: those that it cannot store get its defaults. */
 void defaults_fill_missing(struct settings *settings, uint32_t format);

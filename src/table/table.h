@@ -147,6 +147,15 @@ struct voting
     uint32_t replace_ms; /* a voter that is lost for so long is replaced by a standby, 1000..86400000 */
 };
 
+/* The lease that `timing: auto` gives a node without delays (docs/design/auto-timing.md). */
+enum min_lease
+{
+    MIN_LEASE_AUTO = 0, /* Only the owner of a unit or of a provider's address gets half a second. */
+    MIN_LEASE_TIMING,   /* Every node gets the lease of `timing.fastest`. */
+    MIN_LEASE_PATIENT,  /* The owner of any exclusive VIP gets half a second. */
+};
+#define PATIENT_LEASE_FORMAT 8 /* the first data format that has MIN_LEASE_PATIENT */
+
 struct settings
 {
     uint16_t announce_count;       /* announcements in a burst, 1..100 */
@@ -179,7 +188,7 @@ struct settings
     bool bgp_uses_main_table;
     bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
     bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
-    bool has_min_lease_of_timing; /* With `timing: auto`, a node without delays has exactly the lease of `timing.fastest`. */
+    uint8_t min_lease;       /* enum min_lease */
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
     bool drain_keeps_vote; /* A drained node of a pair keeps its vote even without an arbiter. */
     bool ignores_last_backends; /* The redundancy and a maintenance do not ask whether a service depends on a node. */

@@ -9,6 +9,7 @@
 
 #include "base/buffer.h"
 #include "table/attribute/attribute.h"
+#include "table/stateless.h"
 
 #define STEP_FAST 2
 #define STEP_DEFAULT 4
@@ -241,10 +242,31 @@ uint32_t timing_get_longest_promise_ms(const struct table *table)
 
 uint32_t timing_get_shortest_timeout_ms(const struct table *table)
 {
-    bool has_short_leases = timing_is_per_node(table) && !table->settings.has_min_lease_of_timing &&
+    bool has_short_leases = timing_is_per_node(table) && table->settings.min_lease != MIN_LEASE_TIMING &&
                             timing_equal(&table->timing, &STEPS[STEP_FAST]);
 
     return has_short_leases ? SHORT_TIMEOUT_MS : table->timing.suspect_ms;
+}
+
+bool timing_needs_patient_lease(const struct table *table, int node)
+{
+    bool is_owner = false;
+    bool has_exclusive_vips = false;
+
+    if (table->settings.min_lease != MIN_LEASE_PATIENT) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        bool is_exclusive = vip->settings.enabled && !stateless_applies_to_vip(table, vip);
+
+        if (is_exclusive && vip->owner == node) {
+            return true;
+        }
+        is_owner |= vip->owner == node;
+        has_exclusive_vips |= is_exclusive;
+    }
+    /* A node without VIPs may get one at any moment. In a pair, each lease depends on the other node. */
+    return has_exclusive_vips && (!is_owner || __builtin_popcountll(table->voters) < 3);
 }
 
 /* Returns the timeout whose promise is that of `timing.slowest`. */

@@ -17,6 +17,9 @@
 
 /* A daemon measures its delays for this long before it requests a short lease. */
 #define TIMING_START_MS 10000u
+/* A node for which a needless move is costly requests this heartbeat timeout. Its lease lasts half a second.
+ */
+#define TIMING_PATIENT_TIMEOUT_MS 460u
 /* From this data format on, `timing: auto` gives each node the lease that it requests. */
 #define LEASE_REQUEST_FORMAT 7
 
@@ -77,6 +80,10 @@ uint32_t timing_get_longest_promise_ms(const struct table *table);
 
 /* Returns the shortest heartbeat timeout that a node can request. */
 uint32_t timing_get_shortest_timeout_ms(const struct table *table);
+
+/* Returns whether `min-lease: patient` gives the node half a second because of exclusive VIPs. The call may
+ * scan all VIPs. */
+bool timing_needs_patient_lease(const struct table *table, int node);
 
 /* Returns the heartbeat timeout that is granted for a request. A request of 0 stands for none. */
 uint32_t timing_grant_timeout_ms(const struct table *table, uint32_t requested_ms);

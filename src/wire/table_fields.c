@@ -18,6 +18,29 @@
 
 #define MAC_NUMBER_MAX 0xffffffffffffull
 
+/* Format 7 has only two values for `min-lease`, and stores them as a bool. */
+static void pack_min_lease(struct packer *packer, const void *from)
+{
+    const uint8_t *min_lease = from;
+
+    if (packer->format < PATIENT_LEASE_FORMAT) {
+        pack_bool(packer, *min_lease == MIN_LEASE_TIMING);
+        return;
+    }
+    pack_uint(packer, *min_lease);
+}
+
+static void unpack_min_lease(struct unpacker *unpacker, void *ret)
+{
+    uint8_t *min_lease = ret;
+
+    if (unpacker->format < PATIENT_LEASE_FORMAT) {
+        *min_lease = unpack_bool(unpacker) ? MIN_LEASE_TIMING : MIN_LEASE_AUTO;
+        return;
+    }
+    *min_lease = (uint8_t)unpack_uint(unpacker, MIN_LEASE_PATIENT);
+}
+
 /* clang-format off */
 FIELDS(TIMING_FIELDS,
     UINT(timing, interval_ms),
@@ -59,7 +82,7 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, pair_has_one_voter, .since = 7),
     BOOL(settings, lacks_flap_damping, .since = 7),
     BOOL(settings, when_free, .since = 7),
-    BOOL(settings, has_min_lease_of_timing, .since = 7),
+    OTHER(settings, min_lease, min_lease, .since = 7),
     BOOL(settings, ignores_last_backends, .since = 8),
     BOOL(settings, drain_keeps_vote, .since = 8));
 

@@ -115,7 +115,7 @@ foreach(row
     "faulty                --faulty --auto --answers --maintenance --reach --faults 30 --seeds 3..5"
     "loss                  --loss 10 --seconds 20 --auto --answers --maintenance --reach --seeds 1..2"
     "survival              --survival --auto --answers --seeds 1..40"
-    "stalls                --stalls --auto --answers --seeds 1"
+    "stalls                --stalls --auto --answers --seeds 1..2"
     # Seeds 6, 12 and 13 wait for a restarted voter's longest promise. Seed 20 restarts a node just as it gets its lease.
     "auto_slow_disks       --slow-disks --auto --seeds 6..20"
     # Clients read while the data format rises, which must not start an endless series of barrier entries.

@@ -405,6 +405,7 @@ void fsm_found(struct sim_node *node)
     command.found.settings.long_lease_ms = long_leases_get_setting_ms();
     if (world.automatic) {
         command.found.settings.range = timing_range_default();
+        command.found.settings.min_lease = world.stalls && stalls_are_patient() ? MIN_LEASE_PATIENT : MIN_LEASE_AUTO;
     }
     command.found.n_nodes = (uint8_t)n;
     command.found.nodes = nodes;

@@ -119,6 +119,7 @@ static void step(struct sim_node *node, struct event *event)
     core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node), .error = node->disk_error});
     event->unconnected = world.survival ? survival_get_unconnected_nodes(node) : 0;
     event->has_exact_fence = true;
+    event->is_realtime = true;
     event->has_two_voters = world.pair && node->consensus != NULL && consensus_get_other_voter(node->consensus) != 0;
     foreign_step(node, event);
     if (event->type == EV_APPLIED) { /* The daemon may discard this memory between any two steps. */

@@ -658,6 +658,7 @@ int script_find_holder(int address); /* Returns the host that holds the address,
 /* stalls.c */
 void stalls_start_mode(uint64_t seconds);
 void stalls_handle_timer(void);
+bool stalls_are_patient(void); /* whether the cluster has `min-lease: patient` */
 void stalls_check_lost_lease(int host);
 
 /* survival.c */

@@ -2,6 +2,8 @@
  * The mode --stalls: with `timing: auto`, three hosts stall regularly, each in its own way. A host may lose
  * its lease at its first stall, and at no later one. At the end the host with the shortest stalls loses
  * power, and its VIP must fail over as if the others had never stalled.
+ *
+ * Even seeds have `min-lease: patient`, with which not even a first stall of 0.3 s may cost a lease.
  */
 
 #include "sim.h"
@@ -12,12 +14,14 @@
 /* The first stalls are this far apart, and a lease may be lost for this long after one begins. */
 #define SPACING_NS (20 * SECOND)
 #define FAILOVER_MAX_NS (250 * MS)
+#define PATIENT_FAILOVER_MAX_NS (650 * MS)
+#define PATIENT_STALL_MAX_NS (300 * MS)
 #define HOSTS_N 3
 
 static const struct
 {
     uint64_t length_ns, period_ns;
-} STALLS[HOSTS_N] = {{50 * MS, 600 * SECOND}, {200 * MS, 3600 * SECOND}, {1500 * MS, 86400 * SECOND}};
+} STALLS[HOSTS_N] = {{50 * MS, 600 * SECOND}, {300 * MS, 3600 * SECOND}, {1500 * MS, 86400 * SECOND}};
 
 enum stalls_phase
 {
@@ -42,6 +46,11 @@ void stalls_start_mode(uint64_t seconds)
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
 }
 
+bool stalls_are_patient(void)
+{
+    return world.seed % 2 == 0;
+}
+
 static void enter_phase(enum stalls_phase phase)
 {
     state.phase = phase;
@@ -52,6 +61,9 @@ void stalls_check_lost_lease(int host)
 {
     if (state.phase != STALLS_STALLING) {
         return;
+    }
+    if (stalls_are_patient() && STALLS[host].length_ns <= PATIENT_STALL_MAX_NS) {
+        world_violated(VIOLATION_LIVENESS, "%c loses its lease of half a second", 'a' + host);
     }
     if (world.now < state.first_at[host] || world.now >= state.first_at[host] + SPACING_NS) {
         world_violated(VIOLATION_LIVENESS, "%c loses its lease, but not at its first stall", 'a' + host);
@@ -121,7 +133,7 @@ static void check_failover(void)
         if (script_find_holder(address) >= 0) {
             continue;
         }
-        if (world.now - state.phase_at > FAILOVER_MAX_NS) {
+        if (world.now - state.phase_at > (stalls_are_patient() ? PATIENT_FAILOVER_MAX_NS : FAILOVER_MAX_NS)) {
             world_violated(VIOLATION_LIVENESS, "the stalls of other hosts delay the failover of a");
         }
         return;

@@ -94,12 +94,24 @@ static int find_slowest_owner(const struct api_call *call)
     return slowest;
 }
 
+/* Returns the promise of an owner. If there is none yet, it returns what the owner of a new VIP would get. */
+static uint32_t get_promise_of_owner_ms(const struct api_call *call, int owner)
+{
+    const struct table *table = call->table;
+
+    if (owner != SLOT_NONE || table->settings.min_lease != MIN_LEASE_PATIENT) {
+        return core_get_promise_ms(call->core, owner);
+    }
+    uint32_t requested_ms = MAX(table->timing.suspect_ms, TIMING_PATIENT_TIMEOUT_MS);
+    return timing_get_promise_for_timeout_ms(table, timing_grant_timeout_ms(table, requested_ms));
+}
+
 /* Returns how long the VIPs of a node that loses power stay down, or 0 if they do not fail over. */
 static uint32_t get_expected_failover_ms(const struct api_call *call)
 {
     const struct table *table = call->table;
     int owner = find_slowest_owner(call);
-    uint32_t promise_ms = core_get_promise_ms(call->core, owner);
+    uint32_t promise_ms = get_promise_of_owner_ms(call, owner);
 
     if (!core_speaks(call->core, call->now)) {
         return 0;
@@ -119,20 +131,29 @@ static uint32_t get_expected_failover_ms(const struct api_call *call)
     return promise_ms;
 }
 
+/* Returns when a delay happened that the node still remembers, as in "in the last minute". */
+static const char *describe_age_of_delay(const struct table *table, int node, const struct delay *delay)
+{
+    if (!timing_is_pause(table, delay->ms)) {
+        return "in the last minute";
+    }
+    if (table->settings.min_lease == MIN_LEASE_PATIENT && !timing_needs_patient_lease(table, node)) {
+        return "recently"; /* Only that node knows whether it keeps a pause for a minute or for days. */
+    }
+    return "in the last few days";
+}
+
 const char *api_describe_timing_slowdown(const struct api_call *call, int node)
 {
     if (!is_slowed(call, node)) {
         return NULL;
     }
     struct delay delay = core_get_limiting_delay(call->core, node);
-    const char *period = "minute";
+    const char *age = describe_age_of_delay(call->table, node, &delay);
 
-    if (timing_is_pause(call->table, delay.ms)) {
-        period = "few days";
-    }
     return describe_delay(call, &delay,
-                          api_format(call, " in the last %s, so a failover from that node takes %u ms",
-                                     period, core_get_promise_ms(call->core, node)));
+                          api_format(call, " %s, so a failover from that node takes %u ms", age,
+                                     core_get_promise_ms(call->core, node)));
 }
 
 /* Returns a message that explains the nodes' leases, and stores its cause. */
@@ -151,7 +172,9 @@ static const char *explain_automatic_timing(const struct api_call *call, enum ti
         }
         if (is_pause) {
             *ret_cause = TIMING_CAUSE_RECENT_PAUSE;
-            return describe_delay(call, &delay, " in the last few days, but cannot get a longer lease");
+            return describe_delay(call, &delay,
+                                  api_format(call, " %s, but cannot get a longer lease",
+                                             describe_age_of_delay(table, node, &delay)));
         }
     }
     if (table->timing.interval_ms > table->settings.range.fastest_ms) {
@@ -164,13 +187,22 @@ static const char *explain_automatic_timing(const struct api_call *call, enum ti
         return describe_delay(call, &delay, ", which is too long for any lease that timing.slowest allows");
     }
     node = find_slowest_owner(call);
+    bool has_longer_lease =
+        node != SLOT_NONE && core_get_promise_ms(call->core, node) > table->timing.promise_ms;
+    if (has_longer_lease && timing_needs_patient_lease(table, node)) {
+        *ret_cause = TIMING_CAUSE_FASTEST_ALLOWED;
+        return api_format(
+            call,
+            "node %s has a longer lease, because a needless move of an exclusive VIP resets its connections",
+            api_get_node_name(table, node));
+    }
     if (node != SLOT_NONE && core_is_starting(call->core, node)) {
         *ret_cause = TIMING_CAUSE_SPEEDING_UP;
         return api_format(call, "node %s has just started, and is measuring its delays",
                           api_get_node_name(table, node));
     }
     *ret_cause = TIMING_CAUSE_FASTEST_ALLOWED;
-    if (node != SLOT_NONE && core_get_promise_ms(call->core, node) > table->timing.promise_ms) {
+    if (has_longer_lease && table->settings.min_lease == MIN_LEASE_AUTO) {
         return api_format(
             call, "node %s has a longer lease, because a needless move of its units or providers is costly",
             api_get_node_name(table, node));

@@ -31,12 +31,14 @@ static void suggest_new_default(const struct api_call *call, const struct change
 void api_add_earlier_default_findings(const struct api_call *call)
 {
     const struct table *table = call->table;
+    const struct settings defaults = table_settings_default();
 
     FOR_FIRST(change, CHANGED_DEFAULTS, CHANGED_DEFAULTS_N) {
         const struct attribute *setting = defaults_get_setting(change);
         bool has_earlier_value = attribute_get_number(setting, &table->settings) == change->earlier_value;
 
-        if (has_earlier_value && table->format >= setting->since && change->affects(table)) {
+        if (has_earlier_value && defaults_can_store(setting, &defaults, table->format) &&
+            change->affects(table)) {
             suggest_new_default(call, change);
         }
     }

@@ -76,13 +76,14 @@ const char *api_timing_cause_to_string(enum timing_cause cause)
     case TIMING_CAUSE_NONE:
         break;
     case TIMING_CAUSE_SLOWED_BY_PAUSE:
-        /** A node has a longer lease until at least three days after its last pause. */
+        /** A node has a longer lease until at least three days after its last pause, or only for a minute if
+         * its VIPs are all stateless. */
         return "slowed-by-pause";
     case TIMING_CAUSE_SLOWED_BY_DELAY:
         /** A node has a longer lease until a minute after its last delay. */
         return "slowed-by-delay";
     case TIMING_CAUSE_RECENT_PAUSE:
-        /** A node paused within the last days, but cannot get a longer lease. Either `timing.slowest`
+        /** A node remembers a pause, but cannot get a longer lease. Either `timing.slowest`
          * forbids it, or a rolling upgrade is unfinished. */
         return "recent-pause";
     case TIMING_CAUSE_FASTEST_ALLOWED:

@@ -10,6 +10,7 @@
 #define REALTIME_PRIORITY 1
 
 static _Thread_local volatile int64_t stopped_ms; /* 0 = it did not have to */
+static bool was_raised;
 static bool returns; /* once ordinary, it can be a real-time process again */
 
 static int64_t now_ms(void)
@@ -77,6 +78,12 @@ void priority_raise(void)
         returns = allow_again();
         (void)set_policy(SCHED_RR, REALTIME_PRIORITY);
     }
+    was_raised = priority_is_realtime();
+}
+
+bool priority_was_raised(void)
+{
+    return was_raised;
 }
 
 void priority_again(void)

@@ -23,6 +23,9 @@
  * SIGXCPU. */
 void priority_raise(void);
 
+/* Returns whether the process had real-time priority after priority_raise(). It makes no system call. */
+bool priority_was_raised(void);
+
 /* For a thread that is about to rest: real-time again if it was that, had to stop, and the pause is over. Cheap. */
 void priority_again(void);
 

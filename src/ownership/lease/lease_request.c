@@ -8,8 +8,6 @@
 /* A delay is forgotten three to four of these periods after it happened. */
 #define DELAY_PERIOD_NS (20000 * MS)
 #define PAUSE_PERIOD_NS (86400000ull * MS)
-/* Moving a unit or a provider's address takes seconds, so their owner bridges stalls up to this timeout. */
-#define COSTLY_MOVE_TIMEOUT_MS 460u
 /* With more VIPs, one request or snapshot can keep the event loop busy for much of a short lease. */
 #define SHORT_LEASE_VIPS_MAX 1000
 
@@ -46,9 +44,16 @@ void lease_request_record_delay(struct core *core, struct delay delay)
     }
     if (timing_is_pause(table, delay.ms)) {
         remember_delay(&core->request.pauses, delay, core->last_now / PAUSE_PERIOD_NS);
-    } else {
-        remember_delay(&core->request.delays, delay, core->last_now / DELAY_PERIOD_NS);
     }
+    remember_delay(&core->request.delays, delay, core->last_now / DELAY_PERIOD_NS);
+}
+
+/* Returns whether a pause only moves stateless VIPs, whose connections stay on this node. That needs the
+ * eBPF fence. Without real-time priority, any load would cause such moves. */
+static bool are_pauses_harmless(const struct core *core)
+{
+    return core->table->settings.min_lease == MIN_LEASE_PATIENT && !core->request.is_patient &&
+           core->request.has_exact_fence && core->request.is_realtime;
 }
 
 static struct delay get_longest_remembered_delay(const struct core *core)
@@ -56,17 +61,34 @@ static struct delay get_longest_remembered_delay(const struct core *core)
     struct delay pause = recall_longest_delay(&core->request.pauses, core->last_now / PAUSE_PERIOD_NS);
     struct delay delay = recall_longest_delay(&core->request.delays, core->last_now / DELAY_PERIOD_NS);
 
+    if (are_pauses_harmless(core)) {
+        return delay;
+    }
     return pause.ms >= delay.ms ? pause : delay;
 }
 
 /* ---------------------------------------------------------------- The request */
 
+/* Moving a unit or a provider's address takes seconds. */
 static bool owns_vip_that_is_costly_to_move(const struct core *core)
 {
     FOR_USED_VIPS(slot, vip, core->table) {
         if (vip->owner == core->slot && (vip_is_attached(vip) || units_follow_vip(core->table, vip))) {
             return true;
         }
+    }
+    return false;
+}
+
+static bool needs_patient_lease(const struct core *core)
+{
+    switch ((enum min_lease)core->table->settings.min_lease) {
+    case MIN_LEASE_AUTO:
+        return in_set(core->owners, core->slot) && owns_vip_that_is_costly_to_move(core);
+    case MIN_LEASE_PATIENT:
+        return timing_needs_patient_lease(core->table, core->slot);
+    case MIN_LEASE_TIMING:
+        break;
     }
     return false;
 }
@@ -80,7 +102,7 @@ void lease_request_table_changed(struct core *core)
         core->request.pauses = (struct delay_memory){0};
         return;
     }
-    core->request.has_costly_vip = in_set(core->owners, core->slot) && owns_vip_that_is_costly_to_move(core);
+    core->request.is_patient = needs_patient_lease(core);
     /* The leader of an earlier release may have slowed the whole cluster because of this node. */
     if (core->caught_up && table->tuned.delay.cause != DELAY_NONE && table->tuned.delay.node == core->slot) {
         lease_request_record_delay(core, table->tuned.delay);
@@ -91,6 +113,9 @@ void lease_request_table_changed(struct core *core)
 static bool may_have_short_lease(const struct core *core)
 {
     if (!in_set(core->owners, core->slot) || !core->request.has_exact_fence) {
+        return false;
+    }
+    if (core->table->settings.min_lease == MIN_LEASE_PATIENT && !are_pauses_harmless(core)) {
         return false;
     }
     if (core->table->n_vips > SHORT_LEASE_VIPS_MAX) {
@@ -107,8 +132,8 @@ static uint32_t get_least_timeout_ms(const struct core *core)
 {
     const struct table *table = core->table;
 
-    if (core->request.has_costly_vip && !table->settings.has_min_lease_of_timing) {
-        return MAX(table->timing.suspect_ms, COSTLY_MOVE_TIMEOUT_MS);
+    if (core->request.is_patient) {
+        return MAX(table->timing.suspect_ms, TIMING_PATIENT_TIMEOUT_MS);
     }
     return may_have_short_lease(core) ? timing_get_shortest_timeout_ms(table) : table->timing.suspect_ms;
 }

@@ -49,12 +49,13 @@ struct attribute
     const char *value;  /* the option's argument in help; "" for a flag, NULL if there is no option */
     const char *help;   /* the help text for both the option and the document */
 
-    size_t n_offset;      /* the offset of the uint8_t that holds the length of a list */
-    uint32_t min, max;    /* the inclusive range of a number or duration */
-    uint32_t standard;    /* the default value of a number or duration */
-    bool or_zero;         /* The value 0 is allowed even though it is below `min`. */
-    bool odd;             /* Only odd numbers are allowed. */
-    const char *expected; /* the end of the error "expected ...", or NULL to derive it from the type */
+    size_t n_offset;         /* the offset of the uint8_t that holds the length of a list */
+    uint32_t min, max;       /* the inclusive range of a number or duration */
+    uint32_t standard;       /* the default value of a number or duration */
+    uint32_t standard_since; /* the data format that introduced that value, if it is newer than `since` */
+    bool or_zero;            /* The value 0 is allowed even though it is below `min`. */
+    bool odd;                /* Only odd numbers are allowed. */
+    const char *expected;    /* the end of the error "expected ...", or NULL to derive it from the type */
 };
 
 extern const struct attribute VIP_ATTRIBUTES[];

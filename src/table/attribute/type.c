@@ -190,6 +190,10 @@ static int parse_attribute(struct config_reader *reader, const struct document_n
     if (err != 0) {
         return err;
     }
+    if (row->standard_since != 0 && row->standard_since > cluster_of(reader)->table->format &&
+        attribute_get_number(row, object) == row->standard) {
+        return cluster_refuse_format(cluster_of(reader), value, row->standard_since);
+    }
     if (attribute_needs_newer_format(reader, row) &&
         !attribute_has_default_value(row, object, cluster_of(reader)->table->format)) {
         return cluster_refuse_format(cluster_of(reader), value, row->since);

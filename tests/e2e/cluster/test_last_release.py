@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import CALM, Cluster, wait_until
+from cluster import CALM, DONE, Cluster, wait_until
 from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
 
 pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 60)]
@@ -26,6 +26,7 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
             upgrade_node(a)
             if cluster.leader().name != leader:
                 a.vipctl("leader", "transfer", leader, "--wait")
+            assert a.vipctl_raw("settings", "set", "min-lease=patient").returncode != DONE
             for node in (b, a, b):
                 cluster.move(vip, node)
                 wait_until(lambda: witness.answering(vip) == [node.name], f"{node.name} answers")
@@ -37,6 +38,8 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
             cluster.wait_held(vip)
             witness.assert_single()
         assert not a.vipctl("diff", "-f", document)["differs"]
+        assert a.vipctl("settings")["min_lease"] == "auto"
+        a.vipctl("settings", "set", "min-lease=patient")
 
 
 def test_drained_node_of_a_pair_keeps_its_vote_until_the_setting_changes():

@@ -2,6 +2,7 @@
 be held by two nodes at once, or move needlessly."""
 
 import json
+import os
 import time
 
 import pytest
@@ -85,17 +86,21 @@ def test_cluster_can_be_bootstrapped_with_bounds_for_automatic_timing():
         assert timing["interval_ms"] == 100, timing
 
 
-def test_an_owner_in_a_new_cluster_gets_a_short_lease_unless_it_is_delayed():
+def test_in_a_new_cluster_only_the_owner_of_stateless_vips_gets_a_short_lease():
     with Cluster(3, profile=None) as founded:
         node = founded.start().wait_formed().any()
         settings = node.vipctl("settings")
         assert [settings["timing"][key] for key in ("mode", "now", "fastest", "slowest")] == ["auto", "fast", "fast", "wan"], settings
-        assert settings["min_lease"] == "auto"
+        assert settings["min_lease"] == "patient"
         founded.add_vip(founded.vip4(1), "--name", "web", "--wait")
+        wait_until(lambda: min(get_promises_ms(node).values()) >= 500, "every node has half a second")
+        node.vipctl("vip", "set", "web", "--stateless", "yes")
+        # Without real-time priority, the lease is that of timing.fastest.
+        expected_ms = 60 if os.sched_getscheduler(node.pid) & ~os.SCHED_RESET_ON_FORK == os.SCHED_RR else 125
 
         def is_short_or_explained():
             status = json.loads(node.vipctl_raw("status", "-o", "json").stdout)
-            return status.get("failover_ms") == 60 or "limited_by" in status.get("timing", {})
+            return status.get("failover_ms", 500) <= expected_ms or "limited_by" in status.get("timing", {})
 
         wait_until(is_short_or_explained, "the owner has chosen its lease")
 
@@ -108,6 +113,26 @@ def pause(node, seconds):
     node.stop()
     time.sleep(seconds)  # This is the length of the fault.
     node.cont()
+
+
+@pytest.mark.release
+@pytest.mark.short_lease
+@pytest.mark.parametrize("n_nodes", [2, 3])
+@pytest.mark.parametrize("who", ["owner", "others"])
+def test_a_first_short_pause_ends_no_lease_of_an_exclusive_vip(n_nodes, who):
+    with Cluster(n_nodes, profile=None) as founded:
+        first = founded.start().wait_formed().add_vip(founded.vip4(1), "--name", "web")
+        owner = founded.any(but=[first.name])
+        founded.move("web", owner)
+        paused = [node for node in founded if (node is owner) == (who == "owner")]
+        for node in paused:
+            node.stop()
+        time.sleep(0.3)  # This is the length of the fault.
+        for node in paused:
+            node.cont()
+        founded.wait_formed()
+        stays(lambda: "lease-lost" not in owner.log_text())
+        assert founded.wait_held("web") == [owner] and founded.list_fences() == []
 
 
 def test_a_pause_lengthens_the_lease_of_that_node_alone(cluster, tmp_path):

@@ -22,6 +22,7 @@
 
 #define SHORT_PROMISE_MS 60
 #define FAST_PROMISE_MS 125
+#define PATIENT_PROMISE_MS 516
 #define CEILING_MS 3000
 #define DAY (86400000ull * MS)
 
@@ -213,6 +214,92 @@ static void test_a_pause_is_remembered_for_days_and_a_short_delay_for_a_minute(v
     assert_in_range(get_promise_after_stall(bed, DAY - 1000 * MS), 1080, 1200);
     assert_in_range(get_promise_after_stall(bed, DAY), 330, 400);
     assert_int_equal(get_promise_after_stall(bed, 3 * DAY), SHORT_PROMISE_MS);
+}
+
+static void set_stateless(struct bed *bed, int vip, bool is_stateless)
+{
+    bed->table->vips[vip].settings.stateless = is_stateless;
+    lease_request_table_changed(bed->core);
+}
+
+static void test_the_owner_of_an_exclusive_vip_is_patient(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_int_equal(get_promise_after(bed, 1), PATIENT_PROMISE_MS);
+    assert_int_equal(get_promise_after(bed, 11000), PATIENT_PROMISE_MS);
+
+    int second = bed_vip(bed, 1);
+    bed_move(bed, second, 0);
+    bed_applied(bed);
+    set_stateless(bed, second, true);
+    assert_int_equal(get_promise_after(bed, 100), PATIENT_PROMISE_MS);
+}
+
+static void test_a_patient_lease_outlasts_a_first_pause(void **state)
+{
+    struct bed *bed = *state;
+
+    run_for(bed, 100, BOTH_VOTERS);
+    run_for(bed, 300, 0);
+    assert_true(core_is_leased(bed->core, bed->now));
+
+    run_for(bed, 100, BOTH_VOTERS);
+    bed->now = bed->core->deadline + 300 * MS;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    assert_true(core_is_leased(bed->core, bed->now));
+}
+
+static void test_a_node_without_vips_is_patient_if_it_may_get_an_exclusive_one(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_move(bed, 0, 1);
+    bed_applied(bed);
+    assert_int_equal(get_promise_after(bed, 100), PATIENT_PROMISE_MS);
+    set_stateless(bed, 0, true);
+    assert_int_equal(get_promise_after(bed, 100), FAST_PROMISE_MS);
+}
+
+static void test_only_a_real_time_owner_of_stateless_vips_gets_a_short_lease(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_move(bed, bed_vip(bed, 1), 1); /* Another node's exclusive VIP does not count. */
+    bed_applied(bed);
+    set_stateless(bed, 0, true);
+    assert_int_equal(get_promise_after(bed, 11000), SHORT_PROMISE_MS);
+    bed->is_realtime = false;
+    assert_int_equal(get_promise_after(bed, 100), FAST_PROMISE_MS);
+}
+
+static void test_the_owner_of_stateless_vips_forgets_a_pause_after_a_minute(void **state)
+{
+    struct bed *bed = *state;
+
+    set_stateless(bed, 0, true);
+    run_for(bed, 10000, BOTH_VOTERS);
+    assert_in_range(get_promise_after_stall(bed, 700 * MS), 1080, 1200);
+    assert_in_range(get_promise_after(bed, 55000), 1080, 1200);
+    assert_int_equal(get_promise_after(bed, 25000), SHORT_PROMISE_MS);
+
+    /* The pause counts again as soon as a move would reset connections. */
+    bed->has_exact_fence = false;
+    assert_in_range(get_promise_after(bed, 100), 1080, 1200);
+    bed->has_exact_fence = true;
+    set_stateless(bed, 0, false);
+    assert_in_range(get_promise_after(bed, 100), 1080, 1200);
+}
+
+static void test_both_nodes_of_a_pair_are_patient(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_move(bed, bed_vip(bed, 1), 1);
+    set_stateless(bed, 0, true);
+    assert_false(timing_needs_patient_lease(bed->table, 0));
+    bed->table->voters = 3;
+    assert_true(timing_needs_patient_lease(bed->table, 0));
 }
 
 static void test_late_replies_count_only_if_a_majority_needs_them(void **state)
@@ -469,7 +556,7 @@ static int set_up_automatic_timing(void **state)
     bed->has_exact_fence = true;
     bed->table->format = FORMAT_LAST;
     bed->table->timing = *timing_find_profile("fast");
-    bed->table->settings.has_min_lease_of_timing = false;
+    bed->table->settings.min_lease = MIN_LEASE_AUTO;
     bed->table->settings.range = timing_range_default();
     *state = bed;
     return 0;
@@ -484,6 +571,17 @@ static int set_up_owner(void **state)
     bed_applied(bed);
     run_for(bed, 100, BOTH_VOTERS);
     bed_kernel(bed, 0, true);
+    return 0;
+}
+
+static int set_up_patient_owner(void **state)
+{
+    set_up_owner(state);
+    struct bed *bed = *state;
+
+    bed->is_realtime = true;
+    bed->table->settings.min_lease = table_settings_default().min_lease;
+    lease_request_table_changed(bed->core);
     return 0;
 }
 
@@ -508,6 +606,18 @@ int main(void)
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_pause_is_remembered_for_days_and_a_short_delay_for_a_minute,
                                         set_up_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_the_owner_of_an_exclusive_vip_is_patient, set_up_patient_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_patient_lease_outlasts_a_first_pause, set_up_patient_owner,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_node_without_vips_is_patient_if_it_may_get_an_exclusive_one,
+                                        set_up_patient_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_only_a_real_time_owner_of_stateless_vips_gets_a_short_lease,
+                                        set_up_patient_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_the_owner_of_stateless_vips_forgets_a_pause_after_a_minute,
+                                        set_up_patient_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_both_nodes_of_a_pair_are_patient, set_up_patient_owner,
+                                        tear_down_core),
         cmocka_unit_test_setup_teardown(test_late_replies_count_only_if_a_majority_needs_them, set_up_owner,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_the_stall_of_a_starting_voter_lengthens_no_other_lease,

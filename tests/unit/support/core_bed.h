@@ -22,6 +22,7 @@ struct bed
     time_ns start, now;
     struct slew slew;
     bool has_exact_fence;
+    bool is_realtime;
     bool awaits_fence;       /* Every event says that the packet fence is not attached yet. */
     uint64_t seq[NODES_MAX]; /* of the last heartbeat from each node */
     struct answer answer;    /* copies of what the last step's last ACT_ANSWER and ACT_PROPOSE point to */
@@ -50,6 +51,7 @@ static inline void bed_step(struct bed *bed, struct event event)
     event.now = bed->now;
     event.slew = bed->slew;
     event.has_exact_fence = bed->has_exact_fence;
+    event.is_realtime = bed->is_realtime;
     event.awaits_fence = bed->awaits_fence;
     event.wall_ms = 1700000000000;
     core_step(bed->core, &event, bed->actions);

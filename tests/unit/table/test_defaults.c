@@ -63,8 +63,10 @@ static void assert_defaults_of_format(uint32_t format)
         bool is_earlier = format >= change->earlier_since && format < change->format;
 
         assert_int_not_equal(change->earlier_value, setting->standard);
-        assert_int_equal(attribute_get_number(setting, &table.settings),
-                         is_earlier ? change->earlier_value : setting->standard);
+        uint64_t value = attribute_get_number(setting, &table.settings);
+
+        assert_int_equal(value == change->earlier_value, is_earlier);
+        assert_int_equal(value, defaults_get_value(setting, format));
     }
     assert_int_equal(table.settings.long_lease_ms, LONG_LEASE_DEFAULT_MS);
 }
@@ -107,6 +109,22 @@ static void test_cluster_that_went_through_format_7_has_its_rules(void **state)
     assert_true(table.settings.drain_keeps_vote);
 }
 
+static void test_only_a_cluster_created_with_format_8_is_patient(void **state)
+{
+    static const enum min_lease EXPECTED[] = {
+        [6] = MIN_LEASE_TIMING, [7] = MIN_LEASE_AUTO, [8] = MIN_LEASE_PATIENT};
+
+    for (uint32_t format = 6; format <= 8; format++) {
+        create_cluster(format);
+        restore_from_snapshot();
+        for (uint32_t next = format + 1; next <= FORMAT_LAST; next++) {
+            switch_format(next);
+            restore_from_snapshot();
+        }
+        assert_int_equal(table.settings.min_lease, EXPECTED[format]);
+    }
+}
+
 static void test_command_from_before_the_switch_keeps_the_stored_value(void **state)
 {
     create_cluster(5);
@@ -134,6 +152,7 @@ int main(void)
         cmocka_unit_test(test_cluster_of_each_format_keeps_its_defaults),
         cmocka_unit_test(test_cluster_that_went_through_format_6_has_its_defaults),
         cmocka_unit_test(test_cluster_that_went_through_format_7_has_its_rules),
+        cmocka_unit_test(test_only_a_cluster_created_with_format_8_is_patient),
         cmocka_unit_test(test_command_from_before_the_switch_keeps_the_stored_value),
         cmocka_unit_test(test_when_free_of_a_document_applies_to_its_own_vips),
     };
