@@ -95,6 +95,7 @@ struct draft_vip
     unsigned n_apart;
     bool is_bgp;
     bool is_disabled;
+    bool is_stateless;
     bool is_source; /* The node that holds the VIP uses it as the source address of its packets. */
     unsigned vmac;  /* last byte of the virtual MAC address, or 0 if the VIP has none */
     struct place at;
@@ -137,9 +138,10 @@ struct draft_service
 
 struct draft
 {
-    const char *cluster; /* cluster name for the nodes' files, or NULL if these files are not wanted */
-    const char *origin;  /* name of the program whose configuration is imported, such as "keepalived" */
-    bool no_probe;       /* Every VIP gets `probe: false`. */
+    const char *cluster;    /* cluster name for the nodes' files, or NULL if these files are not wanted */
+    const char *origin;     /* name of the program whose configuration is imported, such as "keepalived" */
+    bool no_probe;          /* Every VIP gets `probe: false`. */
+    bool prefers_stateless; /* Every VIP for which that is allowed becomes stateless. */
     struct draft_node nodes[NODES_MAX];
     int n_nodes;
     struct addr

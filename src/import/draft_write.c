@@ -267,6 +267,7 @@ static void write_vip_line(struct import *import, const struct draft_vip *vip)
     add_attribute(&line, "source-subnet", vip->is_source ? "true" : NULL);
     add_attribute(&line, "bgp", vip->is_bgp ? "true" : NULL);
     add_attribute(&line, "apart-from", format_string_list(import, vip->apart, vip->n_apart));
+    add_attribute(&line, "stateless", vip->is_stateless ? "true" : NULL);
     add_attribute(&line, "enabled", vip->is_disabled ? "false" : NULL);
     add_attribute(&line, "probe", import->draft.no_probe ? "false" : NULL);
     add_attribute(&line, "hooks", format_vip_hooks(import, vip));

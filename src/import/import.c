@@ -28,6 +28,11 @@ void import_disable_probes(struct import *import)
     import->draft.no_probe = true;
 }
 
+void import_prefer_stateless(struct import *import)
+{
+    import->draft.prefers_stateless = true;
+}
+
 void import_free(struct import *import)
 {
     if (import != NULL) {
@@ -65,6 +70,9 @@ bool import_convert_sources(struct import *import)
     }
     if (!import->failed) {
         draft_enforce_limits(import);
+        if (import->draft.prefers_stateless) {
+            draft_make_vips_stateless(import);
+        }
         draft_write_document(import);
         if (import->draft.cluster != NULL) {
             draft_write_node_files(import);

@@ -75,6 +75,9 @@ void import_free(struct import *import);
 /* Gives every VIP of the document the attribute `probe: false`. */
 void import_disable_probes(struct import *import);
 
+/* Gives the attribute `stateless: true` to every VIP for which that is allowed. */
+void import_prefer_stateless(struct import *import);
+
 /* Adds an input file that the user named. `node` is the name of the node that the file belongs to, or NULL if
  * the importer is to guess it. The bytes are copied; `node` must stay valid until import_free(). */
 void import_add_file(struct import *import, const char *node, const char *path, const void *bytes,

@@ -125,6 +125,9 @@ void kube_vip_read_sources(struct import *import);
 /* Removes or changes the parts of the draft that a cluster would reject, and adds notes about them. */
 void draft_enforce_limits(struct import *import);
 
+/* Makes each VIP stateless for which that is allowed, and adds a note for each other one. */
+void draft_make_vips_stateless(struct import *import);
+
 /* Prints the draft as YAML into import->document. */
 void draft_write_document(struct import *import);
 

@@ -82,6 +82,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct import_access access = {&other, read_included_file, match_include_pattern};
     struct import *import = import_new(&access, "prod");
 
+    if (size % 2 == 0) {
+        import_prefer_stateless(import);
+    }
     import_add_file(import, "a", "a.conf", data, first);
     if (nul != NULL) {
         import_add_file(import, NULL, "b.conf", other.bytes, other.size);

@@ -302,6 +302,9 @@ static int import_and_print_document(struct cli *cli, struct import *import,
     if (has_option(cli, "no-probe")) {
         import_disable_probes(import);
     }
+    if (has_option(cli, "stateless")) {
+        import_prefer_stateless(import);
+    }
     for (int i = 0; i < cli->n_args; i++) {
         int err = import_file_argument(cli, import, cli->args[i], nodes[i]);
         if (err != 0) {

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #define VIRTUAL_ROUTER_ID_MAX 255
-#define ADVERT_INTERVAL_DEFAULT_MS 1000
 #define PASSWORD_MAX_LEN 8 /* keepalived ignores the rest of a longer auth_pass. */
 
 /* ------------------------------------------------------------------ addresses */

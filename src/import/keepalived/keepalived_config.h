@@ -5,6 +5,8 @@
 
 #include "import/keepalived/keepalived.h"
 
+#define ADVERT_INTERVAL_DEFAULT_MS 1000
+
 #define PRIORITY_DEFAULT 100
 #define PRIORITY_OWNER 255 /* priority of VRRP's address owner, which tracked weights never change */
 #define PRIORITY_MAX 254   /* highest priority that any other instance can reach with weights */

@@ -805,6 +805,7 @@ void keepalived_read_sources(struct import *import)
     if (merge.n_configs > 0 && !import->failed) {
         source_report_guessed_names(import);
         keepalived_read_settings(import, merge.configs, merge.n_configs);
+        keepalived_report_tolerance(import, merge.configs, merge.n_configs);
         keepalived_read_virtual_servers(import, merge.configs, merge.n_configs);
     }
 }

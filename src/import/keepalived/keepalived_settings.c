@@ -8,7 +8,6 @@
 #define ANNOUNCE_COUNT_MAX 100
 #define ANNOUNCE_TIME_MAX_S 86400
 #define GARP_REPEAT_DEFAULT 5 /* keepalived's default for garp_master_repeat */
-#define LONG_ADVERT_INTERVAL_MS 2000
 #define ANNOUNCE_INTERVAL_MIN_MS 10
 #define ANNOUNCE_INTERVAL_MAX_MS 1000 /* limits the wait of a neighbour that missed a gratuitous ARP */
 
@@ -244,27 +243,12 @@ static void report_cluster_size(struct import *import, const struct ka_config *c
     }
     if (n_machines == 2) {
         import->has_pair_note = true;
+    }
+    if (n_machines == 2 && !import->draft.prefers_stateless) {
         import_add_note(
             import, IMPORT_NOTE, at, "",
             "a cluster of two machines needs an arbiter to fail over when either machine crashes. A new pair "
             "uses its gateway if it can, but a witness is safer (see docs/start/two-machines.md)");
-    }
-}
-
-/* vipd's time to detect a dead node does not depend on advert_int, which matters if that was set long. */
-static void report_long_advert_interval(struct import *import, const struct ka_config *config)
-{
-    FOR_FIRST(instance, config->instances, config->n_instances) {
-        const struct ka_statement *interval = statement_find_last(instance->block, "advert_int");
-        uint32_t interval_ms = statement_parse_duration_ms(import, interval, 0);
-
-        if (interval_ms >= LONG_ADVERT_INTERVAL_MS &&
-            name_index_add(&import->arena, &import->seen, "note", "advert_int", 0)) {
-            NOTE_STATEMENT(import, IMPORT_NOTE, interval,
-                           "keepalived fails over about %u s after the master stops sending adverts. In "
-                           "vipd, the setting `timing` determines that time, and it is usually shorter",
-                           interval_ms * 3 / 1000);
-        }
     }
 }
 
@@ -283,7 +267,6 @@ void keepalived_read_settings(struct import *import, const struct ka_config *con
     read_gratuitous_arp_settings(import, configs, n_configs);
     FOR_FIRST(config, configs, n_configs) {
         read_mail_settings(import, config->root, has_smtp_alert);
-        report_long_advert_interval(import, config);
     }
     report_cluster_size(import, configs, n_configs);
 }

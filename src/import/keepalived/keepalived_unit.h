@@ -73,6 +73,11 @@ void failover_unit_convert_routes_and_rules(const struct failover_unit *unit, st
 /* Reads the node addresses and the settings for gratuitous ARP and mail from the files of all nodes. */
 void keepalived_read_settings(struct import *import, const struct ka_config *configs, size_t n_configs);
 
+/* ------------------------------------------------------------------ keepalived_tolerance.c */
+
+/* Adds the notes on the pauses and failures that keepalived tolerates better than the imported VIPs. */
+void keepalived_report_tolerance(struct import *import, const struct ka_config *configs, size_t n_configs);
+
 /* ------------------------------------------------------------------ keepalived_service.c */
 
 /* Converts the virtual servers of all nodes to services. The draft must have its VIPs already. */

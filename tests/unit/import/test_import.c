@@ -3,12 +3,15 @@
  *
  *     --- NAME, --- NODE=NAME   an input file that is passed to the importer
  *     --- &NAME                 a file that the input files may include
+ *     --- stateless             an empty section that stands for the option --stateless
  *     --- notes                 the expected notes, each as "file:line: keyword: severity"
  *     --- document              the expected document, without comments other than rows for the user to
  *                               complete
  *     --- programs              the expected generated files; this section is optional
  *     --- phrases               on each line, a phrase that some note must contain, or "!" and a phrase that
  *                               no note may contain; this section is optional
+ *
+ * Every import from keepalived advises --stateless, so only `phrases` tests that note.
  *
  * Each document must also be accepted by vipd's own reader. If a section differs, the actual output is
  * printed in full, so that it can be reviewed and copied. With the environment variable ONLY set, only the
@@ -229,6 +232,9 @@ static const char *format_notes_summary(const struct import *import, char *out, 
 
     out[0] = '\0';
     for (size_t i = 0; i < n; i++) {
+        if (strstr(notes[i].text, "import with --stateless") != NULL) {
+            continue;
+        }
         len += (size_t)snprintf(out + len, size - len, "%s:%d: %s%s%s\n", notes[i].file, notes[i].line,
                                 notes[i].keyword, notes[i].keyword[0] != '\0' ? ": " : "",
                                 SEVERITY_NAMES[notes[i].weight]);
@@ -305,13 +311,16 @@ static struct import *import_example_file(const char *file)
 
     load_example_file(file, &current_example);
     struct import *import = import_new(&access, NULL);
+    if (find_example_section(&current_example, "stateless") != NULL) {
+        import_prefer_stateless(import);
+    }
     for (int i = 0; i < current_example.n; i++) {
         char *name = current_example.sections[i].name;
         char *equals = strchr(name, '=');
         const char *node = NULL;
         const char *path = name;
 
-        if (name[0] == '&' || word_list_contains("notes document programs phrases", name)) {
+        if (name[0] == '&' || word_list_contains("notes document programs phrases stateless", name)) {
             continue;
         }
         if (equals != NULL) {
@@ -400,7 +409,7 @@ static void assert_imports_as_minimal_config(const char *bytes, size_t size, siz
     assert_string_equal(strip_document_comments(import_get_document(import), text),
                         "vips:\n  VI_1: {address: 10.0.0.50/24, dev: eth0}\n");
     import_get_notes(import, &n);
-    assert_int_equal(n, n_notes);
+    assert_int_equal(n, n_notes + 1); /* One more note advises --stateless. */
     import_free(import);
 }
 
@@ -487,7 +496,7 @@ static void test_import_fails_only_above_vip_limit(void **state)
         struct import *import = start_import_of_bytes(text, (size_t)len);
         assert_int_equal(import_convert_sources(import), !n_extra);
         import_get_notes(import, &n);
-        assert_int_equal(n, n_extra);
+        assert_int_equal(n, 1); /* the error, or else the advice to use --stateless */
         import_free(import);
     }
 }
