@@ -73,6 +73,8 @@ void pair_advice_print(struct cli *cli, const struct vipd_reply *status)
         "If a node crashes, the other keeps its own VIPs, and vipctl takeover gives it the rest.\n"
         "For automatic failover, do one of these:\n"
         "  join a third host that only votes (a witness): add --witness to its vipctl join command\n"
-        "  set an arbiter, such as a shared directory (docs/start/two-machines.md)\n",
+        "  set an arbiter, such as a shared directory (docs/start/two-machines.md)\n"
+        "  add VIPs with --stateless yes, if their servers may run on both nodes at once, as proxies\n"
+        "  and routers do (docs/configure/stateless.md)\n",
         failure != NULL ? CLEAN(failure) : "it has no arbiter");
 }

@@ -102,6 +102,7 @@ def test_join_says_whether_the_pair_fails_over(has_gateway, words):
         token = hosts.run_setup(a, "init", "--address", a.ip4, "--timing", "wan")["token"]
         output = run(*build_setup_command(b, "join", token)).stdout
         assert words in output and "--witness" in output
+        assert has_gateway or "--stateless" in output
 
 
 def test_a_silent_gateway_costs_the_redundancy():
