@@ -125,7 +125,8 @@ def live_through(troubles, minutes, profiles=PROFILES):
         all_of_them = [stack.enter_context(clusters.Cluster(3, profile=profile)) for profile in profiles]
         for cluster in all_of_them:
             cluster.start().wait_formed()
-            cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(VIPS)], "--wait")
+            is_stateless = "yes" if cluster.profile == "auto" else "no"  # Only stateless VIPs get the shortest lease.
+            cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(VIPS)], "--stateless", is_stateless, "--wait")
         if "auto" in profiles:
             time.sleep(CALM_S)  # The trouble must meet the shortest lease.
         for trouble in troubles:

@@ -15,7 +15,7 @@ from programs import TOP, clusters
 
 PROGRAMS = ["busybox", "ip", "bridge", "setpriv", "ipvsadm", "nft", "/usr/bin/python3"]
 BUSYBOX_COMMANDS = ["sh", "mount", "modprobe", "sysctl", "poweroff", "dd", "true"]  # commands that are symbolic links to busybox
-MODULES = ["veth", "bridge", "cls_bpf", "sch_ingress", "ip_vs", "ip_vs_mh", "nft_chain_nat", "nft_masq"]
+MODULES = ["veth", "bridge", "cls_bpf", "sch_ingress", "ip_vs", "ip_vs_mh", "nft_chain_nat", "nft_masq", "tcp_diag"]
 PYTHON_LIBRARY = "/usr/lib/python3.11"
 UNUSED_PACKAGES = ["test", "idlelib", "tkinter", "ensurepip", "lib2to3", "pydoc_data", "turtledemo", "distutils"]
 HOME = "/vipd"  # directory in the guest that holds the tests and the build

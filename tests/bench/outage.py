@@ -19,65 +19,65 @@ QUIET_MS = 300  # one node alone has answered for so long before a fault
 AFTER_S = 0.3  # still watched once another one answers
 DEADLINE_S = 20
 FAILURES_MAX = 3  # rounds that do not come to their end
-RESTARTS_MAX = 10  # of clusters whose daemons the machine has stalled
-FAST_PROMISE_MS = 125
+EARLIER_PROMISES_S = 0.25
 STALL_S = 0.7
+HOST_STALLS_S, STALL_GAP_S = [0.01, 0.02, 0.03, 0.04], 0.1
+EXCLUSIVE, STATELESS = "vipd, auto", "vipd, stateless"
 PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalived would take over at once.
 # The outage of a power loss varies by a heartbeat interval, which is a third of it. So those that have a target get more rounds.
-POWER_LOSSES = {"power, IPv6": 1, "power": 3, "leader too": 3, "after a stall": 2}
+POWER_LOSSES = {"power, IPv6": 1, "power": 3, "leader too": 3, "stalling host": 1, "after a stall": 2}
 
 
 class System:
     """What one_round() measures. A subclass has `name`, `cluster`, `vip`, `interval_s`, ready(), strike(), heal() and close()."""
 
-    def is_slowed(self, _fault):
-        return False
+    def get_daemon(self, node):
+        """Returns the object whose stop() and cont() suspend and resume the node's daemon."""
+        return node
+
+    def stall_repeatedly(self, node):
+        """Imitates a host whose processors stall."""
+        daemon = self.get_daemon(node)
+        for seconds in HOST_STALLS_S:
+            daemon.stop()
+            time.sleep(seconds)
+            daemon.cont()
+            time.sleep(STALL_GAP_S)
 
 
 class Vipd(System):
     """The product, with one of its timings."""
 
-    # The power losses come last, when the nodes have forgotten the delays of their start. The stall is remembered for days.
-    FAULTS = ["drain", "SIGTERM", "killed", "partitioned", "deaf", "stopped", *POWER_LOSSES]
+    # The faults that a daemon survives come last, because it remembers them as stalls.
+    FAULTS = ["drain", "SIGTERM", "killed", *POWER_LOSSES, "partitioned", "deaf", "stopped"]
 
-    def __init__(self, profile):
-        self.name = f"vipd, {profile}"
+    def __init__(self, profile, is_stateless=False):
+        self.name, self.is_stateless = STATELESS if is_stateless else f"vipd, {profile}", is_stateless
         self.interval_s = 0.1 if profile == "default" else 0.02
         self.cluster = clusters.Cluster(NODES, profile=profile).start().wait_formed()
         self.started = time.monotonic()
         self.cluster.any().vipctl("settings", "set", "hold-down.first=0s", "hold-down.max=0s")  # so many faults are not flapping
         self.vip, self.vip6 = self.cluster.vip4(0), self.cluster.vip6(0)
-        self.cluster.any().vipctl("vip", "add", self.vip, self.vip6, "--group", "both", "--no-probe", "--wait")
+        kind = ["--stateless", "yes"] if is_stateless else []
+        self.cluster.any().vipctl("vip", "add", self.vip, self.vip6, *kind, "--group", "both", "--no-probe", "--wait")
         self.victim = self.fault = None
 
     def wait_until_settled(self, fault):
-        """A voter that has just started delays a failover by the longest possible promise. With `auto`, its lease is longer, too."""
+        """A voter that has just started delays a failover by the longest possible promise. It gets no short lease yet, either."""
         if self.cluster.profile != "auto":
             sleep_until(self.started + 0.6)
         else:
-            sleep_until(self.started + (CALM_S if fault in POWER_LOSSES else 3.5))
+            sleep_until(self.started + (CALM_S if self.is_stateless and fault in POWER_LOSSES else 3.5))
 
     def choose_owner(self, fault):
-        """Returns the leader if the fault is about it, and otherwise the follower with the shortest lease."""
+        """Returns the leader if the fault is about it, and otherwise a follower."""
         leader = self.cluster.leader()
         if fault == "leader too":
             return leader
-        return min((node for node in self.cluster if node is not leader), key=read_promises_ms(self.cluster).get)
-
-    def is_slowed(self, fault):
-        """Returns whether `auto` has learned a stall of the machine, so that a power loss would not show a calm host."""
-        if self.cluster.profile != "auto" or fault not in POWER_LOSSES:
-            return False
-        self.wait_until_settled(fault)
-        return read_promises_ms(self.cluster)[self.choose_owner(fault)] > FAST_PROMISE_MS
-
-    def forget_stalls(self):
-        """Restarts the slowed daemons one at a time. A new cluster would start three at once, which stalls the other clusters."""
-        for node, promise_ms in read_promises_ms(self.cluster).items():
-            if promise_ms > FAST_PROMISE_MS:
-                node.kill()
-                self.cluster.start().wait_formed().wait_held(self.vip)
-        self.started = time.monotonic()
+        followers = [node for node in self.cluster if node is not leader]
+        if fault == "after a stall":
+            return min(followers, key=read_promises_ms(self.cluster).get)  # The other one was stalled in the previous round.
+        return random.choice(followers)
 
     def stall_other_follower(self, owner):
         other = self.cluster.any(but=[owner.name, self.cluster.leader().name])
@@ -91,14 +91,19 @@ class Vipd(System):
         """The owner, which is the leader only where that is the fault."""
         self.wait_until_settled(fault)
         owner = self.choose_owner(fault)
+        if fault == "stalling host":
+            self.stall_repeatedly(owner)
         self.cluster.move(self.vip, owner)
-        time.sleep(2 * FAST_PROMISE_MS / 1000)  # Only an owner asks for the shortest lease, and its earlier promises must end first.
+        time.sleep(EARLIER_PROMISES_S)  # Only an owner asks for the shortest lease, and its earlier promises must end first.
         if fault == "after a stall":
             self.stall_other_follower(owner)
         if self.cluster.profile == "auto" and fault in POWER_LOSSES:
             why = owner.vipctl("settings")["timing"]["why"]
             print(f"  {self.name}: {fault}: the owner's promise is {read_promises_ms(self.cluster)[owner]} ms ({why})", flush=True)
         return owner
+
+    def move_away(self, owner):
+        self.cluster.move(self.vip, self.cluster.any(but=[owner.name]))
 
     def strike(self, fault, owner):
         self.victim, self.fault = owner, fault
@@ -122,10 +127,12 @@ class Vipd(System):
         if self.fault == "drain":
             self.cluster.any().vipctl("undrain", self.victim.name)
             return
-        if self.victim.running:
-            self.victim.kill()  # A daemon that continued would take the fault for a stall, and ask for a longer lease.
+        if self.fault in POWER_LOSSES:
+            self.victim.kill()  # No daemon survives a power loss.
         self.cluster.heal()
         self.victim.carry(True)
+        if self.fault == "stopped":
+            self.victim.cont()
         self.cluster.start().wait_formed().wait_held(self.vip)
         self.started = time.monotonic()
 
@@ -136,7 +143,8 @@ class Vipd(System):
 class Keepalived(System):
     """The other one; the first node is preferred, and takes the address back when it can (its default)."""
 
-    FAULTS = ["power", "power, IPv6", "killed", "stopped", "partitioned", "SIGTERM"]  # a deaf one goes on: VRRP asks nothing of it
+    # A deaf one goes on, because VRRP asks nothing of it.
+    FAULTS = ["power", "power, IPv6", "stalling host", "killed", "stopped", "partitioned", "SIGTERM"]
 
     def __init__(self, advert_s, nodes=NODES):
         shown = "its defaults" if advert_s is None else f"advert_int {advert_s:g}"
@@ -147,13 +155,23 @@ class Keepalived(System):
         for one in self.all:
             one.start()
 
-    def ready(self, _fault):
+    def get_daemon(self, node):
+        return next(one for one in self.all if one.node is node)
+
+    def move_away(self, owner):
+        self.get_daemon(owner).terminate()
+        clusters.wait_until(lambda: self.all[1].node.has(self.vip), "the second one has the address", every=0.05)
+
+    def ready(self, fault):
         first = self.all[0].node
 
         def has_both_alone():
             return all(node.has(vip) == (node is first) for node in self.cluster for vip in (self.vip, self.vip6))
 
         clusters.wait_until(has_both_alone, "only the first one has the addresses", every=0.05)
+        if fault == "stalling host":
+            self.stall_repeatedly(first)
+            clusters.wait_until(has_both_alone, "the first one has the addresses again", every=0.05)
         # After a split brain, the client may still send to the other node.
         clusters.ip("-n", self.cluster.client, "neigh", "flush", "dev", "eth0")
         return first
@@ -233,7 +251,7 @@ class Pool:
     """Equal systems that take turns, so that each recovers from its fault while the others are measured."""
 
     def __init__(self, make, size=1):
-        self.make, self.failures, self.restarts = make, 0, 0
+        self.make, self.failures = make, 0
         self.systems = collections.deque(make() for _ in range(size))
         self.name = self.systems[0].name
 
@@ -246,11 +264,7 @@ class Pool:
         """Returns the result of measure_round(). A round that does not finish is reported and repeated."""
         while True:
             try:
-                if self.restarts == RESTARTS_MAX or not self.systems[0].is_slowed(fault):
-                    return measure_round(self.systems[0], fault)
-                self.restarts += 1
-                print(f"  {self.name}: daemons are restarted, because the machine has stalled them", flush=True)
-                self.systems[0].forget_stalls()
+                return measure_round(self.systems[0], fault)
             except AssertionError as late:  # a Timeout, or a command that was refused as the machine had stood still
                 self.failures += 1
                 if self.failures > FAILURES_MAX:
@@ -280,7 +294,8 @@ def measure(rounds):
         return {fault: rounds * POWER_LOSSES.get(fault, 1) for fault in faults}
 
     return side_by_side([
-        lambda: measure_system(lambda: Vipd("auto"), count_rounds(Vipd.FAULTS), pool_size=5),
+        lambda: measure_system(lambda: Vipd("auto"), dict.fromkeys(Vipd.FAULTS, rounds), pool_size=2),
+        lambda: measure_system(lambda: Vipd("auto", is_stateless=True), count_rounds(Vipd.FAULTS), pool_size=5),
         lambda: measure_system(lambda: Keepalived(None), dict.fromkeys(Keepalived.FAULTS, rounds), pool_size=2),
         lambda: measure_system(lambda: Keepalived(0.02), count_rounds(Keepalived.FAULTS)),
     ])  # fmt: skip

@@ -1,4 +1,4 @@
-"""Measures the outage when the owner loses power, in a pair with each arbiter and with two nodes of keepalived."""
+"""Measures the outage when the owner loses power, in a pair with each arbiter, with a stateless VIP and none, and with keepalived."""
 
 import functools
 import time
@@ -34,18 +34,19 @@ class KeepalivedPair(outage.Keepalived):
 
 
 class VipdPair(outage.System):
-    """A pair with the timing `default`."""
+    """A pair with the timing `default`. Without an arbiter, it has a stateless VIP and automatic timing."""
 
     interval_s = 0.1
 
     def __init__(self, arbiter):
+        is_stateless = arbiter == "none"
         self.name = f"vipd, {arbiter}"
-        self.cluster = Pair(arbiter, profile="default")
+        self.cluster = Pair(arbiter, profile="auto" if is_stateless else "default")
         limit_arp(self.cluster)
         self.cluster.form()
         self.cluster.any().vipctl("settings", "set", "hold-down.first=0s", "hold-down.max=0s")
         self.vip = self.cluster.vip4(0)
-        self.cluster.add_vip(self.vip)
+        self.cluster.add_vip(self.vip, "--stateless", "yes" if is_stateless else "no")
         self.owner_leads = False
 
     def ready(self, _fault):
@@ -73,7 +74,7 @@ class VipdPair(outage.System):
 
 
 def measure(rounds):
-    """Returns a row for each arbiter, and one for keepalived. The rounds are doubled, because the owner leads in only half of them."""
+    """Returns a row for each system. The rounds are doubled, because the owner leads in only half of them."""
     power = {"power": 2 * rounds}
-    lanes = [functools.partial(outage.measure_system, functools.partial(VipdPair, arbiter), power) for arbiter in ARBITERS]
+    lanes = [functools.partial(outage.measure_system, functools.partial(VipdPair, arbiter), power) for arbiter in [*ARBITERS, "none"]]
     return side_by_side([*lanes, lambda: outage.measure_system(KeepalivedPair, power, pool_size=2)])

@@ -13,6 +13,7 @@ FAULTS = {
     "power": "Power loss",
     "leader too": "Power loss of the leader",
     "power, IPv6": "Power loss, IPv6",
+    "stalling host": "Power loss of a host that stalls",
     "after a stall": "Power loss after another node's stall",
     "killed": "Daemon killed",
     "stopped": "Daemon hangs",
@@ -20,9 +21,13 @@ FAULTS = {
     "deaf": "Owner cannot receive",
     "drain": "Drain",
     "SIGTERM": "Daemon stopped",
+    "move": "Move by hand",
+    "pause 0.3": "Pause of 0.3 s",
+    "pause 1.5": "Pause of 1.5 s",
 }
 SYSTEMS = {
-    "vipd, auto": "vipd, default settings",
+    "vipd, auto": "vipd, exclusive VIP",
+    "vipd, stateless": "vipd, stateless VIP",
     "vipd, default": "vipd, timing `default`",
     "keepalived, its defaults": "keepalived, default settings",
     "keepalived, advert_int 0.02": "keepalived, `advert_int 0.02`",
@@ -30,6 +35,7 @@ SYSTEMS = {
     "vipd, shared-folder": "vipd, arbiter `shared-folder`",
     "vipd, etcd": "vipd, arbiter `etcd`",
     "vipd, gateway": "vipd, arbiter `gateway`",
+    "vipd, none": "vipd, stateless VIP, no arbiter",
 }
 CONDITIONS = {
     "2 %": "2 % packet loss",
@@ -64,6 +70,8 @@ METHODS = {
     "one way": "Router, one direction",
 }
 NOT_MEASURED = "-"
+STALL_MS = 10  # Shorter stalls of the machine are not counted.
+COMPARED_PARTS = {"outage", "split-brain", "connections", "pair"}  # The README's table needs these.
 ROUNDS_MIN = 5  # of a published figure
 
 
@@ -125,21 +133,44 @@ def split_brain_table(rows):
     return fault_table(rows, describe_split_brain)
 
 
+def describe_survivors(row):
+    return f"{row['survivors']:,} of {row['opened']:,}"
+
+
+def connections_table(rows):
+    return fault_table(rows, describe_survivors)
+
+
+def kept_table(rows):
+    return ["Request to", "Instructions"], [[row["way"], row["instructions"]] for row in rows]
+
+
 def comparison_table(results):
-    """Returns the README's table: the main outages and split brains, of the systems for which both were measured."""
+    """Returns the README's table: the main outages, surviving connections and split brains."""
     systems = list_systems(results["split-brain"]["rows"])
     fault_s = results["split-brain"]["rows"][0]["fault_s"]
     outages = {(row["fault"], row["system"]): duration(row["median_ms"]) for row in results["outage"]["rows"]}
     splits = {(row["fault"], row["system"]): describe_split_brain(row) for row in results["split-brain"]["rows"]}
+    survivors = {(row["fault"], row["system"]): describe_survivors(row) for row in results["connections"]["rows"]}
+    in_pair = {row["system"]: duration(row["median_ms"]) for row in results["pair"]["rows"]}
+    without_arbiter = {
+        ("power", "vipd, auto"): "until `vipctl takeover`",
+        ("power", "vipd, stateless"): in_pair["vipd, none"],
+        ("power", "keepalived, its defaults"): in_pair["keepalived, its defaults"],
+    }
     lines = [
         ("Outage when the active node loses power", outages, "power"),
+        ("The same in a pair without a tie-breaker", without_arbiter, "power"),
         ("Outage when its daemon is stopped for maintenance", outages, "SIGTERM"),
+        ("Connections that outlive a planned move", survivors, "move"),
+        ("Connections that outlive a pause of 0.3 s", survivors, "pause 0.3"),
+        ("Connections that outlive a pause of 1.5 s", survivors, "pause 1.5"),
         (f"Split brain in a network partition of {fault_s} s", splits, "partitioned"),
         (f"Split brain while its daemon hangs for {fault_s} s", splits, "stopped"),
         (f"Split brain in the {fault_s} s after its daemon is killed", splits, "killed"),
     ]
     columns = ["Measurement", *[SYSTEMS[system] for system in systems]]
-    return columns, [[title, *[cells[fault, system] for system in systems]] for title, cells, fault in lines]
+    return columns, [[title, *[cells.get((fault, system), NOT_MEASURED) for system in systems]] for title, cells, fault in lines]
 
 
 def of_aim(took, floor):
@@ -237,7 +268,7 @@ def services_table(rows):
 TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
-          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table,
+          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
           "renewal": renewal_table, "routes": routes_table, "release": release_table}  # fmt: skip
 
 
@@ -247,13 +278,22 @@ def list_tables(part, result):
     return [TABLES[part](result["rows"]), *([(targets.COLUMNS, ratios)] if ratios else [])]
 
 
+def describe_stalls(result):
+    """Returns a line about the machine's stalls during a part, or "" if they were not watched."""
+    stalls = result.get("stalls")
+    if not stalls:
+        return ""
+    return f"Stalls of the machine above {STALL_MS} ms: {stalls['count']}. The longest took {duration(stalls['longest_ms'])}.\n"
+
+
 def as_text(part, result):
-    return "\n\n".join(tables.as_text(*table) for table in list_tables(part, result))
+    shown = [tables.as_text(*table) for table in list_tables(part, result)]
+    return "\n\n".join([*shown, describe_stalls(result)]).rstrip()
 
 
 def as_section(shown, result):
     """Returns tables as Markdown. Each section names its own version, because parts can be measured separately."""
-    origin = f"Measured with {result['version']} on {result['machine']['date']}.\n"
+    origin = f"Measured with {result['version']} on {result['machine']['date']}.\n{describe_stalls(result)}"
     return "\n\n".join([*(tables.as_markdown(*table) for table in shown), origin])
 
 
@@ -299,7 +339,8 @@ def replace_section(page, name, section):
     page.write_text(before + mark + section + rest[rest.index("<!-- end -->"):])
 
 
-SUMMARIES = {"outage": lambda rows: fault_table(rows, describe_outage), "split-brain": split_brain_table, "rest": rest_summary_table}
+SUMMARIES = {"outage": lambda rows: fault_table(rows, describe_outage), "split-brain": split_brain_table, "rest": rest_summary_table,
+             "connections": connections_table}  # fmt: skip
 
 
 def write_docs(top, results):
@@ -313,7 +354,7 @@ def write_docs(top, results):
     if "outage" in results:
         for page in (details, summary):
             replace_section(page, "about", describe_machine(results["outage"]["machine"]))
-    if "outage" in results and "split-brain" in results:
+    if COMPARED_PARTS <= results.keys():
         replace_section(top / "README.md", "comparison", tables.as_markdown(*comparison_table(results)) + "\n")
     write_plots(details, results)
     return list(results)

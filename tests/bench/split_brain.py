@@ -13,7 +13,8 @@ from programs import clusters, side_by_side
 
 FAULT_S = 10
 FAULTS = ["killed", "stopped", "partitioned"]  # After these faults, the client still reaches the old owner.
-SYSTEMS = [lambda: outage.Vipd("auto"), lambda: outage.Keepalived(None), lambda: outage.Keepalived(0.02)]
+SYSTEMS = [lambda: outage.Vipd("auto"), lambda: outage.Vipd("auto", is_stateless=True),
+           lambda: outage.Keepalived(None), lambda: outage.Keepalived(0.02)]  # fmt: skip
 
 
 def measure_fault(system, fault):

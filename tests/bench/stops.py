@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import os
 import subprocess
+import tempfile
 
 from programs import witnesses
 
@@ -34,6 +35,9 @@ class Stops:
     def longest_ms(self):
         return max((end - begin for stops in self.by_processor for begin, end in stops), default=0.0) * 1000
 
+    def count_longer_than(self, milliseconds):
+        return sum(end - begin > milliseconds / 1000 for stops in self.by_processor for begin, end in stops)
+
     def text(self, n=5):
         """Formats the `n` longest pauses, with the time of day in the format of the daemons' logs."""
         each = sorted(((end - begin, begin, cpu) for cpu, stops in enumerate(self.by_processor) for begin, end in stops), reverse=True)
@@ -50,9 +54,17 @@ class Stops:
 def watched():
     """Records the machine's pauses during the block. The yielded Stops is filled in when the block ends."""
     found = Stops()
-    sleepers = [witnesses.spawn(["/usr/bin/python3", "-c", SLEEPER, str(cpu)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-                for cpu in os.sched_getaffinity(0)]  # fmt: skip
-    yield found
-    for sleeper in sleepers:
-        rows = [[float(word) for word in line.split()] for line in sleeper.communicate()[0].splitlines()]
-        found.by_processor.append([(end - late, end) for end, late in rows])
+    with contextlib.ExitStack() as stack:
+        # A pipe could fill up during a long measurement.
+        logs = {cpu: stack.enter_context(tempfile.TemporaryFile("w+")) for cpu in os.sched_getaffinity(0)}
+        sleepers = [witnesses.spawn(["/usr/bin/python3", "-c", SLEEPER, str(cpu)], stdin=subprocess.PIPE, stdout=log)
+                    for cpu, log in logs.items()]  # fmt: skip
+        try:
+            yield found
+        finally:
+            for sleeper in sleepers:
+                sleeper.communicate()
+        for log in logs.values():
+            log.seek(0)
+            rows = [[float(word) for word in line.split()] for line in log]
+            found.by_processor.append([(end - late, end) for end, late in rows])

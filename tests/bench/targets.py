@@ -1,5 +1,9 @@
 """The project's targets. Each compares two figures of one part, so it depends little on the machine."""
 
+import math
+
+import kept
+import outage
 import release
 
 COLUMNS = ["Comparison", "Result", "Target, at most", "Met"]
@@ -7,11 +11,29 @@ COLUMNS = ["Comparison", "Result", "Target, at most", "Met"]
 
 def compare_outages(rows):
     own, rival = ({row["fault"]: row["median_ms"] for row in rows if row["system"] == system}
-                  for system in ("vipd, auto", "keepalived, advert_int 0.02"))  # fmt: skip
+                  for system in (outage.STATELESS, "keepalived, advert_int 0.02"))  # fmt: skip
     return [
-        ("Power loss, to keepalived with `advert_int 0.02`", own["power"] / rival["power"], 1),
+        ("Stateless VIP: power loss, to keepalived with `advert_int 0.02`", own["power"] / rival["power"], 1),
         ("Power loss of the leader, to the same", own["leader too"] / rival["power"], 1),
+        ("Power loss of a host that stalls, to the same on such a host", own["stalling host"] / rival["stalling host"], None),
         ("Power loss after another node's stall, to before it", own["after a stall"] / own["power"], 1.2),
+    ]
+
+
+def compare_survivors(rows):
+    broken = {(row["system"], row["fault"]): row["opened"] - row["survivors"] for row in rows}
+    return [
+        ("Stateless VIP: connections that a move by hand breaks", broken[outage.STATELESS, "move"], 0),
+        ("Stateless VIP: connections that a pause of 1.5 s breaks", broken[outage.STATELESS, "pause 1.5"], 0),
+        ("Exclusive VIP: connections that a first pause of 0.3 s breaks", broken[outage.EXCLUSIVE, "pause 0.3"], 0),
+    ]
+
+
+def compare_kept_costs(rows):
+    counts = {row["way"]: row["instructions"] or math.inf for row in rows}
+    return [
+        ("Instructions per request: stateless VIP, to exclusive VIP", counts[kept.STATELESS] / counts[kept.EXCLUSIVE], 1.02),
+        ("Instructions per request: kept connection, to mode `direct`", counts[kept.KEPT] / counts[kept.DIRECT], 1),
     ]
 
 
@@ -27,8 +49,11 @@ def compare_releases(rows):
 
 def compare_pairs(rows):
     outages = {row["system"]: row["median_ms"] for row in rows}
-    ratio = outages["vipd, gateway"] / outages["keepalived, its defaults"]
-    return [("Arbiter `gateway` behind the ARP limit, to keepalived's default settings", ratio, 0.5)]
+    rival_ms = outages["keepalived, its defaults"]
+    return [
+        ("Arbiter `gateway` behind the ARP limit, to keepalived's default settings", outages["vipd, gateway"] / rival_ms, 0.5),
+        ("Stateless VIP without an arbiter, to the same", outages["vipd, none"] / rival_ms, 0.5),
+    ]
 
 
 def compare_sizes(rows):
@@ -50,11 +75,18 @@ def compare_instructions(rows):
 
 
 COMPARISONS = {"outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
-               "growth": compare_sizes, "ipvs": compare_instructions}  # fmt: skip
+               "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
+               "kept": compare_kept_costs}  # fmt: skip
+
+
+def describe_verdict(result, target):
+    if target is None:
+        return "-"
+    return "yes" if result <= target else "no"
 
 
 def list_rows(part, rows):
     """Returns the rows of the part's table of targets."""
     if part not in COMPARISONS:
         return []
-    return [[what, ratio, target, "yes" if ratio <= target else "no"] for what, ratio, target in COMPARISONS[part](rows)]
+    return [[what, ratio, target, describe_verdict(ratio, target)] for what, ratio, target in COMPARISONS[part](rows)]

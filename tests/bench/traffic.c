@@ -5,8 +5,9 @@
  *   bench_traffic live ADDRESS PORT EACH SOURCE...
  *       Opens EACH connections of each kind, and prints "ready". A line on standard input marks the event (a
  *       fault or a move). REPORT_DELAY_MS later it prints how many connections have survived.
- *   bench_traffic cost ADDRESS PORT connect|request|stream COUNT
+ *   bench_traffic cost ADDRESS PORT connect|request|later|stream COUNT
  *       Prints the total processor time, and the 10th percentile and mean of the latency, in nanoseconds.
+ *       "later" connects, prints "ready", and sends its requests after a line on standard input.
  *   bench_traffic flows PORT COUNT ADDRESS SOURCE...
  *       Sends datagrams to the address, each from a different source address or port.
  *
@@ -404,6 +405,11 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
         fd = connect_from_source_address("0.0.0.0", to);
         send_without_blocking(fd, hello, streams ? 1 : sizeof hello);
         receive_exactly(fd, MESSAGE_SIZE);
+    }
+    if (strcmp(what, "later") == 0) {
+        printf("ready\n");
+        fflush(stdout);
+        (void)getchar();
     }
     int64_t began = read_clock_ns(CLOCK_PROCESS_CPUTIME_ID), first = read_clock_ns(CLOCK_MONOTONIC);
     for (int i = 0; i < count; i++) {
