@@ -60,7 +60,7 @@ static inline struct daemon_bed *daemon_bed_new(void)
                                     .counters = &bed->counters,
                                     .ops = &OPS,
                                     .ud = bed};
-    modules_create(&bed->modules, &bed->context, NULL);
+    modules_create(&bed->modules, &bed->context, &bed->context, NULL);
     return bed;
 }
 
