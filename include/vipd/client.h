@@ -27,7 +27,7 @@ extern "C" {
 #define VIPD_NODISCARD __attribute__((warn_unused_result))
 
 #define VIPD_TIMEOUT_MS 10000      /* for an answer, when nothing else is said */
-#define VIPD_WAIT_TIMEOUT_MS 30000 /* the same with `wait` */
+#define VIPD_WAIT_TIMEOUT_MS 30000 /* the same with `wait`; a drain with kept connections gets the setting drain-timeout on top */
 #define VIPD_TIMEOUT_MAX_MS 2592000000u /* 30 days */
 #define VIPD_RETRY_MS 2000         /* how long a request is repeated while there is no leader, when no timeout is given */
 #define VIPD_VIPS_MAX 1024         /* VIPs in one request that adds or deletes */
@@ -94,6 +94,10 @@ struct vipd_options
  * version that this library knows; -ENOMEM. */
 VIPD_NODISCARD int vipd_call(struct vipd_client *client, const char *op, const struct vipd_args *args,
                              const struct vipd_options *options, struct vipd_reply **ret);
+
+/* Sets a function that a call with `wait` calls about once a second, with the result of the operation "wait", until the change is real.
+ * The result is valid during the call of the function, which must not use the client. NULL removes the function. */
+void vipd_client_on_wait(struct vipd_client *client, void (*function)(void *ud, const struct vipd_value *state), void *ud);
 
 /* The same for operations whose result has `rows` ("vip.list", "node.list", "history"): asks for up to `limit` of them
  * (0 = all), page by page; the result is an array of the rows. The timeout is for each page. */
@@ -236,7 +240,7 @@ const char *vipd_version(void);
  *   daemon, version (own) -> the state of this daemon
  *   metrics (own) -> {families: [{name, type, help, samples: [{value, labels}]}]}; a histogram's samples have le_us, the last one
  *       sum_us
- *   wait: index, and result.wait of a change -> {settled, why?, vips?, node?}
+ *   wait: index, and result.wait of a change -> {settled, why?, vips?, node?, kept_connections?, drain_timeout_ms?}
  *   vip.add: vips: [{address, attributes}], as vip show has them (name, dev, nodes ...), when_free?: all or none -> {changed, vips, wait}
  *   vip.set: vips: [one], set: {attributes}, when_free?; an empty list, map or text takes one away -> the same
  *   vip.del: vips: [..] -> the same
@@ -262,7 +266,7 @@ const char *vipd_version(void);
  *   leader.transfer: node? -> the same
  *   settings.set: announce: {count?, interval_ms?, refresh_ms?}, hold_down: {after?, window_ms?, first_ms?, max_ms?}, failback_ms,
  *       arbiter (auto, none, gateway, a program), long_lease_ms, rebalance (never, auto), pair_voters (both, one), when_free (off, on),
- *       backend_redundancy (on, off), pair_drain (moves-vote, keeps-vote),
+ *       backend_redundancy (on, off), pair_drain (moves-vote, keeps-vote), drain_timeout_ms,
  *       timing (a profile, {profile?, interval_ms?, suspect_ms?, promise_ms?, margin_ms?, election_ms?},
  *       or {profile: "auto", fastest?, slowest?}), voters: {count?, replace_ms?}: all or none -> the same
  *   takeover: peer (a node that is off), peers? (all of them) -> {changed, node, peer, long_lease?, peers?, last_event_ms?}

@@ -31,6 +31,8 @@ static const struct metric METRICS[] = {
     /** A drained node is up. */
     [METRIC_NODE_UP] = {"node_up", "gauge", "node",
         "1 if the node that the label names is reachable and not fenced."},
+    [METRIC_KEPT_CONNECTIONS] = {"kept_connections", "gauge", "node",
+        "The number of open connections that the node still serves for stateless VIPs that it does not hold."},
     /** It is 0 while there is no leader. */
     [METRIC_SURVIVES] = {"survives", "gauge", "",
         "1 if any one node can lose power without the loss of a VIP or of a service's last backend."},

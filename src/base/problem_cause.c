@@ -186,6 +186,9 @@ static const char *const CAUSES[] = {
     [PROBLEM_KEY_ROTATION_UNFINISHED] = "key-rotation-unfinished",
     /** A node's kernel cannot reset connections. */
     [PROBLEM_RESET_UNSUPPORTED] = "reset-unsupported",
+    /** A node has no eBPF packet fence, so the connections of stateless VIPs are reset when those move to it
+       or from it. */
+    [PROBLEM_KEEPING_UNSUPPORTED] = "keeping-unsupported",
     /** A hook cannot be run, has failed, or was skipped on a node. */
     [PROBLEM_HOOK_FAILING] = "hook-failing",
     /** A file with a secret is readable by too many users. */

@@ -52,6 +52,18 @@ static int unreachable(struct cli *cli, int error)
     }
 }
 
+/* Prints for how many connections a drain waits, whenever that number changes. */
+static void print_kept_connections(void *ud, const struct vipd_value *state)
+{
+    struct cli *cli = ud;
+    uint64_t n_kept = get_uint(state, "kept_connections");
+
+    if (n_kept > 0 && n_kept != cli->n_kept_shown && !is_json(cli)) {
+        fprintf(stderr, "waiting for %ju open connection%s\n", (uintmax_t)n_kept, plural(n_kept));
+    }
+    cli->n_kept_shown = n_kept;
+}
+
 /* A socket whose queue is full answers -EAGAIN: it is asked again as long as the caller would wait for an answer. */
 static int connect_once(struct cli *cli)
 {
@@ -63,6 +75,9 @@ static int connect_once(struct cli *cli)
     }
     for (;;) {
         int err = vipd_client_open(cli->socket, &cli->client);
+        if (err == 0) {
+            vipd_client_on_wait(cli->client, print_kept_connections, cli);
+        }
         if (err != -EAGAIN || left_ms < BUSY_MS) {
             return err;
         }

@@ -135,6 +135,7 @@ struct cli
     bool help;
     bool version;
     bool watch;                 /* --watch of a command that does not do it by itself */
+    uint64_t n_kept_shown;      /* the number of kept connections that a wait has printed last */
     bool quiet;                 /* complaints are not told ... */
     char *said;                 /* ... but kept here, when there is a place: TEXT_SIZE */
     struct vipd_client *client; /* once cli_call() or cli_list() was used */

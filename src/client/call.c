@@ -136,7 +136,7 @@ static int call(struct vipd_client *client, const char *op, const struct vipd_ar
     request.timeout_ms = patient || asking.changes ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
     r = ask(&asking, &request);
     if (r == 0 && options->wait && !options->dry_run && reply->reply.code == CONTROL_DONE) {
-        r = wait_until_real(&asking, timeout_ms);
+        r = wait_until_real(&asking, timeout_ms, options->timeout_ms == 0);
     }
     return r;
 }

@@ -18,6 +18,8 @@ struct vipd_client
     uint64_t id; /* of the last request */
     uint64_t index;    /* that the log had ... */
     uint64_t index_ms; /* ... when the last answer came, which was then; 0: none came yet */
+    void (*on_wait)(void *ud, const struct vipd_value *state); /* or NULL */
+    void *on_wait_ud;
 };
 
 struct vipd_args
@@ -71,6 +73,6 @@ void ask_say(struct vipd_reply *reply, enum error_cause cause, const char *hint,
 NODISCARD int ask(const struct asking *asking, const struct control_request *request);
 
 /* Follows a change that was committed, by what its reply names, and completes that reply. */
-NODISCARD int wait_until_real(const struct asking *asking, uint32_t timeout_ms);
+NODISCARD int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout);
 
 #endif

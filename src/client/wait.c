@@ -122,7 +122,13 @@ static const char *why_not(const struct vipd_reply *turn)
     return why != NULL ? why : "unknown";
 }
 
-int wait_until_real(const struct asking *asking, uint32_t timeout_ms)
+void vipd_client_on_wait(struct vipd_client *client, void (*function)(void *ud, const struct vipd_value *state), void *ud)
+{
+    client->on_wait = function;
+    client->on_wait_ud = ud;
+}
+
+int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout)
 {
     struct vipd_reply *reply = asking->reply;
     const struct value *named = value_get(reply->reply.result, "wait");
@@ -144,6 +150,16 @@ int wait_until_real(const struct asking *asking, uint32_t timeout_ms)
         } else if (r == 0 && (turn.reply.code == CONTROL_DONE || !told)) {
             told = turn.reply.code == CONTROL_DONE;
             TEXT_COPY(why, why_not(&turn));
+        }
+        bool is_pending = r == 0 && turn.reply.code == CONTROL_DONE;
+        if (is_pending && asking->client->on_wait != NULL) {
+            asking->client->on_wait(asking->client->on_wait_ud, vipd_reply_result(&turn));
+        }
+        uint64_t drain_ms = is_pending ? value_get_uint(turn.reply.result, "drain_timeout_ms", 0) : 0;
+        if (is_default_timeout && drain_ms > 0) {
+            is_default_timeout = false;
+            asking->deadline_ms += drain_ms;
+            timeout_ms += (uint32_t)drain_ms;
         }
         bool refused = r == 0 && turn.reply.code != CONTROL_DONE && turn.reply.code != CONTROL_NO_QUORUM &&
                        turn.reply.code != CONTROL_TIMEOUT && turn.reply.code != CONTROL_FAILED;

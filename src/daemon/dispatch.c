@@ -116,6 +116,15 @@ static void run_hook(const struct modules *modules, const struct action *action)
     }
 }
 
+static void reset_connections(const struct modules *modules, const struct action *action)
+{
+    if (keeper_will_keep(modules->keeper, action->reset.vip)) {
+        resets_skip(modules->resets, action);
+    } else {
+        resets_queue(modules->resets, action);
+    }
+}
+
 /*
  * Executes the first of `n_left` actions. Returns how many actions it has consumed, which can be more than
  * one because consecutive additions or removals of addresses are executed as one batch.
@@ -162,7 +171,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         run_hook(modules, action);
         break;
     case ACT_RESET:
-        resets_queue(modules->resets, action);
+        reset_connections(modules, action);
         break;
     case ACT_CONFIGURE:
         raft_node_change_server_role(modules->raft, action->to, action->configure);
@@ -422,7 +431,9 @@ static void run_self_checks(void *ud)
     if (core_leader(dispatcher->core) == dispatcher->context->self) {
         audit_poll(modules->audit);
     }
-    if (dispatcher->context->phase == PHASE_SHUTTING_DOWN && core_prepares_release(dispatcher->core)) {
+    bool needs_time =
+        core_prepares_release(dispatcher->core) || keeper_get_count(modules->keeper).n_connections > 0;
+    if (dispatcher->context->phase == PHASE_SHUTTING_DOWN && needs_time) {
         manager_extend_stop_timeout();
     }
 }
@@ -486,6 +497,8 @@ static void poll_modules(struct dispatcher *dispatcher)
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);
         poll_arbiter_trials(dispatcher);
+        keeper_poll(modules->keeper);
+        core_set_kept_count(dispatcher->core, keeper_get_count(modules->keeper));
         move_cleanup_poll(modules->move_cleanup);
         health_poll(modules->health);
         blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);

@@ -59,6 +59,7 @@ static void return_to_live_table(struct modules *modules)
     free(modules->stored_table);
     modules->stored_table = NULL;
     kernel_table_changed(modules->kernel);
+    keeper_poll(modules->keeper);
     links_update(modules->links);
     vip_routes_schedule_repair(modules->routes);
 }
@@ -144,6 +145,7 @@ static void on_raft_log_caught_up(void *ud)
     }
     kernel_table_changed(modules->kernel);
     modules->ops->caught_up(modules->context->ud);
+    keeper_poll(modules->keeper); /* The grace of adopted VIPs must begin before the fence is attached. */
     begin_to_hold_vips(modules);
 }
 
@@ -341,12 +343,21 @@ static void update_service_states(void *ud)
     datapath_update_vip_states(modules->datapath);
 }
 
+/* The keeper uses the live table, in which a slot of the stored table can be another VIP. */
+static void prepare_keeper_for_vip(struct modules *modules, int slot)
+{
+    if (modules->stored_table == NULL) {
+        keeper_prepare_vip(modules->keeper, slot);
+    }
+}
+
 static void prepare_for_vip_address(void *ud, int slot)
 {
     struct modules *modules = ud;
 
     datapath_clear_neighbour_deleted_flag(modules->datapath, slot);
     vip_routes_prepare_subnet(modules->routes, slot);
+    prepare_keeper_for_vip(modules, slot);
 }
 
 static void install_routes_of_vip(void *ud, int slot)
@@ -354,6 +365,7 @@ static void install_routes_of_vip(void *ud, int slot)
     struct modules *modules = ud;
 
     vip_routes_install(modules->routes, slot);
+    prepare_keeper_for_vip(modules, slot); /* An interim route comes without prepare_for_vip_address(). */
 }
 
 static void hand_over_services_of_vip(void *ud, const struct addr *addr)
@@ -512,7 +524,6 @@ static void create_vip_modules(struct modules *modules)
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(modules->context);
     modules->resets = resets_new(modules->context);
-    modules->move_cleanup = move_cleanup_new(modules->context, modules->resets);
     modules->health = health_new(context, modules->host, modules->units);
 }
 
@@ -538,6 +549,12 @@ static void create_service_modules(struct modules *modules)
     modules->tickles = tickles_new(modules->context);
     modules->socket_sync =
         socket_sync_new(modules->context, modules->members, modules->datagrams, modules->tickles);
+    modules->keeper = keeper_new(modules->context,
+                                 &(struct keeper_deps){.fence = modules->fence,
+                                                       .resets = modules->resets,
+                                                       .sockets = socket_sync_get_table(modules->socket_sync),
+                                                       .tickles = modules->tickles});
+    modules->move_cleanup = move_cleanup_new(modules->context, modules->resets, modules->keeper);
     modules->alarms = alarms_new(modules->context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
@@ -634,6 +651,7 @@ void modules_free(struct modules *modules)
     view_source_free(modules->view);
     services_free(modules->services);
     service_maps_free(modules->service_maps);
+    keeper_free(modules->keeper);
     socket_sync_free(modules->socket_sync);
     tickles_free(modules->tickles);
     flow_sync_free(modules->flow_sync);

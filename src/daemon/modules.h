@@ -49,6 +49,7 @@
 #include "daemon/vip/kernel.h"
 #include "daemon/vip/links.h"
 #include "daemon/programs/owed_releases.h"
+#include "daemon/connections/keeper.h"
 #include "daemon/connections/move_cleanup.h"
 #include "daemon/connections/resets.h"
 #include "daemon/vip/routes.h"
@@ -127,6 +128,7 @@ struct modules
     struct flow_sync *flow_sync;
     struct tickles *tickles;
     struct socket_sync *socket_sync;
+    struct keeper *keeper;
     struct service_maps *service_maps;
     struct services *services;
     struct view_source *view;

@@ -395,6 +395,11 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->more = actions->more;
 }
 
+void core_set_kept_count(struct core *core, struct kept_count count)
+{
+    core->kept = count;
+}
+
 void core_set_boot_id(struct core *core, uint64_t boot_id)
 {
     core->boot_id = boot_id;

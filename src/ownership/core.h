@@ -144,6 +144,13 @@ void core_set_disk(struct core *core, struct core_disk disk);
 /* Returns the state of the node's disk by its last heartbeat, or zeros if the node is silent. */
 struct core_disk core_get_disk(const struct core *core, int node, time_ns now);
 
+/* Sets the number of this node's kept connections, which the next heartbeat reports. */
+void core_set_kept_count(struct core *core, struct kept_count count);
+/* Returns the number of the node's kept connections by its last heartbeat, or 0 if the node is silent. */
+uint32_t core_count_kept_connections(const struct core *core, int node, time_ns now);
+/* Returns whether the node has kept connections, or may turn out to have some. A drain waits for them. */
+bool core_may_keep_connections(const struct core *core, int node, time_ns now);
+
 /* Has the next heartbeats report that this daemon is about to be restarted. */
 void core_announce_restart(struct core *core, time_ns now);
 /* Withdraws that announcement. */

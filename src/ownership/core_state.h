@@ -242,6 +242,7 @@ struct core
     bool more;                   /* of the last whole step */
 
     uint64_t boot_id; /* core_set_boot_id() */
+    struct kept_count kept; /* core_set_kept_count() */
 
     struct /* shutdown.c */
     {

@@ -78,6 +78,13 @@ struct ack
 
 /* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
  * also to the node that waits for it. */
+/* The connections that a node still serves for stateless VIPs that it does not hold (docs/design/kept-connections.md). */
+struct kept_count
+{
+    uint32_t n_connections;
+    bool is_incomplete; /* The node has a stateless VIP, or has released one and not yet counted its connections. */
+};
+
 struct heartbeat
 {
     uint64_t from; /* node id */
@@ -132,6 +139,7 @@ struct heartbeat
     uint32_t epoch;       /* the epoch of its table (table/epoch.h) */
     uint32_t timeout_ms;  /* the heartbeat timeout that it requests, or 0 (lease_request.c) */
     /* Since format 8: */
+    struct kept_count kept;
     bool is_returning; /* It does not know yet whether the cluster has gone on without it (roll_call.c). */
     bool awaits_members; /* It takes no VIP until the absent members respond, or ROLL_CALL_NS has passed. */
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */

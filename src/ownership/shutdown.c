@@ -39,6 +39,13 @@ void shutdown_step(struct core *core, time_ns now, struct actions *actions)
         core_deadline(actions, vote_deadline);
         return;
     }
+    /* The daemon resets the kept connections after `drain-timeout`. */
+    if (quorum && core->slot != SLOT_NONE && !owns && core_may_keep_connections(core, core->slot, now) &&
+        now < vote_deadline + core->table->settings.drain_timeout_ms * MS) {
+        core->shutdown.idle_since = now;
+        core_deadline(actions, now + core_interval(core));
+        return;
+    }
     /* If the table lacked the stop, the leader would report it as a failure. */
     time_ns record_deadline = MIN(core->shutdown.by, vote_deadline);
     if (quorum && now < record_deadline && !departure_is_own_stop_recorded(core)) {

@@ -185,6 +185,8 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         wrong = "hold-down: 'after' must be at most 1000, each time at most 1h, and 'first' at most 'max'";
     } else if (settings->long_lease_ms > LONG_LEASE_MAX_MS) {
         wrong = "long-lease must be at most 30m";
+    } else if (settings->drain_timeout_ms > DRAIN_TIMEOUT_MAX_MS) {
+        wrong = "drain-timeout must be at most 24h";
     } else if (arbiter_is_named(settings) && !target_is_program(settings->arbiter)) {
         wrong = "arbiter must be auto, none, gateway, or the name of a program in hooks-dir";
     } else if (!community_list_is_valid(settings->bgp_communities)) {

@@ -180,6 +180,7 @@ struct settings
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
     uint32_t long_lease_ms; /* the length of a long lease (table/long_lease.h); 0: there are none */
+    uint32_t drain_timeout_ms; /* how long a drain waits for kept connections; 0: none are kept */
 
     /* The defaults of the following settings have changed (table/defaults.h). */
     bool bgp_has_short_path;   /* The normal AS path is BGP_PATH_MEDIUM instead of BGP_PATH_LONG. */
@@ -196,6 +197,7 @@ struct settings
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000
 #define REFRESH_MAX_MS 86400000u
+#define DRAIN_TIMEOUT_MAX_MS 86400000u
 #define HOLD_MAX_MS 3600000u
 
 /* The failback of a VIP or group, which overrides the setting, where it is given: one more than the setting would be. */

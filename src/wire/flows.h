@@ -39,6 +39,7 @@ struct flow_copy
     bool seen;        /* whether the backend sees the client's own address */
     bool dnat;        /* whether the backend also routes its replies through the owner; since data format 7 */
     bool ended;       /* whether the connection is closed */
+    bool kept;        /* whether the sender serves the socket even without its VIP; since data format 8 */
     bool begins;      /* whether the flow is new and not yet sent to any node; not encoded */
     uint64_t backend; /* the backend's id from slots_compute_backend_id() */
 };

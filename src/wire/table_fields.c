@@ -83,6 +83,7 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, lacks_flap_damping, .since = 7),
     BOOL(settings, when_free, .since = 7),
     OTHER(settings, min_lease, min_lease, .since = 7),
+    UINT(settings, drain_timeout_ms, .since = 8),
     BOOL(settings, ignores_last_backends, .since = 8),
     BOOL(settings, drain_keeps_vote, .since = 8));
 

@@ -86,6 +86,7 @@ static void run_all_netlink_parsers(const struct nlmsghdr *message)
         FUZZ_CHECK(strlen(tc.kind) + strlen(tc.bpf_name) < message->nlmsg_len);
     }
     if (nlparse_conntrack(message, &original, &reply)) {
+        (void)nlparse_conntrack_tcp_state(message); /* Every value is valid. */
         FUZZ_CHECK(original.source.addr.family != 0 && reply.source.addr.family != 0);
     }
     if (nlparse_socket(message, &socket)) {

@@ -204,6 +204,10 @@ static void put_current(const struct api_call *call, struct value *row, const st
     char why[192];
 
     value_fill(call->arena, row, "node %s, address %s, step %s", step->name, ADDR_TEXT(&node->at.addr), step_state_text(step->state));
+    uint32_t n_kept = core_count_kept_connections(call->core, step->node, call->now);
+    if (step->state == STEP_DRAINING && n_kept > 0) {
+        value_fill(call->arena, row, "kept_connections %u", n_kept);
+    }
     enum condition_kind wait = core_maintenance_waits(call->core, call->now, why);
     if (wait != CONDITION_NONE) {
         value_fill(call->arena, row, "waits %s, waits_cause %s", why, condition_get_code(wait, VIEW_MAINTENANCE));

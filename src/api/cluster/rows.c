@@ -246,6 +246,7 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     value_fill(call->arena, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(call->core) == node->id,
                core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);
     value_fill(call->arena, row, "promise_ms %u", core_get_promise_ms(call->core, slot));
+    value_fill(call->arena, row, "kept_connections %u", core_count_kept_connections(call->core, slot, call->now));
     if (node->wish != WISH_AUTO) {
         value_fill(call->arena, row, "role_wanted %s", node_wish_text(node->wish));
     }

@@ -257,7 +257,9 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
         return core_leader(view->core) == view->table->nodes[node].id;
     }
     if (core_settled(view->core, SLOT_NONE, node, view->now)) {
-        return true;
+        uint32_t n_kept = core_count_kept_connections(view->core, node, view->now);
+        snprintf(why, WHY_SIZE, "%.63s still serves %u open connection%s", name, n_kept, plural(n_kept));
+        return !core_may_keep_connections(view->core, node, view->now);
     }
     uint32_t loads[NODES_MAX];
     api_count_vips_per_node(view->table, loads);
@@ -431,6 +433,20 @@ bool api_settled(const struct api_view *view, const struct control_request *requ
     return !*ret_bad && settled(view, request, why, &cause);
 }
 
+/* Adds what a client needs to show the progress of a drain, and to allow for its length. */
+static void put_kept_connections(const struct api_call *call, struct value *result, const char *name)
+{
+    int node = name != NULL ? table_node_find(call->table, name) : SLOT_NONE;
+
+    if (node == SLOT_NONE || !call->table->nodes[node].draining || !core_settled(call->core, SLOT_NONE, node, call->now)) {
+        return;
+    }
+    uint32_t n_kept = core_count_kept_connections(call->core, node, call->now);
+    if (n_kept > 0) {
+        value_fill(call->arena, result, "kept_connections %u, drain_timeout_ms %u", n_kept, call->table->settings.drain_timeout_ms);
+    }
+}
+
 struct value *api_show_wait_state(const struct api_call *call)
 {
     const struct value *vips = api_get_arg(call, "vips");
@@ -456,6 +472,7 @@ struct value *api_show_wait_state(const struct api_call *call)
                    api_wait_cause_to_string(WAIT_CAUSE_PROVIDER_MOVE_FAILED), !provider_is_unconfirmed(stuck->obstacles.provider));
     } else if (!done) {
         value_fill(call->arena, result, "why %s, cause %s", why, api_wait_cause_to_string(cause));
+        put_kept_connections(call, result, node);
     } else if (vips != NULL) {
         struct value *rows = value_array(call->arena);
         FOR_ITEMS(item, vips) {

@@ -13,6 +13,7 @@
 #include "api/problems/without_quorum.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
+#include "table/keeping.h"
 #include "wire/value.h"
 
 /*
@@ -532,6 +533,32 @@ static void diagnose_connection_reset_support(const struct api_call *call)
     }
 }
 
+/* If the connections of any VIP are to be kept, adds a finding that says whether this node can do that. */
+static void diagnose_kept_connection_support(const struct api_call *call)
+{
+    int self = table_node_by_id(call->table, call->daemon->id);
+
+    if (self == SLOT_NONE || call->table->nodes[self].witness) {
+        return;
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        if (!keeping_suits_vip(call->table, vip)) {
+            continue;
+        }
+        if (streq(call->daemon->fence, "kernel")) {
+            api_add_ok_finding(call, "connections", "open connections to stateless VIPs outlive a move");
+            return;
+        }
+        api_add_problem(
+            call, "connections", PROBLEM_KEEPING_UNSUPPORTED,
+            "let this node use the eBPF packet fence, or run vipctl settings set drain-timeout=0s",
+            "this node has no eBPF packet fence, so open connections are reset when a stateless VIP "
+            "such as %s moves to it or from it",
+            vip->name);
+        return;
+    }
+}
+
 /* Returns a map from the name of each health check that fails on this node to the check's last output. */
 static struct value *collect_failing_check_outputs(const struct api_call *call)
 {
@@ -570,6 +597,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     api_add_own_unit_findings(&call);
     api_add_arbiter_finding(&call);
     diagnose_connection_reset_support(&call);
+    diagnose_kept_connection_support(&call);
     api_move_findings_to_rows(&call, false, rows);
     api_move_findings_to_rows(&call, true, rows);
 

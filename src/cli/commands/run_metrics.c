@@ -118,6 +118,10 @@ static void show_cluster(struct metrics *metrics, const struct vipd_value *statu
         const char *is = get_text_or(row, "status", "down");
         sample(metrics, "node", get_text(row, "name"), !streq(is, "down") && !streq(is, "fenced"));
     }
+    begin_family(metrics, METRIC_KEPT_CONNECTIONS);
+    FOR_EACH (row, vipd_get(status, "nodes")) {
+        sample(metrics, "node", get_text(row, "name"), get_uint(row, "kept_connections"));
+    }
     begin_family(metrics, METRIC_VIPS);
     FOR_EACH (each, vips) {
         if (!streq(vipd_key(each), "total")) {

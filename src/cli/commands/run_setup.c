@@ -115,6 +115,7 @@ static const struct setting
     { "announce.refresh", "announce", "refresh_ms", SETTING_DURATION },
     { "announce.rate", "announce", "rate", SETTING_COUNT },
     { "arbiter", NULL, "arbiter", SETTING_WORD },
+    { "drain-timeout", NULL, "drain_timeout_ms", SETTING_DURATION },
     { "failback", NULL, "failback_ms", SETTING_FAILBACK },
     { "long-lease", NULL, "long_lease_ms", SETTING_DURATION },
     { "rebalance", NULL, "rebalance", SETTING_WORD },

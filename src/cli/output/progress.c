@@ -408,6 +408,22 @@ static void print_wait(struct progress *p, const struct vipd_value *row, const s
     }
 }
 
+/* Prints for how many connections the drain of the current node waits, whenever that number changes. */
+static void print_kept_connections(struct progress *p, const struct vipd_value *row, const struct vipd_value *node)
+{
+    int64_t n_kept = get_int(row, "kept_connections");
+    char wait[LINE_SIZE];
+
+    if (n_kept == 0 || !has_text(node, "state", "draining")) {
+        return;
+    }
+    TEXT_PRINT(wait, "waiting for %jd open connection%s", (intmax_t)n_kept, plural((uint64_t)n_kept));
+    if (!streq(wait, p->wait)) {
+        note(p, get_text(node, "name"), wait);
+        TEXT_COPY(p->wait, wait);
+    }
+}
+
 static void tell(struct progress *p, const struct vipd_value *row)
 {
     const char *state = get_text(row, "state");
@@ -416,6 +432,7 @@ static void tell(struct progress *p, const struct vipd_value *row)
     for (const struct vipd_value *node = vipd_first(vipd_get(row, "nodes")); node != NULL && i < NODES_SHOWN; node = vipd_next(node)) {
         tell_node(p, row, node, &p->shown[i++]);
         print_wait(p, row, node);
+        print_kept_connections(p, row, node);
     }
     if (!streq(state, p->state) && (streq(state, "paused") || streq(p->state, "paused"))) {
         note(p, "maintenance", streq(state, "paused") ? "paused" : "resumed");

@@ -687,6 +687,8 @@ static const struct command table[] = {
         "                   IPv6: on or off\n"
         "bgp.port           BIRD's port: 7479, or 179 if routers open the sessions\n"
         "bgp.table          the routing table for the routes of VIPs: separate or main\n"
+        "drain-timeout      how long a drain waits for the open connections of\n"
+        "                   stateless VIPs (default 30s); 0s = every move resets them\n"
         "failback           when a VIP returns to a preferred node: never (default),\n"
         "                   auto, or after the node has been healthy for a time like 10m\n"
         "long-lease         how long a voter keeps its VIPs if a voter fails while\n"

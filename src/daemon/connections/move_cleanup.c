@@ -25,6 +25,7 @@ struct move_cleanup
 {
     const struct context *context;
     struct resets *resets;
+    const struct keeper *keeper;
     uint64_t table_changed; /* table->changed at the last search for departures, or 0 */
     bool awaits_removal;    /* A VIP of another node was still on an interface then. */
     bool has_movements;
@@ -77,7 +78,7 @@ static void find_departures(struct move_cleanup *cleanup)
             continue;
         }
         record_movement(cleanup, slot, MOVEMENT_DEPARTED);
-        if (!vip->settings.no_reset) {
+        if (!vip->settings.no_reset && !keeper_is_in_charge(cleanup->keeper, slot)) {
             resets_queue_departed(cleanup->resets, slot);
         }
     }
@@ -165,12 +166,14 @@ static void on_flow_scan_done(void *ud)
     move_cleanup_poll(cleanup);
 }
 
-struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets)
+struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets,
+                                      const struct keeper *keeper)
 {
     struct move_cleanup *cleanup = daemon_alloc(sizeof *cleanup);
 
     cleanup->context = context;
     cleanup->resets = resets;
+    cleanup->keeper = keeper;
     cleanup->scan.job =
         (struct job){.work = run_flow_scan, .data = &cleanup->scan, .done = on_flow_scan_done, .ud = cleanup};
     return cleanup;

@@ -3,12 +3,14 @@
 
 /* Removes the sockets and conntrack entries that a move has made stale on this host. No move waits for it. */
 
+#include "daemon/connections/keeper.h"
 #include "daemon/connections/resets.h"
 #include "daemon/context.h"
 
 struct move_cleanup;
 
-struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets);
+struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets,
+                                      const struct keeper *keeper);
 void move_cleanup_free(struct move_cleanup *cleanup);
 
 /* Waits for a running scan of the conntrack table. */

@@ -12,12 +12,15 @@
 #include <string.h>
 
 #include "io/net/connections.h"
+#include "io/net/conntrack.h"
 
 struct asked
 {
     uint16_t vip;
     uint64_t moved; /* 0: the VIP has departed, and the core does not wait */
     struct addr addr;
+    bool is_skipped;
+    bool is_abandoned;
 };
 
 /* Resets the connections of `n_addrs` addresses. */
@@ -27,6 +30,8 @@ struct sweep_job
     struct connections_result result;
     uint32_t n_addrs;
     struct addr addrs[VIPS_MAX];
+    uint32_t n_abandoned;
+    struct addr abandoned[VIPS_MAX];
 };
 
 struct resets
@@ -60,13 +65,17 @@ static void reset(void *data)
 {
     struct sweep_job *sweep = data;
     connections_reset(sweep->addrs, sweep->n_addrs, &sweep->result);
+    int err = conntrack_delete_port_forwards(sweep->abandoned, sweep->n_abandoned);
+    if (sweep->result.err == 0) {
+        sweep->result.err = err;
+    }
 }
 
 /* A reset cannot be sent from an address that the kernel no longer has. */
 static bool is_too_late(const struct resets *r)
 {
     for (uint32_t i = 0; i < r->n_at_work; i++) {
-        if (r->at_work[i].moved != 0 && !netlink_has(r->context->netlink, &r->at_work[i].addr)) {
+        if (r->at_work[i].moved != 0 && !r->at_work[i].is_skipped && !netlink_has(r->context->netlink, &r->at_work[i].addr)) {
             return true;
         }
     }
@@ -92,11 +101,31 @@ static void on_done(void *ud)
     resets_poll(r);
 }
 
-static void queue_vip(struct resets *r, uint16_t vip, uint64_t moved)
+static void queue_request(struct resets *r, struct asked asked)
 {
     if (r->n_waiting < VIPS_MAX) {
-        r->waiting[r->n_waiting++] = (struct asked){.vip = vip, .moved = moved, .addr = r->context->table->vips[vip].address.addr};
+        r->waiting[r->n_waiting++] = asked;
     }
+}
+
+static void queue_vip(struct resets *r, uint16_t vip, uint64_t moved)
+{
+    queue_request(r, (struct asked){.vip = vip, .moved = moved, .addr = r->context->table->vips[vip].address.addr});
+}
+
+void resets_skip(struct resets *r, const struct action *action)
+{
+    queue_request(r, (struct asked){.vip = action->reset.vip, .moved = action->reset.moved, .is_skipped = true});
+}
+
+void resets_queue_abandoned(struct resets *r, const struct addr *addr)
+{
+    queue_request(r, (struct asked){.addr = *addr, .is_abandoned = true});
+}
+
+bool resets_are_done(const struct resets *r)
+{
+    return r->n_waiting == 0 && r->n_at_work == 0;
 }
 
 void resets_queue(struct resets *r, const struct action *action)
@@ -112,16 +141,22 @@ void resets_queue_departed(struct resets *r, int slot)
 void resets_poll(struct resets *r)
 {
     while (r->n_waiting > 0 && r->n_at_work == 0) {
-        for (; r->n_at_work < r->n_waiting; r->n_at_work++) {
-            r->at_work[r->n_at_work] = r->waiting[r->n_at_work];
-            r->sweep.addrs[r->n_at_work] = r->waiting[r->n_at_work].addr;
+        r->sweep.n_addrs = 0;
+        r->sweep.n_abandoned = 0;
+        FOR_FIRST(asked, r->waiting, r->n_waiting) {
+            r->at_work[r->n_at_work++] = *asked;
+            if (!asked->is_skipped) {
+                r->sweep.addrs[r->sweep.n_addrs++] = asked->addr;
+            }
+            if (asked->is_abandoned) {
+                r->sweep.abandoned[r->sweep.n_abandoned++] = asked->addr;
+            }
         }
         r->n_waiting = 0;
         r->begun = daemon_now();
-        if (r->no_reset || context_is_closed(r->context)) {
+        if (r->no_reset || r->sweep.n_addrs == 0 || context_is_closed(r->context)) {
             report(r);
         } else {
-            r->sweep.n_addrs = r->n_at_work;
             worker_queue(r->context->workers[WORKER_RESETS], &r->sweep.job);
         }
     }

@@ -22,6 +22,16 @@ void resets_close(struct resets *resets);
  */
 void resets_queue(struct resets *resets, const struct action *action);
 
+/* Answers ACT_RESET like resets_queue(), but leaves the VIP's connections alone. */
+void resets_skip(struct resets *resets, const struct action *action);
+
+/* Queues an address whose connections are no longer kept. Its port forwards are deleted from conntrack too.
+ */
+void resets_queue_abandoned(struct resets *resets, const struct addr *addr);
+
+/* Returns whether nothing is queued or being reset. */
+bool resets_are_done(const struct resets *resets);
+
 /* Queues a VIP whose address has already left this host. No event is posted for it. */
 void resets_queue_departed(struct resets *resets, int slot);
 

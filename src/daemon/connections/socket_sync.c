@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/connections/socket_table.h"
 #include "daemon/connections/sync_sessions.h"
 #include "daemon/timer.h"
 
@@ -63,8 +62,10 @@ static struct flow_copy make_socket_entry_update(const struct socket_sync *sync,
     if (!connection) {
         return (struct flow_copy){.port = (uint16_t)index, .ended = true};
     }
-    return (struct flow_copy){
-        .port = (uint16_t)index, .client = connection->remote, .vip = connection->local};
+    return (struct flow_copy){.port = (uint16_t)index,
+                              .client = connection->remote,
+                              .vip = connection->local,
+                              .kept = socket_table_is_kept(sync->table, index)};
 }
 
 /* Returns the index of the first socket table entry, from `index` on, whose bit is set in `is_unsent`. The
@@ -169,7 +170,8 @@ static void maintain_session(struct socket_sync *sync, int node)
     }
     switch (sync->sending[node].state) {
     case SESSION_NONE:
-        if (socket_table_get_end_index(sync->table) > 0 &&
+        /* Even an empty table replaces the kept connections that an earlier process has reported. */
+        if ((socket_table_get_end_index(sync->table) > 0 || socket_table_has_stateless_vips(sync->table)) &&
             has_bit(socket_table_get_standby_nodes(sync->table), node)) {
             begin_session(sync, node);
         }
@@ -275,6 +277,11 @@ struct socket_sync *socket_sync_new(const struct context *context, const struct 
     sync->table = socket_table_new(context, &TABLE_OPS, sync);
     timer_init(&sync->timer, context, sync);
     return sync;
+}
+
+struct socket_table *socket_sync_get_table(const struct socket_sync *sync)
+{
+    return sync->table;
 }
 
 void socket_sync_poll(struct socket_sync *sync)

@@ -8,6 +8,7 @@
 
 #include "daemon/cluster/datagrams.h"
 #include "daemon/cluster/members.h"
+#include "daemon/connections/socket_table.h"
 #include "daemon/connections/tickles.h"
 #include "daemon/context.h"
 
@@ -16,6 +17,9 @@ struct socket_sync;
 struct socket_sync *socket_sync_new(const struct context *context, const struct members *members,
                                     struct datagrams *datagrams, struct tickles *tickles);
 void socket_sync_free(struct socket_sync *sync);
+
+/* Returns this node's socket table. */
+struct socket_table *socket_sync_get_table(const struct socket_sync *sync);
 
 /* Waits for a running scan of the host's sockets, and drops its result. */
 void socket_sync_close(struct socket_sync *sync);

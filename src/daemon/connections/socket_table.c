@@ -5,11 +5,16 @@
 #include <string.h>
 
 #include "daemon/timer.h"
+#include "io/net/conntrack.h"
+#include "table/keeping.h"
 
 #define FORMAT_WITH_TICKLES 6
 #define ROUND_INTERVAL_MS 1000
 #define ROUND_INTERVAL_MAX_MS 10000
 #define PAUSE_PER_SCAN_TIME 100 /* The scans use at most 1 % of a processor. */
+/* A drain waits for the end of kept connections, so they are scanned more often. */
+#define KEPT_ROUND_INTERVAL_MS 250
+#define KEPT_PAUSE_PER_SCAN_TIME 20
 #define NS_PER_MS 1000000
 /*
  * The connections of a VIP that has left are kept for this long. Their resets may not have reached the
@@ -22,6 +27,7 @@ struct local_socket
 {
     struct connection connection;
     bool is_used;
+    bool is_kept;
     uint16_t vip; /* the slot of the VIP with the local address */
 };
 
@@ -37,6 +43,11 @@ struct scan_job
     bool is_forced; /* The sockets are listed even if the kernel's counters have not changed. */
     uint32_t n_addrs;
     struct addr addrs[VIPS_MAX];
+    bool has_departed_vip;
+    uint32_t n_stateless_addrs;
+    uint32_t n_kept_addrs;
+    struct addr stateless_addrs[VIPS_MAX]; /* of the VIPs whose tracking is not ordinary */
+    struct addr kept_addrs[VIPS_MAX];      /* of those among them that have left */
 
     /* The scan stores its results in the following fields. */
     struct connection_counters counters;
@@ -58,6 +69,15 @@ struct socket_table
     uint64_t next_expiry_ms; /* when the entries of a VIP that has left are due to be removed, or 0 */
     int last_logged_error;
     bool has_logged_overflow;
+    bool has_stateless_vips;
+    bool has_tracking_changed; /* since the VIPs were last collected */
+    bool is_scan_urgent;
+    void (*on_scanned)(void *ud);
+    void *listener_ud;
+    uint8_t tracking[VIPS_MAX]; /* enum socket_tracking */
+    uint64_t
+        is_scan_outdated[VIPS_MAX / 64]; /* the VIPs whose tracking has changed since they were collected */
+    uint32_t n_kept[VIPS_MAX];
     uint32_t end;
     struct scan_job scan;
     uint64_t left_ms[VIPS_MAX]; /* when a scan first found that the VIP is not this node's any more, or 0 */
@@ -65,26 +85,6 @@ struct socket_table
 };
 
 /* ---------------------------------------------------- Scanning the kernel's sockets, on the worker thread */
-
-static int compare_endpoints(const struct endpoint *a, const struct endpoint *b)
-{
-    if (a->port != b->port) {
-        return a->port - b->port;
-    }
-    return addr_compare(&a->addr, &b->addr);
-}
-
-static int compare_connections(const void *left, const void *right)
-{
-    const struct connection *a = left;
-    const struct connection *b = right;
-    int order = compare_endpoints(&a->remote, &b->remote);
-
-    if (order != 0) {
-        return order;
-    }
-    return compare_endpoints(&a->local, &b->local);
-}
 
 /* Compares the table's entries with the connections that the kernel has listed in `scan->added`. An entry
  * that is in the list is marked as open and removed from the list, so only new connections remain there. */
@@ -94,13 +94,13 @@ static void match_entries_with_kernel_sockets(struct scan_job *scan)
     uint64_t is_known[BITSET_WORDS] = {0};
     uint32_t n_added = 0;
 
-    qsort(list->items, list->n_items, sizeof *list->items, compare_connections);
+    qsort(list->items, list->n_items, sizeof *list->items, connections_compare);
     for (uint32_t i = 0; i < scan->end; i++) {
         if (!scan->entries[i].is_used) {
             continue;
         }
         const struct connection *found = bsearch(&scan->entries[i].connection, list->items, list->n_items,
-                                                 sizeof *list->items, compare_connections);
+                                                 sizeof *list->items, connections_compare);
         if (found) {
             bitset_assign(scan->is_open, (int)i, true);
             bitset_assign(is_known, (int)(found - list->items), true);
@@ -125,17 +125,76 @@ static bool update_connection_counters(struct scan_job *scan)
     return memcmp(&previous, &scan->counters, sizeof previous) != 0;
 }
 
+/* Lists the connections of `n` addresses with `list_connections`, and appends them to scan->added. */
+static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_t n,
+                              int (*list_connections)(struct addr *addrs, uint32_t n,
+                                                      struct connection_list *ret))
+{
+    struct connection_list *all = &scan->added;
+    struct connection_list more;
+
+    if (n == 0) {
+        return 0;
+    }
+    int err = list_connections(addrs, n, &more);
+    if (err < 0) {
+        return err;
+    }
+    if (all->items == NULL) {
+        *all = more;
+        return 0;
+    }
+    AUTO_FREE struct connection *items = more.items;
+    uint32_t n_appended = MIN(more.n_items, CONNECTIONS_MAX - all->n_items);
+    all->n_omitted += more.n_omitted + more.n_items - n_appended;
+    if (n_appended == 0) {
+        return 0;
+    }
+    struct connection *grown = reallocarray(all->items, all->n_items + n_appended, sizeof *grown);
+    if (grown == NULL) {
+        return -ENOMEM;
+    }
+    memcpy(grown + all->n_items, items, n_appended * sizeof *grown);
+    all->items = grown;
+    all->n_items += n_appended;
+    return 0;
+}
+
+static int list_all_connections(struct scan_job *scan)
+{
+    int err = append_connections(scan, scan->addrs, scan->n_addrs, connections_list_established);
+    if (err < 0) {
+        return err;
+    }
+    err = append_connections(scan, scan->stateless_addrs, scan->n_stateless_addrs, connections_list_open);
+    if (err < 0) {
+        return err;
+    }
+    return append_connections(scan, scan->kept_addrs, scan->n_kept_addrs, conntrack_list_port_forwards);
+}
+
+/* Resets the connections of departed VIPs for which the table has no room. */
+static void reset_omitted_connections(struct scan_job *scan)
+{
+    struct connections_result result; /* After a failure, the VIP's holder resets a client that sends. */
+
+    qsort(scan->added.items, scan->added.n_items, sizeof *scan->added.items, connections_compare);
+    connections_reset_except(scan->kept_addrs, scan->n_kept_addrs, &scan->added, &result);
+}
+
 static void run_scan_job(void *data)
 {
     struct scan_job *scan = data;
     uint64_t begin_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 
     scan->err = 0;
-    scan->has_listed = update_connection_counters(scan) || scan->is_forced;
+    scan->has_listed = update_connection_counters(scan) || scan->is_forced ||
+                       scan->n_kept_addrs > 0; /* The counters omit port forwards and closing sockets. */
     if (scan->has_listed) {
         memset(scan->is_open, 0, sizeof scan->is_open);
-        if (scan->n_addrs > 0) {
-            scan->err = connections_list_established(scan->addrs, scan->n_addrs, &scan->added);
+        scan->err = list_all_connections(scan);
+        if (scan->err == 0 && scan->has_departed_vip && scan->added.n_omitted > 0) {
+            reset_omitted_connections(scan);
         }
         if (scan->added.n_items > 0) {
             match_entries_with_kernel_sockets(scan);
@@ -155,6 +214,16 @@ static bool should_track_vip_connections(const struct context *context, const st
            !vip_is_everywhere(vip);
 }
 
+static void collect_stateless_vip(struct scan_job *scan, const struct addr *addr,
+                                  enum socket_tracking tracking)
+{
+    scan->stateless_addrs[scan->n_stateless_addrs++] = *addr;
+    if (tracking != TRACKING_HELD) {
+        scan->kept_addrs[scan->n_kept_addrs++] = *addr;
+    }
+    scan->has_departed_vip |= tracking == TRACKING_DEPARTED;
+}
+
 /* Collects the addresses of the VIPs whose connections are tracked, and the set of the other nodes that may
  * hold those VIPs. */
 static void collect_tracked_vips(struct socket_table *table)
@@ -166,6 +235,14 @@ static void collect_tracked_vips(struct socket_table *table)
     table->table_changed = context->table->changed;
     table->standby_nodes = 0;
     scan->n_addrs = 0;
+    scan->n_stateless_addrs = 0;
+    scan->n_kept_addrs = 0;
+    scan->has_departed_vip = false;
+    table->has_stateless_vips = false;
+    if (table->has_tracking_changed) {
+        table->has_tracking_changed = false;
+        memset(table->is_scan_outdated, 0, sizeof table->is_scan_outdated);
+    }
     scan->is_forced = true;
     FOR_OTHERS(slot, node, context) {
         if (!node->witness) {
@@ -174,7 +251,13 @@ static void collect_tracked_vips(struct socket_table *table)
     }
     FOR_USED_VIPS(slot, vip, context->table) {
         uint64_t standby_nodes = vip->settings.nodes == 0 ? candidates : candidates & vip->settings.nodes;
-        if (standby_nodes != 0 && should_track_vip_connections(context, vip)) {
+        if (keeping_suits_vip(context->table, vip)) {
+            table->has_stateless_vips = true;
+            table->standby_nodes |= standby_nodes;
+        }
+        if (table->tracking[slot] != TRACKING_ORDINARY) {
+            collect_stateless_vip(scan, &vip->address.addr, table->tracking[slot]);
+        } else if (standby_nodes != 0 && should_track_vip_connections(context, vip)) {
             scan->addrs[scan->n_addrs++] = vip->address.addr;
             table->standby_nodes |= standby_nodes;
         }
@@ -187,6 +270,9 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     const struct vip *vip = &table->context->table->vips[entry->vip];
     uint64_t *left_ms = &table->left_ms[entry->vip];
 
+    if (table->tracking[entry->vip] == TRACKING_DEPARTED || table->tracking[entry->vip] == TRACKING_KEPT) {
+        return false; /* The connection has ended in the ordinary way. */
+    }
     if (!vip_is_there(vip) || !addr_equal(&vip->address.addr, &entry->connection.local.addr) ||
         context_owns_vip(table->context, vip)) {
         return false;
@@ -204,6 +290,45 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     return true;
 }
 
+/* Returns whether this node can serve an open connection without its VIP. */
+static bool can_keep_connection(const struct socket_table *table, const struct local_socket *entry)
+{
+    const struct context *context = table->context;
+    const struct addr *client = &entry->connection.remote.addr;
+    int owner = context->table->vips[entry->vip].owner;
+
+    switch ((enum socket_tracking)table->tracking[entry->vip]) {
+    case TRACKING_ORDINARY:
+        return false;
+    case TRACKING_HELD:
+        return true;
+    case TRACKING_DEPARTED:
+    case TRACKING_KEPT:
+        break;
+    }
+    /* A program on this host must not delay a drain. One on the owner sends to that host's own VIP now. */
+    if (addr_equal(client, &entry->connection.local.addr) || netlink_has(context->netlink, client)) {
+        return false;
+    }
+    return owner == SLOT_NONE || !node_has_address(&context->table->nodes[owner], client);
+}
+
+static void set_entry_kept(struct socket_table *table, uint32_t index, bool is_kept)
+{
+    struct local_socket *entry = &table->entries[index];
+
+    if (entry->is_kept == is_kept) {
+        return;
+    }
+    entry->is_kept = is_kept;
+    if (is_kept) {
+        table->n_kept[entry->vip]++;
+    } else {
+        table->n_kept[entry->vip]--;
+    }
+    table->ops->entry_changed(table->ud, index);
+}
+
 static void remove_closed_entries(struct socket_table *table)
 {
     uint64_t now_ms = daemon_now_ms();
@@ -211,10 +336,12 @@ static void remove_closed_entries(struct socket_table *table)
     table->next_expiry_ms = 0;
     for (uint32_t i = 0; i < table->end; i++) {
         struct local_socket *entry = &table->entries[i];
-        if (!entry->is_used) {
+        if (!entry->is_used || bitset_test(table->is_scan_outdated, entry->vip)) {
             continue;
         }
-        if (bitset_test(table->scan.is_open, (int)i)) {
+        bool is_open = bitset_test(table->scan.is_open, (int)i);
+        set_entry_kept(table, i, is_open && can_keep_connection(table, entry));
+        if (is_open) {
             table->left_ms[entry->vip] = 0;
         } else if (!must_keep_entry(table, entry, now_ms)) {
             entry->is_used = false;
@@ -235,7 +362,8 @@ static uint32_t add_new_entries(struct socket_table *table)
 
     for (uint32_t i = 0; i < added->n_items; i++) {
         int slot = table_vip_by_addr(table->context->table, &added->items[i].local.addr);
-        if (slot == SLOT_NONE) {
+        if (slot == SLOT_NONE || table->tracking[slot] == TRACKING_KEPT ||
+            bitset_test(table->is_scan_outdated, slot)) {
             continue;
         }
         while (index < CONNECTIONS_MAX && table->entries[index].is_used) {
@@ -248,9 +376,21 @@ static uint32_t add_new_entries(struct socket_table *table)
             (struct local_socket){.connection = added->items[i], .is_used = true, .vip = (uint16_t)slot};
         table->left_ms[slot] = 0;
         table->end = MAX(index + 1, table->end);
+        set_entry_kept(table, index, can_keep_connection(table, &table->entries[index]));
         table->ops->entry_changed(table->ud, index);
     }
     return 0;
+}
+
+/* Fixes the set of connections of each VIP that this scan has found departed. */
+static void finish_departures(struct socket_table *table)
+{
+    for (int slot = 0; slot < table->context->table->vips_end; slot++) {
+        if (table->tracking[slot] == TRACKING_DEPARTED && !bitset_test(table->is_scan_outdated, slot)) {
+            table->tracking[slot] = TRACKING_KEPT;
+        }
+    }
+    table->scan.has_departed_vip = false;
 }
 
 static void apply_scan_results(struct socket_table *table)
@@ -267,6 +407,14 @@ static void apply_scan_results(struct socket_table *table)
     scan->is_forced = false;
     remove_closed_entries(table);
     uint32_t n_omitted = add_new_entries(table) + scan->added.n_omitted;
+    if (scan->has_departed_vip) {
+        if (n_omitted > 0) {
+            log_write(LOG_KEEPING_FAILED,
+                      "what=list connections=%u error=\"the node has more than %u connections\"", n_omitted,
+                      CONNECTIONS_MAX);
+        }
+        finish_departures(table);
+    }
     if (n_omitted > 0 && !table->has_logged_overflow) {
         log_write(LOG_TICKLE_FAILED,
                   "what=list connections=%u error=\"the node has more than %u connections\"", n_omitted,
@@ -280,10 +428,11 @@ static void begin_socket_scan(void *ud)
     struct socket_table *table = ud;
     struct scan_job *scan = &table->scan;
 
-    if (table->table_changed != table->context->table->changed) {
+    table->is_scan_urgent = false;
+    if (table->table_changed != table->context->table->changed || table->has_tracking_changed) {
         collect_tracked_vips(table);
     }
-    if (scan->n_addrs == 0 && table->end == 0) {
+    if (scan->n_addrs == 0 && table->end == 0 && !table->has_stateless_vips) {
         return;
     }
     if (table->next_expiry_ms != 0 && daemon_now_ms() >= table->next_expiry_ms) {
@@ -291,6 +440,19 @@ static void begin_socket_scan(void *ud)
     }
     scan->end = table->end;
     worker_queue(table->context->workers[WORKER_TABLES], &scan->job);
+}
+
+static uint64_t compute_pause_ms(const struct socket_table *table)
+{
+    uint64_t scan_time_ns = table->scan.cpu_time_ns;
+
+    if (table->is_scan_urgent) {
+        return 0;
+    }
+    if (table->scan.n_kept_addrs > 0) {
+        return MAX(scan_time_ns * KEPT_PAUSE_PER_SCAN_TIME / NS_PER_MS, KEPT_ROUND_INTERVAL_MS);
+    }
+    return MAX(scan_time_ns * PAUSE_PER_SCAN_TIME / NS_PER_MS, ROUND_INTERVAL_MS);
 }
 
 static void finish_socket_scan(void *ud)
@@ -304,9 +466,8 @@ static void finish_socket_scan(void *ud)
     free(scan->added.items);
     scan->added = (struct connection_list){0};
     table->ops->round_done(table->ud);
-
-    uint64_t pause_ms = MAX(scan->cpu_time_ns * PAUSE_PER_SCAN_TIME / NS_PER_MS, ROUND_INTERVAL_MS);
-    timer_start(&table->timer, begin_socket_scan, MIN(pause_ms, ROUND_INTERVAL_MAX_MS));
+    table->on_scanned(table->listener_ud);
+    timer_start(&table->timer, begin_socket_scan, MIN(compute_pause_ms(table), ROUND_INTERVAL_MAX_MS));
 }
 
 void socket_table_poll(struct socket_table *table)
@@ -325,6 +486,47 @@ void socket_table_poll(struct socket_table *table)
 const struct connection *socket_table_get_connection(const struct socket_table *table, uint32_t index)
 {
     return table->entries[index].is_used ? &table->entries[index].connection : NULL;
+}
+
+bool socket_table_is_kept(const struct socket_table *table, uint32_t index)
+{
+    return table->entries[index].is_kept;
+}
+
+uint32_t socket_table_count_kept(const struct socket_table *table, int slot)
+{
+    return table->n_kept[slot];
+}
+
+void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking)
+{
+    if (table->tracking[slot] == tracking) {
+        return;
+    }
+    table->tracking[slot] = (uint8_t)tracking;
+    table->has_tracking_changed = true;
+    bitset_assign(table->is_scan_outdated, slot, true);
+    table->is_scan_urgent |= tracking != TRACKING_HELD; /* The holder waits for the result. */
+    if (!job_is_pending(&table->scan.job)) {
+        timer_start_unless_due_sooner(&table->timer, begin_socket_scan,
+                                      table->is_scan_urgent ? 0 : ROUND_INTERVAL_MS);
+    }
+}
+
+enum socket_tracking socket_table_get_tracking(const struct socket_table *table, int slot)
+{
+    return (enum socket_tracking)table->tracking[slot];
+}
+
+void socket_table_set_listener(struct socket_table *table, void (*on_scanned)(void *ud), void *ud)
+{
+    table->on_scanned = on_scanned;
+    table->listener_ud = ud;
+}
+
+bool socket_table_has_stateless_vips(const struct socket_table *table)
+{
+    return table->has_stateless_vips;
 }
 
 uint32_t socket_table_get_end_index(const struct socket_table *table)

@@ -11,6 +11,15 @@
 
 struct socket_table;
 
+/* How the connections of a VIP are listed (docs/design/kept-connections.md). */
+enum socket_tracking
+{
+    TRACKING_ORDINARY, /* The established connections are listed while the node owns the VIP. */
+    TRACKING_HELD,     /* All connections are listed, and marked as kept. */
+    TRACKING_DEPARTED, /* The next scan adds port forwards, and then changes this to TRACKING_KEPT. */
+    TRACKING_KEPT,     /* Connections are removed when they end, and none are added. */
+};
+
 struct socket_table_ops
 {
     /* The entry with this index has been filled or emptied. */
@@ -33,6 +42,22 @@ void socket_table_poll(struct socket_table *table);
 
 /* Returns the connection with that index, or NULL. It is valid until the loop's next iteration. */
 const struct connection *socket_table_get_connection(const struct socket_table *table, uint32_t index);
+
+/* Returns whether that index has a connection that this node serves even without its VIP. */
+bool socket_table_is_kept(const struct socket_table *table, uint32_t index);
+
+/* Returns the number of such connections to the VIP in that slot. */
+uint32_t socket_table_count_kept(const struct socket_table *table, int slot);
+
+/* These functions set and return how the connections of the VIP in that slot are listed. */
+void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking);
+enum socket_tracking socket_table_get_tracking(const struct socket_table *table, int slot);
+
+/* Sets a function that is called after each scan. Call it before the first scan. */
+void socket_table_set_listener(struct socket_table *table, void (*on_scanned)(void *ud), void *ud);
+
+/* Returns whether the cluster had VIPs whose connections can be kept when the last scan began. */
+bool socket_table_has_stateless_vips(const struct socket_table *table);
 
 /* Returns one more than the highest index in use, or 0 if the table is empty. */
 uint32_t socket_table_get_end_index(const struct socket_table *table);

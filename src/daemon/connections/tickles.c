@@ -26,6 +26,7 @@ struct remote_socket
     uint64_t due_ms;
     struct connection connection;
     uint8_t n_attempts;
+    bool is_kept;
     bool is_used;
 };
 
@@ -53,6 +54,8 @@ struct tickle_pass
 struct tickles
 {
     const struct context *context;
+    const struct tickles_listener *listener;
+    void *ud;
     struct timer timer;
     struct tickle_pass pass;
     int fds[2]; /* for IPv4 and IPv6; they are open only during a pass */
@@ -163,6 +166,10 @@ static unsigned tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
     if (slot == SLOT_NONE) {
         return 0;
     }
+    if (tickles->listener->defers_tickle(tickles->ud, pass->node, slot, entry->is_kept)) {
+        return 0;
+    }
+    entry->is_kept = false; /* The client is about to be reset, even if the node returns. */
     if (now_ms < entry->due_ms) {
         pass->next_pass_ms = MIN(entry->due_ms, pass->next_pass_ms);
         return 0;
@@ -269,12 +276,16 @@ int tickles_store_connection_updates(struct tickles *tickles, int node, const st
         uint32_t index = update->port;
         clear_entry(table, index);
         if (update->ended) {
+            tickles->listener->entry_changed(tickles->ud, NULL);
             continue;
         }
-        table->entries[index] = (struct remote_socket){
-            .connection = {.local = update->vip, .remote = update->client}, .is_used = true};
-        table->n_used++;
         table->end = MAX(index + 1, table->end);
+        table->entries[index] =
+            (struct remote_socket){.connection = {.local = update->vip, .remote = update->client},
+                                   .is_kept = update->kept,
+                                   .is_used = true};
+        tickles->listener->entry_changed(tickles->ud, tickles_get_kept_connection(tickles, node, index));
+        table->n_used++;
         tickles->n_learned++;
         if (find_held_vip(tickles->context, &update->vip.addr) != SLOT_NONE) {
             schedule_tickle_pass(tickles); /* This node got the VIP before it learned of the connection. */
@@ -285,8 +296,34 @@ int tickles_store_connection_updates(struct tickles *tickles, int node, const st
 
 void tickles_forget_node(struct tickles *tickles, int node)
 {
+    bool had_entries = tickles->tables[node].n_used > 0;
+
     free(tickles->tables[node].entries);
     tickles->tables[node] = (struct remote_table){0};
+    if (had_entries) {
+        tickles->listener->table_cleared(tickles->ud, node);
+    }
+}
+
+void tickles_set_listener(struct tickles *tickles, const struct tickles_listener *listener, void *ud)
+{
+    tickles->listener = listener;
+    tickles->ud = ud;
+}
+
+uint32_t tickles_get_end_index(const struct tickles *tickles, int node)
+{
+    return tickles->tables[node].end;
+}
+
+const struct connection *tickles_get_kept_connection(const struct tickles *tickles, int node, uint32_t index)
+{
+    const struct remote_table *table = &tickles->tables[node];
+
+    if (index >= table->end || !table->entries[index].is_used || !table->entries[index].is_kept) {
+        return NULL;
+    }
+    return &table->entries[index].connection;
 }
 
 uint64_t tickles_count_learned(const struct tickles *tickles)

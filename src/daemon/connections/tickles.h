@@ -8,12 +8,34 @@
  */
 
 #include "daemon/context.h"
+#include "io/net/connections.h"
 #include "wire/flows.h"
 
 struct tickles;
 
+/* The callbacks of the module that forwards kept connections. */
+struct tickles_listener
+{
+    /* Returns whether a connection of the node must get no tickle ACK yet. tickles_schedule_acks() is called
+     * when that may have changed. */
+    bool (*defers_tickle)(void *ud, int node, int slot, bool is_kept);
+    /* An entry has changed. `kept` is its connection if its node keeps that, and otherwise NULL. */
+    void (*entry_changed)(void *ud, const struct connection *kept);
+    /* The entries of the node have been forgotten. */
+    void (*table_cleared)(void *ud, int node);
+};
+
 struct tickles *tickles_new(const struct context *context);
 void tickles_free(struct tickles *tickles);
+
+/* Sets the listener. Call it before any other function. */
+void tickles_set_listener(struct tickles *tickles, const struct tickles_listener *listener, void *ud);
+
+/* Returns one more than the highest index that the node's socket table may use. */
+uint32_t tickles_get_end_index(const struct tickles *tickles, int node);
+
+/* Returns the connection with that index if the node keeps it and it has got no tickle ACK, or else NULL. */
+const struct connection *tickles_get_kept_connection(const struct tickles *tickles, int node, uint32_t index);
 
 /* Stores updates of the socket table of the node in that slot. Returns 0 or -ENOMEM. */
 NODISCARD int tickles_store_connection_updates(struct tickles *tickles, int node,

@@ -16,6 +16,7 @@
  *
  * With or without a lease, the host's stack gets no packet that arrives on a VIP's interface while this kernel does not have the VIP. If the
  * host forwards packets, the fence routes that packet itself, so that netfilter cannot translate it (relay.bpf.h).
+ * The only exception are the kept connections of stateless VIPs (kept.bpf.h).
  *
  * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
@@ -35,6 +36,7 @@
 #include <bpf/bpf_helpers.h>
 
 #include "io/fence/map.h"
+#include "io/fence/kept_map.h"
 #include "io/fence/lease.bpf.h"
 #include "io/fence/relay.bpf.h"
 
@@ -560,6 +562,8 @@ static __always_inline int filter_relayed_frame(struct __sk_buff *skb, struct wo
     return TC_ACT_UNSPEC;
 }
 
+#include "io/fence/kept.bpf.h"
+
 static __always_inline bool is_tag(__be16 proto)
 {
     return proto == bpf_htons(ETH_P_8021Q) || proto == bpf_htons(ETH_P_8021AD);
@@ -571,6 +575,12 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 {
     __u32 offset = sizeof(struct ethhdr);
     bool has_lease = leased();
+    if (kept_is_in_use()) {
+        int action = direction == IN ? kept_filter_incoming(skb, has_lease) : kept_filter_outgoing(skb);
+        if (action != KEPT_NOT_HANDLED) {
+            return action;
+        }
+    }
     bool is_relayed = direction == OUT && has_relayed_mark(skb);
     if (has_lease && direction == OUT && skb->ingress_ifindex != 0 && !is_relayed) {
         return TC_ACT_UNSPEC;

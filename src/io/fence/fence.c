@@ -116,6 +116,7 @@ static int note_programs(struct fence *fence)
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
     fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
+    fence->kept_fd = bpf_map__fd(skeleton->maps.kept);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {

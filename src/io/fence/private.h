@@ -13,7 +13,7 @@ struct fence
     struct fence_bpf *skeleton;
     uint64_t *lease, *lifetime; /* the kernel's memory */
     int lock_fd;
-    int vips_fd, kernel_has_fd, vip_links_fd, interfaces_fd;
+    int vips_fd, kernel_has_fd, vip_links_fd, interfaces_fd, kept_fd;
     _Atomic bool vips_set; /* The thread that attaches the programs reads this flag. */
     bool allows_downgrade;
     bool sealed; /* lease 0 for good */

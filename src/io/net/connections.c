@@ -101,6 +101,7 @@ struct sweep
     uint32_t n_addrs;
     const struct addr *addrs; /* sorted */
     uint32_t states;          /* the TCP states of the sockets to list, as a bit mask */
+    const struct connection_list *spared; /* the sockets that are not to be listed, or NULL */
     uint32_t n_found;
     struct found *found;
     struct connections_result *result;
@@ -147,6 +148,41 @@ static int compare(const void *a, const void *b)
     return addr_compare(a, b);
 }
 
+static int compare_endpoints(const struct endpoint *a, const struct endpoint *b)
+{
+    if (a->port != b->port) {
+        return a->port - b->port;
+    }
+    return addr_compare(&a->addr, &b->addr);
+}
+
+int connections_compare(const void *left, const void *right)
+{
+    const struct connection *a = left;
+    const struct connection *b = right;
+    int order = compare_endpoints(&a->remote, &b->remote);
+
+    if (order != 0) {
+        return order;
+    }
+    return compare_endpoints(&a->local, &b->local);
+}
+
+static struct connection convert_socket(const struct found *found)
+{
+    return (struct connection){.local = {found->own, ntohs(found->id.idiag_sport)},
+                               .remote = {convert_address(found->family, found->id.idiag_dst), ntohs(found->id.idiag_dport)}};
+}
+
+static bool is_spared(const struct sweep *sweep, const struct found *found)
+{
+    if (sweep->spared == NULL) {
+        return false;
+    }
+    const struct connection connection = convert_socket(found);
+    return bsearch(&connection, sweep->spared->items, sweep->spared->n_items, sizeof connection, connections_compare) != NULL;
+}
+
 static bool note(void *ud, const struct nlmsghdr *message)
 {
     struct sweep *sweep = ud;
@@ -158,8 +194,12 @@ static bool note(void *ud, const struct nlmsghdr *message)
     if (!bsearch(&own, sweep->addrs, sweep->n_addrs, sizeof(*sweep->addrs), compare)) {
         return true;
     }
+    const struct found found = {.family = socket.idiag_family, .id = socket.id, .own = own};
+    if (is_spared(sweep, &found)) {
+        return true;
+    }
     if (sweep->n_found < CONNECTIONS_MAX && HEAP_GROW(sweep->found, sweep->n_found)) {
-        sweep->found[sweep->n_found++] = (struct found){.family = socket.idiag_family, .id = socket.id, .own = own};
+        sweep->found[sweep->n_found++] = found;
     } else {
         sweep->result->left++;
     }
@@ -204,7 +244,12 @@ static int list_both_families(struct nl_sock *sock, struct sweep *sweep)
 
 void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
 {
-    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = STATES, .result = ret};
+    connections_reset_except(addrs, n, NULL, ret);
+}
+
+void connections_reset_except(struct addr *addrs, uint32_t n, const struct connection_list *spared, struct connections_result *ret)
+{
+    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = STATES, .spared = spared, .result = ret};
     AUTO_NLSOCK struct nl_sock *sock = NULL;
     *ret = (struct connections_result){.err = nlsock_open(NETLINK_SOCK_DIAG, &sock)};
     if (ret->err < 0) {
@@ -231,18 +276,16 @@ static int convert_found_sockets(const struct sweep *sweep, struct connection_li
         return -ENOMEM;
     }
     for (uint32_t i = 0; i < sweep->n_found; i++) {
-        const struct found *found = &sweep->found[i];
-        items[i].local = (struct endpoint){found->own, ntohs(found->id.idiag_sport)};
-        items[i].remote = (struct endpoint){convert_address(found->family, found->id.idiag_dst), ntohs(found->id.idiag_dport)};
+        items[i] = convert_socket(&sweep->found[i]);
     }
     *ret = (struct connection_list){.items = items, .n_items = sweep->n_found, .n_omitted = sweep->result->left};
     return 0;
 }
 
-int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret)
+static int list_connections(struct addr *addrs, uint32_t n, uint32_t states, struct connection_list *ret)
 {
     struct connections_result result = {0};
-    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = ESTABLISHED_STATES, .result = &result};
+    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = states, .result = &result};
     AUTO_NLSOCK struct nl_sock *sock = NULL;
 
     int err = nlsock_open(NETLINK_SOCK_DIAG, &sock);
@@ -256,6 +299,16 @@ int connections_list_established(struct addr *addrs, uint32_t n, struct connecti
     }
     free(sweep.found);
     return err;
+}
+
+int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret)
+{
+    return list_connections(addrs, n, ESTABLISHED_STATES, ret);
+}
+
+int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret)
+{
+    return list_connections(addrs, n, STATES, ret);
 }
 
 int connections_read_counters(struct connection_counters *ret)

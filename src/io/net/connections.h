@@ -40,6 +40,15 @@ struct connection_list
  * negative errno. The caller frees ret->items. The kernel walks its whole table of sockets, so the event loop must not call this function. */
 NODISCARD int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret);
 
+/* Works like connections_list_established(), but also lists the connections that are opening or closing. */
+NODISCARD int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret);
+
+/* Orders two connections, for qsort() and bsearch(). */
+int connections_compare(const void *left, const void *right);
+
+/* Works like connections_reset(), but leaves the connections in the sorted list `spared` alone. */
+void connections_reset_except(struct addr *addrs, uint32_t n, const struct connection_list *spared, struct connections_result *ret);
+
 /* The kernel's counters of TCP connections. While they stay the same, no connection of this network namespace has begun or ended. */
 struct connection_counters
 {

@@ -1,13 +1,16 @@
-/* Deletes entries of netfilter's conntrack table; see conntrack.h. */
+/* Lists and deletes entries of netfilter's conntrack table; see conntrack.h. */
 
 #include "io/net/conntrack.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
 #include "base/file.h"
+#include "base/heap.h"
 #include "io/net/nlsock.h"
 
 /* This bit of CTA_FILTER_ORIG_FLAGS selects by protocol. The kernel's headers do not export it. */
@@ -18,6 +21,7 @@
 struct deletion
 {
     struct nl_sock *sock; /* The dump occupies another socket. */
+    uint8_t protocol;
     conntrack_filter *filter;
     void *ud;
     int err;
@@ -36,7 +40,7 @@ static bool delete_if_selected(void *ud, const struct nlmsghdr *message)
     struct parsed_tuple original;
     struct parsed_tuple reply;
 
-    if (!nlparse_conntrack(message, &original, &reply) || original.protocol != IPPROTO_UDP) {
+    if (!nlparse_conntrack(message, &original, &reply) || original.protocol != deletion->protocol) {
         return true;
     }
     if (!deletion->filter(deletion->ud, &original, &reply)) {
@@ -57,13 +61,13 @@ static bool delete_if_selected(void *ud, const struct nlmsghdr *message)
     return true;
 }
 
-/* Appends a filter, so that the kernel dumps only UDP entries. Kernels before 5.8 ignore it. */
-static int put_udp_filter(struct nl_msg *request)
+/* Appends a filter, so that the kernel dumps only one protocol. Kernels before 5.8 ignore it. */
+static int put_protocol_filter(struct nl_msg *request, uint8_t number)
 {
     struct nlattr *tuple = nla_nest_start(request, CTA_TUPLE_ORIG);
     struct nlattr *protocol = nla_nest_start(request, CTA_TUPLE_PROTO);
 
-    if (tuple == NULL || protocol == NULL || nla_put_u8(request, CTA_PROTO_NUM, IPPROTO_UDP) < 0) {
+    if (tuple == NULL || protocol == NULL || nla_put_u8(request, CTA_PROTO_NUM, number) < 0) {
         return -EMSGSIZE;
     }
     nla_nest_end(request, protocol);
@@ -77,24 +81,129 @@ static int put_udp_filter(struct nl_msg *request)
     return 0;
 }
 
-int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud)
+static int dump_entries(uint8_t family, uint8_t protocol,
+                        bool (*on_entry)(void *ud, const struct nlmsghdr *message), void *ud)
 {
     const struct nfgenmsg header = {.nfgen_family = socket_family(family), .version = NFNETLINK_V0};
-    AUTO_NLSOCK struct nl_sock *sock = NULL;
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
                                                            NLM_F_DUMP, &header, sizeof header);
     if (request == NULL) {
         return -ENOMEM;
     }
-    int err = put_udp_filter(request);
+    int err = put_protocol_filter(request, protocol);
     if (err < 0) {
         return err;
     }
-    err = nlsock_open(NETLINK_NETFILTER, &sock);
+    return nlsock_send_query(NETLINK_NETFILTER, request, on_entry, ud);
+}
+
+static int delete_entries(uint8_t family, uint8_t protocol, conntrack_filter *filter, void *ud)
+{
+    AUTO_NLSOCK struct nl_sock *sock = NULL;
+
+    int err = nlsock_open(NETLINK_NETFILTER, &sock);
     if (err < 0) {
         return err;
     }
-    struct deletion deletion = {.sock = sock, .filter = filter, .ud = ud};
-    err = nlsock_send_query(NETLINK_NETFILTER, request, delete_if_selected, &deletion);
+    struct deletion deletion = {.sock = sock, .protocol = protocol, .filter = filter, .ud = ud};
+    err = dump_entries(family, protocol, delete_if_selected, &deletion);
     return err < 0 ? err : deletion.err;
+}
+
+int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud)
+{
+    return delete_entries(family, IPPROTO_UDP, filter, ud);
+}
+
+/* ---------------------------------------------------------------- Port forwards */
+
+struct forward_search
+{
+    const struct addr *addrs; /* sorted */
+    uint32_t n_addrs;
+    struct connection_list found;
+};
+
+static int compare_addrs(const void *a, const void *b)
+{
+    return addr_compare(a, b);
+}
+
+static bool is_port_forward(void *ud, const struct parsed_tuple *original, const struct parsed_tuple *reply)
+{
+    const struct forward_search *search = ud;
+
+    return !endpoint_equal(&original->destination, &reply->source) &&
+           bsearch(&original->destination.addr, search->addrs, search->n_addrs, sizeof *search->addrs,
+                   compare_addrs) != NULL;
+}
+
+static bool list_if_open_port_forward(void *ud, const struct nlmsghdr *message)
+{
+    struct forward_search *search = ud;
+    struct connection_list *found = &search->found;
+    struct parsed_tuple original;
+    struct parsed_tuple reply;
+
+    if (!nlparse_conntrack(message, &original, &reply) || !is_port_forward(search, &original, &reply)) {
+        return true;
+    }
+    uint8_t state = nlparse_conntrack_tcp_state(message);
+    if (state < TCP_CONNTRACK_SYN_SENT || state > TCP_CONNTRACK_LAST_ACK) {
+        return true;
+    }
+    if (found->n_items == CONNECTIONS_MAX || !HEAP_GROW(found->items, found->n_items)) {
+        found->n_omitted++;
+        return true;
+    }
+    found->items[found->n_items++] =
+        (struct connection){.local = original.destination, .remote = original.source};
+    return true;
+}
+
+/* Sorts the addresses, and calls `visit` for each of their families. Returns 0 or its first error. */
+static int search_each_family(struct addr *addrs, uint32_t n, struct forward_search *search,
+                              int (*visit)(uint8_t family, struct forward_search *search))
+{
+    if (n == 0 || conntrack_is_empty()) {
+        return 0;
+    }
+    qsort(addrs, n, sizeof *addrs, compare_addrs);
+    search->addrs = addrs;
+    search->n_addrs = n;
+    int err = visit(addrs[0].family, search);
+    if (err < 0 || addrs[n - 1].family == addrs[0].family) {
+        return err;
+    }
+    return visit(addrs[n - 1].family, search);
+}
+
+static int list_port_forwards_of_family(uint8_t family, struct forward_search *search)
+{
+    return dump_entries(family, IPPROTO_TCP, list_if_open_port_forward, search);
+}
+
+static int delete_port_forwards_of_family(uint8_t family, struct forward_search *search)
+{
+    return delete_entries(family, IPPROTO_TCP, is_port_forward, search);
+}
+
+int conntrack_list_port_forwards(struct addr *addrs, uint32_t n, struct connection_list *ret)
+{
+    struct forward_search search = {0};
+
+    int err = search_each_family(addrs, n, &search, list_port_forwards_of_family);
+    if (err < 0) {
+        free(search.found.items);
+        return err;
+    }
+    *ret = search.found;
+    return 0;
+}
+
+int conntrack_delete_port_forwards(struct addr *addrs, uint32_t n)
+{
+    struct forward_search search = {0};
+
+    return search_each_family(addrs, n, &search, delete_port_forwards_of_family);
 }

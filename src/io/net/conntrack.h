@@ -1,8 +1,9 @@
 #ifndef VIPD_IO_NET_CONNTRACK_H
 #define VIPD_IO_NET_CONNTRACK_H
 
-/* Deletes entries of netfilter's conntrack table. The event loop must not call these functions. */
+/* Lists and deletes entries of netfilter's conntrack table. The event loop must not call these functions. */
 
+#include "io/net/connections.h"
 #include "io/net/nlparse.h"
 
 /*
@@ -17,5 +18,12 @@ typedef bool conntrack_filter(void *ud, const struct parsed_tuple *original,
 
 /* Deletes the UDP entries of the address family (4 or 6) that `filter` selects. Returns 0 or -errno. */
 NODISCARD int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud);
+
+/* Lists the open TCP connections to one of `n` addresses that a port forward (DNAT) has redirected, as their
+ * clients see them. Sorts `addrs`. Returns 0 or -errno. The caller frees ret->items. */
+NODISCARD int conntrack_list_port_forwards(struct addr *addrs, uint32_t n, struct connection_list *ret);
+
+/* Deletes the entries of such connections, open or not. Sorts `addrs`. Returns 0 or -errno. */
+NODISCARD int conntrack_delete_port_forwards(struct addr *addrs, uint32_t n);
 
 #endif

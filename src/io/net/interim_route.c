@@ -7,6 +7,7 @@
 #include "io/net/route.h"
 
 #define REQUEST_BYTES 96
+#define LOOPBACK_IFINDEX 1
 /* A dump can miss routes while others are deleted, so a flush repeats until it finds none. */
 #define FLUSH_ROUNDS_MAX 32
 
@@ -54,6 +55,21 @@ bool interim_route_matches(const struct parsed_route *route)
            (route->header.rtm_flags & RTM_F_CLONED) == 0;
 }
 
+int interim_route_add_on_loopback(const struct addr *addr)
+{
+    AUTO_NLMSG struct nl_msg *request = interim_route_build_addition(addr, LOOPBACK_IFINDEX);
+
+    return nlsock_send_change(request, NULL);
+}
+
+int interim_route_delete(const struct addr *addr)
+{
+    AUTO_NLMSG struct nl_msg *request = interim_route_build_deletion(addr);
+    int err = nlsock_send_change(request, NULL);
+
+    return err == -ESRCH ? 0 : err;
+}
+
 struct flush_round
 {
     bool has_found;
@@ -68,11 +84,8 @@ static bool delete_route_if_interim(void *ud, const struct nlmsghdr *message)
     if (!nlparse_route(message, &route) || !interim_route_matches(&route)) {
         return true;
     }
-    AUTO_NLMSG struct nl_msg *deletion = interim_route_build_deletion(&route.destination.addr);
-    int err = nlsock_send_change(deletion, NULL);
-
     round->has_found = true;
-    round->err = err == -ESRCH ? 0 : err;
+    round->err = interim_route_delete(&route.destination.addr);
     return round->err == 0;
 }
 

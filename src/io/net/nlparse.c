@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include <arpa/inet.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/pkt_cls.h>
@@ -588,6 +589,31 @@ bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_
     *ret_original = original;
     *ret_reply = reply;
     return true;
+}
+
+uint8_t nlparse_conntrack_tcp_state(const struct nlmsghdr *message)
+{
+    static const struct nla_policy POLICY[] = {[CTA_PROTOINFO] = {.type = NLA_NESTED}};
+    static const struct nla_policy INFO_POLICY[] = {[CTA_PROTOINFO_TCP] = {.type = NLA_NESTED}};
+    static const struct nla_policy TCP_POLICY[] = {[CTA_PROTOINFO_TCP_STATE] = {.type = NLA_U8}};
+    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *info[LENGTH(INFO_POLICY)];
+    struct nlattr *tcp[LENGTH(TCP_POLICY)];
+    struct nfgenmsg header;
+
+    if (!parse_header_and_attributes(message, &header, sizeof header, POLICY, attrs, LENGTH(attrs))) {
+        return TCP_CONNTRACK_NONE;
+    }
+    if (!parse_nested_attributes(attrs[CTA_PROTOINFO], INFO_POLICY, info, LENGTH(info))) {
+        return TCP_CONNTRACK_NONE;
+    }
+    if (!parse_nested_attributes(info[CTA_PROTOINFO_TCP], TCP_POLICY, tcp, LENGTH(tcp))) {
+        return TCP_CONNTRACK_NONE;
+    }
+    if (tcp[CTA_PROTOINFO_TCP_STATE] == NULL) {
+        return TCP_CONNTRACK_NONE;
+    }
+    return nla_get_u8(tcp[CTA_PROTOINFO_TCP_STATE]);
 }
 
 bool nlparse_socket(const struct nlmsghdr *message, struct inet_diag_msg *ret)

@@ -153,6 +153,9 @@ struct parsed_tuple
 NODISCARD bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_original,
                                  struct parsed_tuple *ret_reply);
 
+/* Returns the state of a conntrack entry for TCP, or TCP_CONNTRACK_NONE if it has none. */
+uint8_t nlparse_conntrack_tcp_state(const struct nlmsghdr *message);
+
 /* Parses an entry of a dump of sockets (SOCK_DIAG_BY_FAMILY). */
 NODISCARD bool nlparse_socket(const struct nlmsghdr *message, struct inet_diag_msg *ret);
 

@@ -166,6 +166,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .from = core->self,
         .run = core->run,
         .boot_id = core->boot_id,
+        .kept = core->kept,
         .epoch = core->table->epoch.number,
         .gen = core->table->nodes[core->slot].gen,
         .applied = agent_get_reported_index(core),

@@ -648,6 +648,10 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
         if (find_awaited_service(core, node, now) != NULL && !is_late(core, MIN(CONNECTIONS_GRACE_MS, m->drain_ms), now, actions)) {
             return false;
         }
+        /* The node resets its kept connections after `drain-timeout`. */
+        if (core_may_keep_connections(core, node, now) && !is_late(core, m->drain_ms + core->table->settings.drain_timeout_ms, now, actions)) {
+            return false;
+        }
         return enter(core, at, STEP_DRAINED, "", actions);
     }
     const struct vip *stuck = fallback_find_stuck_vip(core->table, node);

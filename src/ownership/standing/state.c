@@ -109,6 +109,29 @@ static bool node_owns(const struct core *core, int node)
     return false;
 }
 
+static struct kept_count get_kept_count(const struct core *core, int node, time_ns now)
+{
+    if (node == core->slot) {
+        return core->kept;
+    }
+    if (!core->hearing[node].heard || core_silent(core, node, now)) {
+        return (struct kept_count){0};
+    }
+    return core->hearing[node].last.kept;
+}
+
+uint32_t core_count_kept_connections(const struct core *core, int node, time_ns now)
+{
+    return get_kept_count(core, node, now).n_connections;
+}
+
+bool core_may_keep_connections(const struct core *core, int node, time_ns now)
+{
+    const struct kept_count count = get_kept_count(core, node, now);
+
+    return count.n_connections > 0 || count.is_incomplete;
+}
+
 enum node_state core_node_state(const struct core *core, int node, time_ns now)
 {
     const struct node *n = &core->table->nodes[node];
@@ -119,7 +142,7 @@ enum node_state core_node_state(const struct core *core, int node, time_ns now)
         return NODE_STATE_DOWN;
     }
     if (n->draining || n->leaving) {
-        return node_owns(core, node) ? NODE_STATE_DRAINING : NODE_STATE_DRAINED;
+        return node_owns(core, node) || core_may_keep_connections(core, node, now) ? NODE_STATE_DRAINING : NODE_STATE_DRAINED;
     }
     return NODE_STATE_UP;
 }

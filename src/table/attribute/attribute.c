@@ -141,6 +141,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "the TCP port on which vipd's BIRD listens"},
     {"bgp.table", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_uses_main_table), .since = 7, .words = {"separate", "main"},
      .help = "the kernel's routing table for the routes that vipd's BIRD announces"},
+    {"drain-timeout", 0, &ATTRIBUTE_TIME, MEMBER(settings, drain_timeout_ms), .since = 8, .max = DRAIN_TIMEOUT_MAX_MS, .standard = 30000,
+     .expected = "a time of at most 24h", .help = "how long a drain waits for the open connections of stateless VIPs"},
     {"failback", 0, &ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs return to their preferred nodes"},
     {"flap-damping", 0, &ATTRIBUTE_WORD, MEMBER(settings, lacks_flap_damping), .since = 7, .words = {"on", "off"},
      .help = "whether a VIP stays away from a node that has lost it three times in a row"},

@@ -1,0 +1,706 @@
+/* Takes each stateless VIP through the states of `enum keeper_state`; see keeper.h. */
+
+#include "daemon/connections/keeper.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/connections/kept_entries.h"
+#include "daemon/timer.h"
+#include "io/net/interim_route.h"
+#include "table/keeping.h"
+#include "table/stateless.h"
+
+#define GRACE_MS 5000
+#define GRACE_AFTER_UPDATE_MS 1000 /* A grace does not end this soon after a keeper has reported more. */
+#define TICK_MS 100
+#define ROUTE_OVERLAP_MS 500 /* An IPv6 address does not work at once, so the route stays for a moment. */
+#define ROUTE_REQUESTS_PER_UPDATE 64
+/* An update visits every VIP. The pause after it grows by 1 ms for this many VIPs. */
+#define VIPS_PER_PAUSE_MS 100
+
+enum keeper_state
+{
+    STATE_IDLE,
+    STATE_HOLDING,   /* The host has the address, or the table gives the VIP to this node. */
+    STATE_KEEPING,   /* The VIP has left, and its connections stay. */
+    STATE_RESETTING, /* The connections are being reset, for which the route is still needed. */
+};
+
+enum route_state
+{
+    ROUTE_ABSENT,
+    ROUTE_UNCERTAIN, /* The kernel has not answered the last request in time. */
+    ROUTE_PRESENT,
+};
+
+struct kept_vip
+{
+    struct addr addr; /* The slot may be reused before this state has become idle. */
+    enum keeper_state state;
+    enum route_state route;
+    bool may_have_sockets;
+    bool has_logged;
+    bool is_in_fence;
+    struct fence_kept_vip in_fence;
+    uint64_t since_ms;        /* when the state began */
+    uint64_t grace_end_ms;    /* 0 outside a grace */
+    uint64_t unable_since_ms; /* since when no packets of kept connections can arrive, or 0 */
+};
+
+struct keeper
+{
+    const struct context *context;
+    struct keeper_deps deps;
+    struct kept_entries *entries;
+    struct timer timer;
+    bool has_started;
+    bool has_stateless_vips;
+    bool holds_any;
+    bool keeps_any;
+    bool awaits_removal; /* The host still has the address of another node's VIP. */
+    uint64_t table_revision;
+    uint64_t table_changed;
+    uint64_t paused_until_ms;
+    uint64_t draining_since_ms; /* 0 unless the node is drained or shutting down */
+    uint64_t lost_nodes;        /* the nodes that have been absent for longer than the grace */
+    uint64_t absent_since_ms[NODES_MAX];
+    int n_route_requests; /* in the running update */
+    struct kept_count count;
+    int vips_end;
+    struct kept_vip vips[VIPS_MAX];
+};
+
+static void update_vips(void *ud);
+
+static void schedule_update(struct keeper *keeper)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    timer_start_unless_due_sooner(&keeper->timer, update_vips,
+                                  MAX(keeper->paused_until_ms, now_ms + 1) - now_ms);
+}
+
+/* Records when a condition began, and returns for how long it has been true. */
+static uint64_t measure_duration_ms(uint64_t *since_ms, bool is_true, uint64_t now_ms)
+{
+    if (!is_true) {
+        *since_ms = 0;
+        return 0;
+    }
+    if (*since_ms == 0) {
+        *since_ms = now_ms;
+    }
+    return now_ms - *since_ms;
+}
+
+/* ---------------------------------------------------------------- Which VIPs are concerned */
+
+bool keeper_is_in_charge(const struct keeper *keeper, int slot)
+{
+    const struct context *context = keeper->context;
+
+    if (!keeping_suits_vip(context->table, &context->table->vips[slot]) || context->config->witness) {
+        return false;
+    }
+    return packet_fence_get_ebpf(keeper->deps.fence) != NULL && context_own_slot(context) != SLOT_NONE;
+}
+
+/* Returns whether the VIP has an owner that can forward frames to this node. */
+static bool shares_link_with_owner(const struct context *context, const struct vip *vip)
+{
+    const struct link *own = keeping_find_link(context->table, context_own_slot(context), vip);
+
+    if (own == NULL || vip->owner == SLOT_NONE ||
+        keeping_find_link(context->table, vip->owner, vip) == NULL) {
+        return false;
+    }
+    const struct mirror_link *interface = netlink_link(context->netlink, own->name);
+    return interface != NULL && !interface->in_vrf;
+}
+
+bool keeper_will_keep(const struct keeper *keeper, int slot)
+{
+    const struct context *context = keeper->context;
+    const struct vip *vip = &context->table->vips[slot];
+
+    return keeper_is_in_charge(keeper, slot) && shares_link_with_owner(context, vip) &&
+           keeping_find_obstacle(context->table, context_own_slot(context), vip) == NULL;
+}
+
+/* ---------------------------------------------------------------- A VIP's entry in the fence, and its route
+ */
+
+static void update_fence_entry(struct keeper *keeper, int slot)
+{
+    struct fence *fence = packet_fence_get_ebpf(keeper->deps.fence);
+    struct kept_vip *kept = &keeper->vips[slot];
+    struct fence_kept_vip wanted = {.grace_end_ns = kept->grace_end_ms * MS,
+                                    .has_route = kept->route != ROUTE_ABSENT && kept->state != STATE_HOLDING};
+    bool has_connections = kept->state != STATE_IDLE && kept_entries_include_vip(keeper->entries, slot);
+
+    if (wanted.grace_end_ns == 0 && !wanted.has_route && !has_connections) {
+        if (kept->is_in_fence) {
+            fence_delete_kept_vip(fence, &kept->addr);
+        }
+        kept->is_in_fence = false;
+        return;
+    }
+    const struct link *link = wanted.has_route ? core_link_for(keeper->context->core, slot) : NULL;
+    if (link != NULL) {
+        /* Without an address of its own, the host asks with the sender 0.0.0.0. */
+        (void)link_address_beside(link, &kept->addr, &wanted.own);
+    }
+    if (kept->is_in_fence && kept->in_fence.grace_end_ns == wanted.grace_end_ns &&
+        kept->in_fence.has_route == wanted.has_route && addr_equal(&kept->in_fence.own, &wanted.own)) {
+        return;
+    }
+    int err = fence_set_kept_vip(fence, &kept->addr, &wanted);
+    if (err < 0) {
+        log_write(LOG_KEEPING_FAILED, "what=fence error=\"%s\"", strerror(-err));
+        return;
+    }
+    kept->is_in_fence = true;
+    kept->in_fence = wanted;
+}
+
+static int run_route_addition(void *arg)
+{
+    return interim_route_add_on_loopback(arg);
+}
+
+static int run_route_deletion(void *arg)
+{
+    return interim_route_delete(arg);
+}
+
+/* Adds or deletes the VIP's route. Returns 0, REQUESTER_LATE, REQUESTER_BUSY or another negative errno. */
+static int request_route(struct keeper *keeper, struct kept_vip *kept, bool is_wanted)
+{
+    struct addr addr = kept->addr;
+
+    if (keeper->n_route_requests == ROUTE_REQUESTS_PER_UPDATE) {
+        return REQUESTER_BUSY;
+    }
+    keeper->n_route_requests++;
+    int err = requester_run_request(keeper->context->requester,
+                                    is_wanted ? run_route_addition : run_route_deletion, &addr, sizeof addr);
+    if (err == 0) {
+        kept->route = is_wanted ? ROUTE_PRESENT : ROUTE_ABSENT;
+        kept_entries_schedule_update(keeper->entries);
+    } else if (err == REQUESTER_LATE) {
+        kept->route = ROUTE_UNCERTAIN;
+    }
+    return err;
+}
+
+static void remove_route(struct keeper *keeper, struct kept_vip *kept)
+{
+    if (kept->route == ROUTE_ABSENT) {
+        return;
+    }
+    if (netlink_has_interim_route(keeper->context->netlink, &kept->addr)) {
+        kept->route = ROUTE_ABSENT; /* An interim route has replaced it. */
+        return;
+    }
+    (void)request_route(keeper, kept, false); /* After a failure, the next update tries again. */
+}
+
+/* ---------------------------------------------------------------- From state to state */
+
+static enum socket_tracking choose_tracking(enum keeper_state state)
+{
+    switch (state) {
+    case STATE_HOLDING:
+        return TRACKING_HELD;
+    case STATE_KEEPING:
+        return TRACKING_DEPARTED;
+    case STATE_IDLE:
+    case STATE_RESETTING:
+        break;
+    }
+    return TRACKING_ORDINARY;
+}
+
+static void enter_state(struct keeper *keeper, int slot, enum keeper_state state)
+{
+    struct kept_vip *kept = &keeper->vips[slot];
+
+    if (kept->state == STATE_IDLE) {
+        kept->addr = *context_vip_addr(keeper->context, slot);
+        keeper->vips_end = MAX(slot + 1, keeper->vips_end);
+    }
+    if (state == STATE_KEEPING && kept->route == ROUTE_PRESENT) {
+        kept->route = ROUTE_UNCERTAIN; /* The removal of the address may have deleted it. */
+    }
+    kept->state = state;
+    kept->since_ms = daemon_now_ms();
+    kept->grace_end_ms = 0;
+    kept->unable_since_ms = 0;
+    kept->has_logged = false;
+    socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(state));
+    kept_entries_schedule_update(keeper->entries);
+    tickles_schedule_acks(keeper->deps.tickles);
+}
+
+static void extend_grace(struct keeper *keeper, int slot, uint64_t duration_ms)
+{
+    struct kept_vip *kept = &keeper->vips[slot];
+
+    kept->grace_end_ms = MAX(daemon_now_ms() + duration_ms, kept->grace_end_ms);
+    update_fence_entry(keeper, slot);
+    schedule_update(keeper);
+}
+
+void keeper_prepare_vip(struct keeper *keeper, int slot)
+{
+    const struct vip *vip = &keeper->context->table->vips[slot];
+    struct kept_vip *kept = &keeper->vips[slot];
+    bool is_slot_reused = kept->state != STATE_IDLE && !addr_equal(&kept->addr, &vip->address.addr);
+
+    if (!keeper_is_in_charge(keeper, slot) || is_slot_reused) {
+        return;
+    }
+    if (kept->state != STATE_HOLDING) {
+        enter_state(keeper, slot, STATE_HOLDING);
+    }
+    kept->may_have_sockets = true;
+    keeper->holds_any = true;
+    keeper->count.is_incomplete = true;
+    /* After a fault the previous owner keeps nothing, and its clients need their resets at once. */
+    if (vip->reason == REASON_HEALTH && context_owns_vip(keeper->context, vip)) {
+        update_fence_entry(keeper, slot);
+        schedule_update(keeper);
+        return;
+    }
+    extend_grace(keeper, slot, GRACE_MS);
+}
+
+static void begin_resetting(struct keeper *keeper, int slot, const char *why)
+{
+    struct kept_vip *kept = &keeper->vips[slot];
+    const struct vip *vip = &keeper->context->table->vips[slot];
+    uint32_t n_left = socket_table_count_kept(keeper->deps.sockets, slot);
+
+    if (kept->state == STATE_KEEPING && (kept->has_logged || n_left > 0)) {
+        log_write(LOG_KEEPING_ENDED, "address=%s connections=%u why=\"%s\"", ADDR_TEXT(&kept->addr), n_left,
+                  why);
+    }
+    if (kept->may_have_sockets && !vip->settings.no_reset) {
+        resets_queue_abandoned(keeper->deps.resets, &kept->addr);
+    }
+    enter_state(keeper, slot, STATE_RESETTING);
+}
+
+static bool is_same_vip(const struct keeper *keeper, int slot)
+{
+    return addr_equal(&keeper->vips[slot].addr, context_vip_addr(keeper->context, slot));
+}
+
+static void update_idle_vip(struct keeper *keeper, int slot)
+{
+    const struct context *context = keeper->context;
+    const struct vip *vip = &context->table->vips[slot];
+
+    if (!keeper_is_in_charge(keeper, slot)) {
+        return;
+    }
+    if (context_host_has_vip(context, vip)) {
+        enter_state(keeper, slot, STATE_HOLDING);
+        keeper->vips[slot].may_have_sockets = true;
+        if (!keeper->has_started) {
+            extend_grace(keeper, slot, GRACE_MS); /* The keepers have yet to send their tables. */
+        }
+        return;
+    }
+    if (!keeper->has_started) { /* The previous process may have held the VIP, or kept its connections. */
+        bool is_own = context_owns_vip(context, vip);
+        enter_state(keeper, slot, is_own ? STATE_HOLDING : STATE_KEEPING);
+        keeper->vips[slot].may_have_sockets = is_own || vip->prev == context_own_slot(context);
+    }
+}
+
+static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
+{
+    const struct context *context = keeper->context;
+    const struct vip *vip = &context->table->vips[slot];
+    struct kept_vip *kept = &keeper->vips[slot];
+    bool is_here =
+        is_same_vip(keeper, slot) && (context_owns_vip(context, vip) || context_host_has_vip(context, vip));
+
+    if (!is_here) {
+        if (is_same_vip(keeper, slot) && keeper_will_keep(keeper, slot)) {
+            enter_state(keeper, slot, STATE_KEEPING);
+        } else {
+            begin_resetting(keeper, slot, "");
+        }
+        return;
+    }
+    if (!keeper_is_in_charge(keeper, slot)) {
+        kept->may_have_sockets = false; /* They are now treated like those of an exclusive VIP. */
+        begin_resetting(keeper, slot, "");
+        return;
+    }
+    if (kept->grace_end_ms != 0 && now_ms >= kept->grace_end_ms) {
+        kept->grace_end_ms = 0;
+        tickles_schedule_acks(keeper->deps.tickles);
+    }
+    if (now_ms >= kept->since_ms + ROUTE_OVERLAP_MS) {
+        remove_route(keeper, kept);
+    }
+}
+
+/* Returns why this node stops keeping the VIP's connections now, or NULL. */
+static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint64_t now_ms)
+{
+    const struct context *context = keeper->context;
+    const struct vip *vip = &context->table->vips[slot];
+    struct kept_vip *kept = &keeper->vips[slot];
+
+    if (!is_same_vip(keeper, slot) || !keeper_is_in_charge(keeper, slot)) {
+        return "the VIP's settings have changed";
+    }
+    const char *obstacle = keeping_find_obstacle(context->table, context_own_slot(context), vip);
+    if (obstacle != NULL) {
+        return obstacle;
+    }
+    if (vip->owner == SLOT_NONE && context->phase == PHASE_SHUTTING_DOWN) {
+        return "the VIP has no owner";
+    }
+    bool has_lease = core_is_leased(context->core, daemon_now());
+    bool is_unable = !has_lease || !shares_link_with_owner(context, vip);
+    if (measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms) >= GRACE_MS) {
+        return has_lease ? "no owner shares a link with this node" : "this node has no lease";
+    }
+    uint64_t drain_start_ms = MAX(keeper->draining_since_ms, kept->since_ms);
+    if (keeper->draining_since_ms != 0 &&
+        now_ms >= drain_start_ms + context->table->settings.drain_timeout_ms) {
+        return "drain-timeout has passed";
+    }
+    return NULL;
+}
+
+static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
+{
+    const struct context *context = keeper->context;
+    const struct vip *vip = &context->table->vips[slot];
+    struct kept_vip *kept = &keeper->vips[slot];
+    uint32_t n_connections = socket_table_count_kept(keeper->deps.sockets, slot);
+    bool is_counted = socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_KEPT;
+
+    kept->may_have_sockets |= n_connections > 0;
+    const char *why = find_reason_to_give_up(keeper, slot, now_ms);
+    if (why == NULL && is_counted && n_connections == 0) {
+        why = "all connections have ended";
+    }
+    if (why != NULL && is_same_vip(keeper, slot) && context_owns_vip(context, vip)) {
+        enter_state(keeper, slot, STATE_HOLDING); /* The VIP returns, so a reset could hit new connections. */
+        return;
+    }
+    if (why != NULL) {
+        begin_resetting(keeper, slot, why);
+        return;
+    }
+    if (is_counted && !kept->has_logged) {
+        kept->has_logged = true;
+        log_write(LOG_CONNECTIONS_KEPT, "vip=%s connections=%u", vip->name, n_connections);
+    }
+    if (n_connections == 0 || kept->route == ROUTE_PRESENT) {
+        return;
+    }
+    int err = request_route(keeper, kept, true);
+    if (err < 0 && !requester_is_overdue_or_busy(err)) {
+        log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"", vip->name, strerror(-err));
+        begin_resetting(keeper, slot, "the kernel refuses the local route");
+    }
+}
+
+static void update_resetting_vip(struct keeper *keeper, int slot)
+{
+    struct kept_vip *kept = &keeper->vips[slot];
+
+    if (kept->may_have_sockets && !resets_are_done(keeper->deps.resets)) {
+        return;
+    }
+    remove_route(keeper, kept);
+    if (kept->route == ROUTE_ABSENT) {
+        kept->may_have_sockets = false;
+        enter_state(keeper, slot, STATE_IDLE);
+    }
+}
+
+/* Returns whether the VIP's state has changed. */
+static bool advance_vip(struct keeper *keeper, int slot, uint64_t now_ms)
+{
+    enum keeper_state state = keeper->vips[slot].state;
+
+    switch (state) {
+    case STATE_IDLE:
+        update_idle_vip(keeper, slot);
+        break;
+    case STATE_HOLDING:
+        update_held_vip(keeper, slot, now_ms);
+        break;
+    case STATE_KEEPING:
+        update_kept_vip(keeper, slot, now_ms);
+        break;
+    case STATE_RESETTING:
+        update_resetting_vip(keeper, slot);
+        break;
+    }
+    return keeper->vips[slot].state != state;
+}
+
+/* ---------------------------------------------------------------- Updating all VIPs */
+
+static void update_lost_nodes(struct keeper *keeper, uint64_t now_ms)
+{
+    const struct context *context = keeper->context;
+    /* While this node has no lease, the table may be out of date, and the others probably have none. */
+    bool has_lease = core_is_leased(context->core, daemon_now());
+    uint64_t lost_nodes = 0;
+
+    for (int node = 0; node < NODES_MAX; node++) {
+        const struct node *member = &context->table->nodes[node];
+        bool is_absent = !has_lease || !member->used || member->status != NODE_ADMITTED;
+        if (measure_duration_ms(&keeper->absent_since_ms[node], is_absent, now_ms) >= GRACE_MS) {
+            lost_nodes |= UINT64_C(1) << node;
+        }
+    }
+    if (lost_nodes != keeper->lost_nodes) {
+        keeper->lost_nodes = lost_nodes;
+        kept_entries_schedule_update(keeper->entries);
+        tickles_schedule_acks(keeper->deps.tickles);
+    }
+}
+
+/* Adds a VIP to the summary of all VIPs. Returns whether its state can change as time passes. */
+static bool add_to_summary(struct keeper *keeper, int slot)
+{
+    const struct kept_vip *kept = &keeper->vips[slot];
+    const struct vip *vip = &keeper->context->table->vips[slot];
+
+    switch (kept->state) {
+    case STATE_IDLE:
+        return false;
+    case STATE_HOLDING:
+        keeper->holds_any = true;
+        keeper->awaits_removal |= !context_owns_vip(keeper->context, vip);
+        keeper->count.is_incomplete |= context_host_has_vip(keeper->context, vip);
+        return kept->is_in_fence || kept->route != ROUTE_ABSENT || keeper->awaits_removal;
+    case STATE_KEEPING:
+        keeper->keeps_any = true;
+        keeper->count.n_connections += socket_table_count_kept(keeper->deps.sockets, slot);
+        keeper->count.is_incomplete |= socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_KEPT;
+        return true;
+    case STATE_RESETTING:
+        keeper->count.is_incomplete = true;
+        return true;
+    }
+    return false;
+}
+
+static void update_vips(void *ud)
+{
+    struct keeper *keeper = ud;
+    const struct context *context = keeper->context;
+    const struct node *self = context_find_node(context, context->self);
+    uint64_t now_ms = daemon_now_ms();
+    bool needs_tick = false;
+
+    if (context_is_stopping(context)) {
+        return;
+    }
+    bool is_draining = context->phase == PHASE_SHUTTING_DOWN || (self != NULL && self->draining);
+    (void)measure_duration_ms(&keeper->draining_since_ms, is_draining, now_ms); /* Its start is needed. */
+    update_lost_nodes(keeper, now_ms);
+    keeper->n_route_requests = 0;
+    keeper->count = (struct kept_count){0};
+    keeper->holds_any = false;
+    keeper->keeps_any = false;
+    keeper->awaits_removal = false;
+    for (int slot = 0; slot < MAX(context->table->vips_end, keeper->vips_end); slot++) {
+        if (advance_vip(keeper, slot, now_ms)) {
+            (void)advance_vip(keeper, slot, now_ms); /* A further change waits for the next update. */
+        }
+        update_fence_entry(keeper, slot);
+        needs_tick |= add_to_summary(keeper, slot);
+    }
+    keeper->has_started = true;
+    keeper->paused_until_ms = now_ms + (uint64_t)context->table->n_vips / VIPS_PER_PAUSE_MS;
+    if (needs_tick) {
+        timer_start_unless_due_sooner(&keeper->timer, update_vips,
+                                      TICK_MS + keeper->paused_until_ms - now_ms);
+    }
+    resets_poll(keeper->deps.resets);
+}
+
+void keeper_poll(struct keeper *keeper)
+{
+    const struct context *context = keeper->context;
+    bool has_table_changed = keeper->table_changed != context->table->changed;
+
+    if (keeper->table_revision != context->table->revision) {
+        keeper->table_revision = context->table->revision;
+        keeper->has_stateless_vips = stateless_is_used(context->table);
+    }
+    if (!context->caught_up) {
+        keeper->count.is_incomplete = keeper->has_stateless_vips;
+        return;
+    }
+    if (!keeper->has_stateless_vips && keeper->vips_end == 0) {
+        keeper->has_started = true;
+        keeper->count.is_incomplete = false;
+        return;
+    }
+    if (keeper->has_started && !has_table_changed && !keeper->awaits_removal) {
+        return;
+    }
+    if (has_table_changed) {
+        keeper->table_changed = context->table->changed;
+        kept_entries_schedule_update(keeper->entries); /* A node's MAC address may have changed. */
+    }
+    if (daemon_now_ms() < keeper->paused_until_ms) {
+        schedule_update(keeper);
+        return;
+    }
+    update_vips(keeper);
+}
+
+struct kept_count keeper_get_count(const struct keeper *keeper)
+{
+    return keeper->count;
+}
+
+/* ---------------------------------------------------------------- Callbacks of the other modules */
+
+static uint32_t get_end_index(void *ud, int node)
+{
+    const struct keeper *keeper = ud;
+
+    if (node == context_own_slot(keeper->context)) {
+        return keeper->keeps_any ? socket_table_get_end_index(keeper->deps.sockets) : 0;
+    }
+    return keeper->holds_any ? tickles_get_end_index(keeper->deps.tickles, node) : 0;
+}
+
+static const struct connection *get_connection(void *ud, int node, uint32_t index)
+{
+    const struct keeper *keeper = ud;
+
+    if (node != context_own_slot(keeper->context)) {
+        return tickles_get_kept_connection(keeper->deps.tickles, node, index);
+    }
+    if (!socket_table_is_kept(keeper->deps.sockets, index)) {
+        return NULL;
+    }
+    return socket_table_get_connection(keeper->deps.sockets, index);
+}
+
+static bool find_path(void *ud, int node, int slot, struct fence_kept_path *ret_path)
+{
+    const struct keeper *keeper = ud;
+    const struct context *context = keeper->context;
+    const struct kept_vip *kept = &keeper->vips[slot];
+
+    if (node == context_own_slot(context)) {
+        return kept->state == STATE_KEEPING && kept->route == ROUTE_PRESENT;
+    }
+    if (kept->state != STATE_HOLDING || has_bit(keeper->lost_nodes, node)) {
+        return false;
+    }
+    const struct link *own = core_link_for(context->core, slot);
+    const struct link *other = keeping_find_link(context->table, node, &context->table->vips[slot]);
+    if (own == NULL || other == NULL) {
+        return false;
+    }
+    ret_path->ifindex = netlink_index(context->netlink, own->name);
+    memcpy(ret_path->own_mac, own->mac, MAC_SIZE);
+    memcpy(ret_path->keeper_mac, other->mac, MAC_SIZE);
+    return true;
+}
+
+static void on_fence_vips_changed(void *ud)
+{
+    schedule_update(ud);
+}
+
+static void on_sockets_scanned(void *ud)
+{
+    struct keeper *keeper = ud;
+
+    if (keeper->keeps_any) {
+        kept_entries_schedule_update(keeper->entries);
+        schedule_update(keeper);
+    }
+}
+
+static bool defers_tickle(void *ud, int node, int slot, bool is_kept)
+{
+    const struct keeper *keeper = ud;
+    struct fence_kept_path path;
+
+    return keeper->vips[slot].grace_end_ms != 0 || (is_kept && find_path(ud, node, slot, &path));
+}
+
+static void on_remote_entry_changed(void *ud, const struct connection *kept)
+{
+    struct keeper *keeper = ud;
+
+    if (!keeper->holds_any) {
+        return;
+    }
+    kept_entries_schedule_update(keeper->entries);
+    int slot = kept != NULL ? table_vip_by_addr(keeper->context->table, &kept->local.addr) : SLOT_NONE;
+    if (slot == SLOT_NONE || keeper->vips[slot].grace_end_ms == 0) {
+        return;
+    }
+    if (keeper->vips[slot].grace_end_ms < daemon_now_ms() + GRACE_AFTER_UPDATE_MS) {
+        extend_grace(keeper, slot, 2 * (uint64_t)GRACE_AFTER_UPDATE_MS);
+    }
+}
+
+/* The node sends its table anew, and the connections must not be reset meanwhile. */
+static void on_remote_table_cleared(void *ud, int node)
+{
+    struct keeper *keeper = ud;
+
+    if (!kept_entries_include_node(keeper->entries, node) || context_is_stopping(keeper->context)) {
+        return;
+    }
+    for (int slot = 0; slot < keeper->vips_end; slot++) {
+        if (keeper->vips[slot].state == STATE_HOLDING && kept_entries_include_vip(keeper->entries, slot)) {
+            extend_grace(keeper, slot, GRACE_MS);
+        }
+    }
+    kept_entries_schedule_update(keeper->entries);
+}
+
+/* ---------------------------------------------------------------- Start and stop */
+
+struct keeper *keeper_new(const struct context *context, const struct keeper_deps *deps)
+{
+    static const struct kept_entries_ops ENTRIES_OPS = {.get_end_index = get_end_index,
+                                                        .get_connection = get_connection,
+                                                        .find_path = find_path,
+                                                        .vips_changed = on_fence_vips_changed};
+    static const struct tickles_listener TICKLES_LISTENER = {.defers_tickle = defers_tickle,
+                                                             .entry_changed = on_remote_entry_changed,
+                                                             .table_cleared = on_remote_table_cleared};
+    struct keeper *keeper = daemon_alloc(sizeof *keeper);
+
+    keeper->context = context;
+    keeper->deps = *deps;
+    keeper->entries = kept_entries_new(context, deps->fence, &ENTRIES_OPS, keeper);
+    timer_init(&keeper->timer, context, keeper);
+    tickles_set_listener(deps->tickles, &TICKLES_LISTENER, keeper);
+    socket_table_set_listener(deps->sockets, on_sockets_scanned, keeper);
+    return keeper;
+}
+
+void keeper_free(struct keeper *keeper)
+{
+    kept_entries_free(keeper->entries);
+    free(keeper);
+}

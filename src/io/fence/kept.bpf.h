@@ -1,0 +1,348 @@
+/* Part of fence.bpf.c: handles the packets of kept connections (docs/design/kept-connections.md). A VIP's
+ * holder forwards them to their keeper, and the keeper accepts them although it lacks the address. */
+
+#define KEPT_NOT_HANDLED (-2) /* This is no tc action. */
+
+#define IPV4_MORE_FRAGMENTS 0x2000
+#define IPV4_FRAGMENT_OFFSET 0x1fff
+#define IPV6_FRAGMENT_OFFSET 0xfff8
+#define ICMP_HEADER_BYTES 8
+#define ICMP_UNREACHABLE 3
+#define ICMP_TIME_IS_EXCEEDED 11
+#define ICMP_PARAMETER_PROBLEM 12
+#define TCP_FLAGS_OFFSET 13
+#define TCP_SYN 0x02
+#define TCP_RST 0x04
+#define TCP_ACK 0x10
+
+struct
+{
+    __uint(type, BPF_MAP_TYPE_LPM_TRIE);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, FENCE_KEPT_MAX);
+    __uint(key_size, sizeof(struct fence_kept_key));
+    __uint(value_size, sizeof(struct fence_kept));
+} kept SEC(".maps");
+
+enum fragment_position
+{
+    NO_FRAGMENT,
+    FIRST_FRAGMENT,
+    LATER_FRAGMENT,
+};
+
+/* The stack memory of these functions. The rules of struct work apply to it. */
+struct kept_work
+{
+    struct fence_kept_key key;
+
+    /* These members describe the IP header that was read last. */
+    __u64 family;
+    __u64 source[2];
+    __u64 destination[2];
+    __u64 protocol;
+    __u64 payload_offset;
+    __u64 fragment_position;
+    __u64 fragment_id;
+
+    /* Bytes of the packet are loaded into these members. */
+    union
+    {
+        struct iphdr ip4;
+        struct ip6 ip6;
+        struct arp_ipv4 arp;
+    };
+    struct
+    {
+        __u8 next;
+        __u8 reserved;
+        __be16 offset;
+        __u32 id;
+    } fragment_header;
+    __u64 mac;
+    __u32 ports;
+    __u8 byte;
+    __u8 padding[3];
+};
+
+static __always_inline bool kept_is_in_use(void)
+{
+    const __u32 key = FENCE_LEASE_N_KEPT;
+    volatile __u64 *n_entries = bpf_map_lookup_elem(&lease, &key);
+
+    return n_entries && *n_entries != 0;
+}
+
+static __always_inline bool kept_read_ipv4(struct __sk_buff *skb, struct kept_work *work, __u32 offset)
+{
+    if (bpf_skb_load_bytes(skb, offset, &work->ip4, sizeof(work->ip4)) != 0) {
+        return false;
+    }
+    work->family = 4;
+    work->source[0] = FRONT(work->ip4.saddr);
+    work->destination[0] = FRONT(work->ip4.daddr);
+    work->protocol = work->ip4.protocol;
+    work->payload_offset = offset + work->ip4.ihl * 4;
+    work->fragment_id = work->ip4.id;
+    if (work->ip4.frag_off & bpf_htons(IPV4_FRAGMENT_OFFSET)) {
+        work->fragment_position = LATER_FRAGMENT;
+    } else if (work->ip4.frag_off & bpf_htons(IPV4_MORE_FRAGMENTS)) {
+        work->fragment_position = FIRST_FRAGMENT;
+    }
+    return true;
+}
+
+static __always_inline bool kept_read_ipv6(struct __sk_buff *skb, struct kept_work *work, __u32 offset)
+{
+    if (bpf_skb_load_bytes(skb, offset, &work->ip6, sizeof(work->ip6)) != 0) {
+        return false;
+    }
+    work->family = 6;
+    work->source[0] = work->ip6.source[0];
+    work->source[1] = work->ip6.source[1];
+    work->destination[0] = work->ip6.target[0];
+    work->destination[1] = work->ip6.target[1];
+    work->protocol = work->ip6.next;
+    work->payload_offset = offset + sizeof(work->ip6);
+    if (work->ip6.next != IPPROTO_FRAGMENT) {
+        return true;
+    }
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->fragment_header,
+                           sizeof(work->fragment_header)) != 0) {
+        return false;
+    }
+    bool is_later = work->fragment_header.offset & bpf_htons(IPV6_FRAGMENT_OFFSET);
+    work->protocol = work->fragment_header.next;
+    work->payload_offset += sizeof(work->fragment_header);
+    work->fragment_id = work->fragment_header.id;
+    work->fragment_position = is_later ? LATER_FRAGMENT : FIRST_FRAGMENT;
+    return true;
+}
+
+/* Reads the IP header at `offset`. Returns false if there is none. */
+static __always_inline bool kept_read_ip(struct __sk_buff *skb, struct kept_work *work, __u32 offset)
+{
+    if (skb->protocol == bpf_htons(ETH_P_IP)) {
+        return kept_read_ipv4(skb, work, offset);
+    }
+    return skb->protocol == bpf_htons(ETH_P_IPV6) && kept_read_ipv6(skb, work, offset);
+}
+
+/* Returns the entry of the VIP in work->key, or NULL. */
+static __always_inline struct fence_kept *kept_lookup_vip(struct kept_work *work)
+{
+    work->key.head = FRONT(FENCE_KEPT_VIP_BITS) | BACK((__u32)work->family);
+    return bpf_map_lookup_elem(&kept, &work->key);
+}
+
+static __always_inline __u32 kept_digest_fragment(const struct kept_work *work)
+{
+    __u64 client = FENCE_DIGEST(work->source);
+
+    return (__u32)(client ^ client >> 32 ^ work->fragment_id);
+}
+
+/* A later fragment has no ports, so it gets those of its first fragment. */
+static __always_inline bool kept_recall_ports(struct kept_work *work)
+{
+    const volatile struct fence_kept *entry = kept_lookup_vip(work);
+
+    if (!entry) {
+        return false;
+    }
+    __u64 last = entry->vip.last_fragment;
+    work->key.ports = FRONT((__u32)last);
+    return last >> 32 == kept_digest_fragment(work);
+}
+
+static __always_inline void kept_record_ports(struct kept_work *work)
+{
+    volatile struct fence_kept *entry = kept_lookup_vip(work);
+
+    if (entry) {
+        entry->vip.last_fragment = (__u64)kept_digest_fragment(work) << 32 | work->ports;
+    }
+}
+
+static __always_inline bool kept_is_icmp_error(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (work->protocol != (work->family == 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6) ||
+        work->fragment_position != NO_FRAGMENT) {
+        return false;
+    }
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->byte, sizeof(work->byte)) != 0) {
+        return false;
+    }
+    if (work->family == 6) {
+        return !(work->byte & ICMPV6_INFOMSG_MASK);
+    }
+    return work->byte == ICMP_UNREACHABLE || work->byte == ICMP_TIME_IS_EXCEEDED ||
+           work->byte == ICMP_PARAMETER_PROBLEM;
+}
+
+/* Completes the key from the segment that an ICMP error quotes. The VIP has sent that segment. */
+static __always_inline bool kept_read_quoted_segment(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (!kept_read_ip(skb, work, work->payload_offset + ICMP_HEADER_BYTES) || work->protocol != IPPROTO_TCP) {
+        return false;
+    }
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->ports, sizeof(work->ports)) != 0) {
+        return false;
+    }
+    work->key.client[0] = work->destination[0];
+    work->key.client[1] = work->destination[1];
+    work->key.ports = FRONT(work->ports << 16 | work->ports >> 16);
+    work->fragment_position = LATER_FRAGMENT; /* Its flags and ports say nothing about this packet. */
+    return true;
+}
+
+/* Completes the key from a packet to the VIP. Returns false if it belongs to no TCP connection. */
+static __always_inline bool kept_read_connection(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (work->protocol != IPPROTO_TCP) {
+        return kept_is_icmp_error(skb, work) && kept_read_quoted_segment(skb, work);
+    }
+    work->key.client[0] = work->source[0];
+    work->key.client[1] = work->source[1];
+    if (work->fragment_position == LATER_FRAGMENT) {
+        return kept_recall_ports(work);
+    }
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->ports, sizeof(work->ports)) != 0) {
+        return false;
+    }
+    work->key.ports = FRONT(work->ports);
+    return true;
+}
+
+/* Returns whether exactly `flag` is set among SYN, RST and ACK. */
+static __always_inline bool kept_has_only_flag(struct __sk_buff *skb, struct kept_work *work, __u8 flag)
+{
+    if (work->fragment_position == LATER_FRAGMENT) {
+        return false;
+    }
+    if (bpf_skb_load_bytes(skb, work->payload_offset + TCP_FLAGS_OFFSET, &work->byte, sizeof(work->byte)) !=
+        0) {
+        return false;
+    }
+    return (work->byte & (TCP_SYN | TCP_RST | TCP_ACK)) == flag;
+}
+
+/* A frame for a bridge or for a virtual MAC address is not yet marked as this host's. */
+static __always_inline bool kept_is_frame_for_host(struct __sk_buff *skb, struct kept_work *work,
+                                                   const struct fence_kept *entry)
+{
+    if (skb->pkt_type == PACKET_HOST) {
+        return true;
+    }
+    if (bpf_skb_load_bytes(skb, 0, &work->mac, ETH_ALEN) != 0) {
+        return false;
+    }
+    return work->mac == entry->connection.own_mac ||
+           (work->mac & FRONT(0xffffffff)) == FRONT(bpf_htonl(VMAC_PREFIX));
+}
+
+static __always_inline int kept_forward_frame(struct __sk_buff *skb, struct kept_work *work,
+                                              const struct fence_kept *entry)
+{
+    /* A keeper that lacks its local route may route the packet back to this host. */
+    if (bpf_skb_load_bytes(skb, ETH_ALEN, &work->mac, ETH_ALEN) != 0 ||
+        work->mac == entry->connection.keeper_mac) {
+        return TC_ACT_SHOT;
+    }
+    if (bpf_skb_store_bytes(skb, 0, &entry->connection.keeper_mac, ETH_ALEN, 0) != 0) {
+        return TC_ACT_SHOT;
+    }
+    if (bpf_skb_store_bytes(skb, ETH_ALEN, &entry->connection.own_mac, ETH_ALEN, 0) != 0) {
+        return TC_ACT_SHOT;
+    }
+    return (int)bpf_redirect(entry->connection.ifindex, 0);
+}
+
+/* Returns the tc action for an incoming frame, or KEPT_NOT_HANDLED. */
+static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_lease)
+{
+    struct kept_work work = {0};
+
+    if (skb->vlan_present && (skb->vlan_tci & VLAN_ID_MASK)) {
+        return KEPT_NOT_HANDLED; /* The frame is seen again on the VLAN's interface. */
+    }
+    if (!kept_read_ip(skb, &work, ETH_HLEN)) {
+        return KEPT_NOT_HANDLED;
+    }
+    work.key.vip[0] = work.destination[0];
+    work.key.vip[1] = work.destination[1];
+    if (!has_lease) {
+        const struct fence_kept *vip = kept_lookup_vip(&work);
+        if (vip && vip->vip.has_route && skb->pkt_type == PACKET_HOST) {
+            return drop(FENCE_DROP_IP_IN);
+        }
+        return KEPT_NOT_HANDLED;
+    }
+    if (!kept_read_connection(skb, &work)) {
+        return KEPT_NOT_HANDLED;
+    }
+    work.key.head = FRONT(FENCE_KEPT_CONNECTION_BITS) | BACK((__u32)work.family);
+    struct fence_kept *entry = bpf_map_lookup_elem(&kept, &work.key);
+    if (!entry || (entry->kind != FENCE_KEPT_HERE && entry->kind != FENCE_KEPT_ELSEWHERE)) {
+        return KEPT_NOT_HANDLED;
+    }
+    if (work.fragment_position == FIRST_FRAGMENT) {
+        kept_record_ports(&work);
+    }
+    bool is_new_connection = kept_has_only_flag(skb, &work, TCP_SYN);
+    if (entry->kind == FENCE_KEPT_HERE) {
+        return is_new_connection ? KEPT_NOT_HANDLED : TC_ACT_UNSPEC;
+    }
+    if (!kept_is_frame_for_host(skb, &work, entry)) {
+        return KEPT_NOT_HANDLED;
+    }
+    if (is_new_connection) {
+        entry->kind = FENCE_KEPT_SUPERSEDED;
+        return KEPT_NOT_HANDLED;
+    }
+    return kept_forward_frame(skb, &work, entry);
+}
+
+/* Linux names the source of the waiting packet as the sender of an ARP request. The fence would drop a
+ * keeper's request, which would otherwise draw the VIP's traffic to it. */
+static __always_inline void kept_replace_arp_sender(struct __sk_buff *skb, struct kept_work *work)
+{
+    __be32 sender;
+
+    if (skb->ingress_ifindex != 0 || bpf_skb_load_bytes(skb, ETH_HLEN, &work->arp, sizeof(work->arp)) != 0 ||
+        work->arp.op != bpf_htons(ARP_REQUEST)) {
+        return;
+    }
+    __builtin_memcpy(&sender, work->arp.sender, sizeof(sender));
+    work->family = 4;
+    work->key.vip[0] = FRONT(sender);
+    const struct fence_kept *entry = kept_lookup_vip(work);
+    if (entry && entry->vip.has_route) {
+        /* After a failure, the fence drops the request. */
+        (void)bpf_skb_store_bytes(skb, ETH_HLEN + offsetof(struct arp_ipv4, sender), &entry->vip.own_ipv4,
+                                  sizeof(sender), 0);
+    }
+}
+
+/* Returns the tc action for an outgoing frame, or KEPT_NOT_HANDLED. */
+static __always_inline int kept_filter_outgoing(struct __sk_buff *skb)
+{
+    struct kept_work work = {0};
+
+    if (skb->protocol == bpf_htons(ETH_P_ARP)) {
+        kept_replace_arp_sender(skb, &work);
+        return KEPT_NOT_HANDLED;
+    }
+    /* Only the reply to a segment of an unknown connection is a RST without ACK. */
+    if (!kept_read_ip(skb, &work, ETH_HLEN) || work.protocol != IPPROTO_TCP ||
+        !kept_has_only_flag(skb, &work, TCP_RST)) {
+        return KEPT_NOT_HANDLED;
+    }
+    work.key.vip[0] = work.source[0];
+    work.key.vip[1] = work.source[1];
+    const struct fence_kept *entry = kept_lookup_vip(&work);
+    if (entry && bpf_ktime_get_boot_ns() < entry->vip.grace_end_ns) {
+        return TC_ACT_SHOT;
+    }
+    return KEPT_NOT_HANDLED;
+}

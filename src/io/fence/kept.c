@@ -1,0 +1,103 @@
+/* Writes the packet fence's map `kept`; see kept.h. */
+
+#include "io/fence/kept.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <string.h>
+
+#include "io/fence/kept_map.h"
+#include "io/fence/private.h"
+
+static struct fence_kept_key make_key(const struct addr *vip, uint32_t n_bits)
+{
+    const uint32_t head[2] = {n_bits, vip->family};
+    struct fence_kept_key key = {0};
+
+    memcpy(&key.head, head, sizeof head);
+    memcpy(key.vip, vip->bytes, addr_size(vip));
+    return key;
+}
+
+static struct fence_kept_key make_connection_key(const struct connection *connection)
+{
+    const uint16_t ports[2] = {htons(connection->remote.port), htons(connection->local.port)};
+    struct fence_kept_key key = make_key(&connection->local.addr, FENCE_KEPT_CONNECTION_BITS);
+
+    memcpy(key.client, connection->remote.addr.bytes, addr_size(&connection->remote.addr));
+    memcpy(&key.ports, ports, sizeof ports);
+    return key;
+}
+
+/* Looks up the entry with exactly this key. The trie would return a VIP's entry for an unknown connection. */
+static bool lookup_entry(const struct fence *fence, const struct fence_kept_key *key, bool is_vip,
+                         struct fence_kept *ret)
+{
+    return bpf_map_lookup_elem(fence->kept_fd, key, ret) == 0 && (ret->kind == FENCE_KEPT_VIP) == is_vip;
+}
+
+static int set_entry(struct fence *fence, const struct fence_kept_key *key, const struct fence_kept *entry)
+{
+    struct fence_kept previous;
+    bool exists = lookup_entry(fence, key, entry->kind == FENCE_KEPT_VIP, &previous);
+
+    int err = bpf_map_update_elem(fence->kept_fd, key, entry, BPF_ANY);
+    if (err < 0) {
+        return err;
+    }
+    if (!exists) {
+        (void)__atomic_add_fetch(&fence->lease[FENCE_LEASE_N_KEPT], 1, __ATOMIC_RELEASE);
+    }
+    return 0;
+}
+
+static void delete_entry(struct fence *fence, const struct fence_kept_key *key)
+{
+    if (bpf_map_delete_elem(fence->kept_fd, key) == 0) {
+        (void)__atomic_sub_fetch(&fence->lease[FENCE_LEASE_N_KEPT], 1, __ATOMIC_RELEASE);
+    }
+}
+
+int fence_set_kept_vip(struct fence *fence, const struct addr *vip, const struct fence_kept_vip *state)
+{
+    const struct fence_kept_key key = make_key(vip, FENCE_KEPT_VIP_BITS);
+    struct fence_kept entry = {.kind = FENCE_KEPT_VIP,
+                               .vip = {.grace_end_ns = state->grace_end_ns, .has_route = state->has_route}};
+
+    if (state->own.family == 4) {
+        memcpy(&entry.vip.own_ipv4, state->own.bytes, addr_size(&state->own));
+    }
+    return set_entry(fence, &key, &entry);
+}
+
+void fence_delete_kept_vip(struct fence *fence, const struct addr *vip)
+{
+    const struct fence_kept_key key = make_key(vip, FENCE_KEPT_VIP_BITS);
+
+    delete_entry(fence, &key);
+}
+
+int fence_set_kept_connection(struct fence *fence, const struct connection *connection,
+                              const struct fence_kept_path *path, uint64_t tag)
+{
+    const struct fence_kept_key key = make_connection_key(connection);
+    struct fence_kept entry = {.kind = FENCE_KEPT_HERE, .connection.tag = tag};
+
+    if (path != NULL) {
+        entry.kind = FENCE_KEPT_ELSEWHERE;
+        entry.connection.ifindex = path->ifindex;
+        memcpy(&entry.connection.keeper_mac, path->keeper_mac, sizeof path->keeper_mac);
+        memcpy(&entry.connection.own_mac, path->own_mac, sizeof path->own_mac);
+    }
+    return set_entry(fence, &key, &entry);
+}
+
+void fence_delete_kept_connection(struct fence *fence, const struct connection *connection, uint64_t tag)
+{
+    const struct fence_kept_key key = make_connection_key(connection);
+    struct fence_kept entry;
+
+    if (lookup_entry(fence, &key, false, &entry) && entry.connection.tag == tag) {
+        delete_entry(fence, &key);
+    }
+}

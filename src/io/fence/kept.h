@@ -1,0 +1,40 @@
+#ifndef VIPD_IO_FENCE_KEPT_H
+#define VIPD_IO_FENCE_KEPT_H
+
+/* Tells the packet fence about kept connections (docs/design/kept-connections.md). Only one thread may call
+ * these functions. */
+
+#include "io/fence/fence.h"
+#include "io/net/connections.h"
+
+struct fence_kept_vip
+{
+    uint64_t grace_end_ns; /* Until this time of CLOCK_BOOTTIME, unknown connections get no reset. */
+    bool has_route;        /* This host has a local route to the VIP instead of its address. */
+    struct addr own;       /* the address that replaces the VIP in this host's ARP requests */
+};
+
+/* Where the holder of a VIP sends the packets of a kept connection. */
+struct fence_kept_path
+{
+    uint32_t ifindex;
+    uint8_t keeper_mac[6];
+    uint8_t own_mac[6];
+};
+
+/* Adds or replaces the entry of a VIP. Returns 0 or -errno. */
+NODISCARD int fence_set_kept_vip(struct fence *fence, const struct addr *vip,
+                                 const struct fence_kept_vip *state);
+
+/* Deletes the entry of a VIP, if there is one. */
+void fence_delete_kept_vip(struct fence *fence, const struct addr *vip);
+
+/* Adds or replaces the entry of a connection. Without a `path`, this host serves the connection. Returns 0 or
+ * -errno. */
+NODISCARD int fence_set_kept_connection(struct fence *fence, const struct connection *connection,
+                                        const struct fence_kept_path *path, uint64_t tag);
+
+/* Deletes the entry of a connection, unless it has been replaced by one with another tag. */
+void fence_delete_kept_connection(struct fence *fence, const struct connection *connection, uint64_t tag);
+
+#endif

@@ -1,0 +1,53 @@
+#ifndef VIPD_IO_FENCE_KEPT_MAP_H
+#define VIPD_IO_FENCE_KEPT_MAP_H
+
+/* The layout of the packet fence's map `kept`, which kept.bpf.h and kept.c share. All members are whole
+ * words, because the programs build keys on their stack (see struct work in fence.bpf.c). */
+
+#include <linux/types.h>
+
+#define FENCE_KEPT_MAX (1 << 18)
+
+/* The map is a trie. A VIP's key is a prefix of the keys of its connections. */
+#define FENCE_KEPT_VIP_BITS (32 + 128)
+#define FENCE_KEPT_CONNECTION_BITS (FENCE_KEPT_VIP_BITS + 128 + 64)
+
+struct fence_kept_key
+{
+    __u64 head; /* the length of the prefix in its first four bytes, and the address family in the others */
+    __u64 vip[2];
+    __u64 client[2];
+    __u64 ports; /* The first four bytes are the ports of a segment from the client. */
+};
+
+enum fence_kept_kind
+{
+    FENCE_KEPT_VIP,
+    FENCE_KEPT_HERE,       /* This host serves the connection. */
+    FENCE_KEPT_ELSEWHERE,  /* This host forwards the connection. */
+    FENCE_KEPT_SUPERSEDED, /* A new connection to this host has the same ports. The programs set this kind. */
+};
+
+struct fence_kept
+{
+    __u64 kind;
+    union
+    {
+        struct
+        {
+            __u64 tag; /* identifies the entry for the daemon */
+            __u64 ifindex;
+            __u64 keeper_mac; /* in the first six bytes */
+            __u64 own_mac;
+        } connection;
+        struct
+        {
+            __u64 grace_end_ns;  /* CLOCK_BOOTTIME */
+            __u64 has_route;     /* This host has a local route to the VIP instead of its address. */
+            __u64 own_ipv4;      /* in the first four bytes */
+            __u64 last_fragment; /* The programs store the ports and a digest of the last first fragment. */
+        } vip;
+    };
+};
+
+#endif

@@ -1,0 +1,340 @@
+"""Tests that the open connections of a stateless VIP stay on their node (docs/design/kept-connections.md)."""
+
+import contextlib
+import resource
+import signal
+import socket
+import subprocess
+import time
+
+import pytest
+
+import kernel
+from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, ip, run, wait_until
+from reported import has_logged
+from service_probes import read_metric
+from stories import cut_power
+
+PORT, FORWARDED_PORT = 7070, 7071
+VIP4, VIP6, EXCLUSIVE_VIP = "10.77.1.1", "fd77::1:1", "10.77.1.2"
+VIPS = (VIP4, VIP6)
+CONNECTIONS_MAX = 65536
+# A pause of 1.5 s moves the VIPs, and the node returns well within the grace.
+BRISK = "{interval: 50ms, suspect: 500ms, promise: 600ms, margin: 20ms, election: 700ms}"
+
+
+class Site:
+    """A cluster with a server on every node. The test has both ends of each connection."""
+
+    def __init__(self, cluster, sockets):
+        self.cluster = cluster
+        self.sockets = sockets
+        self.servers = {node: self._listen(node) for node in cluster}
+
+    def _listen(self, node):
+        server = kernel.inside(
+            node.netns, lambda: socket.create_server(("::", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
+        )
+        server.settimeout(PATIENCE_S)
+        return self.sockets.enter_context(server)
+
+    def add_vips(self, *options):
+        """Adds a stateless VIP of each family on node a."""
+        for prefix in (f"{VIP4}/16", f"{VIP6}/64"):
+            self.cluster.add_vip(prefix, "--stateless", "yes", "--prefer", "a=100,b=50", *options)
+        self.move(self.cluster["a"])
+
+    def move(self, node):
+        for vip in VIPS:
+            self.cluster.move(vip, node)
+
+    def connect(self, node, vips=VIPS, count=1, port=PORT, netns=None, source=None):
+        """Opens connections that the server of `node` must accept. Returns pairs of the client's and the server's end."""
+
+        def open_pair(vip):
+            client = self.sockets.enter_context(socket.create_connection((vip, port), PATIENCE_S, source))
+            accepted = self.sockets.enter_context(self.servers[node].accept()[0])
+            accepted.settimeout(PATIENCE_S)
+            return client, accepted
+
+        return kernel.inside(netns or self.cluster.client, lambda: [open_pair(vip) for vip in vips for _ in range(count)])
+
+    def forward_port(self, node):
+        rules = f"""table inet published {{
+            chain prerouting {{
+                type nat hook prerouting priority -100;
+                ip daddr {VIP4} tcp dport {FORWARDED_PORT} dnat ip to {node.ip4}:{PORT}
+                ip6 daddr {VIP6} tcp dport {FORWARDED_PORT} dnat ip6 to [{node.ip6}]:{PORT}
+            }}
+        }}"""
+        node.exec("nft", "-f", "-", input=rules)
+
+    def count_kept(self, node):
+        rows = self.cluster.any().rows("node", "list")
+        return next((row["kept_connections"] for row in rows if row["name"] == node.name), None)
+
+    def wait_until_kept(self, node, count):
+        wait_until(lambda: self.count_kept(node) == count, f"{node.name} keeps {count} connections", every=0.1)
+
+
+@contextlib.contextmanager
+def open_site(profile=CALM, **configs):
+    hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    with Cluster(3, profile=profile, separate=True) as cluster, contextlib.ExitStack() as sockets:
+        for name, config in configs.items():
+            cluster[name].write_config(**config)
+        cluster.start().wait_formed()
+        yield Site(cluster, sockets)
+
+
+@pytest.fixture
+def site():
+    with open_site() as opened:
+        opened.cluster.any().vipctl("settings", "set", "drain-timeout=1h")
+        yield opened
+
+
+def exchange(pairs):
+    """Sends a byte each way on every connection."""
+    for client, _ in pairs:
+        client.send(b"q")
+    for _, server in pairs:
+        assert server.recv(1) == b"q"
+        server.send(b"r")
+    for client, _ in pairs:
+        assert client.recv(1) == b"r"
+
+
+def close(pairs):
+    for client, server in pairs:
+        client.close()
+        server.close()
+
+
+def expect_reset(pairs):
+    """Waits until every client has got a reset, without sending anything."""
+    for client, _ in pairs:
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
+
+
+def has_local_route(node):
+    return any(node.exec("ip", family, "route", "show", "table", "local", "proto", "118").stdout for family in ("-4", "-6"))
+
+
+@contextlib.contextmanager
+def run_in_background(node, *words):
+    command = [VIPCTL, "-s", node.control, *words]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def read_until(process, text):
+    assert any(text in line for line in process.stdout), f"the command has ended without printing {text!r}"
+
+
+def test_a_drain_waits_for_the_connections_which_stay_on_their_node(site):
+    a, b, _ = site.cluster
+    for node in (a, b):
+        site.forward_port(node)
+    site.add_vips()
+    site.cluster.add_vip(f"{EXCLUSIVE_VIP}/16")
+    site.cluster.move(EXCLUSIVE_VIP, a)
+    kept = site.connect(a, count=10) + site.connect(a, port=FORWARDED_PORT)
+    exclusive = site.connect(a, [EXCLUSIVE_VIP])
+    site.connect(a, netns=a.netns)  # The drain does not wait for these.
+
+    with run_in_background(b, "drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s") as drain:
+        read_until(drain, "waiting for 22 open connections")
+        assert not any(a.has(vip) for vip in VIPS)
+        ip("-n", a.netns, "neigh", "flush", "dev", "eth0")  # The node must be able to find its clients again.
+        exchange(kept)
+        expect_reset(exclusive)
+        for vip in VIPS:
+            (holder,) = site.cluster.wait_held(vip)
+            exchange(site.connect(holder, [vip]))
+        assert read_metric(b, 'vipd_kept_connections{node="a"}') == 22
+        assert drain.poll() is None
+
+        close(kept)
+        assert drain.wait(PATIENCE_S) == 0
+    wait_until(lambda: not has_local_route(a), "a has removed its routes")
+
+
+def test_connections_are_reset_after_the_drain_timeout(site):
+    a, b, _ = site.cluster
+    site.forward_port(a)
+    site.add_vips()
+    kept = site.connect(a) + site.connect(a, port=FORWARDED_PORT)
+    b.vipctl("drain", "a")
+    site.wait_until_kept(a, 4)
+    exchange(kept)
+
+    b.vipctl("settings", "set", "drain-timeout=1s")
+    b.vipctl("drain", "a", "--wait")
+    expect_reset(kept)
+    wait_until(lambda: has_logged(a, "keeping-ended", "drain-timeout"), "a logs the end")
+
+
+@pytest.mark.release
+def test_a_thousand_connections_outlive_several_moves_and_the_loss_of_a_holder(site):
+    a, b, c = site.cluster
+    site.add_vips()
+    on_a = site.connect(a, count=500)
+    site.move(b)
+    on_b = site.connect(b, count=5)
+    exchange(on_a)
+    site.move(c)
+    on_c = site.connect(c)
+    exchange(on_a + on_b)
+    site.move(a)
+    exchange(on_a + on_b + on_c)
+    site.wait_until_kept(a, 0)
+    site.move(c)
+    site.wait_until_kept(a, 1000)
+
+    cut_power([c])
+    site.cluster.wait_held(*VIPS, but=[c])
+    exchange(on_a + on_b)
+    expect_reset(on_c)
+    exchange(on_a + on_b)
+
+
+@pytest.mark.release
+@pytest.mark.short_lease
+@pytest.mark.parametrize("fault", ["pause", "cut"])
+def test_new_connections_outlive_a_short_absence_of_the_owner(fault):
+    with open_site(BRISK) as site:
+        a = site.cluster["a"]
+        site.add_vips()
+        pairs = site.connect(a, count=500)
+        begun = time.monotonic()
+        if fault == "pause":
+            a.stop()
+        else:
+            site.cluster.isolate("a", everything=True)
+        wait_until(lambda: all(any(node.has(vip) for node in site.cluster if node is not a) for vip in VIPS), "the VIPs move")
+        for client, _ in pairs:
+            client.send(b"p")
+        time.sleep(max(begun + 1.5 - time.monotonic(), 0))
+        a.cont()
+        site.cluster.heal()
+        for _, server in pairs:
+            assert server.recv(1) == b"p"
+        exchange(pairs)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("how", ["kill", "announced"])
+def test_connections_outlive_restarts_of_both_daemons(site, how):
+    a, b, _ = site.cluster
+    site.forward_port(a)
+    site.add_vips()
+    pairs = site.connect(a, count=20) + site.connect(a, port=FORWARDED_PORT)
+    site.move(b)
+    for node in (a, b):
+        exchange(pairs)
+        node.signal(signal.SIGKILL if how == "kill" else signal.SIGUSR2)
+        node.process.wait(PATIENCE_S)
+        node.start()
+        until = time.monotonic() + 7  # This is longer than the grace.
+        while time.monotonic() < until:
+            exchange(pairs)
+    site.wait_until_kept(a, len(pairs))
+
+
+@pytest.mark.release
+def test_a_clean_stop_waits_for_a_download_that_the_server_has_closed(site):
+    a = site.cluster["a"]
+    site.add_vips()
+    ((client, server),) = site.connect(a, [VIP6])
+    server.setblocking(False)
+    size = server.send(bytes(1 << 24))
+    server.close()
+    a.signal(signal.SIGTERM)
+    wait_until(lambda: has_logged(a, "connections-kept", "connections=1"), "a keeps the download")
+
+    with client, client.makefile("rb") as download:
+        assert a.running and len(download.read()) == size
+    assert a.process.wait(PATIENCE_S) == 0
+    assert not has_local_route(a)
+
+
+@pytest.mark.release
+def test_a_maintenance_waits_for_the_connections(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs = site.connect(a)
+    with run_in_background(b, "maintenance", "run", "--nodes", "a", "--yes", "--", "true") as maintenance:
+        read_until(maintenance, "waiting for 2 open connections")
+        exchange(pairs)
+        assert b.vipctl("maintenance", "status")["step"] == "draining"
+        close(pairs)
+        assert maintenance.wait(PATIENCE_S) == 0
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("end", ["disable", "del", "exclusive", "check", "power"])
+def test_kept_connections_are_reset(site, end):
+    a, b, c = site.cluster
+    server = site.servers[a]
+    b.vipctl("check", "add", "server", "--tcp", f"127.0.0.1:{PORT}", "--every", "200ms")
+    site.add_vips()
+    pairs = site.connect(a)
+    site.move(b)
+    exchange(pairs)
+
+    if end == "exclusive":
+        b.vipctl("vip", "set", *VIPS, "--stateless", "no")
+    elif end == "check":
+        b.vipctl("vip", "set", *VIPS, "--require", "server")
+        exchange(pairs)
+        server.close()
+    elif end == "power":
+        cut_power([a])
+    else:
+        b.vipctl("vip", end, *VIPS)
+    expect_reset(pairs)
+    if end != "power":
+        wait_until(lambda: not has_local_route(a), "a has removed its routes")
+
+
+@pytest.mark.release
+def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    source = ("", 20000)
+    pairs = site.connect(a, [VIP4], source=source)
+    site.move(b)
+    exchange(pairs)
+    client = pairs[0][0]
+    client.setsockopt(socket.IPPROTO_TCP, 19, 1)  # With TCP_REPAIR, the socket is closed silently.
+    client.close()
+    exchange(site.connect(b, [VIP4], source=source))
+
+
+@pytest.mark.release
+def test_connections_to_a_virtual_mac_address_are_kept(site):
+    a, b, _ = site.cluster
+    site.add_vips("--vmac", "auto")
+    pairs = site.connect(a)
+    site.move(b)
+    exchange(pairs + site.connect(b))
+
+
+@pytest.mark.release
+def test_a_holder_without_the_ebpf_fence_resets_and_doctor_says_so():
+    with open_site(b={"fence": "nftables"}) as site:
+        a, b, _ = site.cluster
+        site.add_vips()
+        pairs = site.connect(a)
+        site.move(b)
+        expect_reset(pairs)
+        assert "keeping-unsupported" in b.vipctl_raw("doctor", "-o", "json").stdout
+        on_b = site.connect(b)
+        site.move(a)
+        expect_reset(on_b)
