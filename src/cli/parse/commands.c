@@ -399,7 +399,8 @@ static const struct command table[] = {
         "The node's VIPs move to other nodes, and if it is the leader, another node becomes the leader.\n"
         "No VIP is placed there until you run undrain, but a move that fails is undone. The command is\n"
         "refused (exit code 3) if one of the VIPs has no other node on which it works. With --force, that VIP\n"
-        "stays on the node, or moves to a node where it may not work; --dry-run shows which.",
+        "stays on the node, or moves to a node where it may not work; --dry-run shows which.\n"
+        "With --wait, it also waits for the open connections of stateless VIPs, for at most drain-timeout.",
         "  vipctl drain a --wait && reboot\n  vipctl drain a --dry-run\n", NULL, 1, 1, true, run_drain,
     },
     {

@@ -57,6 +57,8 @@ struct keeper
     struct timer timer;
     bool has_started;
     bool has_stateless_vips;
+    bool has_had_lease;
+    bool was_absent_too_long; /* The holders have reset this node's clients. */
     bool holds_any;
     bool keeps_any;
     bool awaits_removal; /* The host still has the address of another node's VIP. */
@@ -125,7 +127,8 @@ bool keeper_will_keep(const struct keeper *keeper, int slot)
     const struct context *context = keeper->context;
     const struct vip *vip = &context->table->vips[slot];
 
-    return keeper_is_in_charge(keeper, slot) && shares_link_with_owner(context, vip) &&
+    return keeper_is_in_charge(keeper, slot) && !keeper->was_absent_too_long &&
+           shares_link_with_owner(context, vip) &&
            keeping_find_obstacle(context->table, context_own_slot(context), vip) == NULL;
 }
 
@@ -368,6 +371,9 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     if (vip->owner == SLOT_NONE && context->phase == PHASE_SHUTTING_DOWN) {
         return "the VIP has no owner";
     }
+    if (keeper->was_absent_too_long) {
+        return "this node has had no lease";
+    }
     bool has_lease = core_is_leased(context->core, daemon_now());
     bool is_unable = !has_lease || !shares_link_with_owner(context, vip);
     if (measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms) >= GRACE_MS) {
@@ -529,11 +535,26 @@ static void update_vips(void *ud)
     }
     keeper->has_started = true;
     keeper->paused_until_ms = now_ms + (uint64_t)context->table->n_vips / VIPS_PER_PAUSE_MS;
+    if (core_is_leased(context->core, daemon_now())) {
+        keeper->was_absent_too_long = false;
+    }
     if (needs_tick) {
         timer_start_unless_due_sooner(&keeper->timer, update_vips,
                                       TICK_MS + keeper->paused_until_ms - now_ms);
     }
     resets_poll(keeper->deps.resets);
+}
+
+/* Returns for how long this node has had no lease. Only the table knows that of the time before the start. */
+static int64_t measure_own_absence_ms(const struct keeper *keeper)
+{
+    const struct context *context = keeper->context;
+    const struct node *self = context_find_node(context, context->self);
+
+    if (keeper->has_had_lease) {
+        return (int64_t)core_get_ms_without_lease(context->core, daemon_now());
+    }
+    return self != NULL && self->status != NODE_ADMITTED ? daemon_wall_ms() - self->since_ms : 0;
 }
 
 void keeper_poll(struct keeper *keeper)
@@ -554,7 +575,10 @@ void keeper_poll(struct keeper *keeper)
         keeper->count.is_incomplete = false;
         return;
     }
-    if (keeper->has_started && !has_table_changed && !keeper->awaits_removal) {
+    keeper->has_had_lease |= core_is_leased(context->core, daemon_now());
+    keeper->was_absent_too_long |= measure_own_absence_ms(keeper) >= GRACE_MS;
+    if (keeper->has_started && !has_table_changed && !keeper->awaits_removal &&
+        !keeper->was_absent_too_long) {
         return;
     }
     if (has_table_changed) {

@@ -303,25 +303,28 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
     return kept_forward_frame(skb, &work, entry);
 }
 
-/* Linux names the source of the waiting packet as the sender of an ARP request. The fence would drop a
- * keeper's request, which would otherwise draw the VIP's traffic to it. */
-static __always_inline void kept_replace_arp_sender(struct __sk_buff *skb, struct kept_work *work)
+/* The local route makes Linux answer ARP for the VIP, and name it as the sender of requests for clients. A
+ * keeper must do neither, not even while the VIP is on its way back. */
+static __always_inline int kept_filter_outgoing_arp(struct __sk_buff *skb, struct kept_work *work)
 {
     __be32 sender;
 
-    if (skb->ingress_ifindex != 0 || bpf_skb_load_bytes(skb, ETH_HLEN, &work->arp, sizeof(work->arp)) != 0 ||
-        work->arp.op != bpf_htons(ARP_REQUEST)) {
-        return;
+    if (skb->ingress_ifindex != 0 || bpf_skb_load_bytes(skb, ETH_HLEN, &work->arp, sizeof(work->arp)) != 0) {
+        return KEPT_NOT_HANDLED;
     }
     __builtin_memcpy(&sender, work->arp.sender, sizeof(sender));
     work->family = 4;
     work->key.vip[0] = FRONT(sender);
     const struct fence_kept *entry = kept_lookup_vip(work);
-    if (entry && entry->vip.has_route) {
-        /* After a failure, the fence drops the request. */
-        (void)bpf_skb_store_bytes(skb, ETH_HLEN + offsetof(struct arp_ipv4, sender), &entry->vip.own_ipv4,
-                                  sizeof(sender), 0);
+    if (!entry || !entry->vip.has_route) {
+        return KEPT_NOT_HANDLED;
     }
+    if (work->arp.op != bpf_htons(ARP_REQUEST)) {
+        return TC_ACT_SHOT;
+    }
+    long err = bpf_skb_store_bytes(skb, ETH_HLEN + offsetof(struct arp_ipv4, sender), &entry->vip.own_ipv4,
+                                   sizeof(sender), 0);
+    return err == 0 ? KEPT_NOT_HANDLED : TC_ACT_SHOT;
 }
 
 /* Returns the tc action for an outgoing frame, or KEPT_NOT_HANDLED. */
@@ -330,8 +333,7 @@ static __always_inline int kept_filter_outgoing(struct __sk_buff *skb)
     struct kept_work work = {0};
 
     if (skb->protocol == bpf_htons(ETH_P_ARP)) {
-        kept_replace_arp_sender(skb, &work);
-        return KEPT_NOT_HANDLED;
+        return kept_filter_outgoing_arp(skb, &work);
     }
     /* Only the reply to a segment of an unknown connection is a RST without ACK. */
     if (!kept_read_ip(skb, &work, ETH_HLEN) || work.protocol != IPPROTO_TCP ||

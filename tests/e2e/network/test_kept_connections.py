@@ -1,7 +1,11 @@
 """Tests that the open connections of a stateless VIP stay on their node (docs/design/kept-connections.md)."""
 
 import contextlib
+import multiprocessing
+import pathlib
+import re
 import resource
+import select
 import signal
 import socket
 import subprocess
@@ -10,7 +14,7 @@ import time
 import pytest
 
 import kernel
-from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, ip, run, wait_until
+from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, ip, ip_batch, wait_until
 from reported import has_logged
 from service_probes import read_metric
 from stories import cut_power
@@ -19,6 +23,9 @@ PORT, FORWARDED_PORT = 7070, 7071
 VIP4, VIP6, EXCLUSIVE_VIP = "10.77.1.1", "fd77::1:1", "10.77.1.2"
 VIPS = (VIP4, VIP6)
 CONNECTIONS_MAX = 65536
+SHARE = 5000
+EXTRA_MEMORY_MAX_BYTES = 64 << 20
+TCP_REPAIR, IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 19, 10, 0
 # A pause of 1.5 s moves the VIPs, and the node returns well within the grace.
 BRISK = "{interval: 50ms, suspect: 500ms, promise: 600ms, margin: 20ms, election: 700ms}"
 
@@ -43,6 +50,10 @@ class Site:
         for prefix in (f"{VIP4}/16", f"{VIP6}/64"):
             self.cluster.add_vip(prefix, "--stateless", "yes", "--prefer", "a=100,b=50", *options)
         self.move(self.cluster["a"])
+
+    def set_vips(self, *options):
+        for vip in VIPS:
+            self.cluster.any().vipctl("vip", "set", vip, *options)
 
     def move(self, node):
         for vip in VIPS:
@@ -157,6 +168,7 @@ def test_a_drain_waits_for_the_connections_which_stay_on_their_node(site):
         for vip in VIPS:
             (holder,) = site.cluster.wait_held(vip)
             exchange(site.connect(holder, [vip]))
+        site.connect(a, netns=a.netns)
         assert read_metric(b, 'vipd_kept_connections{node="a"}') == 22
         assert drain.poll() is None
 
@@ -280,7 +292,7 @@ def test_a_maintenance_waits_for_the_connections(site):
 @pytest.mark.release
 @pytest.mark.parametrize("end", ["disable", "del", "exclusive", "check", "power"])
 def test_kept_connections_are_reset(site, end):
-    a, b, c = site.cluster
+    a, b, _ = site.cluster
     server = site.servers[a]
     b.vipctl("check", "add", "server", "--tcp", f"127.0.0.1:{PORT}", "--every", "200ms")
     site.add_vips()
@@ -289,9 +301,9 @@ def test_kept_connections_are_reset(site, end):
     exchange(pairs)
 
     if end == "exclusive":
-        b.vipctl("vip", "set", *VIPS, "--stateless", "no")
+        site.set_vips("--stateless", "no")
     elif end == "check":
-        b.vipctl("vip", "set", *VIPS, "--require", "server")
+        site.set_vips("--require", "server")
         exchange(pairs)
         server.close()
     elif end == "power":
@@ -312,7 +324,7 @@ def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
     site.move(b)
     exchange(pairs)
     client = pairs[0][0]
-    client.setsockopt(socket.IPPROTO_TCP, 19, 1)  # With TCP_REPAIR, the socket is closed silently.
+    client.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)  # The socket is then closed silently.
     client.close()
     exchange(site.connect(b, [VIP4], source=source))
 
@@ -320,7 +332,7 @@ def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
 @pytest.mark.release
 def test_connections_to_a_virtual_mac_address_are_kept(site):
     a, b, _ = site.cluster
-    site.add_vips("--vmac", "auto")
+    site.add_vips("--vmac", "true")
     pairs = site.connect(a)
     site.move(b)
     exchange(pairs + site.connect(b))
@@ -338,3 +350,131 @@ def test_a_holder_without_the_ebpf_fence_resets_and_doctor_says_so():
         on_b = site.connect(b)
         site.move(a)
         expect_reset(on_b)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("how", ["pause", "kill"])
+def test_an_owner_that_returns_after_the_grace_keeps_nothing(site, how):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs = site.connect(a)
+    wait_until(lambda: read_metric(b, "vipd_connections_learned_total") == 2, "b knows the connections", every=0.1)
+    a.signal(signal.SIGSTOP if how == "pause" else signal.SIGKILL)
+    expect_reset(pairs)
+
+    if how == "pause":
+        a.cont()
+    else:
+        a.process.wait(PATIENCE_S)
+        a.start()
+    for _, server in pairs:
+        with pytest.raises(ConnectionAbortedError):
+            server.recv(1)
+
+
+@pytest.mark.release
+def test_a_keeper_accepts_no_new_connection_and_nothing_without_a_lease(site):
+    a, b, _ = site.cluster
+    site.forward_port(a)
+    site.add_vips()
+    ((client, server),) = site.connect(a, [VIP4], port=FORWARDED_PORT)
+    site.move(b)
+    site.wait_until_kept(a, 1)
+    ip("-n", site.cluster.client, "neigh", "replace", VIP4, "lladdr", a.mac(), "dev", "eth0", "nud", "permanent")
+    exchange([(client, server)])
+    for port in (PORT, FORWARDED_PORT):
+        with pytest.raises(TimeoutError):
+            kernel.inside(site.cluster.client, lambda port=port: socket.create_connection((VIP4, port), 1))
+
+    a.kill()
+    site.cluster.wait_fenced(a, b)
+    wait_until(lambda: has_logged(site.cluster.leader(b), "clear", "node=a"), "the lease of a has expired")
+    assert has_local_route(a)
+    client.send(b"q")
+    assert select.select([server], [], [], 1)[0] == []
+
+
+@pytest.mark.release
+def test_icmp_errors_and_fragments_reach_the_keeper(site):
+    a, b, _ = site.cluster
+    router, far = site.cluster.client, site.cluster.watcher
+    kernel.sysctl(router, ipv4__ip_forward=1, ipv6__conf__all__forwarding=1)
+    ip_batch([f"link add far type veth peer name far netns {far}", "link set far up"], router)
+    ip_batch(["link set far up", "addr add 10.99.0.2/24 dev far", "addr add fd99::2/64 dev far nodad"], far)
+    ip_batch([f"route add {VIP4} via 10.99.0.1", f"route add {VIP6} via fd99::1 src fd99::2"], far)
+    ip_batch(["addr add 10.99.0.1/24 dev far", "addr add fd99::1/64 dev far nodad"], router)
+    for node in site.cluster:
+        ip_batch(["route add 10.99.0.0/24 via 10.77.0.250", "route add fd99::/64 via fd77::c"], node.netns)
+    site.add_vips()
+    pairs = site.connect(a, netns=far)
+    site.move(b)
+
+    narrow = [("10.99.0.2", "far"), ("fd99::2", "far"), (VIP4, "eth0")]
+    ip_batch([f"route add {to} dev {dev} mtu lock 1280" for to, dev in narrow], router)
+    data = bytes(1400)  # It fits into one segment, so the router cannot split it as it would a large one.
+    for client, server in pairs:
+        server.sendall(data)
+        assert client.makefile("rb").read(len(data)) == data
+    client, server = pairs[0]
+    client.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DONT)
+    client.sendall(data)
+    assert server.makefile("rb").read(len(data)) == data
+    assert re.search(r"IpReasmOKs +[1-9]", a.exec("nstat", "-asz", "IpReasmOKs").stdout)
+
+
+def read_memory_kib(node, field):
+    return int(re.search(rf"{field}:\s*(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text())[1])
+
+
+def serve_share(pipe, cluster, port, count):
+    """Opens connections to node a. For each request on the pipe, it reports how many have not been reset, and uses those."""
+    server = kernel.inside(cluster["a"].netns, lambda: socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True))
+    pairs = kernel.inside(
+        cluster.client, lambda: [(socket.create_connection((VIPS[i % 2], port), PATIENCE_S), server.accept()[0]) for i in range(count)]
+    )
+    poll = select.poll()
+    for client, _ in pairs:
+        poll.register(client, select.POLLIN)
+    while True:
+        uses_them = pipe.recv()
+        ended = {fd for fd, _ in poll.poll(0)}
+        alive = [pair for pair in pairs if pair[0].fileno() not in ended]
+        if uses_them:
+            exchange(alive)
+        pipe.send(len(alive))
+
+
+@pytest.mark.release
+@pytest.mark.exclusive
+@pytest.mark.parametrize("count", [50000, 70000])
+def test_connections_are_kept_up_to_the_limit(site, count, say):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pipes = []
+    for port in range(8000, 8000 + count // SHARE):  # One process may not have so many sockets.
+        pipe, other_end = multiprocessing.Pipe()
+        process = multiprocessing.get_context("fork").Process(target=serve_share, args=(other_end, site.cluster, port, SHARE))
+        process.start()
+        other_end.close()
+        site.sockets.callback(process.join)
+        site.sockets.callback(process.kill)
+        pipes.append(pipe)
+
+    def count_alive(uses_them=False):
+        for pipe in pipes:
+            pipe.send(uses_them)
+        assert all(pipe.poll(PATIENCE_S) for pipe in pipes)
+        return sum(pipe.recv() for pipe in pipes)
+
+    assert count_alive() == count
+    for node in (a, b):
+        data_bytes = read_memory_kib(node, "VmData") * 1024 + EXTRA_MEMORY_MAX_BYTES
+        resource.prlimit(node.pid, resource.RLIMIT_DATA, (data_bytes, data_bytes))
+    b.vipctl("drain", "a")
+
+    n_kept = min(count, CONNECTIONS_MAX)
+    site.wait_until_kept(a, n_kept)
+    wait_until(lambda: count_alive() == n_kept, "the rest are reset", every=0.5)
+    assert count_alive(uses_them=True) == n_kept
+    wait_until(lambda: has_logged(a, "keeping-failed") == (count > n_kept), "the log says whether some were reset")
+    say(", ".join(f"{node.name} has used {read_memory_kib(node, 'VmHWM') // 1024} MiB" for node in (a, b)))
