@@ -511,14 +511,15 @@ static void update_vips(void *ud)
 {
     struct keeper *keeper = ud;
     const struct context *context = keeper->context;
-    const struct node *self = context_find_node(context, context->self);
+    int self = context_own_slot(context);
     uint64_t now_ms = daemon_now_ms();
     bool needs_tick = false;
 
     if (context_is_stopping(context)) {
         return;
     }
-    bool is_draining = context->phase == PHASE_SHUTTING_DOWN || (self != NULL && self->draining);
+    bool is_draining =
+        context->phase == PHASE_SHUTTING_DOWN || (self != SLOT_NONE && context->table->nodes[self].draining);
     (void)measure_duration_ms(&keeper->draining_since_ms, is_draining, now_ms); /* Its start is needed. */
     update_lost_nodes(keeper, now_ms);
     keeper->n_route_requests = 0;
@@ -549,12 +550,15 @@ static void update_vips(void *ud)
 static int64_t measure_own_absence_ms(const struct keeper *keeper)
 {
     const struct context *context = keeper->context;
-    const struct node *self = context_find_node(context, context->self);
+    int self = context_own_slot(context);
 
     if (keeper->has_had_lease) {
         return (int64_t)core_get_ms_without_lease(context->core, daemon_now());
     }
-    return self != NULL && self->status != NODE_ADMITTED ? daemon_wall_ms() - self->since_ms : 0;
+    if (self == SLOT_NONE || context->table->nodes[self].status == NODE_ADMITTED) {
+        return 0;
+    }
+    return daemon_wall_ms() - context->table->nodes[self].since_ms;
 }
 
 void keeper_poll(struct keeper *keeper)

@@ -295,7 +295,7 @@ static bool can_keep_connection(const struct socket_table *table, const struct l
 {
     const struct context *context = table->context;
     const struct addr *client = &entry->connection.remote.addr;
-    int owner = context->table->vips[entry->vip].owner;
+    int8_t owner = context->table->vips[entry->vip].owner;
 
     switch ((enum socket_tracking)table->tracking[entry->vip]) {
     case TRACKING_ORDINARY:
@@ -303,7 +303,11 @@ static bool can_keep_connection(const struct socket_table *table, const struct l
     case TRACKING_HELD:
         return true;
     case TRACKING_DEPARTED:
+        break;
     case TRACKING_KEPT:
+        if (!entry->is_kept || !table->scan.is_forced) {
+            return entry->is_kept; /* Only a change of the cluster's table forces a scan, and can end that. */
+        }
         break;
     }
     /* A program on this host must not delay a drain. One on the owner sends to that host's own VIP now. */
@@ -404,8 +408,8 @@ static void apply_scan_results(struct socket_table *table)
         table->last_logged_error = scan->err;
         return;
     }
-    scan->is_forced = false;
     remove_closed_entries(table);
+    scan->is_forced = false;
     uint32_t n_omitted = add_new_entries(table) + scan->added.n_omitted;
     if (scan->has_departed_vip) {
         if (n_omitted > 0) {

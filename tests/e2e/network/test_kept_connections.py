@@ -156,20 +156,22 @@ def test_a_drain_waits_for_the_connections_which_stay_on_their_node(site):
     site.cluster.add_vip(f"{EXCLUSIVE_VIP}/16")
     site.cluster.move(EXCLUSIVE_VIP, a)
     kept = site.connect(a, count=10) + site.connect(a, port=FORWARDED_PORT)
-    exclusive = site.connect(a, [EXCLUSIVE_VIP])
+    ((exclusive, _),) = site.connect(a, [EXCLUSIVE_VIP])
     site.connect(a, netns=a.netns)  # The drain does not wait for these.
 
     with run_in_background(b, "drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s") as drain:
         read_until(drain, "waiting for 22 open connections")
-        assert not any(a.has(vip) for vip in VIPS)
+        wait_until(lambda: not any(a.has(vip) for vip in VIPS), "a has released the VIPs")
         ip("-n", a.netns, "neigh", "flush", "dev", "eth0")  # The node must be able to find its clients again.
         exchange(kept)
-        expect_reset(exclusive)
+        with pytest.raises(ConnectionResetError):
+            exclusive.send(b"q")
+            exclusive.recv(1)
         for vip in VIPS:
             (holder,) = site.cluster.wait_held(vip)
             exchange(site.connect(holder, [vip]))
         site.connect(a, netns=a.netns)
-        assert read_metric(b, 'vipd_kept_connections{node="a"}') == 22
+        wait_until(lambda: read_metric(b, 'vipd_kept_connections{node="a"}') == 22, "the metric is right", every=0.1)
         assert drain.poll() is None
 
         close(kept)
