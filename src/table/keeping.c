@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "table/stateless.h"
+#include "table/track.h"
 
 bool keeping_suits_vip(const struct table *table, const struct vip *vip)
 {
@@ -30,6 +31,8 @@ static bool fails_required_check(const struct table *table, int node, const stru
 
 const char *keeping_find_obstacle(const struct table *table, int node, const struct vip *vip)
 {
+    char dev[DEV_SIZE];
+
     if (!keeping_suits_vip(table, vip)) {
         return "the VIP's settings have changed";
     }
@@ -38,6 +41,9 @@ const char *keeping_find_obstacle(const struct table *table, int node, const str
     }
     if (fails_required_check(table, node, vip)) {
         return "a required check fails";
+    }
+    if (track_find_down_interface(table, vip, node, true, dev)) {
+        return "a tracked interface is down";
     }
     return NULL;
 }
