@@ -195,6 +195,17 @@ def test_connections_are_reset_after_the_drain_timeout(site):
 
 
 @pytest.mark.release
+def test_the_default_timeout_of_a_wait_allows_for_the_drain_timeout(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs = site.connect(a)
+    b.vipctl("settings", "set", "drain-timeout=35s")
+    done = b.vipctl_raw("drain", "a", "--wait")
+    assert done.returncode == 0, done.stderr
+    expect_reset(pairs)
+
+
+@pytest.mark.release
 def test_a_thousand_connections_outlive_several_moves_and_the_loss_of_a_holder(site):
     a, b, c = site.cluster
     site.add_vips()
