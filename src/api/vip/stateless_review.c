@@ -39,11 +39,12 @@ static bool may_concern_stateless_vip(const struct table *table, const struct co
     return changes_vips && (sets_attribute(command) || stateless_is_used(table));
 }
 
-/* Returns a member that may be serving stateless VIPs without a quorum, or NULL. */
+/* Returns a member that may be serving stateless VIPs without a quorum, or NULL. A drained node counts too,
+ * because it may not have learnt of its drain. */
 static const struct node *find_unreachable_holder(const struct api_call *call)
 {
     FOR_EACH_NODE(slot, node, call->table) {
-        bool may_serve = !node->witness && !node->draining && node->n_links > 0;
+        bool may_serve = !node->witness && node->n_links > 0;
         bool has_lease = node->status == NODE_ADMITTED && core_node_lease_ms(call->core, slot, call->now) > 0;
 
         if (may_serve && !has_lease) {
