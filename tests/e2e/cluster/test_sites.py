@@ -13,6 +13,7 @@ from pairs import ARBITERS
 from seeds import RUN_SEED
 from sites import returns, single_faults, story
 from sites.batch import select_seeds, summarize
+from sites.comparison import measure_lag_s
 from sites.excuses import find_causing_stall_ms
 from sites.plan import FEATURE_CHANCES, NODE_NAMES, ROUTER_WEIGHTS, SERVICE_FEATURE_CHANCES, State
 from sites.rules import Referee
@@ -41,7 +42,9 @@ SHORT_SEEDS = {
     8: "routers-that-cannot-be-seen",
 }
 PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are on a.
+PAIR_SEED = 34  # Its site is a pair without an arbiter.
 NEW_SEEDS_N = 12
+NEW_KEEPALIVED_SEEDS_N = 6
 HOST_PROGRAMS = ["systemd-nspawn", "nginx", "keepalived"]
 KNOWN = read_known()
 OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
@@ -89,6 +92,14 @@ def test_a_new_seed_shows_no_new_violation(number, say):
     run_story(RUN_SEED + number, say)
 
 
+@needs_hosts
+@pytest.mark.release
+@pytest.mark.exclusive
+@pytest.mark.parametrize("number", range(NEW_KEEPALIVED_SEEDS_N))
+def test_a_stateless_vip_serves_whenever_keepalived_does(number, say):
+    run_story(RUN_SEED + NEW_SEEDS_N + number, say, "--keepalived")
+
+
 def plant_second_holder(site, vip):
     """The witness answers for the VIP for a moment. Its daemon is stopped meanwhile, and so cannot prevent that."""
     host = site.hosts["w"]
@@ -128,7 +139,22 @@ def test_planted_faults_are_found():
         referee.run_step(sabotage)
         plant_second_holder(site, db)
         referee.run_step(steps[-1])
-    assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES
+    assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES - {"stateless"}
+
+
+@needs_hosts
+@pytest.mark.release
+def test_an_exclusive_vip_does_not_keep_up_with_keepalived():
+    plan, _ = draw(PAIR_SEED, has_keepalived=True)
+    vip = plan.stateless_vip
+    with contextlib.ExitStack() as stack:
+        site = Site(plan, stack)
+        site.start("wan")
+        site.console.vipctl("vip", "set", vip, "--stateless", "no")
+        site.console.vipctl("vip", "move", vip, "--to", "a", "--wait")
+        referee = Referee(site)
+        referee.run_step(returns.TakeOver("b", site.state))
+    assert "stateless" in [violation.rule for violation in referee.violations]
 
 
 @needs_hosts
@@ -188,6 +214,29 @@ def test_seeds_draw_every_shape_feature_and_step():
     mixed_kinds = {*story.KINDS, *story.KINDS_AFTER_SILENCE, story.Age, story.Mend}
     short_kinds = {*returns.KINDS, *single_faults.KIND_WEIGHTS, single_faults.Restore}
     assert {type(step) for _, steps in drawn for step in steps} == mixed_kinds | short_kinds
+
+
+def test_keepalived_changes_nothing_else_that_a_seed_draws():
+    for seed in range(200):
+        (plan, steps), (extended_plan, extended_steps) = draw(seed), draw(seed, has_keepalived=True)
+        assert str(extended_plan).startswith(f"{plan}\n  front on ")
+        assert list(map(str, extended_steps)) == list(map(str, steps))
+
+
+@pytest.mark.parametrize(
+    ("outages", "keepalived_outages", "lag_s"),
+    [
+        ([(0, 9)], [], 0),  # It has ended before the rule applied.
+        ([(5, 13)], [(0, 1)], 3),
+        ([(20, 30)], [(20, 24)], 6),
+        ([(20, 30)], [(18, 31)], 0),
+        ([(20, 30)], [(27, 40)], 7),
+        ([(20, 30)], [(22, 23), (27, 28)], 4),
+        ([(20, 22), (30, 33)], [(24, 28)], 3),
+    ],
+)
+def test_an_outage_counts_only_while_keepalived_serves(outages, keepalived_outages, lag_s):
+    assert measure_lag_s(outages, keepalived_outages, since=10) == lag_s
 
 
 def test_a_person_takes_over_only_from_hosts_that_are_off():

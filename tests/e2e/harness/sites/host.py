@@ -36,6 +36,26 @@ DNAT_RULE = """table ip site {{
     }}
 }}
 """
+# VRRP has its default timing. The check has the interval and the thresholds of vipd's checks.
+KEEPALIVED_CONFIG = """vrrp_script server {{
+    script "/etc/site/check-server"
+    interval 2
+    fall 3
+    rise 2
+}}
+vrrp_instance front {{
+    interface eth0
+    virtual_router_id 77
+    priority {priority}
+    virtual_ipaddress {{
+        {vip.address}/32
+    }}
+    {tracking}
+}}
+"""
+KEEPALIVED_TRACKING = "track_script {\n        server\n    }"
+KEEPALIVED_CHECK = "#!/bin/bash\nexec 2>/dev/null 3</dev/tcp/127.0.0.1/{vip.server_port}\n"
+HOME_PRIORITY, OTHER_PRIORITY = 150, 100
 # `vipctl init` and `vipctl join` write the node's file and start the daemon in one go, and have no option for the fence.
 NFTABLES_DROP_IN = """[Service]
 ExecStartPre=+/bin/sh -c 'grep -q ^fence: /etc/vipd/vipd.yaml || echo "fence: nftables" >>/etc/vipd/vipd.yaml'
@@ -51,7 +71,8 @@ class Host(SystemdHost):
         node.cluster.mounts.append(node.folder)
         super().__init__(node)
         shutil.copy(BIN / "vipd-notify", self.path("/opt/vipd/libexec/vipd"))
-        self.vips = [] if self.name == WITNESS else plan.vips
+        self.vips = [] if self.name == WITNESS else plan.all_vips
+        self.stateless_vip, self.keepalived_vip = (plan.stateless_vip, plan.keepalived_vip) if self.vips else (None, None)
         self.gateway, self.has_storage_network = plan.gateway, plan.has_storage_network
         switch = f"room-{self.name}" if plan.routers and self.name in ROOMS else "br0"
         self.links = [("eth0", node.mac(), f"{node.ip4}/16", f"p-{self.name}", switch)]
@@ -68,6 +89,8 @@ class Host(SystemdHost):
             self.write("/etc/systemd/system/vipd.service.d/fence.conf", NFTABLES_DROP_IN)
         for vip in self.vips:
             self._install_server(vip)
+        if self.keepalived_vip:
+            self._install_keepalived(self.keepalived_vip)
 
     @property
     def ports(self):
@@ -85,6 +108,14 @@ class Host(SystemdHost):
             self.path(f"/etc/systemd/system/multi-user.target.wants/{vip.unit}").symlink_to(f"../{vip.unit}")
         self.write(f"/etc/systemd/system/{vip.unit}", text.format(vip=vip))
 
+    def _install_keepalived(self, vip):
+        """It runs under Debian's unit, so it boots, shuts down and loses its power with the host."""
+        priority = HOME_PRIORITY if vip.home == self.name else OTHER_PRIORITY
+        tracking = KEEPALIVED_TRACKING if "check" in vip.features else ""
+        self.write("/etc/keepalived/keepalived.conf", KEEPALIVED_CONFIG.format(vip=vip, priority=priority, tracking=tracking))
+        self.write("/etc/site/check-server", KEEPALIVED_CHECK.format(vip=vip), mode=0o755)
+        self.path("/etc/systemd/system/multi-user.target.wants/keepalived.service").symlink_to("/lib/systemd/system/keepalived.service")
+
     def configure_server(self, vip, is_valid):
         self.write(f"/etc/site/{vip}.conf", NGINX_CONFIG.format(vip=vip, node=self.name) if is_valid else "a typing error\n")
 
@@ -93,6 +124,8 @@ class Host(SystemdHost):
         self.configure_server(vip, is_valid)
         if self.process is not None:
             self.run("systemctl", "try-restart" if "unit" in vip.features else "restart", vip.unit, check=False)
+        if self.stateless_vip and vip == self.stateless_vip.follows:
+            self.deploy_server(self.stateless_vip, is_valid)
 
     def renew_namespace(self):
         """A host that boots has none of the addresses, programs and connections that its kernel had before."""
@@ -105,7 +138,7 @@ class Host(SystemdHost):
             ip_batch([f"link add {port} up master {bridge} type veth peer name {dev} address {mac} netns {netns}"], switch)
             ip_batch([f"link set {dev} up", f"addr add {address} dev {dev}"], netns)
         ip_batch(["link set lo up", f"route add default via {self.gateway}"], netns)
-        for vip in self.vips:
+        for vip in filter(None, [*self.vips, self.keepalived_vip]):
             if "dnat" in vip.features:
                 self.node.exec("nft", "-f", "-", input=DNAT_RULE.format(vip=vip, port=DNAT_PORT, own=self.node.ip4))
         self.network_at_boot = self.read_network()
@@ -135,6 +168,9 @@ class Host(SystemdHost):
 
         wait_until(has_booted, f"{self.name} has booted", every=0.2)
         self.run("journalctl", "--flush")  # From here on, the journal survives a power loss.
+
+    def stop_daemons(self):
+        self.systemctl("stop", "vipd", *(["keepalived"] if self.keepalived_vip else []))
 
     def compare_network(self):
         """Returns what the host has lost since its boot, and what it has gained. A dump may miss an object while vipd changes another

@@ -18,6 +18,7 @@ SERVICE_FEATURE_CHANCES = {"range": 0.4, "gateway": 0.4}
 PORT_RANGE, GATEWAY_PORT = range(10000, 20000), 82
 ROOMS = "ab"  # In a site with redundant routers, each of these nodes has its own room.
 VRRP_GATEWAY = "10.77.0.249"
+KEEPALIVED_ADDRESS = "10.77.1.100"
 VRRP_ADVERTS_S = [1, 0.1]
 # The last two kinds reply from their own MAC addresses. With "unicast", the nodes do not even receive the advertisements.
 ROUTER_WEIGHTS = {"virtual-mac": 6, "multicast": 2, "unicast": 2}
@@ -73,6 +74,28 @@ class Vip:
         return bool(self.features & {"check", "unit"}) or self.client_ports == [SERVICE_PORT]
 
 
+@dataclasses.dataclass(frozen=True)
+class StatelessVip(Vip):
+    """Its server runs on all nodes, and is broken and repaired together with that of another VIP."""
+
+    follows: Vip
+
+    def __str__(self):
+        return "front"
+
+
+@dataclasses.dataclass(frozen=True)
+class KeepalivedVip(StatelessVip):
+    """The address that keepalived keeps for the stateless VIP's server."""
+
+    def __str__(self):
+        return "keepalived"
+
+    @property
+    def address(self):
+        return KEEPALIVED_ADDRESS
+
+
 def fork_rng(rng, purpose):
     """Returns a new generator. It draws nothing from `rng`, so a seed keeps the rest of its site and its story."""
     return random.Random(f"{purpose} {rng.getstate()}")
@@ -89,6 +112,7 @@ class Plan:
     shape_weights = {"pair": 4, "witness": 2, "three": 3, "five": 1}
     cluster_network_chance, storage_network_chance = 0.3, 0.25
     routers = None
+    stateless_vip = keepalived_vip = None  # These are not among `vips`, so that the story and the other rules leave them out.
     is_whole_before_faults = False  # The story mends each fault before the next one.
 
     def __init__(self, rng):
@@ -106,6 +130,19 @@ class Plan:
     @property
     def gateway(self):
         return VRRP_GATEWAY if self.routers else GATEWAY
+
+    def add_keepalived(self, rng):
+        """Adds a stateless VIP, and an address of keepalived with the same server, the same check and the same home."""
+        follows = next((vip for vip in self.vips if vip.is_monitored), self.vips[0])
+        features = {"check"} if follows.is_monitored else set()
+        if rng.random() < FEATURE_CHANCES["dnat"]:
+            features.add("dnat")
+        fields = len(VIP_NAMES), rng.choice("aab"), frozenset(features), follows
+        self.stateless_vip, self.keepalived_vip = StatelessVip(*fields), KeepalivedVip(*fields)
+
+    @property
+    def all_vips(self):
+        return [*self.vips, self.stateless_vip] if self.stateless_vip else self.vips
 
     def _draw_arbiter(self, rng):
         arbiter = rng.choice(["none", *ARBITERS])
@@ -130,7 +167,9 @@ class Plan:
         network = "; a separate cluster network" if self.has_cluster_network else ""
         network += "; a storage network" if self.has_storage_network else ""
         network += f"; two rooms with {self.routers}" if self.routers else ""
-        vips = "".join(f"\n  {vip} on {vip.home}: {', '.join(sorted(vip.features)) or 'plain'}" for vip in self.vips)
+        vips = "".join(f"\n  {vip} on {vip.home}: {', '.join(sorted(vip.features)) or 'plain'}" for vip in self.all_vips)
+        if self.stateless_vip:
+            vips += f"; stateless, beside keepalived; its server breaks with that of {self.stateless_vip.follows}"
         return f"nodes {nodes}{arbiter}; fence {self.fence}{network}{vips}"
 
 

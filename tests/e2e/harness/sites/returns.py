@@ -45,9 +45,7 @@ class TakeOver(PlotStep):
         if node in state.off:
             self.line += f"; boot {node}"
 
-    def perform(self, site):
-        super().perform(site)
-        self.record(site.state)  # The person types on that node.
+    def finish(self, site):
         assert insist(site, "takeover", *self.names), site.console.run("vipctl", "takeover", *self.names, check=False).stderr
 
     def record(self, state):

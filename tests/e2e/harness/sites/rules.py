@@ -7,6 +7,7 @@ import re
 import kernel
 from cluster import ip
 from sites.client import fetch_page
+from sites.comparison import Comparison
 from sites.plan import DNAT_PORT
 from sites.returns import Remove, TakeOver
 from sites.story import Mend, remove_node
@@ -46,6 +47,7 @@ class Referee:
         self.has_person_taken_over = False
         self.was_promise_conditional = False  # Before this step, the status has named what its arbiter assumes.
         self.old_notifications_n = 0  # These cannot report the outage of the current step.
+        self.comparison = Comparison(site) if site.plan.keepalived_vip else None
 
     def run_step(self, step):
         site = self.site
@@ -58,10 +60,7 @@ class Referee:
         was_redundant, self.was_promise_conditional = promise.get("survives"), "assumes" in promise.get("pair", {})
         must_recover = step.is_passing and site.console.read_status().get("node_quorum")
         self.steps.append(step)
-        if step.perform(site) is False:
-            print("  vipd has refused or stopped it")
-        else:
-            step.record(self.state)
+        self._perform(step)
         if step.kind == Mend.kind:
             self._check_end()
             return
@@ -94,6 +93,18 @@ class Referee:
         self._check_one_holder()
         self._check_running_hosts()
         self._make_change()
+
+    def _perform(self, step):
+        if self.comparison:
+            self.comparison.begin_step(step)
+        if step.perform(self.site) is False:
+            print("  vipd has refused or stopped it")
+        else:
+            step.record(self.state)
+        if self.comparison:
+            for text in self.comparison.judge_step(step):
+                self._report("stateless", self.comparison.vip, text)
+        step.finish(self.site)
 
     def _note_change_of_cluster(self, step):
         if step.kind == TakeOver.kind:
@@ -329,7 +340,7 @@ class Referee:
 
     def _check_stopped_hosts(self):
         for host in self.site.hosts.values():
-            host.systemctl("stop", "vipd")
+            host.stop_daemons()
             self._report_host(host, *host.compare_network())
 
     def _report_host(self, host, lost, gained):

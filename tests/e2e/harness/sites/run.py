@@ -27,15 +27,17 @@ def get_plot(seed):
     return PLOTS_BY_LAST_DIGIT.get(str(seed)[-1], "mixed")
 
 
-def draw(seed):
-    """Returns the plan and the story."""
+def draw(seed, has_keepalived=False):
+    """Returns the plan and the story. keepalived and the stateless VIP change nothing else in them."""
     plan_class, draw_steps = PLOTS[get_plot(seed)]
     plan = plan_class(random.Random(f"{seed}/site"))
+    if has_keepalived:
+        plan.add_keepalived(random.Random(f"{seed}/keepalived"))
     return plan, draw_steps(random.Random(f"{seed}/story"), plan)
 
 
-def describe(seed):
-    plan, story = draw(seed)
+def describe(seed, has_keepalived):
+    plan, story = draw(seed, has_keepalived)
     return f"site {seed}: {plan}\nstory:" + "".join(f"\n  {number}. {step}" for number, step in enumerate(story, 1))
 
 
@@ -86,10 +88,16 @@ def print_evidence(site):
     print(*(observer.report() for observer in site.observers), sep="\n")
 
 
-def run_site(seed, profile, is_strict):
+def list_options(profile, is_strict, has_keepalived):
+    """Returns the options of tests/nemesis that repeat a story."""
+    options = ["--profile", profile] if profile else []
+    return options + [option for option, is_set in (("--strict", is_strict), ("--keepalived", has_keepalived)) if is_set]
+
+
+def run_site(seed, profile, is_strict, has_keepalived):
     """Returns the exit code. With is_strict, known violations and documented limits count too."""
-    print(describe(seed), flush=True)
-    plan, story = draw(seed)
+    print(describe(seed, has_keepalived), flush=True)
+    plan, story = draw(seed, has_keepalived)
     start = time.monotonic()
     with contextlib.ExitStack() as stack:
         site = Site(plan, stack)
@@ -101,8 +109,7 @@ def run_site(seed, profile, is_strict):
         if not failures:
             print(f"site {seed}: no new violation in {time.monotonic() - start:.0f} s")
             return 0
-        print(*(f"VIOLATION: {failure}" for failure in failures), describe(seed), sep="\n")
-        options = (f" --profile {profile}" if profile else "") + (" --strict" if is_strict else "")
-        print(f"once more: tests/nemesis --site --seed {seed}{options}", flush=True)
+        print(*(f"VIOLATION: {failure}" for failure in failures), describe(seed, has_keepalived), sep="\n")
+        print(f"once more: tests/nemesis --site --seed {seed}", *list_options(profile, is_strict, has_keepalived), flush=True)
         print_evidence(site)
         return 1

@@ -64,14 +64,19 @@ class Site(Stage):
             first.vipctl("settings", "set", f"timing={profile}", "--wait")
         if sets_arbiter:
             first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
-        for vip in self.plan.vips:
+        for vip in self.plan.all_vips:
             self._add_vip(first, vip)
-            self.clients[vip] = Client(self.network.client, vip, self.clock)
-            self.stack.callback(self.clients[vip].close)
+            self._start_client(vip)
+        if self.plan.keepalived_vip:
+            self._start_client(self.plan.keepalived_vip)
         wait_until(self.is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
         first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
         first.vipctl("notify", "test", "pager")
         wait_until(self.read_notifications, "the test message arrives")
+
+    def _start_client(self, vip):
+        self.clients[vip] = Client(self.network.client, vip, self.clock)
+        self.stack.callback(self.clients[vip].close)
 
     def _start_program(self, command, output):
         with open(output, "ab") as file:
@@ -120,6 +125,8 @@ class Site(Stage):
             scope = ["--scope", "owner"] if "unit" in vip.features else []
             host.vipctl("check", "add", vip, "--http", f"http://127.0.0.1:{vip.server_port}/", *scope)
         words = [word for feature in options if feature in vip.features for word in options[feature]]
+        if vip == self.plan.stateless_vip:
+            words += ["--stateless", "yes"]
         host.vipctl("vip", "add", f"{vip.address}/16", "--name", vip, "--prefer", f"{vip.home}=100", *words)
         if "service" in vip.features:
             backends = ",".join(f"{self.network[name].ip4}:{vip.server_port}" for name in self.plan.holders)

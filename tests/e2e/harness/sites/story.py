@@ -30,6 +30,7 @@ class Step:
     makes_site_whole = False  # The site must get back the redundancy that it had at first.
     is_passing = False  # The fault ends with the step, so a cluster that had a quorum must serve again without a person.
     may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
+    silenced_node = None  # The step pauses or stops the daemon of this node for some time.
     effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
 
     def __init__(self, rng, state):
@@ -54,6 +55,9 @@ class Step:
 
     def record(self, state):
         """Notes the step's lasting effect."""
+
+    def finish(self, site):
+        """Runs the commands with which a person reacts to the step. The stateless VIP has been judged without them."""
 
 
 class Age(Step):
@@ -175,6 +179,7 @@ class Pause(Step):
     def __init__(self, rng, state):
         super().__init__(rng, state)
         self.seconds = rng.choice(PAUSES_S)
+        self.silenced_node = self.node
 
     def is_possible(self, state):
         return self.node in state.running
@@ -369,6 +374,10 @@ class Replace(Step):
 
     kind, text = "replace", "{node} is replaced by a new node of that name"
     effect_s = Boot.effect_s
+
+    @property
+    def silenced_node(self):
+        return self.node
 
     def is_possible(self, state):
         return state.reachable == state.plan.nodes and not state.drained
