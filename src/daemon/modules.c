@@ -305,8 +305,10 @@ static void on_vip_claimed(void *ud, int vip, const uint8_t mac[MAC_SIZE])
 {
     struct modules *modules = ud;
 
-    prober_record_vip_claim(modules->prober, vip, mac);
-    presence_handle_vip_claim(modules->presence, vip);
+    if (modules->stored_table == NULL) { /* The prober has the live table, whose slots may differ. */
+        prober_record_vip_claim(modules->prober, vip, mac);
+    }
+    presence_handle_vip_claim(modules->presence, modules->vip_context->table, vip, mac);
 }
 
 static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE])

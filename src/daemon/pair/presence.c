@@ -5,6 +5,7 @@
 #include "daemon/vip/member_mac.h"
 #include "table/link_gateway.h"
 #include "table/lookup.h"
+#include "table/stateless.h"
 
 /* At most this many of the peer's addresses are probed by ARP or ND at a time. A few are enough, because a
  * host replies for all of its addresses or for none. */
@@ -419,12 +420,25 @@ void presence_handle_message(struct presence *presence, const struct arp_nd *mes
     }
 }
 
-void presence_handle_vip_claim(struct presence *presence, int vip)
+/* Without a quorum, any node may serve a stateless VIP. Its replies say nothing about the probed node. */
+static bool may_be_from_link_holder(const struct presence *presence, const struct table *table, int vip,
+                                    const uint8_t mac[MAC_SIZE])
+{
+    int peer = table_node_by_id(table, presence->peer_id);
+
+    if (!stateless_applies_to_vip(table, &table->vips[vip]) || !member_mac_is_of_cluster(table, vip, mac)) {
+        return false;
+    }
+    return peer == SLOT_NONE || !member_mac_is_of_interface(&table->nodes[peer], mac);
+}
+
+void presence_handle_vip_claim(struct presence *presence, const struct table *table, int vip,
+                               const uint8_t mac[MAC_SIZE])
 {
     /* With `probe: no`, the user has said that other hosts may reply for the address. */
-    if (is_waiting_for_solicited_replies(presence) &&
-        !presence->context->table->vips[vip].settings.no_probe) {
-        report_peer_reply(presence, context_vip_addr(presence->context, vip));
+    if (is_waiting_for_solicited_replies(presence) && !table->vips[vip].settings.no_probe &&
+        !may_be_from_link_holder(presence, table, vip, mac)) {
+        report_peer_reply(presence, &table->vips[vip].address.addr);
     }
 }
 

@@ -58,8 +58,9 @@ bool presence_is_reply_of_gateway(const struct presence *presence, const struct 
 void presence_handle_neighbour(struct presence *presence, const struct addr *address);
 
 /* Handles an ARP packet or neighbour advertisement in which another host claims a VIP that this node does not
- * own. */
-void presence_handle_vip_claim(struct presence *presence, int vip);
+ * own. `vip` is a slot of `table`, which may be the stored table. */
+void presence_handle_vip_claim(struct presence *presence, const struct table *table, int vip,
+                               const uint8_t mac[MAC_SIZE]);
 
 /* Handles the gateway's replies to this node, and the other node's messages. It ignores all other messages.
  */

@@ -5,7 +5,7 @@
 #include "table/lookup.h"
 #include "table/vmac.h"
 
-static bool node_has_mac(const struct node *node, const uint8_t mac[MAC_SIZE])
+bool member_mac_is_of_interface(const struct node *node, const uint8_t mac[MAC_SIZE])
 {
     FOR_FIRST(link, node->links, node->n_links) {
         if (memcmp(link->mac, mac, MAC_SIZE) == 0) {
@@ -23,13 +23,13 @@ bool member_mac_is_of_node(const struct table *table, int node, const struct add
     if (slot != SLOT_NONE && table->vips[slot].settings.vmac != 0 && table->vips[slot].owner == node) {
         return vmac_belongs_to_vip(&table->vips[slot], mac);
     }
-    return node_has_mac(&table->nodes[node], mac);
+    return member_mac_is_of_interface(&table->nodes[node], mac);
 }
 
 bool member_mac_is_of_any_node(const struct table *table, const uint8_t mac[MAC_SIZE])
 {
     FOR_EACH_NODE(slot, node, table) {
-        if (node_has_mac(node, mac)) {
+        if (member_mac_is_of_interface(node, mac)) {
             return true;
         }
     }

@@ -8,6 +8,9 @@
 
 #include "table/table.h"
 
+/* Returns whether the node has reported an interface with this MAC address. */
+bool member_mac_is_of_interface(const struct node *node, const uint8_t mac[MAC_SIZE]);
+
 /* Returns whether `mac` is the MAC address with which the node answers for `addr`. That is the virtual MAC
  * address if `addr` is one of the node's VIPs and has one, and otherwise that of any of its interfaces. */
 bool member_mac_is_of_node(const struct table *table, int node, const struct addr *addr,

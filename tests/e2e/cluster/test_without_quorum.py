@@ -162,6 +162,24 @@ def test_the_return_of_the_quorum_moves_nothing(fault):
             assert pair.owner(STATELESS[0]).name == "b"
 
 
+@pytest.mark.parametrize("fault", [pytest.param("cut_power ab", marks=pytest.mark.release), "cut_power abcd; boot cd"])
+def test_the_serving_node_does_not_prevent_a_takeover(fault):
+    """The node that takes over sees replies for VIPs of a node that is off. They come from d, and are no sign of life."""
+    with Cluster(4) as cluster:
+        stage = Outage(cluster.start().wait_formed())
+        stage.add_vips("--nodes", "a,d")
+        with stage.observe():
+            stage.play(f"{fault}; expect_served d; expect_by_link d")
+
+            def try_to_take_over():
+                """The command is rightly refused if d stalls, and so does not report in time."""
+                done = cluster["c"].vipctl_raw("takeover", "a", "b", "-o", "json")
+                assert "peer-alive" not in done.stdout, done
+                return stage.witness.answering(EXCLUSIVE)
+
+            wait_until(try_to_take_over, "the exclusive VIP is served")
+
+
 def fetch(cluster, url):
     return run("ip", "netns", "exec", cluster.client, "curl", "--silent", "--max-time", "2", url, check=False).stdout
 
