@@ -2,6 +2,8 @@
 
 All times are those of sites.client.Clock."""
 
+import math
+
 from sites.plan import WITNESS
 
 # The two checks of a server run up to 2 s apart, and a request that is lost during a failover takes another second.
@@ -57,6 +59,7 @@ class Comparison:
     def begin_step(self, step):
         self._update_drained()
         self.step_start = self.clock.now
+        self.since = min(self.since, self.step_start)
         self.boots = {name: self.site.hosts[name].process for name in self._list_candidates() if name != step.silenced_node}
 
     def _has_rule_applied_throughout(self, step):
@@ -76,12 +79,13 @@ class Comparison:
         """Waits until the step has had its effect on both addresses. Returns the texts of the violations."""
         end = self.clock.now
         self.drained |= self.state.drained | self.state.perhaps_drained
-        if not self._list_candidates():
-            print(f"  no node may serve {self.vip}")
-            self.since = end
-            return []
         if not self._has_rule_applied_throughout(step):
             self.since = end
+        self._update_drained()
+        if not self._list_candidates():
+            print(f"  no node may serve {self.vip}")
+            self.since = math.inf  # The rule applies again from the next step on.
+            return []
 
         def is_decided():
             return self._measure_lag_s() > LAG_MAX_S or (self.client.is_served and self.client.served_at > end + step.effect_s)
