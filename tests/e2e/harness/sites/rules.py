@@ -8,7 +8,7 @@ import kernel
 from cluster import ip
 from sites.client import fetch_page
 from sites.comparison import Comparison
-from sites.plan import DNAT_PORT
+from sites.plan import DNAT_PORT, KEEPALIVED_ADDRESS
 from sites.returns import Remove, TakeOver
 from sites.story import Mend, remove_node
 from sites.violations import Violation
@@ -224,6 +224,8 @@ class Referee:
             if line.startswith("vipctl takeover") and not self._switch_off(set(line.split()) & set(self.state.running)):
                 continue
             done = self.site.hosts[name].run("sh", "-c", line, check=False)
+            if f"{KEEPALIVED_ADDRESS} responds" in done.stderr:  # A failed host had that address last. The refusal advises this option.
+                done = self.site.hosts[name].run("sh", "-c", f"{line.partition('#')[0]} --force", check=False)
             print(f"  advice on {name}: {line}: exit code {done.returncode} {done.stderr.strip()}")
             tried[name, line] = done.returncode
             has_acted |= not re.search(r"\b(show|status|explain|doctor|history|journalctl)\b", line)
