@@ -263,6 +263,23 @@ static void yield_with_group(struct core *core, unsigned claimed, const struct e
     }
 }
 
+/* The other node yields the whole group, so the clients need an announcement for each of its VIPs. */
+static void schedule_rechecks(struct core *core, unsigned claimed, time_ns at)
+{
+    int group = core->table->vips[claimed].group;
+
+    core->link.has_rechecks = true;
+    get_watch(core, claimed)->recheck_at = at;
+    if (group == SLOT_NONE) {
+        return;
+    }
+    FOR_VIP_BITS(vip, core, core->link.governed[w]) {
+        if (core->table->vips[vip].group == group && get_watch(core, vip)->recheck_at == 0) {
+            get_watch(core, vip)->recheck_at = at;
+        }
+    }
+}
+
 /* Returns whether this node keeps a VIP that `member` claims. ARP does not show whether that node has a
  * lease, or another table. So this node defends the VIP once against a worse node, and yields if that has no
  * effect. */
@@ -270,18 +287,22 @@ static bool defend_vip(struct core *core, unsigned vip, int member, time_ns now,
 {
     struct link_watch *watch = get_watch(core, vip);
 
-    if (member == SLOT_NONE || watch->attended_at != 0 || !bit_get(core->agent.present, vip)) {
+    if (member == SLOT_NONE || !bit_get(core->agent.present, vip)) {
         return false;
     }
-    if (!link_goes_before(core->table, get_ranking_vip(core, vip), core->slot, member)) {
-        return false;
-    }
+    bool goes_first = watch->attended_at == 0 &&
+                      link_goes_before(core->table, get_ranking_vip(core, vip), core->slot, member);
     if (watch->defended_at != 0 && now < watch->defended_at + CONFLICT_NS) {
-        return now < watch->defended_at + YIELD_NS;
+        return goes_first && now < watch->defended_at + YIELD_NS;
+    }
+    /* A better node whose kernel has only replied to a probe does not know of this holder, and would leave
+     * this holder's clients with outdated caches. The announcement makes it announce the VIP in turn. */
+    if (!goes_first && watch->probe_until == 0) {
+        return false;
     }
     watch->defended_at = now;
     watch->probe_until = 0;
-    watch->recheck_at = now + YIELD_NS;
+    schedule_rechecks(core, vip, now + YIELD_NS);
     core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
     return true;
 }
@@ -297,8 +318,7 @@ static bool reclaim_vip(struct core *core, unsigned vip, int member, time_ns now
     }
     if (watch->recheck_at == 0 && core_may_hold(core, (int)vip, now) && bit_get(core->agent.present, vip)) {
         core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
-        watch->recheck_at = now + RECLAIM_NS;
-        core->link.has_rechecks = true;
+        schedule_rechecks(core, vip, now + RECLAIM_NS);
     }
     return true;
 }
@@ -368,7 +388,14 @@ static void step_attended_vip(struct core *core, unsigned vip, time_ns now)
     if (watch->attended_at == 0) {
         watch->attended_at = now;
     }
+    if (now >= watch->probe_until) {
+        watch->probe_until = 0;
+    }
     bool has_it_by_lease = agent_is_fence_open(core, now) && right_allowed(core, vip, now);
+    if (has_it_by_lease) { /* The previous owner may have announced the VIP after this node. */
+        watch->recheck_at = now;
+        core->link.has_rechecks = true;
+    }
     if (has_it_by_lease || now >= watch->attended_at + ATTENDED_NS || !bit_get(core->agent.present, vip)) {
         enter_stage(core, vip, LINK_IDLE, 0);
     }

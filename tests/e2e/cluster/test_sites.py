@@ -45,6 +45,8 @@ PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are
 PAIR_SEED = 34  # Its site is a pair without an arbiter.
 NEW_SEEDS_N = 12
 NEW_KEEPALIVED_SEEDS_N = 6
+# In 78007, a person takes over beside a node that serves without a quorum. In 78068, two rooms with a holder each are joined again.
+KEEPALIVED_SEEDS = [78007, 78068]
 HOST_PROGRAMS = ["systemd-nspawn", "nginx", "keepalived"]
 KNOWN = read_known()
 OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
@@ -95,9 +97,10 @@ def test_a_new_seed_shows_no_new_violation(number, say):
 @needs_hosts
 @pytest.mark.release
 @pytest.mark.exclusive
-@pytest.mark.parametrize("number", range(NEW_KEEPALIVED_SEEDS_N))
+@pytest.mark.parametrize("number", range(len(KEEPALIVED_SEEDS) + NEW_KEEPALIVED_SEEDS_N))
 def test_a_stateless_vip_serves_whenever_keepalived_does(number, say):
-    run_story(RUN_SEED + NEW_SEEDS_N + number, say, "--keepalived")
+    seeds = [*KEEPALIVED_SEEDS, *(RUN_SEED + NEW_SEEDS_N + offset for offset in range(NEW_KEEPALIVED_SEEDS_N))]
+    run_story(seeds[number], say, "--keepalived")
 
 
 def plant_second_holder(site, vip):

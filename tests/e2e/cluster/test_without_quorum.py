@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 import control
-from cluster import CALM, USAGE, Cluster, SafetyViolation, ip, run, wait_until
+from cluster import CALM, USAGE, Cluster, SafetyViolation, ip, ip_batch, run, wait_until
 from hook_scripts import events, with_hooks
 from other_hosts import Rogue
 from pairs import Pair
@@ -64,6 +64,11 @@ class Outage(DaemonStage):
             return has_one_holder and all(client_can_ping(self.network, address) for address in STATELESS)
 
         wait_until(is_served, f"one of {names} serves the stateless VIPs")
+
+    @verb
+    def split(self, state):
+        """While it is on, a and b do not reach each other, but the client reaches both."""
+        ip_batch([f"link set p-{name} type bridge_slave isolated {state}" for name in "ab"], self.network.bridge)
 
     @verb
     def expect_silence(self):
@@ -145,6 +150,18 @@ def test_two_machines(profile, story, say):
 @pytest.mark.parametrize(("profile", "story"), list(list_cases(THREE_ROWS_IN_CI, THREE_ROWS, "abc")))
 def test_three_machines(profile, story, say):
     with Cluster(3, profile=profile) as cluster:
+        play(Outage(cluster.start().wait_formed()), story, say)
+
+
+@pytest.mark.release  # Which node probes first is a matter of chance.
+@pytest.mark.parametrize(("fault", "end"), [("partition a", "expect_served a"), ("heal", "expect_leased")], ids=["link", "quorum"])
+def test_the_remaining_holder_corrects_the_cache_of_a_router(fault, end, say):
+    """The client has cached the MAC address of b. The wait outlasts b's repeated announcements, which would provoke a."""
+    with Cluster(2, profile=None) as cluster:
+        for family in ("ipv4", "ipv6"):
+            for setting in ("base_reachable_time_ms=3600000", "delay_first_probe_time=3600"):
+                run("ip", "netns", "exec", cluster.client, "sysctl", f"net.{family}.neigh.eth0.{setting}")
+        story = fault + f"; split on; expect_by_link b; wait 2; split off; {end}" * 3
         play(Outage(cluster.start().wait_formed()), story, say)
 
 
