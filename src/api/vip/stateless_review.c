@@ -34,7 +34,7 @@ static bool may_concern_stateless_vip(const struct table *table, const struct co
 {
     bool changes_vips = command->type == COMMAND_VIP_ADD || command->type == COMMAND_VIP_SET ||
                         command->type == COMMAND_APPLY || command->type == COMMAND_GROUP_SET ||
-                        command->type == COMMAND_CHECK_SET;
+                        command->type == COMMAND_CHECK_SET || command->type == COMMAND_VIP_DELETE;
 
     return changes_vips && (sets_attribute(command) || stateless_is_used(table));
 }
@@ -54,8 +54,9 @@ static const struct node *find_unreachable_holder(const struct api_call *call)
     return NULL;
 }
 
-/* A node that does not learn of the change would go on treating the VIP as stateless. */
-static bool review_vips_that_become_exclusive(const struct api_call *call, const struct table *after)
+/* A node that does not learn of the change would go on treating the VIP as stateless. That also holds for a
+ * deleted VIP, whose address could then be added as an exclusive VIP. */
+static bool review_vips_that_stop_being_stateless(const struct api_call *call, const struct table *after)
 {
     const struct node *node = call->request->force ? NULL : find_unreachable_holder(call);
 
@@ -64,13 +65,14 @@ static bool review_vips_that_become_exclusive(const struct api_call *call, const
     }
     FOR_VIPS(slot, vip, call->table) {
         const struct vip *changed = &after->vips[slot];
+        bool remains = vip_is_there(changed) && addr_equal(&changed->address.addr, &vip->address.addr);
 
-        if (vip->settings.stateless && vip_is_there(changed) && !changed->settings.stateless) {
+        if (vip->settings.stateless && !(remains && changed->settings.stateless)) {
             api_reject(call, ERROR_INVALID_ARGUMENT,
                        "try again when that node is up; use --force to do it anyway",
-                       "VIP %s cannot become exclusive now: node %s has no lease, and may serve it without a "
+                       "VIP %s cannot %s now: node %s has no lease, and may serve it without a "
                        "quorum until it learns of the change",
-                       vip->name, node->name);
+                       vip->name, remains ? "become exclusive" : "be deleted", node->name);
             return false;
         }
     }
@@ -102,5 +104,5 @@ bool api_review_stateless_vips(const struct api_call *call, const struct command
                    "%s", error);
         return false;
     }
-    return review_vips_that_become_exclusive(call, after);
+    return review_vips_that_stop_being_stateless(call, after);
 }

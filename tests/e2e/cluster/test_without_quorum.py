@@ -268,6 +268,7 @@ def test_a_vip_that_must_exist_once_cannot_be_stateless():
         stage.cut_power("c")
         cluster.wait_fenced(cluster["c"], a)
         a.vipctl("apply", "-f", document, code=USAGE)
+        a.vipctl("vip", "del", STATELESS[0], code=USAGE)
         a.vipctl("drain", "c")  # That node does not learn of its drain either.
         a.vipctl("apply", "-f", document, code=USAGE)
         a.vipctl("apply", "-f", document, "--force")
