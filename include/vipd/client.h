@@ -95,7 +95,7 @@ struct vipd_options
 VIPD_NODISCARD int vipd_call(struct vipd_client *client, const char *op, const struct vipd_args *args,
                              const struct vipd_options *options, struct vipd_reply **ret);
 
-/* Sets a function that a call with `wait` calls about once a second, with the result of the operation "wait", until the change is real.
+/* Sets a function that a call with `wait` calls about once a second, with the result of the operation "wait", and a last time when the change is real.
  * The result is valid during the call of the function, which must not use the client. NULL removes the function. */
 void vipd_client_on_wait(struct vipd_client *client, void (*function)(void *ud, const struct vipd_value *state), void *ud);
 
@@ -240,7 +240,7 @@ const char *vipd_version(void);
  *   daemon, version (own) -> the state of this daemon
  *   metrics (own) -> {families: [{name, type, help, samples: [{value, labels}]}]}; a histogram's samples have le_us, the last one
  *       sum_us
- *   wait: index, and result.wait of a change -> {settled, why?, vips?, node?, kept_connections?, drain_timeout_ms?}
+ *   wait: index, and result.wait of a change -> {settled, why?, vips?, node?, kept_connections?, drain_timeout_ms?, reset_connections?}
  *   vip.add: vips: [{address, attributes}], as vip show has them (name, dev, nodes ...), when_free?: all or none -> {changed, vips, wait}
  *   vip.set: vips: [one], set: {attributes}, when_free?; an empty list, map or text takes one away -> the same
  *   vip.del: vips: [..] -> the same

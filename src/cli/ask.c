@@ -52,7 +52,7 @@ static int unreachable(struct cli *cli, int error)
     }
 }
 
-/* Prints for how many connections a drain waits, whenever that number changes. */
+/* Prints for how many connections a drain waits, whenever that number changes, and at its end how many it has reset. */
 static void print_kept_connections(void *ud, const struct vipd_value *state)
 {
     struct cli *cli = ud;
@@ -62,6 +62,10 @@ static void print_kept_connections(void *ud, const struct vipd_value *state)
         fprintf(stderr, "waiting for %ju open connection%s\n", (uintmax_t)n_kept, plural(n_kept));
     }
     cli->n_kept_shown = n_kept;
+    uint64_t n_reset = get_uint(state, "reset_connections");
+    if (n_reset > 0 && get_bool(state, "settled") && !is_json(cli)) {
+        fprintf(stderr, "warning: " RESET_CONNECTIONS_FORMAT "\n", (uintmax_t)n_reset, plural(n_reset));
+    }
 }
 
 /* A socket whose queue is full answers -EAGAIN: it is asked again as long as the caller would wait for an answer. */

@@ -145,6 +145,9 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
         struct vipd_reply turn = { .reply = { .code = CONTROL_FAILED } };
         value_arena_init(&turn.arena, CONTROL_REQUEST_ARENA_MAX);
         int r = wait_turn(asking, args, &turn);
+        if (r >= 0 && turn.reply.code == CONTROL_DONE && asking->client->on_wait != NULL) {
+            asking->client->on_wait(asking->client->on_wait_ud, vipd_reply_result(&turn));
+        }
         if (r == 1) {
             wait_over(reply, &turn, index, changed);
         } else if (r == 0 && (turn.reply.code == CONTROL_DONE || !told)) {
@@ -152,9 +155,6 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
             TEXT_COPY(why, why_not(&turn));
         }
         bool is_pending = r == 0 && turn.reply.code == CONTROL_DONE;
-        if (is_pending && asking->client->on_wait != NULL) {
-            asking->client->on_wait(asking->client->on_wait_ud, vipd_reply_result(&turn));
-        }
         uint64_t drain_ms = is_pending ? value_get_uint(turn.reply.result, "drain_timeout_ms", 0) : 0;
         if (is_default_timeout && drain_ms > 0) {
             is_default_timeout = false;

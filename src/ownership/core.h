@@ -148,6 +148,8 @@ struct core_disk core_get_disk(const struct core *core, int node, time_ns now);
 void core_set_kept_count(struct core *core, struct kept_count count);
 /* Returns the number of the node's kept connections by its last heartbeat, or 0 if the node is silent. */
 uint32_t core_count_kept_connections(const struct core *core, int node, time_ns now);
+/* Returns how many of them the node has reset in its current drain, because drain-timeout had passed. */
+uint32_t core_count_timed_out_connections(const struct core *core, int node, time_ns now);
 /* Returns whether the node has kept connections, or may turn out to have some. A drain waits for them. */
 bool core_may_keep_connections(const struct core *core, int node, time_ns now);
 

@@ -76,15 +76,16 @@ struct ack
     uint32_t kept_us;  /* how long it has waited for this heartbeat */
 };
 
-/* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
- * also to the node that waits for it. */
 /* The connections that a node still serves for stateless VIPs that it does not hold (docs/design/kept-connections.md). */
 struct kept_count
 {
     uint32_t n_connections;
-    bool is_incomplete; /* The node has a stateless VIP, or has released one and not yet counted its connections. */
+    uint32_t n_timed_out; /* the connections that the node has reset in its current drain, because drain-timeout had passed */
+    bool is_incomplete;   /* The node has a stateless VIP, or has released one and not yet counted its connections. */
 };
 
+/* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
+ * also to the node that waits for it. */
 struct heartbeat
 {
     uint64_t from; /* node id */

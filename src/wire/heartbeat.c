@@ -104,6 +104,7 @@ static const struct field HEARTBEAT[] = {
     UINT_UPTO(heartbeat, epoch, EPOCH_MAX, .since = 7),
     UINT(heartbeat, timeout_ms, .since = 7),
     UINT(heartbeat, kept.n_connections, .since = 8),
+    UINT(heartbeat, kept.n_timed_out, .since = 8),
     BOOL(heartbeat, kept.is_incomplete, .since = 8),
     BOOL(heartbeat, is_returning, .since = 8),
     BOOL(heartbeat, awaits_members, .since = 8),

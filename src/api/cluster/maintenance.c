@@ -208,6 +208,10 @@ static void put_current(const struct api_call *call, struct value *row, const st
     if (step->state == STEP_DRAINING && n_kept > 0) {
         value_fill(call->arena, row, "kept_connections %u", n_kept);
     }
+    uint32_t n_reset = core_count_timed_out_connections(call->core, step->node, call->now);
+    if (n_reset > 0) {
+        value_fill(call->arena, row, "reset_connections %u", n_reset);
+    }
     enum condition_kind wait = core_maintenance_waits(call->core, call->now, why);
     if (wait != CONDITION_NONE) {
         value_fill(call->arena, row, "waits %s, waits_cause %s", why, condition_get_code(wait, VIEW_MAINTENANCE));

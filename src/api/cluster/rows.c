@@ -247,6 +247,10 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
                core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);
     value_fill(call->arena, row, "promise_ms %u", core_get_promise_ms(call->core, slot));
     value_fill(call->arena, row, "kept_connections %u", core_count_kept_connections(call->core, slot, call->now));
+    uint32_t n_reset = core_count_timed_out_connections(call->core, slot, call->now);
+    if (n_reset > 0) {
+        value_fill(call->arena, row, "reset_connections %u", n_reset);
+    }
     if (node->wish != WISH_AUTO) {
         value_fill(call->arena, row, "role_wanted %s", node_wish_text(node->wish));
     }

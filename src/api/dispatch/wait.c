@@ -445,6 +445,10 @@ static void put_kept_connections(const struct api_call *call, struct value *resu
     if (n_kept > 0) {
         value_fill(call->arena, result, "kept_connections %u, drain_timeout_ms %u", n_kept, call->table->settings.drain_timeout_ms);
     }
+    uint32_t n_reset = core_count_timed_out_connections(call->core, node, call->now);
+    if (n_reset > 0) {
+        value_fill(call->arena, result, "reset_connections %u", n_reset);
+    }
 }
 
 struct value *api_show_wait_state(const struct api_call *call)
@@ -466,13 +470,13 @@ struct value *api_show_wait_state(const struct api_call *call)
     enum wait_cause cause;
     bool done = settled(call->view, call->request, why, &cause);
     value_fill(call->arena, result, "settled %d", done);
+    put_kept_connections(call, result, node);
     const struct vip *stuck = done ? NULL : find_failed_provider_move(call->view, call->request->args);
     if (stuck != NULL) {
         value_fill(call->arena, result, "why %s, cause %s, given_up %d", api_describe_failed_provider_move(call->table, stuck, why, sizeof why),
                    api_wait_cause_to_string(WAIT_CAUSE_PROVIDER_MOVE_FAILED), !provider_is_unconfirmed(stuck->obstacles.provider));
     } else if (!done) {
         value_fill(call->arena, result, "why %s, cause %s", why, api_wait_cause_to_string(cause));
-        put_kept_connections(call, result, node);
     } else if (vips != NULL) {
         struct value *rows = value_array(call->arena);
         FOR_ITEMS(item, vips) {

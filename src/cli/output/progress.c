@@ -11,6 +11,7 @@
 
 #include "base/utf8.h"
 #include "cli/commands/maintenance.h"
+#include "cli/output/phrases.h"
 
 #define LINE_SIZE 1024
 #define WHOLE UINT_MAX /* columns: nothing is cut */
@@ -34,6 +35,7 @@ struct progress
     char *early;            /* ... and output of a later one, which waits for that */
     size_t early_len;
     char wait[LINE_SIZE]; /* plain: the last reason for a wait that was printed */
+    char reset_on[128];   /* the last node whose reset connections were reported */
     bool said_away;
     char state[16];
     unsigned turns;
@@ -235,6 +237,11 @@ static unsigned put_block(FILE *to, const struct vipd_value *row, unsigned turn,
         fprintf(to, "    (%u of %u nodes shown)\n", room, all);
         lines++;
     }
+    uint64_t n_kept = get_uint(row, "kept_connections");
+    if (n_kept > 0) {
+        fprintf(to, "    waiting for %ju open connection%s\n", (uintmax_t)n_kept, plural(n_kept));
+        lines++;
+    }
     const char *waits = get_text_or(row, "waits", NULL);
     if (waits != NULL) {
         cut(shown, sizeof shown, FORMAT_TEMP("waiting for %s: %s", current, waits), width - 5);
@@ -424,6 +431,20 @@ static void print_kept_connections(struct progress *p, const struct vipd_value *
     }
 }
 
+/* Prints once for each node how many connections its drain has reset. */
+static void print_reset_connections(struct progress *p, const struct vipd_value *row)
+{
+    uint64_t n_reset = get_uint(row, "reset_connections");
+    char text[LINE_SIZE];
+
+    if (n_reset == 0 || get_uint(row, "kept_connections") > 0 || has_text(row, "node", p->reset_on)) {
+        return;
+    }
+    TEXT_COPY(p->reset_on, get_text(row, "node"));
+    TEXT_PRINT(text, RESET_CONNECTIONS_FORMAT, (uintmax_t)n_reset, plural(n_reset));
+    note(p, p->reset_on, text);
+}
+
 static void tell(struct progress *p, const struct vipd_value *row)
 {
     const char *state = get_text(row, "state");
@@ -484,10 +505,12 @@ void progress_show(struct progress *p, const struct vipd_value *row)
         }
     } else if (p->terminal) {
         erase(p);
+        print_reset_connections(p, row);
         p->lines = put_block(p->to, row, p->turns, height_of() - 6, width_of());
     } else {
         p->said_away = false;
         tell(p, row);
+        print_reset_connections(p, row);
     }
     fflush(p->to);
 }

@@ -354,6 +354,14 @@ static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
     }
 }
 
+static bool has_drain_timed_out(const struct keeper *keeper, const struct kept_vip *kept, uint64_t now_ms)
+{
+    uint64_t start_ms = MAX(keeper->draining_since_ms, kept->since_ms);
+
+    return keeper->draining_since_ms != 0 &&
+           now_ms >= start_ms + keeper->context->table->settings.drain_timeout_ms;
+}
+
 /* Returns why this node stops keeping the VIP's connections now, or NULL. */
 static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint64_t now_ms)
 {
@@ -379,12 +387,7 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     if (measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms) >= GRACE_MS) {
         return has_lease ? "no owner shares a link with this node" : "this node has no lease";
     }
-    uint64_t drain_start_ms = MAX(keeper->draining_since_ms, kept->since_ms);
-    if (keeper->draining_since_ms != 0 &&
-        now_ms >= drain_start_ms + context->table->settings.drain_timeout_ms) {
-        return "drain-timeout has passed";
-    }
-    return NULL;
+    return has_drain_timed_out(keeper, kept, now_ms) ? "drain-timeout has passed, so they are reset" : NULL;
 }
 
 static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
@@ -405,6 +408,7 @@ static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         return;
     }
     if (why != NULL) {
+        keeper->count.n_timed_out += has_drain_timed_out(keeper, kept, now_ms) ? n_connections : 0;
         begin_resetting(keeper, slot, why);
         return;
     }
@@ -523,7 +527,7 @@ static void update_vips(void *ud)
     (void)measure_duration_ms(&keeper->draining_since_ms, is_draining, now_ms); /* Its start is needed. */
     update_lost_nodes(keeper, now_ms);
     keeper->n_route_requests = 0;
-    keeper->count = (struct kept_count){0};
+    keeper->count = (struct kept_count){.n_timed_out = is_draining ? keeper->count.n_timed_out : 0};
     keeper->holds_any = false;
     keeper->keeps_any = false;
     keeper->awaits_removal = false;

@@ -125,6 +125,11 @@ uint32_t core_count_kept_connections(const struct core *core, int node, time_ns 
     return get_kept_count(core, node, now).n_connections;
 }
 
+uint32_t core_count_timed_out_connections(const struct core *core, int node, time_ns now)
+{
+    return core->table->nodes[node].draining ? get_kept_count(core, node, now).n_timed_out : 0;
+}
+
 bool core_may_keep_connections(const struct core *core, int node, time_ns now)
 {
     const struct kept_count count = get_kept_count(core, node, now);

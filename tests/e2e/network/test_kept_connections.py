@@ -189,7 +189,8 @@ def test_connections_are_reset_after_the_drain_timeout(site):
     exchange(kept)
 
     b.vipctl("settings", "set", "drain-timeout=1s")
-    b.vipctl("drain", "a", "--wait")
+    done = b.vipctl_raw("drain", "a", "--wait")
+    assert done.returncode == 0 and "reset 4 connections" in done.stderr, done.stderr
     expect_reset(kept)
     wait_until(lambda: has_logged(a, "keeping-ended", "drain-timeout"), "a logs the end")
 
@@ -300,6 +301,18 @@ def test_a_maintenance_waits_for_the_connections(site):
         assert b.vipctl("maintenance", "status")["step"] == "draining"
         close(pairs)
         assert maintenance.wait(PATIENCE_S) == 0
+
+
+@pytest.mark.release
+def test_a_maintenance_reports_the_connections_that_it_has_reset(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs = site.connect(a)
+    b.vipctl("settings", "set", "drain-timeout=2s")
+    done = b.vipctl_raw("maintenance", "run", "--nodes", "a,b", "--yes", "--", "true")
+    assert done.returncode == 0, done.stderr
+    assert [line.split(maxsplit=1)[1][:22] for line in done.stdout.splitlines() if "reset" in line] == ["a: reset 2 connections"]
+    expect_reset(pairs)
 
 
 @pytest.mark.release
