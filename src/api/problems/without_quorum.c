@@ -17,7 +17,10 @@ void api_add_quorum_finding(const struct api_call *call, const char *message, co
         corrected.effect =
             "Every VIP is stateless, and is being served. The configuration cannot be changed now.";
     } else if (stateless_is_used(call->table)) {
-        corrected.effect = api_format(call, "%s Stateless VIPs need no quorum.", finding->effect);
+        corrected.effect = api_format(call,
+                                      "%s That applies to exclusive VIPs. A stateless VIP needs only a node "
+                                      "that is healthy and not drained.",
+                                      finding->effect);
     }
     api_add_finding(call, message, &corrected);
 }

@@ -215,7 +215,7 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
     if (get_bool(pair, "trying_gateway")) {
         say(cli, "Arbiter: none yet; the nodes are trying the gateway\n");
     } else if (arbiter[0] == '\0') {
-        say(cli, "Arbiter: none, so the VIPs of a failed node stay down until you run vipctl takeover\n");
+        say(cli, "Arbiter: none, so a failed node's exclusive VIPs wait for vipctl takeover\n");
     } else {
         say(cli, "Arbiter: %s\n", CLEAN(arbiter));
     }
