@@ -16,12 +16,17 @@ bool stateless_applies_to_vip(const struct table *table, const struct vip *vip);
 /* Returns whether any VIP has the attribute `stateless`. */
 bool stateless_is_used(const struct table *table);
 
+static inline uint64_t stateless_get_holdings_bit(unsigned slot)
+{
+    return UINT64_C(1) << slot % 64;
+}
+
 /* Returns whether a node's `holdings` list the VIP in `slot`. Holdings are the VIPs that a node serves
  * without a quorum, with one bit for all slots that are equal modulo 64. A wrong result can cause a needless
  * move. */
 static inline bool stateless_is_in_holdings(uint64_t holdings, unsigned slot)
 {
-    return (holdings >> slot % 64 & 1) != 0;
+    return (holdings & stateless_get_holdings_bit(slot)) != 0;
 }
 
 /* Returns whether all stateless VIPs and their groups are valid. Otherwise it writes the first error. */

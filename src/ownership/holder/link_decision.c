@@ -658,6 +658,9 @@ bool link_decision_delays_vip(const struct core *core, unsigned vip, time_ns now
     if (!bit_get(core->link.governed, vip) || leased_since == 0) {
         return false;
     }
+    if (core->table->vips[vip].settings.pinned == core->slot) {
+        return false; /* The leader leaves a pinned VIP where it is. */
+    }
     if (now < leased_since + 2 * core_interval(core)) {
         return true; /* The other nodes' heartbeats may be yet to arrive. */
     }

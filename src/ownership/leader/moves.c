@@ -1,7 +1,9 @@
 /* Moves: when the leader asks the planner, and how a plan gets into the log (L3); deleted VIPs that nobody has any more. */
 
+#include "ownership/holder/link_candidates.h"
 #include "ownership/holder/link_decision.h"
 #include "ownership/leader/leader_private.h"
+#include "table/stateless.h"
 
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
 {
@@ -25,16 +27,53 @@ static time_ns first_results(const struct core *core)
     return core_promise(core) > 500 * MS ? 2 * core_promise(core) : 1000 * MS;
 }
 
+/* Returns whether the VIP's owner holds it under a lease. */
+static bool is_held_by_owner(const struct core *core, unsigned slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (vip->owner == SLOT_NONE || !link_is_node_leased(core, vip->owner, now)) {
+        return false;
+    }
+    if (vip->owner == core->slot) {
+        return bit_get(core->agent.present, slot);
+    }
+    const struct heartbeat *report = &core->hearing[vip->owner].last;
+    return core_holds(report->held, &report->lacks, (int)slot, vip->moved);
+}
+
+/* A node that was cut off alone has served nobody. So an owner that holds such a VIP counts as serving it too,
+ * and the planner leaves the VIP there. */
+static void add_holding_owners(const struct core *core, time_ns now, uint64_t holdings[NODES_MAX])
+{
+    uint64_t of_all_nodes = 0;
+
+    for (int node = 0; node < core->nodes_end; node++) {
+        of_all_nodes |= holdings[node];
+    }
+    if (of_all_nodes == 0) {
+        return;
+    }
+    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
+        if (stateless_is_in_holdings(of_all_nodes, slot) && is_held_by_owner(core, slot, now)) {
+            holdings[core->table->vips[slot].owner] |= stateless_get_holdings_bit(slot);
+        }
+    }
+}
+
 /* Notes which nodes serve stateless VIPs by the link's decision. Returns whether that has changed. */
 static bool collect_link_holdings(struct core *core, time_ns now)
 {
+    uint64_t holdings[NODES_MAX] = {0};
     bool has_changed = false;
 
     for (int node = 0; node < core->nodes_end; node++) {
-        uint64_t holdings = link_decision_get_holdings(core, node, now);
-
-        has_changed |= core->lead.link_holdings[node] != holdings;
-        core->lead.link_holdings[node] = holdings;
+        holdings[node] = link_decision_get_holdings(core, node, now);
+    }
+    add_holding_owners(core, now, holdings);
+    for (int node = 0; node < core->nodes_end; node++) {
+        has_changed |= core->lead.link_holdings[node] != holdings[node];
+        core->lead.link_holdings[node] = holdings[node];
     }
     return has_changed;
 }
