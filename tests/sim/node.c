@@ -189,7 +189,8 @@ void node_result(struct sim_node *node, const struct event *event)
 void node_input(struct sim_node *node, struct input *input)
 {
     bool net = input->kind == INPUT_DATAGRAM || input->kind == INPUT_FRAME || input->kind == INPUT_ARP ||
-               input->kind == INPUT_REPORT || input->kind == INPUT_HELLO || input->kind == INPUT_PROBE;
+               input->kind == INPUT_REPORT || input->kind == INPUT_HELLO || input->kind == INPUT_PROBE ||
+               input->kind == INPUT_READ;
 
     if (!node->alive || (net && node->inbox_n >= INBOX_NET_MAX)) {
         world.stats->messages.overflowed += node->alive;
