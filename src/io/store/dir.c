@@ -7,11 +7,15 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -59,6 +63,24 @@ static int make_directory(const char *path, char text[STORE_TEXT_SIZE])
         return r;
     }
     return 0;
+}
+
+/* btrfs needs new blocks for every write, so on a full disk it refuses even writes to the preallocated log. Files that are created in a directory
+ * with FS_NOCOW_FL are overwritten in place. Existing files cannot be converted, so a directory with a database stays as it is. */
+static void disable_copy_on_write(const char *path)
+{
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct statfs disk;
+    int flags = 0;
+
+    if (fd < 0 || fstatfs(fd, &disk) < 0 || (uint32_t)disk.f_type != BTRFS_SUPER_MAGIC) {
+        return;
+    }
+    if (faccessat(fd, DATA_FILE_DATABASE, F_OK, 0) == 0 || ioctl(fd, FS_IOC_GETFLAGS, &flags) < 0) {
+        return;
+    }
+    flags = (flags & ~FS_COMPR_FL) | FS_NOCOW_FL; /* btrfs refuses both flags together. */
+    (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);     /* After an error, the node works as long as the disk has room. */
 }
 
 /* A directory that was made by hand, or came from a backup, may let others in: who can open SQLite's files can lock them, and so end the daemon. */
@@ -128,6 +150,7 @@ int store_dir_lock(const char *path, int *ret_fd, char text[STORE_TEXT_SIZE])
     if (r < 0) {
         return r;
     }
+    disable_copy_on_write(path);
     int fd = open(FORMAT_TEMP("%s/" DATA_FILE_LOCK, path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {
         r = -errno;

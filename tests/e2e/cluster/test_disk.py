@@ -5,7 +5,7 @@ import itertools
 
 import pytest
 
-from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, wait_until
+from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, run, wait_until
 from desk import vipctl
 
 
@@ -139,6 +139,24 @@ def test_a_node_restarts_on_a_full_disk():
         (node.data / "filler").unlink()
         made.start().wait_formed()
         assert len(node.rows("vip", "list")) == 2
+
+
+def test_a_node_on_a_full_btrfs_makes_changes_and_restarts():
+    with Cluster(1, profile=CALM) as made:
+        (node,) = made
+        if made.own_disk(node, 128, "btrfs") is None:
+            pytest.skip("this kernel has no btrfs or no loop devices")
+        made.start().wait_formed()
+        for size in (1 << 20, 1 << 12):  # btrfs gives reserved space back when it syncs.
+            with open(node.data / f"filler{size}", "wb", buffering=0) as file, contextlib.suppress(OSError):
+                while True:
+                    file.write(bytes(size))
+            run("sync", "-f", node.data)
+        for number in range(20):
+            node.vipctl("vip", "add", made.vip4(number))
+        node.kill()
+        made.start().wait_formed()
+        assert len(node.rows("vip", "list")) == 20
 
 
 def test_a_full_disk_is_named():

@@ -593,14 +593,14 @@ class Cluster:
         run("mount", "-t", "tmpfs", "-o", f"size={size_kib}k,mode=0700", "vipd-e2e", node.data)
         self.mounts.append(node.data)
 
-    def own_disk(self, node, size_mib=64):
+    def own_disk(self, node, size_mib=64, kind="ext4"):
         """Gives a node that has not started yet a file system of its own, which freeze() can stop; None where there are no
         loop devices."""
         node.data.mkdir(parents=True)
         image = self.folder / f"{node.name}.img"
         with open(image, "wb") as file:
             file.truncate(size_mib << 20)
-        run("mkfs.ext4", "-q", image)
+        run(f"mkfs.{kind}", "-q", image)
         if run("mount", "-o", "loop", image, node.data, check=False).returncode != 0:
             return None
         self.mounts.append(node.data)
