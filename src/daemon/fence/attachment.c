@@ -207,6 +207,10 @@ static void visit_all(struct attachment_round *round, const struct if_nameindex 
         if (known && !wanted && !its_turn) {
             continue;
         }
+        if (round->begins && !wanted && !fence_uses_filters(round->fence) && tcx_repeat_replacements((int)all[i].if_index)) {
+            visited[i] = 0; /* This process's fence is in force there, and the next round checks all the rest. */
+            continue;
+        }
         struct place place = visit_by_name(round, &all[i], known, wanted);
         visited[i] = place.is_exempt ? 0 : place.ifindex; /* 0: it has gone, or is not quite there yet */
         if (wanted && round->n_seen < LINKS_MAX) {

@@ -175,13 +175,20 @@ static int attach_filters(const struct fence *fence, const struct place *place)
 {
     struct fence_hook hooks[FENCE_SIDES_N];
     bool made = false;
-    int err = ensure_qdisc(place, &made);
+    int err = read_hooks(place, hooks);
     if (err) {
         return err;
     }
-    err = read_hooks(place, hooks);
-    if (err) {
-        return err;
+    /* Filters of vipd prove that the qdisc is the right one. To read it, the kernel lists those of all interfaces. */
+    if (hooks[FENCE_IN].n_ours == 0 || hooks[FENCE_OUT].n_ours == 0) {
+        err = ensure_qdisc(place, &made);
+        if (err) {
+            return err;
+        }
+        err = read_hooks(place, hooks);
+        if (err) {
+            return err;
+        }
     }
     if (made_by_us(hooks)) {
         made = true;
@@ -462,6 +469,9 @@ int fence_check_any(const char *dev)
 
 static int lacks_fence(const char *dev, unsigned ifindex, void *ud)
 {
+    if (tcx_is_fence_first((int)ifindex)) { /* A start waits for this function, and a host may have hundreds of interfaces. */
+        return false;
+    }
     int result = fence_check_any(dev);
     if (result == 0 || result == -ENODEV || result == -EOPNOTSUPP) { /* The interface may be gone, or of an unsupported type. */
         return false;

@@ -45,7 +45,8 @@ struct registered_program
     int fd; /* -1 if the program is known only from its record */
     uint32_t id;
     enum tcx_kind kind;
-    bool own; /* whether this run of the daemon has attached it */
+    bool own;              /* whether this run of the daemon has attached it */
+    uint32_t successor_id; /* the own program that has replaced this earlier one on an interface, or 0 */
 };
 
 /* The registry of vipd's programs, the oldest first. When it is full, the oldest is dropped. */
@@ -57,7 +58,7 @@ static enum bpf_attach_type get_tcx_attach_type(enum fence_side side)
     return (enum bpf_attach_type)(side == FENCE_IN ? TCX_INGRESS : TCX_EGRESS);
 }
 
-static const struct registered_program *find_registered_program(uint32_t id, enum tcx_kind kind)
+static struct registered_program *find_registered_program(uint32_t id, enum tcx_kind kind)
 {
     for (unsigned i = 0; i < n_registered; i++) {
         if (registry[i].id == id && registry[i].kind == kind) {
@@ -72,9 +73,16 @@ bool tcx_is_registered(uint32_t id, enum tcx_kind kind)
     return find_registered_program(id, kind) != NULL;
 }
 
+static const struct registered_program *find_program_of_any_kind(uint32_t id)
+{
+    const struct registered_program *fence = find_registered_program(id, TCX_FENCE);
+
+    return fence != NULL ? fence : find_registered_program(id, TCX_SERVICES);
+}
+
 static bool is_registered_as_any_kind(uint32_t id)
 {
-    return tcx_is_registered(id, TCX_FENCE) || tcx_is_registered(id, TCX_SERVICES);
+    return find_program_of_any_kind(id) != NULL;
 }
 
 static void append_to_registry(const struct registered_program *program)
@@ -293,17 +301,63 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
             /* A program cannot be attached twice, so it has to leave the wrong position first. */
             err = detach_at_position(ifindex, side, &list, position);
         } else {
-            const struct registered_program *replaced = NULL;
+            struct registered_program *replaced = NULL;
             if ((unsigned)desired_position < list.n) {
                 replaced = find_registered_program(list.ids[desired_position], own.kind);
             }
             err = attach_tcx_program(ifindex, side, own.fd, after, replaced);
+            if (err == 0 && replaced != NULL && replaced->fd >= 0 && !replaced->own) {
+                replaced->successor_id = own.id;
+            }
         }
         if (err && !is_concurrent_change(err)) {
             return err;
         }
     }
     return -EAGAIN;
+}
+
+static bool begins_with_fence(const struct tcx_list *list)
+{
+    return list->n > 0 && tcx_is_registered(list->ids[0], TCX_FENCE);
+}
+
+bool tcx_is_fence_first(int ifindex)
+{
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        struct tcx_list list;
+        if (tcx_list_programs(ifindex, side, &list) != 0 || !begins_with_fence(&list)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A successor needs no new record, because it has got one when it was first attached. */
+static bool repeat_replacements_on_side(int ifindex, enum fence_side side)
+{
+    struct tcx_list list;
+
+    if (tcx_list_programs(ifindex, side, &list) != 0 || !begins_with_fence(&list)) {
+        return false;
+    }
+    FOR_FIRST(id, list.ids, list.n) {
+        const struct registered_program *earlier = find_program_of_any_kind(*id);
+        if (earlier == NULL) {
+            continue;
+        }
+        const struct registered_program *successor =
+            find_registered_program(earlier->successor_id, earlier->kind);
+        if (successor == NULL || attach_tcx_program(ifindex, side, successor->fd, 0, earlier) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool tcx_repeat_replacements(int ifindex)
+{
+    return repeat_replacements_on_side(ifindex, FENCE_IN) && repeat_replacements_on_side(ifindex, FENCE_OUT);
 }
 
 int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind)

@@ -54,6 +54,17 @@ bool tcx_has_program(int ifindex, enum fence_side side, enum tcx_kind kind);
  * errno. */
 NODISCARD int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after);
 
+/*
+ * Repeats on one interface the replacements that tcx_attach_program() has made on others, with one system
+ * call for each side and one for each program. Returns true if this process's packet fence is then
+ * first on both sides, and no program of an earlier process is left at the hook. Otherwise the caller must
+ * attach the programs in the ordinary way.
+ */
+bool tcx_repeat_replacements(int ifindex);
+
+/* Returns whether a packet fence of any run of the daemon is first on both sides of an interface. */
+bool tcx_is_fence_first(int ifindex);
+
 /* Detaches all registered programs of a kind. Returns 0, even if there are none, or a negative errno. */
 NODISCARD int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind);
 

@@ -12,10 +12,11 @@ import pytest
 
 import attached
 import tcx_programs
-from cluster import CALM, PATIENCE_S, VIPD, Cluster, ip, ip_batch, run, wait_until
+from cluster import CALM, PATIENCE_S, TOP, VIPD, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
 from restarts import client_can_ping
 from traffic import SEQUENTIAL_CLIENT, SERVER, run_script, start_script
+from witness import compiled
 
 needs_tcx = pytest.mark.skipif(not tcx_programs.kernel_supports_tcx(), reason="the kernel has no tcx hook (Linux 6.6)")
 
@@ -182,6 +183,29 @@ def test_restart_without_a_descriptor_store_loses_no_ping():
             with assert_no_ping_is_lost(node.cluster):
                 restart_unprivileged(node)
         assert attached.list_kinds(node, "eth0") == attached.list_kinds(node, "veth39") == ["fence"]
+
+
+@needs_tcx
+@pytest.mark.exclusive
+@pytest.mark.parametrize("n_pods", [40, pytest.param(500, marks=pytest.mark.release)])
+def test_restart_with_descriptors_examines_no_pod_before_it_holds_its_vips(n_pods):
+    """The new daemon may read tc filters only as often as a few interfaces need. By then, its own programs must be on all of them."""
+    library = compiled(TOP / "build" / "e2e", TOP / "tests/e2e/harness/filter_dump_quota.c", ["-shared", "-fPIC"])
+    with serve_vip(lambda node: node.start()) as node:
+        pods = [f"cali{i}" for i in range(n_pods)]
+        netns = add_namespace(node.cluster, "pods")
+        ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
+        wait_until(lambda: attached.has_balancer(node, pods[-1]), "all interfaces have both programs")
+        wait_for_pass_over_interfaces(node)
+        earlier_ids = set(attached.read_records(node))
+        node.signal(signal.SIGUSR2)
+        node.process.wait(PATIENCE_S)
+        node.start(before=("env", f"LD_PRELOAD={library}"))
+        node.cluster.wait_formed().wait_held("web")
+        for side in tcx_programs.SIDES:
+            own_ids = tcx_programs.list_program_ids(node, "eth0", side)
+            assert len(own_ids) == 2 and earlier_ids.isdisjoint(own_ids)
+            assert [pod for pod in pods if tcx_programs.list_program_ids(node, pod, side) != own_ids] == []
 
 
 @needs_tcx
