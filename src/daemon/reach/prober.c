@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "daemon/reach/arp_loss.h"
 #include "daemon/reach/link_check.h"
 #include "daemon/reach/neighbours.h"
 #include "daemon/reach/probes.h"
@@ -34,6 +35,7 @@ _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses
 struct vip_probe_state
 {
     uint8_t n_timeouts;    /* consecutive probes that have timed out */
+    bool has_replied;      /* The VIP has replied to an echo. */
     bool is_unreachable;   /* The kernel has found no host with the address. */
     bool needs_tcp;        /* The VIP replies only to TCP probes. */
     bool claimed_by_other; /* The last ARP or ND claim came from outside the cluster. */
@@ -52,6 +54,8 @@ struct prober
     uint64_t table_changed; /* table->changed as of the last search for moves */
     int last_urgent_vip;
     int last_routine_vip;
+    struct arp_loss arp_losses[NODES_MAX]; /* by the slot of the VIPs' owner */
+    unsigned n_paced_retries;              /* in this tick, of VIPs whose ARP seems to be lost */
 
     /*
      * The following fields serve to find out whether this node or the VIP's owner is at fault when an
@@ -90,6 +94,60 @@ static int find_owner_link(const struct table *table, const struct probe_target 
     const struct link *link = table_link_for(table, target->node, &table->vips[target->vip]);
 
     return link ? (int)(link - table->nodes[target->node].links) : SLOT_NONE;
+}
+
+/* ---------------------------------------------------------------- A switch that limits ARP */
+
+static bool is_arp_loss_suspected(const struct prober *prober, int owner)
+{
+    return arp_loss_is_suspected(&prober->arp_losses[owner], reach_round_get_current_tick(prober->round));
+}
+
+static void record_late_reply(struct prober *prober, int owner)
+{
+    const struct context *context = prober->context;
+    bool was_overdrawn = arp_budget_was_overdrawn(context->arp_budget, uv_now(context->loop),
+                                                  (uint64_t)ARP_LOSS_TICKS * REACH_TICK_MS);
+
+    if (arp_loss_record_late_reply(&prober->arp_losses[owner], reach_round_get_current_tick(prober->round),
+                                   was_overdrawn)) {
+        log_write(LOG_PROBE_LOSS, "owner=%s", context->table->nodes[owner].name);
+    }
+}
+
+/* Withdraws the result that the VIP's timeouts may have caused. The next result needs another timeout. */
+static void discount_timeouts(struct prober *prober, int vip)
+{
+    struct vip_probe_state *state = &prober->vips[vip];
+
+    if (state->n_timeouts == PROBE_TIMEOUTS_MAX) {
+        reach_round_add_result(prober->round, vip, REACH_UNKNOWN);
+    }
+    state->n_timeouts = 1;
+    state->is_unreachable = false;
+}
+
+/*
+ * Returns whether the retry of a probe has to wait for a later tick, because it would add to a loss of ARP.
+ * The owner's replies to all probers have to fit into one budget.
+ */
+static bool must_retry_wait(struct prober *prober, int slot)
+{
+    const struct table *table = prober->context->table;
+    const struct vip *vip = &table->vips[slot];
+    const struct vip_probe_state *state = &prober->vips[slot];
+
+    if (state->n_timeouts == 0 || state->needs_tcp || !vip_is_there(vip) || vip->owner == SLOT_NONE ||
+        !is_arp_loss_suspected(prober, vip->owner)) {
+        return false;
+    }
+    discount_timeouts(prober, slot);
+    unsigned max_retries = arp_budget_get_rate((uint32_t)table->n_vips) * REACH_TICK_MS / 1000 / REACH_ASKERS;
+    if (prober->n_paced_retries >= MAX(max_retries, 1)) {
+        return true;
+    }
+    prober->n_paced_retries++;
+    return false;
 }
 
 /* ---------------------------------------------------------------- Why an address does not reply */
@@ -199,6 +257,9 @@ static void report_unresponsive_vip(struct prober *prober, const struct probe_ta
     enum host_presence presence = reach_neighbours_find_address(prober->neighbours, &target->addr);
 
     state->needs_tcp = false;
+    if (is_arp_loss_suspected(prober, target->node)) {
+        return;
+    }
     if (presence == HOST_PRESENT) {
         state->is_unreachable = false;
     }
@@ -273,6 +334,10 @@ static void on_echo_answered(void *ud, const struct probe_target *target, bool i
         return;
     }
     if (state) {
+        if (!state->has_replied && state->n_timeouts > 0) {
+            record_late_reply(prober, target->node);
+        }
+        state->has_replied = true;
         state->n_timeouts = 0;
         state->is_unreachable = false;
         report_replying_vip(prober, target);
@@ -306,6 +371,9 @@ static void on_echo_timed_out(void *ud, const struct probe_target *target)
     }
     state->n_timeouts = (uint8_t)MIN(state->n_timeouts + 1, PROBE_TIMEOUTS_MAX);
     reach_round_schedule_probe(prober->round, target->vip, 0, true);
+    if (is_arp_loss_suspected(prober, target->node)) {
+        return; /* A diagnosis would cause more ARP requests. */
+    }
     start_subnet_diagnosis(prober, &target->addr);
     queue_owner_probe(prober, target);
     if (state->n_timeouts < PROBE_TIMEOUTS_MAX) {
@@ -405,6 +473,10 @@ static bool probe_remote_vip(struct prober *prober, int slot)
     if (state->needs_tcp && reach_probes_start_tcp(prober->probes, &target)) {
         return true;
     }
+    if (state->is_unreachable || (!state->has_replied && state->n_timeouts == 0)) {
+        /* The kernel probably has to resolve the address. */
+        (void)arp_budget_charge(prober->context->arp_budget, uv_now(prober->context->loop));
+    }
     if (!reach_probes_send_echo(prober->probes, &target, state->n_timeouts > 0)) {
         reach_round_add_result(prober->round, slot, REACH_UNKNOWN); /* This host has no route to the VIP. */
     }
@@ -416,7 +488,7 @@ static bool probe_vip_if_due(struct prober *prober, int slot)
 {
     const struct vip *vip = &prober->context->table->vips[slot];
 
-    if (!reach_round_is_probe_due(prober->round, slot)) {
+    if (!reach_round_is_probe_due(prober->round, slot) || must_retry_wait(prober, slot)) {
         return false;
     }
     reach_round_schedule_probe(prober->round, slot, PROBE_INTERVAL_TICKS, false);
@@ -486,6 +558,7 @@ static void run_prober_tick(void *ud)
     if (!reach_round_begin_tick(prober->round)) {
         return;
     }
+    prober->n_paced_retries = 0;
     self_check_begin_tick(prober->self_check);
     reach_probes_poll(prober->probes);
     reset_state_of_moved_vips_and_links(prober);

@@ -694,7 +694,8 @@ int addresses_open(struct addresses *addresses)
         .may = may_announce_vip, .doubt = probe_for_conflict, .users = list_vip_clients};
 
     timer_start(&addresses->renew_timer, renew_next_batch, RENEW_BATCH_INTERVAL_MS);
-    return announce_init(&addresses->announce, addresses->context->loop, &OPS, addresses);
+    return announce_init(&addresses->announce, addresses->context->loop, addresses->context->arp_budget, &OPS,
+                         addresses);
 }
 
 void addresses_close(struct addresses *addresses)

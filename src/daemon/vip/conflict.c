@@ -439,7 +439,7 @@ int conflict_open(struct conflict_detector *detector)
     if (rv != 0) {
         return rv;
     }
-    return probe_init(&detector->probe, detector->context->loop, &PROBE, detector);
+    return probe_init(&detector->probe, detector->context->loop, detector->context->arp_budget, &PROBE, detector);
 }
 
 void conflict_close(struct conflict_detector *detector)

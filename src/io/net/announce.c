@@ -13,6 +13,7 @@
  * and those of 10,000 VIPs at once would crowd out the heartbeats on the way. While first ones still come, repeats go more
  * slowly: the time is for the VIPs that nobody has heard of yet. Repeats of many VIPs come in another order each time, for a switch that drops
  * the end of each burst; with a limit of frames a second, those go first that have waited longest.
+ * Without such a limit, follow-ups and the questions for other hosts wait in a ring, and go out one at a time as the budget allows.
  *
  * Failure modes, none of which ends anything: the interface is gone or down, or the queue is full: counted, logged, and
  * the announcement is due again after the interval, or RETRY_MS. may says no: likewise, without a log line, for the one
@@ -42,6 +43,7 @@
 #define FIRST_DOUBT_MS 1000
 #define DOUBT_MS 15000    /* from one question for other hosts that have the VIP to the next ... */
 #define DOUBT_EACH_MS 100 /* ... but so long for each VIP: not more than ten a second */
+#define FOLLOW_UP_MS 2000 /* from the first follow-up to the second; each further interval is twice as long */
 #define RETRY_MS 1000 /* at the least, after an interface failed: it comes back with announce_again */
 #define SEND_BUFFER (4 * 1024 * 1024)
 _Static_assert(VIPS_MAX < UINT16_MAX, "a place in the heap fits");
@@ -55,6 +57,7 @@ enum part
     DOUBTS = 2,
     ASKS_USERS = 4,
     DEFENDS = 8, /* it announces with one frame */
+    FOLLOWS_UP = 16, /* It announces with one frame, whose form alternates. */
 };
 
 struct vip_entry
@@ -66,11 +69,13 @@ struct vip_entry
     uint32_t users_at;
     uint16_t position; /* in the heap, if it is queued */
     uint16_t left;     /* of the burst */
+    uint8_t n_follow_ups_left;
     char dev[DEV_SIZE];
     struct addr addr;
     struct announce_burst burst;
     uint64_t due_ms;               /* loop time, or AT_ONCE, or SOON */
     uint64_t refresh_ms, doubt_ms; /* loop time of both, once the burst is over */
+    uint64_t follow_up_ms;         /* loop time of the next follow-up, or UINT64_MAX */
 };
 
 struct announce
@@ -80,6 +85,8 @@ struct announce
     struct announce_ops ops;
     void *ud;
     struct announce_stats stats;
+    struct arp_budget *budget;
+    bool is_overdrawn; /* A frame of the last send_parts() has exceeded the budget. */
     uint64_t repeats_from_ms; /* loop time; no repeat before */
     uint64_t firsts_until_ms; /* loop time; more of them are expected */
     uint32_t per_s;           /* the limit, 0 = none */
@@ -95,6 +102,13 @@ struct announce
     } device;
     int heap_n;
     uint16_t heap[VIPS_MAX]; /* keys, by due_ms */
+    struct /* This ring has the keys that wait for the budget, each at most once. A key stays in it when its VIP is stopped. */
+    {
+        uint16_t keys[VIPS_MAX];
+        uint64_t members[VIPS_MAX / 64];
+        uint32_t head, n;
+        uint64_t served_ms; /* loop time */
+    } waiting;
 
     /* The first `stats.active` entries are in use. They have no gaps, so the VIPs of other nodes take no memory here. */
     struct vip_entry entries[VIPS_MAX];
@@ -123,6 +137,7 @@ static struct vip_entry *add_entry(struct announce *an, const struct vip_entry *
 {
     an->entries[an->stats.active++] = *entry;
     an->entry_numbers[entry->key] = (uint16_t)an->stats.active;
+    an->budget->n_vips = an->stats.active;
     return entry_of(an, entry->key);
 }
 
@@ -134,6 +149,7 @@ static void remove_entry(struct announce *an, uint16_t key)
     *entry_of(an, key) = last;
     an->entry_numbers[last.key] = an->entry_numbers[key];
     an->entry_numbers[key] = 0;
+    an->budget->n_vips = an->stats.active;
 }
 
 /* ---- the heap ---- */
@@ -210,6 +226,9 @@ static void send_frame(struct announce *an, const uint8_t *frame, size_t size, i
     if (sent < 0) {
         *err = sent;
     }
+    if (!arp_budget_charge(an->budget, uv_now(an->handles.loop))) {
+        an->is_overdrawn = true;
+    }
     an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
 }
 
@@ -228,13 +247,16 @@ static bool is_router(struct announce *an)
 
 /* Announces an IPv4 VIP with an ARP request and an ARP reply, or defends it with the request alone.
  * Under a rate limit, a burst alternates between the two frames. */
-static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip, bool defends, int *err)
+static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip, int parts, int *err)
 {
     uint8_t frame[ARP_ND_FRAME_MAX];
     bool sends_request = true;
-    bool sends_reply = !defends;
+    bool sends_reply = !(parts & DEFENDS);
 
-    if (an->per_s > 0) {
+    if (parts & FOLLOWS_UP) {
+        sends_reply = (ANNOUNCE_FOLLOW_UPS - vip->n_follow_ups_left) % 2 == 1;
+        sends_request = !sends_reply;
+    } else if (an->per_s > 0) {
         sends_reply = vip->left > 0 && (vip->burst.count - vip->left) % 2 == 1;
         sends_request = !sends_reply;
     } else if (an->stats.active > MANY_VIPS && vip->left == vip->burst.count && vip->left > 1) {
@@ -281,7 +303,7 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
     if (parts & ASKS_USERS) {
         n = list_next_users(an, vip, users);
     }
-    bool announces = parts & (ANNOUNCES | DEFENDS);
+    bool announces = parts & (ANNOUNCES | DEFENDS | FOLLOWS_UP);
     bool router = announces && vip->addr.family == 6 && is_router(an);
 
     if ((announces || n > 0) && !an->ops.may(an->ud, key)) { /* after everything that takes time */
@@ -291,7 +313,7 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
         send_frame(an, frame, arp_nd_build_na(frame, mac, &vip->addr, router), &err);
     }
     if (announces && vip->addr.family == 4) {
-        send_gratuitous_arp(an, vip, (parts & DEFENDS) != 0, &err);
+        send_gratuitous_arp(an, vip, parts, &err);
     }
     FOR_FIRST(user, users, n) {
         size_t size = arp_nd_build_question(frame, mac, &vip->addr, &user->addr);
@@ -318,6 +340,7 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
         an->device.forwards = 0;
     }
     an->free_us = MAX(an->free_us, uv_now(an->handles.loop) * 1000);
+    an->is_overdrawn = false;
     int err = an->device.err;
     if (err == 0 && an->device.is.ethernet) {
         err = send_frames(an, key, parts);
@@ -367,6 +390,34 @@ static uint64_t interval_of(struct announce *an, uint16_t key)
     return interval + scatter(key, vip->left, MIN(spread, interval));
 }
 
+/* Queues the VIP for the next thing that it has to send. What waits for the budget is queued when it has had its turn. */
+static void queue_next(struct announce *an, uint16_t key)
+{
+    const struct vip_entry *vip = entry_of(an, key);
+    uint64_t next = vip->refresh_ms;
+
+    if (vip->users) {
+        next = SOON;
+    } else if (vip->left > 0) {
+        next = uv_now(an->handles.loop) + interval_of(an, key);
+    } else if (!bitset_test(an->waiting.members, key)) {
+        next = MIN(next, MIN(vip->doubt_ms, vip->follow_up_ms));
+    }
+    unqueue(an, key);
+    if (next != UINT64_MAX) {
+        queue(an, key, next);
+    }
+}
+
+/* A switch may drop the whole burst if one of its announcements exceeds the budget, because the kernel's own frames are not counted. */
+static void plan_follow_ups(const struct announce *an, struct vip_entry *vip)
+{
+    if (an->is_overdrawn && an->per_s == 0 && vip->burst.refresh_ms > 0) {
+        vip->n_follow_ups_left = ANNOUNCE_FOLLOW_UPS;
+        vip->follow_up_ms = uv_now(an->handles.loop) + vip->burst.interval_ms;
+    }
+}
+
 /* These parts have been sent: what follows, and when. */
 static void go_on(struct announce *an, uint16_t key, int parts)
 {
@@ -374,6 +425,9 @@ static void go_on(struct announce *an, uint16_t key, int parts)
     uint64_t now = uv_now(an->handles.loop), doubt_ms = (uint64_t)an->stats.active * DOUBT_EACH_MS;
     if (parts & ANNOUNCES) {
         bool first = vip->left == burst_count(vip), last = vip->left == 1;
+        if (vip->left > 0) {
+            plan_follow_ups(an, vip);
+        }
         vip->users = an->ops.users != NULL && (first || last);
         vip->left = (uint16_t)(vip->left > 0 ? vip->left - 1 : 0);
         vip->refresh_ms = vip->burst.refresh_ms > 0 ? now + early(key, vip->burst.refresh_ms) : UINT64_MAX;
@@ -384,15 +438,12 @@ static void go_on(struct announce *an, uint16_t key, int parts)
     if (parts & ASKS_USERS) {
         vip->users = vip->users_at != 0 || vip->n_users_asked != 0;
     }
-    uint64_t next = MIN(vip->doubt_ms, vip->refresh_ms);
-    if (vip->users) {
-        next = SOON;
-    } else if (vip->left > 0) {
-        next = now + interval_of(an, key);
+    if (parts & FOLLOWS_UP) {
+        uint64_t interval_ms = (uint64_t)FOLLOW_UP_MS << (ANNOUNCE_FOLLOW_UPS - vip->n_follow_ups_left);
+        vip->n_follow_ups_left--;
+        vip->follow_up_ms = vip->n_follow_ups_left > 0 ? now + interval_ms : UINT64_MAX;
     }
-    if (next != UINT64_MAX) {
-        queue(an, key, next);
-    }
+    queue_next(an, key);
 }
 
 /* Returns the set of enum part that is due for the VIP. */
@@ -412,7 +463,50 @@ static int find_due_parts(const struct vip_entry *vip, uint64_t now_ms)
     if (vip->doubt_ms <= now_ms) {
         parts |= DOUBTS;
     }
+    if (vip->follow_up_ms <= now_ms) {
+        parts |= FOLLOWS_UP;
+    }
     return parts;
+}
+
+/* Puts the key into the ring if some of `parts` have to wait for the budget. Returns the other parts. */
+static int defer_parts(struct announce *an, uint16_t key, int parts)
+{
+    int deferred = parts & (an->per_s > 0 ? FOLLOWS_UP : FOLLOWS_UP | DOUBTS);
+
+    if (deferred != 0 && !bitset_test(an->waiting.members, key)) {
+        bitset_assign(an->waiting.members, key, true);
+        an->waiting.keys[(an->waiting.head + an->waiting.n) % VIPS_MAX] = key;
+        an->waiting.n++;
+    }
+    return parts & ~deferred;
+}
+
+/* Gives the first key of the ring its turn, which is one frame. */
+static void send_waiting(struct announce *an)
+{
+    uint64_t now = uv_now(an->handles.loop);
+    uint16_t key = an->waiting.keys[an->waiting.head];
+
+    an->waiting.head = (an->waiting.head + 1) % VIPS_MAX;
+    an->waiting.n--;
+    bitset_assign(an->waiting.members, key, false);
+    if (!is_announced(an, key)) {
+        return;
+    }
+    const struct vip_entry *vip = entry_of(an, key);
+    if (vip->users || vip->left > 0) {
+        return; /* A new burst has begun, and the VIP is queued for it. */
+    }
+    int parts = find_due_parts(vip, now) & (FOLLOWS_UP | DOUBTS);
+    if (parts == (FOLLOWS_UP | DOUBTS)) {
+        parts = FOLLOWS_UP; /* Clients may be waiting for it. */
+    }
+    if (parts != 0) {
+        an->waiting.served_ms = now;
+        (void)send_parts(an, key, parts); /* The frame is not retried, because further ones follow. */
+    }
+    go_on(an, key, parts);
 }
 
 /* Sends what is due for the VIP, which is not queued, and queues what follows. */
@@ -420,8 +514,12 @@ static int send_due(struct announce *an, uint16_t key)
 {
     struct vip_entry *vip = entry_of(an, key);
     uint64_t now = uv_now(an->handles.loop), interval = vip->burst.interval_ms;
-    int parts = find_due_parts(vip, now);
+    int parts = defer_parts(an, key, find_due_parts(vip, now));
 
+    if (parts == 0) {
+        queue_next(an, key);
+        return 0;
+    }
     if (vip->due_ms == AT_ONCE) {
         an->firsts_until_ms = now + FIRSTS_MS;
     }
@@ -442,6 +540,21 @@ static bool is_limited(const struct announce *an)
     return an->per_s > 0 && an->free_us >= (uv_now(an->handles.loop) + 1) * 1000;
 }
 
+/* These two functions return the loop time at which the ring or the heap is served next, or UINT64_MAX. */
+static uint64_t get_ring_due_ms(const struct announce *an)
+{
+    return an->waiting.n > 0 ? arp_budget_get_next_turn_ms(an->budget, an->waiting.served_ms) : UINT64_MAX;
+}
+
+static uint64_t get_heap_due_ms(struct announce *an)
+{
+    if (an->heap_n == 0) {
+        return UINT64_MAX;
+    }
+    uint64_t due = entry_of(an, an->heap[0])->due_ms;
+    return due == AT_ONCE ? due : MAX(due, an->repeats_from_ms);
+}
+
 static void on_timer(uv_timer_t *timer);
 
 /* From on_timer least_ms is 1: libuv 1.44 calls a timer of 0 ms again before the loop does anything else. */
@@ -451,13 +564,10 @@ static void arm(struct announce *an, uint64_t least_ms)
     if (an->stats.active < VIPS_PER_TURN || an->device.err != 0) {
         an->device.name[0] = '\0';
     }
-    if (an->heap_n == 0) {
+    uint64_t now = uv_now(an->handles.loop), due = MIN(get_heap_due_ms(an), get_ring_due_ms(an));
+    if (due == UINT64_MAX) {
         uv_timer_stop(&an->timer);
         return;
-    }
-    uint64_t now = uv_now(an->handles.loop), due = entry_of(an, an->heap[0])->due_ms;
-    if (due != AT_ONCE) {
-        due = MAX(due, an->repeats_from_ms);
     }
     if (is_limited(an)) {
         due = MAX(due, an->free_us / 1000);
@@ -489,18 +599,22 @@ static void on_timer(uv_timer_t *timer)
     if (repeats > 0) {
         an->repeats_from_ms = now + (repeats + per_ms - 1) / per_ms;
     }
+    for (int i = 0; i < VIPS_PER_TURN && get_ring_due_ms(an) <= now && !is_limited(an); i++) {
+        send_waiting(an);
+    }
     arm(an, 1);
 }
 
 /* ---- what is called from outside ---- */
 
-int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_ops *ops, void *ud)
+int announce_init(struct announce **ret, uv_loop_t *loop, struct arp_budget *budget, const struct announce_ops *ops, void *ud)
 {
     struct announce *an = HANDLES_NEW(struct announce, loop, NULL);
 
     if (!an) {
         return -ENOMEM;
     }
+    an->budget = budget;
     an->ops = *ops;
     an->ud = ud;
     handles_add_timer(an, &an->timer);
@@ -527,7 +641,7 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
         return -EINVAL;
     }
     announce_stop(an, key);
-    struct vip_entry *vip = add_entry(an, &(struct vip_entry){.key = key, .addr = *addr, .burst = *burst});
+    struct vip_entry *vip = add_entry(an, &(struct vip_entry){.key = key, .addr = *addr, .burst = *burst, .follow_up_ms = UINT64_MAX});
     vip->left = burst_count(vip);
     vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->handles.loop) + FIRST_DOUBT_MS : UINT64_MAX;
     TEXT_COPY(vip->dev, dev);

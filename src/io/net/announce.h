@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "base/addr.h"
+#include "io/net/arp_budget.h"
 #include "table/limits.h"
 
 struct announce;
@@ -18,6 +19,9 @@ struct announce;
 #define ANNOUNCE_REPEATS_PER_MS 4
 /* The same while VIPs are announced for the first time. */
 #define ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS 1
+
+/* A VIP whose burst has exceeded the budget gets so many single frames after its burst, unless it has no refresh or a limit. */
+#define ANNOUNCE_FOLLOW_UPS 3
 
 #define ANNOUNCE_USERS_MAX 16 /* that are asked at a time */
 struct announce_user
@@ -60,8 +64,8 @@ struct announce_stats
  * there or not able, or the limit is reached); it is tried again as if it had. */
 #define ANNOUNCE_LATER 1
 
-/* -EPERM without CAP_NET_RAW, other -errno. */
-NODISCARD int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_ops *ops, void *ud);
+/* Every frame is charged to `budget`. Returns 0, -EPERM without CAP_NET_RAW, or another negative errno. */
+NODISCARD int announce_init(struct announce **ret, uv_loop_t *loop, struct arp_budget *budget, const struct announce_ops *ops, void *ud);
 
 /* Announces nothing more; the loop frees it. Takes NULL. */
 void announce_close(struct announce *announce);

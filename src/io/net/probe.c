@@ -35,6 +35,7 @@ struct probe
 {
     struct handles handles; /* with the socket */
     uv_timer_t timer;
+    struct arp_budget *budget;
     struct probe_ops ops;
     void *ud;
     struct item items[VIPS_MAX];
@@ -134,16 +135,18 @@ bool probe_once(const struct probe *probe, const char *dev, const struct addr *a
         return true;
     }
     size_t size = arp_nd_build_question(frame, device.mac, from, addr);
+    (void)arp_budget_charge(probe->budget, uv_now(probe->handles.loop));
     return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
 }
 
-int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops, void *ud)
+int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud)
 {
     struct probe *probe = HANDLES_NEW(struct probe, loop, NULL);
 
     if (!probe) {
         return -ENOMEM;
     }
+    probe->budget = budget;
     probe->ops = *ops;
     probe->ud = ud;
     handles_add_timer(probe, &probe->timer);

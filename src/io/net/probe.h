@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "base/addr.h"
+#include "io/net/arp_budget.h"
 #include "table/limits.h"
 
 struct probe;
@@ -20,7 +21,8 @@ struct probe_ops
     void (*over)(void *ud, uint16_t key, uint64_t token, bool failed);
 };
 
-NODISCARD int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops, void *ud);
+/* Every frame is charged to `budget`, but none waits for it. */
+NODISCARD int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud);
 
 /* Asks nothing more; takes NULL. */
 void probe_close(struct probe *probe);

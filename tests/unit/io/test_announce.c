@@ -29,6 +29,7 @@ struct fixture
 {
     uv_loop_t loop;
     struct announce *an;
+    struct arp_budget budget;
     int home, peer; /* namespaces */
     int capture;    /* on the peer's end, but for test_many */
     struct arp_nd *frames;
@@ -86,7 +87,7 @@ static int setup(void **state)
     make_cable();
     open_capture(fx->peer, "v1");
     assert_int_equal(uv_loop_init(&fx->loop), 0);
-    assert_int_equal(announce_init(&fx->an, &fx->loop, &ops, NULL), 0);
+    assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &ops, NULL), 0);
     return 0;
 }
 
@@ -371,7 +372,7 @@ static void test_many(void **state)
     close(fx->capture);
     open_capture(fx->home, "v0");
     struct addr addr = address("10.7.0.0");
-    struct announce_burst burst = {.count = 2, .interval_ms = 50, .refresh_ms = 60000};
+    struct announce_burst burst = {.count = 2, .interval_ms = 50}; /* Without a refresh, there are no follow-ups. */
     uint64_t t0 = uv_hrtime();
     for (int i = 0; i < MANY; i++) {
         addr.bytes[2] = (uint8_t)(i >> 8);
@@ -421,6 +422,27 @@ static void test_limit(void **state)
     for (int i = 0; i < MANY; i++) {
         assert_false(seen[fx->frames[i].target.bytes[3]]);
         seen[fx->frames[i].target.bytes[3]] = true;
+    }
+}
+
+/* Only the VIPs whose burst exceeds the budget get a follow-up, and these go at the budget's rate. */
+static void test_follow_ups(void **state)
+{
+    enum { WITHIN = ARP_BUDGET_BURST / 2, BEYOND = 6, BURST_FRAMES = 2 * (WITHIN + BEYOND) };
+    struct addr addr = address("10.7.0.0");
+    struct announce_burst burst = {.count = 1, .interval_ms = 10, .refresh_ms = 3600000};
+    uint64_t begin_ms = uv_now(&fx->loop);
+    for (int i = 0; i < WITHIN + BEYOND; i++) {
+        addr.bytes[3] = (uint8_t)i;
+        assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
+    }
+    assert_int_equal(captured_unaided(NULL, BURST_FRAMES), BURST_FRAMES);
+    announce_stop(fx->an, WITHIN);
+    wait_frames(BURST_FRAMES + BEYOND - 1);
+    assert_true(uv_now(&fx->loop) - begin_ms >= (BEYOND - 2) * 1000 / arp_budget_get_rate(WITHIN + BEYOND));
+    for (int i = 0; i < WITHIN + BEYOND; i++) {
+        addr.bytes[3] = (uint8_t)i;
+        assert_int_equal(captured(&addr) > 2, i > WITHIN);
     }
 }
 
@@ -523,6 +545,7 @@ int main(int argc, char **argv)
         T(test_many),
         T(test_turns),
         T(test_limit),
+        T(test_follow_ups),
         T(test_repeats_give_way),
     };
     if (argc > 1) {

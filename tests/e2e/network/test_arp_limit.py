@@ -1,0 +1,58 @@
+"""Tests a cluster with default settings behind a switch that limits the ARP frames of each node."""
+
+import pytest
+
+import kernel
+from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+
+# The first case is the default of dynamic ARP inspection.
+LIMITS = [(15, 40), pytest.param(50, 200, marks=pytest.mark.release)]
+
+
+def limit_arp(cluster, frames_per_s):
+    rules = [f"iifname p-{node.name} ether type arp limit rate over {frames_per_s}/second burst {frames_per_s} packets drop" for node in cluster]
+    table = "table bridge slow { chain passing { type filter hook prerouting priority 0;\n" + "\n".join(rules) + "\n}\n}\n"
+    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=table))
+
+
+def read_owners(cluster):
+    return {row["name"]: row["owner"] for row in cluster["a"].rows("vip", "list")}
+
+
+def add_vips(cluster, n_vips):
+    """Adds VIPs that a and b may hold, and returns a dictionary with the owner of each address."""
+    vips = [f"10.77.{2 + number // 250}.{1 + number % 250}" for number in range(n_vips)]
+    cluster["a"].vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--nodes", "a,b", "--prefer", "a", "--wait")
+    return read_owners(cluster)
+
+
+@pytest.mark.parametrize(("frames_per_s", "n_vips"), LIMITS)
+def test_a_client_learns_all_new_owners_without_a_refresh(frames_per_s, n_vips):
+    """The client sends nothing, so only announcements can correct its entries. c probes no VIP, because an
+    unreachable VIP is announced again when it replies."""
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        cluster["c"].exec("ip", "addr", "flush", "dev", "eth0")
+        cluster.start().wait_formed()
+        cluster["c"].vipctl("settings", "set", "announce.refresh=1h")
+        owners = add_vips(cluster, n_vips)
+        new, old = sorted((cluster["a"], cluster["b"]), key=lambda node: list(owners.values()).count(node.name))
+        vips = [vip for vip, owner in owners.items() if owner == old.name]
+        old_mac, new_mac = old.mac(), new.mac()
+        ip_batch([f"neigh replace {vip} lladdr {old_mac} dev eth0 nud stale" for vip in vips], cluster.client)
+        limit_arp(cluster, frames_per_s)
+        old.kill()
+
+        def list_updated_vips():
+            return {line.split()[0] for line in ip("-n", cluster.client, "neigh").stdout.splitlines() if new_mac in line}
+
+        wait_until(lambda: list_updated_vips() >= set(vips), "the client knows the new owner of all VIPs", every=0.5)
+
+
+@pytest.mark.parametrize(("frames_per_s", "n_vips"), LIMITS)
+def test_healthy_vips_stay_on_their_node(frames_per_s, n_vips):
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        cluster.start().wait_formed()
+        limit_arp(cluster, frames_per_s)
+        owners = add_vips(cluster, n_vips)
+        wait_until(lambda: all(row["reached"] for row in cluster["c"].rows("vip", "list")), "all VIPs are reached", every=0.5)
+        assert read_owners(cluster) == owners
