@@ -140,7 +140,15 @@ static uint32_t get_least_timeout_ms(const struct core *core)
 
 static uint32_t get_timeout_for_delay_ms(const struct core *core, uint32_t delay_ms)
 {
-    return (MIN(delay_ms, TIMING_MAX_MS) + core->table->timing.interval_ms) * 3 / 2;
+    const struct timing *base = &core->table->timing;
+    uint32_t gap_ms = MIN(delay_ms, TIMING_MAX_MS) + base->interval_ms;
+    uint32_t tight_ms = gap_ms + base->interval_ms / 2;
+
+    /* A needless move costs this node's clients little, so a smaller reserve suffices for a short lease. */
+    if (are_pauses_harmless(core) && tight_ms < base->suspect_ms) {
+        return tight_ms;
+    }
+    return gap_ms * 3 / 2;
 }
 
 void lease_request_fill_heartbeat(const struct core *core, struct heartbeat *beat)

@@ -291,6 +291,21 @@ static void test_the_owner_of_stateless_vips_forgets_a_pause_after_a_minute(void
     assert_in_range(get_promise_after(bed, 100), 1080, 1200);
 }
 
+static void test_the_owner_of_stateless_vips_keeps_a_short_lease_through_brief_stalls(void **state)
+{
+    struct bed *bed = *state;
+
+    set_stateless(bed, 0, true);
+    run_for(bed, 10000, BOTH_VOTERS);
+    assert_int_equal(get_promise_after_stall(bed, 40 * MS), 80);
+
+    /* The same stall does not end that lease. */
+    bed->now = bed->core->deadline + 40 * MS;
+    assert_true(core_is_leased(bed->core, bed->now));
+
+    assert_in_range(get_promise_after_stall(bed, 50 * MS), FAST_PROMISE_MS, 160);
+}
+
 static void test_both_nodes_of_a_pair_are_patient(void **state)
 {
     struct bed *bed = *state;
@@ -614,6 +629,9 @@ int main(void)
                                         set_up_patient_owner, tear_down_core),
         cmocka_unit_test_setup_teardown(test_only_a_real_time_owner_of_stateless_vips_gets_a_short_lease,
                                         set_up_patient_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_the_owner_of_stateless_vips_keeps_a_short_lease_through_brief_stalls, set_up_patient_owner,
+            tear_down_core),
         cmocka_unit_test_setup_teardown(test_the_owner_of_stateless_vips_forgets_a_pause_after_a_minute,
                                         set_up_patient_owner, tear_down_core),
         cmocka_unit_test_setup_teardown(test_both_nodes_of_a_pair_are_patient, set_up_patient_owner,
