@@ -1,0 +1,123 @@
+/* Tests who gets a stateless VIP when a node that has served it without a quorum is heard again
+ * (link_decision.c, moves.c). */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core_bed.h"
+#include "ownership/holder/link_decision.h"
+#include "table/stateless.h"
+
+#define VIP 0
+#define NODE_A 0
+#define NODE_B 1
+#define NODE_C 2
+#define HALF_A_SECOND_IN_BEATS 5
+#define HANDOVER_IN_BEATS 30
+
+/* Runs node a, whose heartbeats the others ack, while c reports that it serves the VIP by the link's
+ * decision. Returns the last node to which a has proposed to move the VIP, or SLOT_NONE. */
+static int run_while_c_serves(struct bed *bed, int n_beats)
+{
+    int target = SLOT_NONE;
+
+    for (int i = 0; i < n_beats; i++) {
+        struct heartbeat beat = bed_beat(bed, NODE_C);
+
+        beat.link_holdings = stateless_get_holdings_bit(VIP);
+        bed_hear(bed, &beat);
+        bed_heard(bed, NODE_B);
+        bed_at(bed, (bed->now - bed->start) / MS + bed->table->timing.interval_ms);
+        bed_acked(bed, NODE_B);
+        bed_acked(bed, NODE_C);
+        bed_rest(bed);
+        if (bed->proposals == 0) {
+            continue;
+        }
+        bed->proposals = 0;
+        if (bed->command.type == COMMAND_MOVE) {
+            target = bed->command.move.moves[0].to;
+        }
+        (void)bed_apply(bed, &bed->command);
+        bed_proposed(bed, bed->table->applied);
+        bed_applied(bed);
+    }
+    return target;
+}
+
+static void test_the_leader_gives_the_vip_to_the_node_that_serves_it(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_lead(bed);
+    assert_int_equal(run_while_c_serves(bed, HANDOVER_IN_BEATS), NODE_C);
+}
+
+static void test_an_owner_that_has_kept_the_vip_goes_before_a_node_that_was_cut_off(void **state)
+{
+    struct bed *bed = *state;
+
+    for (int i = 1; i <= HALF_A_SECOND_IN_BEATS; i++) {
+        bed_at(bed, (uint64_t)i * bed->table->timing.interval_ms);
+        bed_acked(bed, NODE_B);
+    }
+    bed_kernel(bed, VIP, true);
+    bed_lead(bed);
+    assert_int_equal(run_while_c_serves(bed, HANDOVER_IN_BEATS), SLOT_NONE);
+}
+
+static void test_an_owner_waits_for_the_move_to_the_serving_node(void **state)
+{
+    struct bed *bed = *state;
+
+    (void)run_while_c_serves(bed, HALF_A_SECOND_IN_BEATS);
+    assert_true(link_decision_delays_vip(bed->core, VIP, bed->now));
+    (void)run_while_c_serves(bed, HANDOVER_IN_BEATS);
+    assert_false(link_decision_delays_vip(bed->core, VIP, bed->now));
+}
+
+static void test_the_owner_of_a_pinned_vip_does_not_wait(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->vips[VIP].settings.pinned = NODE_A;
+    (void)run_while_c_serves(bed, HALF_A_SECOND_IN_BEATS);
+    assert_false(link_decision_delays_vip(bed->core, VIP, bed->now));
+}
+
+static int set_up_owner_of_stateless_vip(void **state)
+{
+    struct bed *bed = bed_open_up(3);
+
+    bed->table->format = FORMAT_LAST;
+    bed->table->vips[bed_vip(bed, VIP)].settings.stateless = true;
+    bed_move(bed, VIP, NODE_A);
+    bed->table->vips[VIP].settings.pinned = SLOT_NONE;
+    bed_applied(bed);
+    *state = bed;
+    return 0;
+}
+
+static int tear_down_core(void **state)
+{
+    bed_close(*state);
+    return 0;
+}
+
+#define OWNER_TEST(test) cmocka_unit_test_setup_teardown(test, set_up_owner_of_stateless_vip, tear_down_core)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        OWNER_TEST(test_the_leader_gives_the_vip_to_the_node_that_serves_it),
+        OWNER_TEST(test_an_owner_that_has_kept_the_vip_goes_before_a_node_that_was_cut_off),
+        OWNER_TEST(test_an_owner_waits_for_the_move_to_the_serving_node),
+        OWNER_TEST(test_the_owner_of_a_pinned_vip_does_not_wait),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
