@@ -52,7 +52,7 @@ struct hello
     uint8_t credential[CREDENTIAL_SIZE]; /* the sender's, public; zero = of a version that has none, or not proved (io/peers/handshake.c) */
     uint8_t proof[PROOF_MAX];            /* ... and that it is the sender's: a signature for this connection */
     uint8_t proof_len;
-    struct member_credential voters[VOTERS_MAX]; /* refused, and the receiver is joining: whom it may believe until it has a table */
+    struct member_credential voters[VOTERS_MAX]; /* A receiver that is joining or was away believes these until it has a table. */
     uint8_t n_voters;
 };
 

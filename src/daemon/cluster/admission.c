@@ -387,6 +387,12 @@ void admission_fill_outgoing_hello(const struct admission *admission, uint64_t t
     hello->seen_term = seen.term;
     hello->seen_index = seen.index;
     branches_fill_hello(admission->branches, hello);
+
+    /* A node that was away may not know the leader, and has no table until it accepts that leader. */
+    const struct node *recipient = context_find_node(admission->context, to);
+    if (recipient != NULL && recipient->status != NODE_ADMITTED) {
+        credentials_add_voter_keys_to_reply(admission->deps.credentials, hello);
+    }
 }
 
 /* Returns whether the sender has joined only a losing branch, so that this node's table will never list it.
@@ -438,6 +444,10 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
     }
     if (hello->from == admission->excluded_by) {
         save_excluding_member(admission, 0);
+    }
+    if (admission->context->table->cluster_id == 0) {
+        storage_fail_on_error(admission->deps.storage,
+                              credentials_learn_voter_keys(admission->deps.credentials, hello));
     }
     if (members_get_data_directory_id(members, hello->from) != 0) {
         return 0;

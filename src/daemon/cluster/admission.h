@@ -26,7 +26,7 @@ struct admission_ops
 struct admission_deps
 {
     struct storage *storage;
-    const struct credentials *credentials;
+    struct credentials *credentials;
     const struct raft_node *raft;
     struct fsm *fsm;
     struct members *members;

@@ -184,6 +184,27 @@ int credentials_store_voter_keys(struct credentials *credentials, const struct h
     return store_member_keys(credentials);
 }
 
+int credentials_learn_voter_keys(struct credentials *credentials, const struct hello *hello)
+{
+    bool has_changed = false;
+
+    if (!credentials_has_key_of(credentials, hello->from) ||
+        !credentials_hello_key_matches(credentials, hello)) {
+        return 0;
+    }
+    FOR_FIRST(voter, hello->voters, hello->n_voters) {
+        int free_index = find_stored_key_index(credentials, 0);
+        bool is_new =
+            voter->id != credentials->context->self && !credentials_has_key_of(credentials, voter->id);
+
+        if (is_new && free_index >= 0) {
+            credentials->members[free_index] = *voter;
+            has_changed = true;
+        }
+    }
+    return has_changed ? store_member_keys(credentials) : 0;
+}
+
 void credentials_on_table_changed(struct credentials *credentials, struct peers *peers)
 {
     const struct context *context = credentials->context;

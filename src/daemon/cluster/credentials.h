@@ -66,6 +66,10 @@ void credentials_add_voter_keys_to_reply(const struct credentials *credentials, 
  * errno. */
 NODISCARD int credentials_store_voter_keys(struct credentials *credentials, const struct hello *reply);
 
+/* Stores the voters' public keys that a known member has listed in its hello, unless this node has keys for
+ * them. Returns 0 or a negative errno. */
+NODISCARD int credentials_learn_voter_keys(struct credentials *credentials, const struct hello *hello);
+
 /*
  * Signs an invitation with this node's private key, and records this node as the signer. Returns 0, or -EIO
  * if OpenSSL fails.

@@ -11,6 +11,7 @@ from waits import eventually, stays
 
 YIELDED = 1  # the exit status after which systemd restarts the daemon
 UNWANTED = 4  # the exit status of a daemon that must join again
+STORED_KEY_BYTES = 48  # the size of struct member_credential
 
 
 def take_over(node, *peers, options=()):
@@ -302,6 +303,35 @@ def test_of_two_takeovers_by_the_gateway_the_side_with_changes_wins():
 
 
 # ---------------------------------------------------------------- A power cut without a takeover
+
+
+def count_known_keys(node):
+    """Returns how many members' public keys the node has stored."""
+    keys = compacted.column(node, "SELECT value FROM meta WHERE key = 'credentials'")
+    return sum(any(keys[start : start + STORED_KEY_BYTES]) for start in range(0, len(keys), STORED_KEY_BYTES))
+
+
+def test_a_node_without_a_snapshot_accepts_a_leader_that_joined_while_it_was_off():
+    with Cluster(4, CALM, founders=1) as cluster:
+        a, b, c, d = cluster
+        cluster.start("a").wait_formed()
+        join(b, a)
+        cluster.wait_formed()
+        eventually(lambda: count_known_keys(b), 1)
+        b.terminate()
+        join(c, a)
+        join(d, a)
+        eventually(lambda: {row["name"] for row in a.rows("node", "list") if row["role"] == "voter"}, {"a", "c", "d"})
+        a.vipctl("drain", "a", "--wait")
+        eventually(lambda: cluster.leader() in (c, d))
+        a.vipctl("undrain", "a")
+
+        # Without the keys of c and d, the node would refuse both for 30 s, and learn their keys only from the log.
+        cluster.block(["b"], ["c", "d"], everything=True)
+        b.start()
+        eventually(lambda: count_known_keys(b), 3)
+        cluster.heal()
+        cluster.wait_formed()
 
 
 def test_two_nodes_that_joined_after_the_last_snapshot_find_each_other():
