@@ -270,6 +270,8 @@ const char *core_waits_for_hook(const struct core *core, int vip, time_ns now);
 
 /* Whether this node waits for the answer to a probe of the VIP. */
 bool core_probing(const struct core *core, int vip);
+/* Returns whether another host's probe for the VIP concerns this node. */
+bool core_heeds_probes(const struct core *core, int vip);
 /* While the timing changes: the members that are not known to have applied it (complete on the leader). */
 uint64_t core_get_nodes_on_old_timing(const struct core *core);
 /* How long a probe takes: PROBES_N intervals of the timing, at least 60 and at most 210 ms. */

@@ -464,6 +464,14 @@ struct core
         struct link_watch watches[VIPS_MAX];
     } link;
 
+    struct /* ceding.c */
+    {
+        uint64_t ceded[BIT_WORDS];   /* the VIP slots that this node owns, but leaves to another node */
+        time_ns bid_until[VIPS_MAX]; /* until when another node's last probe or claim counts */
+        time_ns scan_at;
+        bool has_bids;
+    } ceding;
+
     struct /* hook.c */
     {
         struct waiting taking[VIPS_MAX];

@@ -293,7 +293,7 @@ static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6
         }
         detector->ops->neighbour_seen(detector->ud, addr, mac);
     }
-    if (vip == SLOT_NONE || (probes && !core_probing(detector->context->core, vip))) {
+    if (vip == SLOT_NONE || (probes && !core_heeds_probes(detector->context->core, vip))) {
         return; /* whoever asks for what is held is answered by the kernel */
     }
     bool is_here = netlink_has(detector->context->netlink, addr);

@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "ownership/holder/ceding.h"
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_decision.h"
@@ -136,13 +137,18 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return;
     }
     unsigned vip = (unsigned)slot;
+    if (event->foreign.probes && !core_probing(core, slot)) {
+        (void)ceding_record_bid(core, vip, conflict_watch_find_member(core, event->foreign.mac), event->now);
+        return; /* A probe is a conflict only if both hosts are about to take the address (RFC 5227, 2.1.1).
+                 */
+    }
     bool is_rival = rival_record_claim(core, vip, event, actions);
     if (link_decision_handle_claim(core, vip, event, actions) || is_rival) {
         return;
     }
     bool is_present = bit_get(core->agent.present, vip);
-    if (event->foreign.probes && (is_present || !core_probing(core, slot))) {
-        return; /* A probe counts only if both hosts are about to take the address (RFC 5227, 2.1.1). */
+    if (event->foreign.probes && is_present) {
+        return;
     }
     /* A rival may have taken the VIP since the last probe (rule N8). */
     if (!is_present) {

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "ownership/holder/ceding.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
@@ -362,6 +363,9 @@ static bool add_granted(struct core *core, time_ns now, struct actions *actions)
 /* The leader can give such a VIP to the node that is serving it only if its last move is complete. */
 static bool is_served_by_link_holder(const struct core *core, unsigned vip, time_ns now)
 {
+    if (ceding_blocks_vip(core, vip)) {
+        return true;
+    }
     return link_decision_delays_vip(core, vip, now) && link_decision_is_held_elsewhere(core, vip, now);
 }
 

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "ownership/holder/ceding.h"
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_candidates.h"
@@ -334,6 +335,9 @@ bool link_decision_handle_claim(struct core *core, unsigned vip, const struct ev
     int member = conflict_watch_find_member(core, event->foreign.mac);
 
     if (watch->stage <= LINK_SILENT) {
+        if (ceding_record_bid(core, vip, member, event->now)) {
+            return true;
+        }
         return !event->foreign.probes && reclaim_vip(core, vip, member, event->now, actions);
     }
     bool is_stranger = member == SLOT_NONE && !vmac_belongs_to_vip(row, event->foreign.mac);
@@ -582,6 +586,7 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
         }
         core_deadline(actions, core->link.scan_at);
     }
+    ceding_step(core, now, actions);
     renew_deadline(core, now, actions);
 }
 
@@ -628,6 +633,9 @@ bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now)
 
 bool link_decision_blocks_vip(const struct core *core, unsigned vip)
 {
+    if (ceding_blocks_vip(core, vip)) {
+        return true;
+    }
     return core_watches_link(core, (int)vip) && core->link.watches[vip].stage != LINK_HOLDING &&
            core->link.leased_since == 0;
 }

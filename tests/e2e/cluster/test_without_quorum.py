@@ -17,6 +17,7 @@ from waits import after, eventually, stays
 
 STATELESS = ("10.77.1.1", "fd77::1:1")
 EXCLUSIVE = "10.77.1.9"
+SERVER = "10.99.9.9"  # A check passes on the nodes that have this address.
 
 
 def read_applied_index(node):
@@ -200,6 +201,25 @@ def test_the_serving_node_does_not_prevent_a_takeover(fault):
 
 def fetch(cluster, url):
     return run("ip", "netns", "exec", cluster.client, "curl", "--silent", "--max-time", "2", url, check=False).stdout
+
+
+def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off():
+    with Cluster(3, CALM) as cluster:
+        cluster.start().wait_formed()
+        stage = Outage(cluster)
+        for node in cluster:
+            ip("-n", node.netns, "address", "add", SERVER, "dev", "lo")
+        cluster["a"].vipctl("check", "add", "ready", "--ping", SERVER, "--every", "100ms")
+        stage.add_vips("--require", "ready", "--nodes", "a,c")
+
+        with stage.observe():
+            stage.play("partition c")
+            eventually(lambda: [row["name"] for row in cluster["a"].rows("node", "list") if row["status"] == "down"], ["c"])
+            ip("-n", cluster["a"].netns, "address", "delete", f"{SERVER}/32", "dev", "lo")
+            stage.expect_served("c")
+            stays(lambda: stage.witness.answering(EXCLUSIVE), ["a"], until=after(4))
+            ip("-n", cluster["a"].netns, "address", "add", SERVER, "dev", "lo")
+            stage.play("expect_served a; heal; expect_leased")
 
 
 def test_a_survivor_runs_checks_hooks_routes_and_services_from_its_stored_log():

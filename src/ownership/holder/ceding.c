@@ -1,0 +1,83 @@
+/* Decides which stateless VIPs their owner leaves to a node that is cut off. See ceding.h. */
+
+#include "ownership/holder/ceding.h"
+
+#include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_candidates.h"
+
+#define SCAN_INTERVAL_NS (100 * MS)
+/* A bid outlasts two lost probes. A node probes less often for each VIP if there are many. */
+#define BID_NS (3000 * MS)
+#define BID_NS_PER_VIP (300 * MS)
+
+static bool is_own_governed_vip(const struct core *core, unsigned vip)
+{
+    return bit_get(core->link.governed, vip) && core->slot != SLOT_NONE &&
+           core->table->vips[vip].owner == core->slot;
+}
+
+static void scan_vips(struct core *core, time_ns now)
+{
+    bool has_group_bid[GROUPS_MAX] = {0};
+    bool is_group_unfit[GROUPS_MAX] = {0};
+
+    core->ceding.has_bids = false;
+    core->ceding.scan_at = now + SCAN_INTERVAL_NS;
+    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
+        const struct vip *vip = &core->table->vips[slot];
+        bool has_bid = now < core->ceding.bid_until[slot];
+
+        core->ceding.has_bids |= has_bid;
+        if (vip->group != SLOT_NONE) {
+            has_group_bid[vip->group] |= has_bid;
+            is_group_unfit[vip->group] |= !link_can_serve_vip(core, vip, true);
+        }
+    }
+    FOR_VIP_BITS(slot, core, core->link.governed[w] | core->ceding.ceded[w]) {
+        const struct vip *vip = &core->table->vips[slot];
+        bool is_ceded = is_own_governed_vip(core, slot);
+
+        if (is_ceded && vip->group != SLOT_NONE) {
+            is_ceded = has_group_bid[vip->group] && is_group_unfit[vip->group];
+        } else if (is_ceded) {
+            is_ceded = now < core->ceding.bid_until[slot] && !link_can_serve_vip(core, vip, true);
+        }
+        core->due.vips |= is_ceded != bit_get(core->ceding.ceded, slot);
+        bit_put(core->ceding.ceded, slot, is_ceded);
+    }
+}
+
+bool ceding_record_bid(struct core *core, unsigned vip, int member, time_ns now)
+{
+    /* The leader itself gives the VIP to an admitted node that can serve it. */
+    if (member == SLOT_NONE || core->table->nodes[member].status == NODE_ADMITTED ||
+        !is_own_governed_vip(core, vip)) {
+        return false;
+    }
+    core->ceding.bid_until[vip] = now + BID_NS + (time_ns)core->link.n_governed * BID_NS_PER_VIP;
+    if (!core->ceding.has_bids || now >= core->ceding.scan_at) {
+        scan_vips(core, now);
+    }
+    return ceding_blocks_vip(core, vip);
+}
+
+void ceding_step(struct core *core, time_ns now, struct actions *actions)
+{
+    if (!core->ceding.has_bids) {
+        return;
+    }
+    if (now >= core->ceding.scan_at) {
+        scan_vips(core, now);
+    }
+    core_deadline(actions, core->ceding.scan_at);
+}
+
+bool ceding_blocks_vip(const struct core *core, unsigned vip)
+{
+    return bit_get(core->ceding.ceded, vip) && is_own_governed_vip(core, vip);
+}
+
+bool core_heeds_probes(const struct core *core, int vip)
+{
+    return core_probing(core, vip) || (vip >= 0 && is_own_governed_vip(core, (unsigned)vip));
+}
