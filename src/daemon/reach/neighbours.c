@@ -217,12 +217,20 @@ enum host_presence reach_neighbours_find_address(const struct reach_neighbours *
     if (is_snapshot_stale(neighbours) || !is_address_in_resolve_list(&snapshot->resolved, addr)) {
         return HOST_UNKNOWN;
     }
+    enum host_presence presence = HOST_ABSENT;
     FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
-        if (addr_equal(&entry->addr, addr) && entry->confirmed_ms <= SNAPSHOT_MAX_AGE_MS) {
+        if (!addr_equal(&entry->addr, addr)) {
+            continue;
+        }
+        if (entry->confirmed_ms <= SNAPSHOT_MAX_AGE_MS) {
             return HOST_PRESENT;
         }
+        /* An announcement that changes the MAC address makes the kernel forget that it had a reply. */
+        if (entry->is == NEIGHBOUR_KNOWN) {
+            presence = HOST_UNKNOWN;
+        }
     }
-    return HOST_ABSENT;
+    return presence;
 }
 
 void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours, int link, int owner,
