@@ -15,6 +15,8 @@ from waits import stays
 
 VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
 REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
+# The larger of the values for `all` and for an interface applies, and interfaces inherit the machine's default.
+STRICT_RP_FILTER = [f"net.ipv4.conf.{dev}.rp_filter=1" for dev in ("all", "eth0", "lan1")]
 
 
 @pytest.fixture
@@ -195,7 +197,7 @@ def test_rp_filter_on_a_second_interface_is_reported(cluster):
     node = cluster["a"]
     ip_batch([f"link add r-a type veth peer name lan1 netns {node.netns}", "link set r-a master br0 up"], cluster.bridge)
     ip_batch(["link set lan1 up", "addr add 10.77.0.77/16 dev lan1"], node.netns)
-    node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.rp_filter=1")
+    node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", *STRICT_RP_FILTER)
     wait_until(lambda: "10.77.0.77" in str(cluster.any().vipctl("node", "show", "a")["links"]), "the cluster knows of it")
     cluster.any().vipctl("vip", "set", "one", "--dev", "lan1")
     wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
@@ -213,7 +215,7 @@ def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
             ip_batch([f"link add {port} type veth peer name lan1 netns {node.netns}", f"link set {port} master br0 up"], cluster.bridge)
             ip_batch(["link set lan1 up", f"addr add 10.77.9.{i + 1}/16 dev lan1 metric 100", f"addr del {node.ip4}/16 dev eth0",
                       f"addr add {node.ip4}/16 dev eth0 metric 101"], node.netns)  # fmt: skip
-            node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.rp_filter=1")
+            node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", *STRICT_RP_FILTER)
         cluster.start().wait_formed()
         cluster.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--wait")
         wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), "it answers")
