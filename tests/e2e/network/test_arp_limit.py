@@ -1,16 +1,16 @@
-"""Tests a cluster with default settings behind a switch that limits the ARP frames of each node."""
+"""Tests a cluster without `announce.rate` behind a switch that limits the ARP frames of each node."""
 
 import pytest
 
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 
-# The first case is the default of dynamic ARP inspection.
-LIMITS = [(15, 40), pytest.param(50, 200, marks=pytest.mark.release)]
+MANY_VIPS = pytest.param(50, 200, marks=pytest.mark.release)
 
 
 def limit_arp(cluster, frames_per_s):
-    rules = [f"iifname p-{node.name} ether type arp limit rate over {frames_per_s}/second burst {frames_per_s} packets drop" for node in cluster]
+    limit = f"limit rate over {frames_per_s}/second burst {frames_per_s} packets"
+    rules = [f"iifname p-{node.name} ether type arp {limit} drop" for node in cluster]
     table = "table bridge slow { chain passing { type filter hook prerouting priority 0;\n" + "\n".join(rules) + "\n}\n}\n"
     kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=table))
 
@@ -26,7 +26,7 @@ def add_vips(cluster, n_vips):
     return read_owners(cluster)
 
 
-@pytest.mark.parametrize(("frames_per_s", "n_vips"), LIMITS)
+@pytest.mark.parametrize(("frames_per_s", "n_vips"), [(15, 40), MANY_VIPS])
 def test_a_client_learns_all_new_owners_without_a_refresh(frames_per_s, n_vips):
     """The client sends nothing, so only announcements can correct its entries. c probes no VIP, because an
     unreachable VIP is announced again when it replies."""
@@ -48,7 +48,7 @@ def test_a_client_learns_all_new_owners_without_a_refresh(frames_per_s, n_vips):
         wait_until(lambda: list_updated_vips() >= set(vips), "the client knows the new owner of all VIPs", every=0.5)
 
 
-@pytest.mark.parametrize(("frames_per_s", "n_vips"), LIMITS)
+@pytest.mark.parametrize(("frames_per_s", "n_vips"), [(15, 80), MANY_VIPS])
 def test_healthy_vips_stay_on_their_node(frames_per_s, n_vips):
     with Cluster(3, profile=CALM, separate=True) as cluster:
         cluster.start().wait_formed()
