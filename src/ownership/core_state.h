@@ -272,6 +272,7 @@ struct core
     struct relayed relayed_partial[NODES_MAX];
     struct runout runout[NODES_MAX][NODES_MAX]; /* [fenced][voter] */
     time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
+    time_ns restart_cancelled; /* the send time of the last heartbeat before a restart was cancelled, or 0 */
     struct answer answer; /* of this step */
     struct answer pushed[NODES_MAX];
 
@@ -657,6 +658,15 @@ struct core
             time_ns running_since; /* 0 while the VIP's units do not run */
         } trials[VIPS_MAX];
     } serving;
+
+    struct unit_failures /* unit_failures.c */
+    {
+        uint64_t term;      /* the leader's term in which the rest was observed */
+        uint64_t nodes;     /* the nodes on which the VIP's units had failed at the last scan */
+        time_ns failed_at;  /* when the last of them was added */
+        time_ns expired_at; /* when such failures last expired, or 0 */
+        uint8_t n_relapses; /* the number of expiries in a row that were followed by a failure */
+    } unit_failures[VIPS_MAX];
 
     struct /* reach.c */
     {

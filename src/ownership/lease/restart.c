@@ -28,6 +28,7 @@ void core_announce_restart(struct core *core, time_ns now)
 void core_cancel_restart(struct core *core)
 {
     core->restart_announced = 0;
+    core->restart_cancelled = core->lease.sent[core->beat.seq % SEND_RING];
     core->due.heartbeat = true;
 }
 

@@ -12,6 +12,8 @@
 #define PROBE_ROUND_MAX_NS (PAIR_PROBE_ROUND_MS * MS)
 #define PROBE_ROUNDS_PER_PROMISE 5
 #define ARBITER_RETRY_NS (1000 * MS)
+/* From this data format on, no node relies on the gateway after it has announced a restart. */
+#define FAILED_RESTART_FORMAT 8
 
 /* ---------------------------------------------------------------- What heartbeats say of takeovers */
 
@@ -126,6 +128,18 @@ static void query_arbiter_if_due(struct core *core, time_ns now, struct actions 
 
 /* ---------------------------------------------------------------- The gateway as the arbiter */
 
+/* Returns whether the last heartbeat that the other node has received may have announced a restart. */
+static bool may_peer_expect_restart(const struct core *core)
+{
+    int peer = pair_get_peer(core);
+
+    if (core->restart_announced != 0) {
+        return true;
+    }
+    return peer != SLOT_NONE && core->restart_cancelled != 0 &&
+           core->lease.acked[peer] <= core->restart_cancelled;
+}
+
 void pair_handle_presence_event(struct core *core, const struct event *event)
 {
     if (core->pair.solicited_at == 0) {
@@ -136,11 +150,24 @@ void pair_handle_presence_event(struct core *core, const struct event *event)
         return;
     }
     core->pair.gateway_replied_to = core->pair.solicited_at;
+    if (may_peer_expect_restart(core)) {
+        return; /* The other node relies on this in has_restart_failed(). */
+    }
     /* If the lease has ended since the round, the other node may have taken over before the request left. */
     if (core_is_leased(core, event->now) || pair_may_continue_alone(core, event->now)) {
         core->pair.gateway_lease_from = core->pair.credited_at;
         core->pair.gateway_lease_length = pair_get_gateway_lease_length(core);
     }
+}
+
+/* Returns whether the other node has announced a restart, and no new process has followed in time. Its host
+ * may then reply to probes, but neither process can get a lease without this node's ack (P1). */
+static bool has_restart_failed(const struct core *core, int peer, time_ns now)
+{
+    const struct hearing *hearing = &core->hearing[peer];
+
+    return core->table->format >= FAILED_RESTART_FORMAT && hearing->last.restarts &&
+           now >= hearing->restart_until;
 }
 
 /* Evaluates the last round of ARP or ND probes to the gateway and to the pair's other node. Returns whether
@@ -149,7 +176,8 @@ static bool evaluate_probe_round(struct core *core, int peer)
 {
     time_ns round = core->pair.solicited_at;
     bool has_gateway = core->pair.gateway_replied_to == round || !RULE(P5_GATEWAY);
-    bool has_peer = core->pair.peer_replied_to == round && RULE(P5_PEER);
+    bool has_peer =
+        core->pair.peer_replied_to == round && !has_restart_failed(core, peer, round) && RULE(P5_PEER);
 
     if (round == 0 || !has_gateway || has_peer || core->hearing[peer].heard > round ||
         core->hearing[peer].since > round) {

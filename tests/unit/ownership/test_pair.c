@@ -125,6 +125,84 @@ static void test_reply_after_the_end_of_the_lease_does_not_revive_it(void **stat
     assert_false(core_is_leased(bed->core, bed->now));
 }
 
+/* Works like run_until_takeover(), but the other node's host replies to the probes too. */
+static uint64_t run_beside_running_host(struct bed *bed, uint64_t from_ms, uint64_t until_ms)
+{
+    for (uint64_t ms = from_ms; ms < until_ms; ms += 10) {
+        if (run_until_takeover(bed, ms, ms + 1, true) != 0) {
+            return ms;
+        }
+        bed_step(bed, (struct event){.type = EV_PRESENCE});
+    }
+    return 0;
+}
+
+static void hear_of_restart(struct bed *bed)
+{
+    get_lease_from_other_node(bed);
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+    beat.restarts = true;
+    bed_hear(bed, &beat);
+}
+
+static void test_node_takes_over_from_a_running_host_whose_restart_has_failed(void **state)
+{
+    hear_of_restart(*state);
+    assert_in_range(run_beside_running_host(*state, 110, 6000), 100 + 2000 + 1000, 100 + 2000 + 1000 + 400);
+}
+
+static void test_any_heartbeat_of_the_new_process_ends_the_restart(void **state)
+{
+    struct bed *bed = *state;
+
+    hear_of_restart(bed);
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+    beat.run++;
+    beat.lease_ms = 0;
+    bed_hear(bed, &beat);
+    assert_int_equal(run_beside_running_host(bed, 110, 6000), 0);
+    assert_true(core_is_leased(bed->core, bed->now));
+}
+
+static void test_restart_of_a_node_that_may_run_an_older_version_is_awaited(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->format = 7;
+    hear_of_restart(bed);
+    assert_int_equal(run_beside_running_host(bed, 110, 6000), 0);
+    assert_true(core_is_leased(bed->core, bed->now));
+}
+
+static void announce_and_cancel_restart(struct bed *bed)
+{
+    get_lease_from_other_node(bed);
+    core_announce_restart(bed->core, bed->now);
+    assert_int_equal(run_beside_running_host(bed, 110, 300), 0);
+    core_cancel_restart(bed->core);
+    assert_int_equal(run_beside_running_host(bed, 300, 400), 0);
+}
+
+static void test_gateway_extends_no_lease_until_a_cancelled_restart_is_known(void **state)
+{
+    struct bed *bed = *state;
+
+    announce_and_cancel_restart(bed);
+    assert_int_equal(run_beside_running_host(bed, 400, 1200), 0);
+    assert_false(core_is_leased(bed->core, bed->now));
+}
+
+static void test_gateway_extends_the_lease_once_a_cancelled_restart_is_known(void **state)
+{
+    struct bed *bed = *state;
+
+    announce_and_cancel_restart(bed);
+    bed_heard(bed, NODE_B);
+    bed_acked(bed, NODE_B);
+    assert_int_equal(run_beside_running_host(bed, 400, 6000), 0);
+    assert_true(core_is_leased(bed->core, bed->now));
+}
+
 static void test_restart_of_other_node_does_not_count_as_network_delay(void **state)
 {
     struct bed *bed = *state;
@@ -306,6 +384,16 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_unanswered_gateway_probe_restarts_the_wait_for_takeover,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_node_whose_lease_has_ended_does_not_take_over,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_node_takes_over_from_a_running_host_whose_restart_has_failed,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_any_heartbeat_of_the_new_process_ends_the_restart,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_restart_of_a_node_that_may_run_an_older_version_is_awaited,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_gateway_extends_the_lease_once_a_cancelled_restart_is_known,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_gateway_extends_no_lease_until_a_cancelled_restart_is_known,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_restart_of_other_node_does_not_count_as_network_delay,
                                         set_up_pair_with_gateway, tear_down_core),
