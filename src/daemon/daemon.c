@@ -16,12 +16,14 @@
 #include "daemon/modules.h"
 #include "daemon/cluster/inherited_lease.h"
 #include "daemon/cluster/yield.h"
+#include "daemon/programs/successor.h"
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
 #include "io/peers/openssl.h"
 #include "io/process/manager.h"
 #include "io/process/pages.h"
 #include "io/process/priority.h"
+#include "io/process/watchdog.h"
 
 struct daemon
 {
@@ -36,6 +38,9 @@ struct daemon
     uv_signal_t term, intr, again, hup;
     struct timer close_timer;
     struct timer ready_timer; /* It runs while the service manager waits for the end of a restart. */
+    struct timer watchdog_timer;
+    struct watchdog *watchdog; /* NULL unless systemd expects its notifications */
+    struct successor *successor;
     unsigned hand_over_looks;
     bool has_just_joined; /* The event loop was stopped, so that the start can continue. */
     bool has_released_all; /* The daemon has closed, and leaves no VIP to a later process. */
@@ -99,6 +104,7 @@ static void close_all(void *ud)
 
     set_phase(d, PHASE_CLOSED);
     dispatcher_close(d->dispatcher);
+    successor_close(d->successor);
     health_close(modules->health);
     prober_close(modules->prober);
     arbiter_close(modules->arbiter);
@@ -141,9 +147,8 @@ static void daemon_stop(struct daemon *d, int status)
     timer_start(&d->close_timer, close_all, 0);
 }
 
-static void on_signal(uv_signal_t *handle, int number)
+static void begin_shutdown(struct daemon *d)
 {
-    struct daemon *d = handle->loop->data;
     if (d->context.phase == PHASE_RESTARTING) { /* it is to end after all, and no run follows */
         d->context.is_restart = false;
         set_phase(d, PHASE_RUNNING);
@@ -158,6 +163,11 @@ static void on_signal(uv_signal_t *handle, int number)
     log_write(LOG_SHUTDOWN, "node=%s", d->context.name);
     manager_stopping();
     POST_EVENT(&d->context, EV_SHUTDOWN);
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    begin_shutdown(handle->loop->data);
 }
 
 #define HAND_OVER_MS 10   /* between two looks whether somebody else leads, and the restart is known */
@@ -176,18 +186,10 @@ static void on_hand_over(void *ud)
     }
 }
 
-/* SIGUSR2: another run of this node follows at once, which takes the VIPs over. They are not moved; leadership is, since an
- * election would hold up everybody. Without a kernel fence nothing could stay behind: then as SIGTERM. */
-static void on_restart(uv_signal_t *handle, int number)
+/* Another run of this node follows at once, which takes the VIPs over. They are not moved; leadership is, since an
+ * election would hold up everybody. */
+static void begin_restart(struct daemon *d)
 {
-    struct daemon *d = handle->loop->data;
-    if (!packet_fence_exists(d->modules.fence)) {
-        on_signal(handle, number);
-        return;
-    }
-    if (d->context.phase != PHASE_RUNNING) {
-        return;
-    }
     d->context.is_restart = true;
     set_phase(d, PHASE_RESTARTING);
     log_write(LOG_HANDING, "node=%s", d->context.name);
@@ -198,6 +200,32 @@ static void on_restart(uv_signal_t *handle, int number)
     struct consensus *consensus = raft_node_consensus(d->modules.raft);
     if (consensus && core_is_leader(d->context.core)) {
         raft_node_fail_on_error(d->modules.raft, consensus_transfer(consensus, 0, daemon_now_ms()), "transfer");
+    }
+}
+
+static void on_successor_tested(void *ud, bool can_take_over)
+{
+    struct daemon *d = ud;
+
+    if (d->context.phase != PHASE_RUNNING) {
+        return;
+    }
+    if (can_take_over) {
+        begin_restart(d);
+    } else {
+        begin_shutdown(d);
+    }
+}
+
+/* Handles SIGUSR2. Without a packet fence, no VIP can stay behind for the next process. */
+static void on_restart(uv_signal_t *handle, int number)
+{
+    struct daemon *d = handle->loop->data;
+
+    if (!packet_fence_exists(d->modules.fence)) {
+        begin_shutdown(d);
+    } else if (d->context.phase == PHASE_RUNNING) {
+        successor_begin_test(d->successor, keys_get(d->modules.keys)->key[0]);
     }
 }
 
@@ -342,10 +370,27 @@ static void on_requester_freed(void *ud, uint64_t ms)
     kernel_retry_after_slow_request(d->modules.kernel, ms);
 }
 
+static void record_progress(void *ud)
+{
+    struct daemon *d = ud;
+    time_ns now = daemon_now();
+    /* Without a quorum, a new process would not get the lease that this one has. */
+    bool is_irreplaceable = core_is_leased(d->context.core, now) && !core_has_quorum(d->context.core, now);
+
+    watchdog_record_progress(d->watchdog, is_irreplaceable);
+}
+
 static int open_threads(struct daemon *d)
 {
-    int rv = requester_open(&d->context.requester, &d->loop, on_requester_freed, d);
+    int rv = watchdog_start(&d->watchdog);
 
+    if (d->watchdog != NULL) {
+        launcher_end_before_abort();
+        timer_repeat(&d->watchdog_timer, record_progress, 0, WATCHDOG_PROGRESS_INTERVAL_MS);
+    }
+    if (rv == 0) {
+        rv = requester_open(&d->context.requester, &d->loop, on_requester_freed, d);
+    }
     for (int role = 0; role < WORKERS_N && !rv; role++) {
         if (role == WORKER_TABLES) {
             priority_keep(); /* the others have it, and the one that writes to the disk */
@@ -556,6 +601,7 @@ static void create_modules(struct daemon *d, const struct config *config)
     copy_context(d);
     timer_init(&d->close_timer, &d->context, d);
     timer_init(&d->ready_timer, &d->context, d);
+    timer_init(&d->watchdog_timer, &d->context, d);
     d->close_timer.runs_after_close = true;
 }
 
@@ -588,7 +634,7 @@ static void stop_workers(struct daemon *d)
     }
 }
 
-int daemon_run(const struct config *config)
+int daemon_run(const struct config *config, const char *config_path)
 {
     AUTO_FREE struct daemon *d = daemon_alloc(sizeof *d);
 
@@ -600,6 +646,7 @@ int daemon_run(const struct config *config)
     listen_to(d, &d->again, SIGUSR2, on_restart);
     listen_to(d, &d->hup, SIGHUP, on_hangup);
     create_modules(d, config);
+    d->successor = successor_new(&d->context, config_path, on_successor_tested, d);
     if (!gives_up(d, open_parts(d))) {
         log_write(LOG_READY, "node=%s", config->node);
         report_ready_when_started(d);
@@ -610,10 +657,12 @@ int daemon_run(const struct config *config)
     }
     storage_close(d->modules.storage);
     stop_workers(d);
+    watchdog_stop(d->watchdog);
     launcher_close(d->context.launcher);
     uv_walk(&d->loop, close_left, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);
     uv_loop_close(&d->loop);
+    successor_free(d->successor);
     dispatcher_free(d->dispatcher);
     modules_free(&d->modules);
     log_write(LOG_STOP, "status=%d", d->exit_status);

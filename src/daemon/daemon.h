@@ -6,6 +6,6 @@
 #include "document/config.h"
 
 /* Runs the node until a signal or an error stops it. Returns the exit status. */
-int daemon_run(const struct config *config);
+int daemon_run(const struct config *config, const char *config_path);
 
 #endif

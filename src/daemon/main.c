@@ -157,7 +157,7 @@ static int run(const char *path, struct config *config)
         log_stop();
         return rv == PRIVILEGE_MISSING ? DAEMON_UNFIT : 1;
     }
-    return daemon_run(config);
+    return daemon_run(config, path);
 }
 
 int main(int argc, char **argv)

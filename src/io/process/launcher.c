@@ -10,6 +10,8 @@
 #include "io/process/launcher_process.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/wait.h>
 
@@ -19,6 +21,7 @@
 /* The number of environment variables that every program gets: PATH and LANG. */
 #define DEFAULT_ENV_VARIABLES 2
 #define FREE_SLOT_ID 0
+#define EXIT_WAIT_MS 1000
 #define QUEUED_MESSAGE_BYTES 1024 /* The kernel doubles this for its own bookkeeping. */
 
 /* The daemon's record of a program that the launcher runs. */
@@ -41,6 +44,9 @@ struct launcher
     int n_programs;
     struct launched_program programs[LAUNCHER_CHILDREN_MAX];
 };
+
+/* This copy of the newest launcher's process id is for the signal handler. It is 0 if there is none. */
+static volatile sig_atomic_t running_launcher_pid;
 
 static void on_launcher_socket_ready(uv_poll_t *poll, int status, int events);
 
@@ -68,6 +74,7 @@ static int fork_launcher_process(struct launcher *launcher)
 
     launcher_enlarge_socket(daemon_end, 2 * LAUNCHER_CHILDREN_MAX); /* A program is started and killed. */
     launcher->pid = fork();
+    running_launcher_pid = MAX(launcher->pid, 0);
     if (launcher->pid < 0) {
         return -errno;
     }
@@ -214,8 +221,43 @@ int launcher_open(struct launcher **ret, uv_loop_t *loop)
     return 0;
 }
 
+/* In a container with cgroup v1, systemd can miss the end of a process that outlives the daemon. It then
+ * delays a restart for the whole of its stop timeout. */
+static void end_and_reap_launcher_process(const struct launcher *launcher)
+{
+    struct pollfd hangup = {.fd = launcher->handles.fd};
+
+    running_launcher_pid = 0;
+    if (launcher->pid <= 0 || shutdown(launcher->handles.fd, SHUT_WR) < 0) {
+        return;
+    }
+    if (poll(&hangup, 1, EXIT_WAIT_MS) > 0) {
+        (void)waitpid(launcher->pid, NULL, 0); /* The process has closed its socket, so it is exiting. */
+    }
+}
+
+static void kill_launcher_and_abort(int number)
+{
+    pid_t pid = running_launcher_pid;
+
+    if (pid > 0 && kill(pid, SIGKILL) == 0) {
+        (void)waitpid(pid, NULL, 0); /* The process aborts whatever the result is. */
+    }
+    (void)raise(number);
+}
+
+void launcher_end_before_abort(void)
+{
+    const struct sigaction action = {.sa_handler = kill_launcher_and_abort, .sa_flags = (int)SA_RESETHAND};
+
+    (void)sigaction(SIGABRT, &action, NULL); /* The call cannot fail with a valid signal. */
+}
+
 void launcher_close(struct launcher *launcher)
 {
+    if (launcher != NULL) {
+        end_and_reap_launcher_process(launcher);
+    }
     handles_close(launcher);
 }
 

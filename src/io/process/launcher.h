@@ -64,9 +64,13 @@ struct launcher;
  * launcher's memory contains none. Returns 0 or -errno. */
 NODISCARD int launcher_open(struct launcher **ret, uv_loop_t *loop);
 
-/* Ends the launcher process and kills its programs, without further reports. The event loop frees the memory
- * later. `launcher` may be NULL. */
+/* Ends the launcher process and kills its programs, without further reports. It waits up to a second for
+ * that. The event loop frees the memory later. `launcher` may be NULL. */
 void launcher_close(struct launcher *launcher);
+
+/* Makes SIGABRT kill and reap the launcher process before it ends the caller. systemd's watchdog sends that
+ * signal, and then waits for all processes of the unit. */
+void launcher_end_before_abort(void);
 
 /* Starts a program with `stdin_fd` as standard input, and `output_fd` as standard output and standard error.
  * The caller keeps both descriptors. The event loop stays alive until the program's last report.

@@ -6,6 +6,11 @@
 
 #include <systemd/sd-daemon.h>
 
+bool manager_is_present(void)
+{
+    return getenv("NOTIFY_SOCKET") != NULL;
+}
+
 void manager_ready(void)
 {
     (void)sd_notify(0, "READY=1");
@@ -19,6 +24,23 @@ void manager_stopping(void)
 void manager_extend_stop_timeout(void)
 {
     (void)sd_notify(0, "EXTEND_TIMEOUT_USEC=20000000");
+}
+
+uint64_t manager_get_watchdog_timeout_us(void)
+{
+    uint64_t timeout_us = 0;
+
+    return sd_watchdog_enabled(0, &timeout_us) > 0 ? timeout_us : 0;
+}
+
+bool manager_set_watchdog_timeout(uint64_t timeout_us)
+{
+    return sd_notifyf(0, "WATCHDOG_USEC=%ju", (uintmax_t)timeout_us) > 0;
+}
+
+void manager_feed_watchdog(void)
+{
+    (void)sd_notify(0, "WATCHDOG=1");
 }
 
 /* epoll reports an error for every table of the kernel's programs, and a service manager that polls closes what has one: FDPOLL=0. */

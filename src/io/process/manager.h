@@ -2,14 +2,25 @@
 #define VIPD_IO_PROCESS_MANAGER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* What the service manager is told (sd_notify(3)); each does nothing where no service manager asked ($NOTIFY_SOCKET),
  * and never fails in a way that would concern the caller. */
+
+/* Returns whether a service manager has started this process. */
+bool manager_is_present(void);
 
 void manager_ready(void);    /* Type=notify: start-up is over */
 void manager_stopping(void); /* orderly shutdown has begun */
 /* Gives the daemon another 20 seconds, the TimeoutStopSec= of its unit, to finish an orderly shutdown. */
 void manager_extend_stop_timeout(void);
+
+/* Returns the unit's WatchdogSec=, or 0 if it has none. */
+uint64_t manager_get_watchdog_timeout_us(void);
+/* Replaces that timeout until this process ends. Returns whether the message was sent. */
+bool manager_set_watchdog_timeout(uint64_t timeout_us);
+/* Makes the timeout begin again. */
+void manager_feed_watchdog(void);
 
 /* The service manager keeps a descriptor for the next run of this unit (FileDescriptorStoreMax=), under a name. */
 void manager_keep(const char *name, int fd);
