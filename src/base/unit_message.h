@@ -48,7 +48,7 @@ struct unit_item
     uint8_t order;      /* enum unit_order; used in requests */
     uint8_t state;      /* enum unit_state; used in replies */
     uint8_t is_enabled; /* 1 if systemd starts the unit at boot; used in replies */
-    uint8_t reserved;
+    uint8_t must_kill;  /* 1 if the unit has had its time to stop; used in requests, ignored before 0.8 */
 };
 
 struct unit_message

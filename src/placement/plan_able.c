@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "table/blocked.h"
 #include "table/lookup.h"
 #include "placement/plan_private.h"
 
@@ -154,12 +155,25 @@ static uint64_t forwarding(const struct plan *plan, const struct vip *vip, uint6
     return nodes & ~plan->cannot_forward;
 }
 
+/* Removes the nodes that cannot start the VIP's units at all, unless no other is left. They count as having refused the VIP, so `nodes`
+ * has them only if all nodes have. */
+static uint64_t unblocked(const struct plan *plan, const struct vip *vip, uint64_t nodes)
+{
+    uint64_t candidates = nodes & vip->refused;
+
+    if (candidates == 0) {
+        return nodes;
+    }
+    uint64_t others = nodes & ~(candidates & blocked_find_nodes(plan->table, (int)(vip - plan->table->vips)));
+    return others != 0 ? others : nodes;
+}
+
 /* Of a named interface that has lost its address in the VIP's network nobody would be answered: it will do where all are like that. */
 static uint64_t able(const struct plan *plan, const struct vip *vip, struct places places)
 {
     uint64_t nodes = table_passing(plan->table, vip, vip->settings.nodes == 0 ? places.up : places.up & vip->settings.nodes);
 
-    nodes = reachable(vip, nodes, places);
+    nodes = unblocked(plan, vip, reachable(vip, nodes, places));
     return forwarding(plan, vip, (nodes & places.inside) != 0 ? nodes & places.inside : nodes);
 }
 

@@ -1,6 +1,8 @@
 /* The moves that lead to the wanted placement, and the reason of each. */
 
 #include "placement/plan_private.h"
+#include "table/blocked.h"
+#include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/role.h"
 
@@ -107,12 +109,28 @@ uint32_t plan_moves(const struct plan_input *input, struct plan_scratch *scratch
     return n;
 }
 
-/* Clients reach it where it is, and would not there. */
-static bool would_be_lost(const struct table *table, const struct vip *vip, int to)
+/* Returns the nodes on which the VIP's units have failed, but may well start when they are tried after the owner's drain or failure. */
+static uint64_t find_nodes_worth_retrying(const struct plan_input *input, const struct vip *vip)
 {
+    const struct table *table = input->table;
+
+    if (!plan_in(input->excluded, vip->owner)) {
+        return fallback_find_nodes_for_drain_to_retry(table, vip);
+    }
+    if (table->settings.unit_failure_expiry_ms == 0 || vip->refused == 0 || vip->obstacles.refusal.kind == REFUSAL_UNIT) {
+        return 0;
+    }
+    return vip_get_refusing_nodes(vip, REFUSAL_UNIT) & ~blocked_find_nodes(table, (int)(vip - table->vips));
+}
+
+/* Clients reach it where it is, and would not there. */
+static bool would_be_lost(const struct plan_input *input, const struct vip *vip, int to)
+{
+    const struct table *table = input->table;
+    uint64_t failing = (vip->refused & ~find_nodes_worth_retrying(input, vip)) | vip->unreached;
     const struct link *from = vip->owner == SLOT_NONE ? NULL : table_link_for(table, vip->owner, vip), *there = table_link_for(table, to, vip);
 
-    return (plan_in(vip_fails_at(vip), to) && !plan_in(vip_fails_at(vip), vip->owner)) || (there != NULL && there->alone_ms != 0 && from != NULL && from->answered);
+    return (plan_in(failing, to) && !plan_in(vip_fails_at(vip), vip->owner)) || (there != NULL && there->alone_ms != 0 && from != NULL && from->answered);
 }
 
 static bool can_forward_services(const struct table *table, int node)
@@ -132,12 +150,13 @@ static bool services_would_be_lost(const struct plan_input *input, const struct 
     return owner == SLOT_NONE || plan_in(input->excluded, owner) || can_forward_services(table, owner);
 }
 
-/* A node on which the VIP's units have failed does not replace a failed owner, even if they fail on that owner too. */
+/* A node that is expected to fail the VIP's units does not replace a failed owner, even if they fail on that owner too. */
 static bool units_would_be_lost(const struct plan_input *input, const struct move *move)
 {
     const struct vip *vip = &input->table->vips[move->vip];
+    uint64_t failing = vip_get_refusing_nodes(vip, REFUSAL_UNIT) & ~find_nodes_worth_retrying(input, vip);
 
-    return plan_in(input->excluded, vip->owner) && plan_in(vip_get_refusing_nodes(vip, REFUSAL_UNIT), move->to);
+    return plan_in(input->excluded, vip->owner) && plan_in(failing, move->to);
 }
 
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64])
@@ -159,7 +178,7 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
         ret[slot / 64] |= (uint64_t)(vip_is_there(vip) && vip->settings.enabled && without) << slot % 64;
     }
     FOR_FIRST(move, moves, n) {
-        bool has_place = move->to != SLOT_NONE && !would_be_lost(input->table, &input->table->vips[move->vip], move->to) &&
+        bool has_place = move->to != SLOT_NONE && !would_be_lost(input, &input->table->vips[move->vip], move->to) &&
                          !services_would_be_lost(input, move) && !units_would_be_lost(input, move);
 
         ret[move->vip / 64] &= ~((uint64_t)has_place << move->vip % 64);

@@ -17,7 +17,12 @@ bool plan_has_attach_failed(const struct vip *vip)
  * may try another node. */
 static bool may_try_another_node(const struct plan *plan, int unit, const struct vip *vip)
 {
-    uint64_t untried_nodes = plan->scratch->able[unit] & plan->open & ~vip->refused;
+    uint64_t refused = vip->refused;
+
+    if (plan_in(plan->input->drained, vip->owner)) {
+        refused &= ~fallback_find_nodes_for_drain_to_retry(plan->table, vip);
+    }
+    uint64_t untried_nodes = plan->scratch->able[unit] & plan->open & ~refused;
 
     /* While the VIP's attach program fails on the current owner as well, each move would only cause another
      * outage. So only a node to which the VIP is pinned is tried. */

@@ -187,6 +187,10 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         wrong = "long-lease must be at most 30m";
     } else if (settings->drain_timeout_ms > DRAIN_TIMEOUT_MAX_MS) {
         wrong = "drain-timeout must be at most 24h";
+    } else if (settings->unit_failure_expiry_ms > UNIT_FAILURE_EXPIRY_MAX_MS) {
+        wrong = "unit-failure-expiry must be at most 24h";
+    } else if (settings->unit_kill_after_ms > UNIT_KILL_AFTER_MAX_MS) {
+        wrong = "unit-kill-after must be at most 5m";
     } else if (arbiter_is_named(settings) && !target_is_program(settings->arbiter)) {
         wrong = "arbiter must be auto, none, gateway, or the name of a program in hooks-dir";
     } else if (!community_list_is_valid(settings->bgp_communities)) {

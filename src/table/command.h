@@ -82,8 +82,9 @@ enum serving_change
     SERVING_OUTAGE_BEGINS = 0, /* The VIPs are held, but not serving. */
     SERVING_OUTAGE_ENDS,
     SERVING_TRIAL_PASSED, /* Their units run on the new owner (table/fallback.h). */
+    SERVING_UNIT_FAILURES_EXPIRE, /* The nodes on which their units have failed are forgotten (since format 8). */
 };
-#define SERVING_CHANGES_N 3
+#define SERVING_CHANGES_N 4
 ASSERT_ENUM_COUNT(serving_change, SERVING_CHANGES_N);
 
 struct serving_command

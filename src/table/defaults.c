@@ -8,6 +8,7 @@
 #include "table/bgp.h"
 #include "table/resting.h"
 #include "table/timing.h"
+#include "table/units.h"
 
 static bool is_any_cluster(const struct table *table)
 {
@@ -78,6 +79,21 @@ static bool has_service_with_backends_on_nodes(const struct table *table)
     return false;
 }
 
+static bool has_units(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (units_follow_vip(table, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_units_and_owner_checks(const struct table *table)
+{
+    return table->owner_checks != 0 && has_units(table);
+}
+
 static const char PATIENT_LEASE_EFFECT[] = "a pause of 0.3 s moves no exclusive VIP, but its failover takes "
                                            "half a second; a node with only stateless "
                                            "VIPs can fail over in 60 ms";
@@ -103,6 +119,11 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "a drain makes the other node the only voter, so the drained host can be switched off"},
     {"pair-voters", 0, 6, true, is_pair_without_arbiter,
      "either node keeps its VIPs when the other fails, but automatic failover needs an arbiter"},
+    {"unit-failure-expiry", 0, 8, 0, has_units,
+     "a node on which a unit has failed counts for the redundancy, a drain tries it, and the failure is "
+     "forgotten after that time"},
+    {"unit-kill-after", 0, 8, 0, has_units_and_owner_checks,
+     "a hung unit that has failed its check is killed, so its VIP does not wait for systemd's stop timeout"},
     {"when-free", 0, 6, true, is_any_cluster,
      "a new VIP whose address another host uses stays unheld, unless it is added with --when-free"},
 };

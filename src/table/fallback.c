@@ -3,6 +3,7 @@
 #include "table/fallback.h"
 
 #include "base/buffer.h"
+#include "table/blocked.h"
 #include "table/provider.h"
 #include "table/refusal.h"
 #include "table/serving.h"
@@ -83,6 +84,28 @@ const struct vip *fallback_find_stuck_vip(const struct table *table, int node)
         }
     }
     return NULL;
+}
+
+uint64_t fallback_find_nodes_for_drain_to_retry(const struct table *table, const struct vip *vip)
+{
+    uint64_t failed = get_unit_failures_unless_owner_fails(vip);
+
+    if (failed == 0 || table->settings.unit_failure_expiry_ms == 0) {
+        return 0;
+    }
+    if (table->nodes[vip->owner].draining || has_untried_node(table, vip)) {
+        return 0;
+    }
+    return failed & ~blocked_find_nodes(table, (int)(vip - table->vips));
+}
+
+void fallback_apply_drain(struct table *table, int node)
+{
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip_is_there(vip) && vip->owner == node) {
+            vip->refused &= ~fallback_find_nodes_for_drain_to_retry(table, vip);
+        }
+    }
 }
 
 const char *fallback_describe_unit_failures(const struct table *table, const struct vip *vip, char *ret,

@@ -27,6 +27,13 @@ uint64_t fallback_get_unit_failures(const struct vip *vip);
 /* Returns a VIP that stays on `node` because its units run on no other node that could hold it, or NULL. */
 const struct vip *fallback_find_stuck_vip(const struct table *table, int node);
 
+/* Returns the nodes on which the VIP's units have failed, and that a drain of its owner would try again. A
+ * drain does so if no other node could hold the VIP, and unless the setting `unit-failure-expiry` is 0. */
+uint64_t fallback_find_nodes_for_drain_to_retry(const struct table *table, const struct vip *vip);
+
+/* Forgets those failures for the VIPs of `node`. Call this function before the node is marked as draining. */
+void fallback_apply_drain(struct table *table, int node);
+
 /* Writes why a VIP with fallback_get_unit_failures() stays on its owner. Returns `ret`. */
 const char *fallback_describe_unit_failures(const struct table *table, const struct vip *vip, char *ret,
                                             size_t size);

@@ -193,7 +193,11 @@ struct settings
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
     bool drain_keeps_vote; /* A drained node of a pair keeps its vote even without an arbiter. */
     bool ignores_last_backends; /* The redundancy and a maintenance do not ask whether a service depends on a node. */
+    uint32_t unit_failure_expiry_ms; /* how long a VIP avoids a node where its units have failed; 0: until a person clears that */
+    uint32_t unit_kill_after_ms;     /* how long a unit that has failed its check may take to stop; 0: as long as systemd allows */
 };
+#define UNIT_FAILURE_EXPIRY_MAX_MS 86400000u
+#define UNIT_KILL_AFTER_MAX_MS 300000u
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000
 #define REFRESH_MAX_MS 86400000u

@@ -60,6 +60,8 @@ struct unit
     bool is_recorded; /* The unit has a file in STARTED_DIR. */
     bool is_start_queued;
     bool is_stop_queued;
+    bool must_kill; /* The daemon has asked to kill the unit if it is still stopping. */
+    bool is_killed;
     struct crash_loop crash_loop;
 };
 
@@ -148,6 +150,7 @@ static void store_unit_request(struct server *server, const struct unit_item *it
         unit->refresh_ns = 0;
     }
     unit->is_listed = true;
+    unit->must_kill = unit->order == UNIT_ORDER_STOP && item->must_kill != 0;
     switch (unit->order) {
     case UNIT_ORDER_KEEP:
         break;
@@ -290,6 +293,24 @@ static int start_unit_once(struct server *server, struct unit *unit)
     return 0;
 }
 
+/* A unit is killed only once, so that its ExecStopPost= can run. */
+static int kill_unit_if_requested(struct server *server, struct unit *unit)
+{
+    if (!unit->must_kill) {
+        unit->is_killed = false;
+        return 0;
+    }
+    if (unit->is_killed) {
+        return 0;
+    }
+    int err = systemd_kill_stopping_unit(server->bus, unit->name);
+    if (err < 0) {
+        return err;
+    }
+    unit->is_killed = true;
+    return 0;
+}
+
 static int stop_unit(struct server *server, struct unit *unit, const struct systemd_unit_status *status)
 {
     unit->state = UNIT_STATE_STOPPING;
@@ -349,6 +370,10 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
         if (err < 0) {
             return err;
         }
+    }
+    err = kill_unit_if_requested(server, unit);
+    if (err < 0) {
+        return err;
     }
     err = systemd_get_status(server->bus, unit->name, &status);
     if (err < 0) {

@@ -2,6 +2,7 @@
 
 #include "units/systemd.h"
 
+#include <signal.h>
 #include <systemd/sd-bus.h>
 
 #include "base/heap.h"
@@ -349,4 +350,103 @@ int systemd_start_unit(sd_bus *bus, const char *name)
 int systemd_stop_unit(sd_bus *bus, const char *name)
 {
     return queue_unit_job(bus, "StopUnit", name);
+}
+
+/* `whom` is "all", "main" or "control". A refusal is no error: the processes may just have ended. */
+static int send_sigkill(sd_bus *bus, const char *path, const char *whom)
+{
+    int err =
+        sd_bus_call_method(bus, DESTINATION, path, UNIT_INTERFACE, "Kill", NULL, NULL, "si", whom, SIGKILL);
+
+    if (err == -ETIMEDOUT || (err < 0 && sd_bus_is_open(bus) <= 0)) {
+        return err;
+    }
+    return 0;
+}
+
+static int kill_service(sd_bus *bus, const char *name, const char *path)
+{
+    AUTO_FREE char *mode = NULL;
+    int may_kill = 0;
+
+    int err = sd_bus_get_property_trivial(bus, DESTINATION, path, SERVICE_INTERFACE, "SendSIGKILL", NULL, 'b',
+                                          &may_kill);
+    if (err < 0) {
+        return err;
+    }
+    err = sd_bus_get_property_string(bus, DESTINATION, path, SERVICE_INTERFACE, "KillMode", NULL, &mode);
+    if (err < 0) {
+        return err;
+    }
+    if (may_kill == 0 || streq(mode, "none")) {
+        fprintf(stderr, "not killing %s: it has SendSIGKILL=no or KillMode=none\n", name);
+        return 0;
+    }
+    fprintf(stderr, "killing %s: it has failed a check, and does not stop\n", name);
+    if (!streq(mode, "process")) {
+        return send_sigkill(bus, path, "all");
+    }
+    err = send_sigkill(bus, path, "control");
+    if (err < 0) {
+        return err;
+    }
+    return send_sigkill(bus, path, "main");
+}
+
+/* Kills the unit if it is a server that is stopping. Returns 1 if it is an umbrella, otherwise 0 or -errno.
+ */
+static int kill_if_stopping_server(sd_bus *bus, const char *name)
+{
+    AUTO_FREE char *path = NULL;
+    struct single_unit unit = {0};
+    char sub_state[STATE_SIZE];
+
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    err = read_single_unit(bus, name, path, &unit);
+    if (err < 0) {
+        return err;
+    }
+    if (unit.is_umbrella) {
+        return 1;
+    }
+    if (!has_type(name, ".service") || unit.status.activity != SYSTEMD_DEACTIVATING) {
+        return 0;
+    }
+    err = get_state_property(bus, path, "SubState", sub_state);
+    if (err < 0) {
+        return err;
+    }
+    if (streq(sub_state, "stop-post")) {
+        return 0; /* The server has ended, and the unit is cleaning up. */
+    }
+    return kill_service(bus, name, path);
+}
+
+int systemd_kill_stopping_unit(sd_bus *bus, const char *name)
+{
+    AUTO_FREE char *path = NULL;
+    CLEANUP(free_names) char **parts = NULL;
+
+    int is_umbrella = kill_if_stopping_server(bus, name);
+    if (is_umbrella <= 0) {
+        return is_umbrella;
+    }
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    err = sd_bus_get_property_strv(bus, DESTINATION, path, UNIT_INTERFACE, "ConsistsOf", NULL, &parts);
+    if (err < 0) {
+        return err;
+    }
+    for (char **part = parts; part != NULL && *part != NULL; part++) {
+        err = kill_if_stopping_server(bus, *part);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
 }

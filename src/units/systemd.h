@@ -62,4 +62,10 @@ NODISCARD int systemd_get_status(struct sd_bus *bus, const char *name, struct sy
 NODISCARD int systemd_start_unit(struct sd_bus *bus, const char *name);
 NODISCARD int systemd_stop_unit(struct sd_bus *bus, const char *name);
 
+/*
+ * Sends SIGKILL to a service that is stopping, or to such servers of an umbrella, as systemd would after
+ * TimeoutStopSec=. It respects SendSIGKILL= and KillMode=. Returns 0 or -errno.
+ */
+NODISCARD int systemd_kill_stopping_unit(struct sd_bus *bus, const char *name);
+
 #endif

@@ -84,6 +84,8 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, when_free, .since = 7),
     OTHER(settings, min_lease, min_lease, .since = 7),
     UINT(settings, drain_timeout_ms, .since = 8),
+    UINT(settings, unit_failure_expiry_ms, .since = 8),
+    UINT(settings, unit_kill_after_ms, .since = 8),
     BOOL(settings, ignores_last_backends, .since = 8),
     BOOL(settings, drain_keeps_vote, .since = 8));
 

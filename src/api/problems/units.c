@@ -160,7 +160,11 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
         uint64_t checks = table_get_owner_checks(call->table, vip);
         const char *what = checks != 0 ? "a unit or an owner check" : "a unit";
         const char *advice = "repair the unit first; journalctl -u vipd on that node shows the reason";
+        const char *effect = "the VIP moves there only if no other node can hold it";
 
+        if (call->table->settings.unit_failure_expiry_ms != 0) {
+            effect = api_format(call, "until the failure expires, %s", effect);
+        }
         if (checks != 0) {
             advice = api_format(call, "%s, and vipctl check show %s has that check's last output", advice,
                                 call->table->checks[__builtin_ctzll(checks)].spec.name);
@@ -169,7 +173,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
                         &(struct finding){.check = CATEGORY,
                                           .cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
                                           .vip = vip->name,
-                                          .effect = "the VIP moves there only if no other node can hold it",
+                                          .effect = effect,
                                           .advice = advice,
                                           .command = command});
     }

@@ -144,6 +144,8 @@ static const struct setting
     { "backend-redundancy", NULL, "backend_redundancy", SETTING_WORD },
     { "pair-drain", NULL, "pair_drain", SETTING_WORD },
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },
+    { "unit-failure-expiry", NULL, "unit_failure_expiry_ms", SETTING_DURATION },
+    { "unit-kill-after", NULL, "unit_kill_after_ms", SETTING_DURATION },
     { "when-free", NULL, "when_free", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },
     { "voters.replace", "voters", "replace_ms", SETTING_DURATION },

@@ -718,6 +718,11 @@ static const struct command table[] = {
         "timing.interval    heartbeat interval; turns auto off. For it, and for\n"
         "                   timing.suspect, .promise, .margin and .election, see\n"
         "                   docs/reference/timing.md\n"
+        "unit-failure-expiry\n"
+        "                   how long a VIP avoids a node on which its unit has failed\n"
+        "                   (default 10m); 0s = until you clear the failure\n"
+        "unit-kill-after    a unit that has failed its check is killed if it has not\n"
+        "                   stopped after this time (default 5s); 0s = never\n"
         "voters.count       the number of voters: 3, 5 or 7\n"
         "voters.replace     time after which a standby replaces a lost voter, 1s..24h",
         "  vipctl settings set announce.count=5 announce.interval=200ms\n"

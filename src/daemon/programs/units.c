@@ -61,6 +61,9 @@ struct unit_list
     uint64_t unfailed_ms; /* when has_failed was last seen to be false */
     bool has_timed_out;
     struct unit_health health; /* has no checks unless all units are active */
+    bool has_failed_check;     /* The units are stopping, and had failed an owner check before. */
+    uint64_t ordered_ms;       /* when the order for one of the units last changed */
+    bool must_kill;            /* The units that were ordered to stop have had their time. */
 
     /* These fields record what the last EV_UNITS event has reported to the core. */
     bool is_reported;
@@ -359,6 +362,7 @@ static void send_desired_unit_states_if_changed(struct units *units, time_ns lea
     for (unsigned i = 0; i < units->set.n_units; i++) {
         message->items[i] = (struct unit_item){.order = (uint8_t)units->set.units[i].order};
         TEXT_COPY(message->items[i].name, units->set.units[i].name);
+        message->items[i].must_kill = find_unit_list_of_vip(&units->set, units->set.units[i].vip)->must_kill;
     }
     /* After an error the next poll tries again, or on_reply() notices that the connection has ended. */
     if (send(units->connection->handles.fd, message, unit_message_get_size(message), MSG_NOSIGNAL) > 0) {
@@ -465,7 +469,7 @@ static const char *get_vip_name(const struct units *units, const struct unit_lis
     return units->context->table->vips[list->slot].name;
 }
 
-static void set_desired_unit_state(struct units *units, const struct unit_list *list, struct api_unit *unit,
+static void set_desired_unit_state(struct units *units, struct unit_list *list, struct api_unit *unit,
                                    enum unit_order order)
 {
     if (unit->order == order) {
@@ -478,6 +482,8 @@ static void set_desired_unit_state(struct units *units, const struct unit_list *
     }
     unit->order = order;
     unit->state = UNIT_STATE_UNKNOWN;
+    list->ordered_ms = daemon_now_ms();
+    list->must_kill = false;
     units->generation++;
 }
 
@@ -588,6 +594,7 @@ static void update_units_that_should_run(struct units *units, struct unit_list *
 {
     list->stopping_since_ms = 0;
     list->has_timed_out = false;
+    list->has_failed_check = false;
     if (context_owns_vip(units->context, &units->context->table->vips[list->slot])) {
         begin_pause_if_due(list);
     }
@@ -615,14 +622,34 @@ static void update_units_that_should_run(struct units *units, struct unit_list *
     }
 }
 
+/* An application that hangs does not react to a stop either, and its VIP would wait for systemd's timeout. */
+static void order_kill_if_due(struct units *units, struct unit_list *list, uint64_t now_ms)
+{
+    uint32_t grace_ms = units->context->table->settings.unit_kill_after_ms;
+
+    if (!list->has_failed_check || list->must_kill || grace_ms == 0) {
+        return;
+    }
+    if (now_ms < list->ordered_ms + grace_ms) {
+        poll_again_at(units, list->ordered_ms + grace_ms, now_ms);
+        return;
+    }
+    log_write(LOG_UNIT_KILL, "vip=%s waited_ms=%u", get_vip_name(units, list), grace_ms);
+    list->must_kill = true;
+    units->generation++;
+}
+
 /* Orders a VIP's units to stop. Returns whether they have stopped, or UNIT_STOP_MAX_MS has passed. */
 static bool update_units_that_should_stop(struct units *units, struct unit_list *list, bool has_lease)
 {
     uint64_t now_ms = daemon_now_ms();
 
     list->active_since_ms = 0;
+    list->has_failed_check |= list->health.failed != 0;
     list->health = (struct unit_health){0};
     if (stop_units_in_reverse(units, list, has_lease)) {
+        list->has_failed_check = false;
+        list->must_kill = false;
         list->stopping_since_ms = 0;
         list->has_timed_out = false;
         if (now_ms >= list->failed_ms + backoff_delay_ms(RETRY, list->n_failures)) {
@@ -630,6 +657,7 @@ static bool update_units_that_should_stop(struct units *units, struct unit_list 
         }
         return true;
     }
+    order_kill_if_due(units, list, now_ms);
     if (list->stopping_since_ms == 0) {
         list->stopping_since_ms = now_ms;
     }

@@ -133,6 +133,11 @@ enum outcome_code roster_refuses(const struct core *core, const struct command *
 
 bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions);
 
+/* Notes on which nodes the units of the VIP have failed. Each scan of serving_watch.c calls this function. */
+void unit_failures_update(struct core *core, int slot, time_ns now);
+/* Returns whether the table should forget those failures. */
+bool unit_failures_have_expired(const struct core *core, int slot, time_ns now);
+
 /* ---------------------------------------------------------------- transfer.c */
 
 /* Returns whether the node is another voter that could take the leadership now, and would keep it. */

@@ -132,7 +132,7 @@ static bool is_on_trial(const struct vip *vip)
            has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), vip->owner);
 }
 
-/* Notes since when the units of each VIP have been running. */
+/* Notes since when the units of each VIP have been running, and where they have failed. */
 static void update_trials(struct core *core, time_ns now)
 {
     FOR_VIPS(slot, vip, core->table) {
@@ -141,6 +141,7 @@ static void update_trials(struct core *core, time_ns now)
         if (!is_on_trial(vip) && !units_follow_vip(core->table, vip)) {
             continue;
         }
+        unit_failures_update(core, slot, now);
         if (!is_started(core, slot, now) || core_units_fail(core, slot)) {
             trial->running_since = 0;
         } else if (trial->running_since == 0 || trial->moved != vip->moved) {
@@ -163,6 +164,8 @@ static bool is_change_due(const struct core *core, enum serving_change change, i
         return has_outage_ended(core, slot, now);
     case SERVING_TRIAL_PASSED:
         return has_trial_passed(core, slot, now);
+    case SERVING_UNIT_FAILURES_EXPIRE:
+        return unit_failures_have_expired(core, slot, now);
     }
     return false;
 }

@@ -8,6 +8,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/resting.h"
 #include "table/serving.h"
@@ -90,6 +91,9 @@ static bool conflict(const struct apply *apply, const char *sentence)
 
 static void set_draining(const struct apply *apply, struct node *node, bool on)
 {
+    if (on) {
+        fallback_apply_drain(apply->table, (int)(node - apply->table->nodes));
+    }
     if (node->draining != on && !node->removing) {
         node->draining = on;
         apply_record_drain_time_and_user(apply, node);

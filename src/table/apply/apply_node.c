@@ -8,6 +8,7 @@
 #include "table/blocked.h"
 #include "table/condition.h"
 #include "table/detail.h"
+#include "table/fallback.h"
 #include "table/lookup.h"
 #include "table/bgp.h"
 #include "table/defaults.h"
@@ -372,6 +373,9 @@ void apply_drain(const struct apply *apply)
     if (node->removing && !on) {
         refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", node->name);
         return;
+    }
+    if (on) {
+        fallback_apply_drain(apply->table, slot);
     }
     if (node->draining != on) {
         node->draining = on;

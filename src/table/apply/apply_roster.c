@@ -5,6 +5,7 @@
 #include "table/apply/apply.h"
 #include "table/apply/former.h"
 #include "table/detail.h"
+#include "table/fallback.h"
 
 /* ------------------------------------------------------------------ roles */
 
@@ -278,6 +279,7 @@ void apply_node_remove(const struct apply *apply)
     }
     struct node *node = &apply->table->nodes[slot];
     if (!node->removing) {
+        fallback_apply_drain(apply->table, slot);
         node->removing = node->draining = true;
         apply_record_drain_time_and_user(apply, node);
         apply_role(apply->table, slot);

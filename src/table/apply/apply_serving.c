@@ -1,6 +1,7 @@
 /* Applies COMMAND_SERVING, by which the leader records whether held VIPs serve their clients. */
 
 #include "table/apply/apply.h"
+#include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/serving.h"
 
@@ -111,6 +112,17 @@ static void end_trials(const struct apply *apply, const struct serving_command *
     }
 }
 
+static void expire_unit_failures(const struct apply *apply, const struct serving_command *command)
+{
+    FOR_FIRST(item, command->vips, command->n_vips) {
+        struct vip *vip = find_unmoved_vip(apply->table, item);
+
+        if (vip != NULL && apply->table->settings.unit_failure_expiry_ms != 0) {
+            vip->refused &= ~fallback_get_unit_failures(vip);
+        }
+    }
+}
+
 void apply_serving(const struct apply *apply)
 {
     const struct serving_command *command = &apply->command->serving;
@@ -124,6 +136,9 @@ void apply_serving(const struct apply *apply)
         break;
     case SERVING_OUTAGE_ENDS:
         end_outage(apply, command);
+        break;
+    case SERVING_UNIT_FAILURES_EXPIRE:
+        expire_unit_failures(apply, command);
         break;
     }
     apply_mark_table_changed(apply);

@@ -169,6 +169,10 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
      .help = "whether VIPs are moved automatically to spread them evenly"},
     {"timing", .type = &ATTRIBUTE_TIMING, .since = 2, .help = "how quickly a failure is detected"},
+    {"unit-failure-expiry", 0, &ATTRIBUTE_TIME, MEMBER(settings, unit_failure_expiry_ms), .since = 8, .max = UNIT_FAILURE_EXPIRY_MAX_MS, .standard = 600000,
+     .expected = "a time of at most 24h", .help = "how long a VIP avoids a node on which its systemd unit has failed"},
+    {"unit-kill-after", 0, &ATTRIBUTE_TIME, MEMBER(settings, unit_kill_after_ms), .since = 8, .max = UNIT_KILL_AFTER_MAX_MS, .standard = 5000,
+     .expected = "a time of at most 5m", .help = "how long a systemd unit that has failed its check may take to stop"},
     {"when-free", 0, &ATTRIBUTE_WORD, MEMBER(settings, when_free), .since = 7, .words = {"off", "on"},
      .help = "whether a new VIP whose address another host uses is taken once that host stops replying"},
 };

@@ -10,7 +10,7 @@ import pytest
 import kernel
 from cluster import CALM, FAILED, PATIENCE_S, TIMED_OUT, UNSAFE, Cluster, wait_until
 from systemd_hosts import systemd_hosts
-from waits import eventually, stays
+from waits import after, eventually, stays
 
 pytestmark = [pytest.mark.weight(2), pytest.mark.xdist_group("units"), pytest.mark.limit(300)]
 
@@ -43,6 +43,8 @@ DEBIAN_UNITS = {
 }
 # The application of this unit works while the file /run/checked/ok exists.
 CHECKED_UNIT = UNIT + "[Service]\nRuntimeDirectory=checked\nExecStartPost=/bin/sh -c 'test -e /root/%N.hangs || touch /run/checked/ok'\n"
+# systemd would wait for this unit longer than any test does. Its server reacts to no signal but SIGKILL.
+STUBBORN_UNIT = CHECKED_UNIT + "TimeoutStopSec=1h\nExecStart=\nExecStart=/bin/sh -c 'trap \"\" TERM; exec sleep infinity'\n"
 VIP = "10.77.1.1"
 LEASE_S = 3  # of CALM
 
@@ -117,7 +119,8 @@ def booted():
             for unit, text in DEBIAN_UNITS.items():
                 host.write(f"/etc/systemd/system/{unit}.service", text)
             host.write("/etc/systemd/system/checked.service", CHECKED_UNIT)
-            for unit in ("app", "data", "looping", "periodic", "umbrella", "checked"):
+            host.write("/etc/systemd/system/stubborn.service", STUBBORN_UNIT)
+            for unit in ("app", "data", "looping", "periodic", "umbrella", "checked", "stubborn"):
                 host.write(f"/etc/vipd/units.d/{unit}.service", "")
         yield Scene(cluster, hosts)
 
@@ -378,6 +381,51 @@ def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene
     wait_results(a="fails", b="passes", c="unknown")
     wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], "the VIP is serving", every=0.3)
     assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
+
+
+def test_a_hung_unit_is_killed_only_if_it_has_failed_its_check(scene):
+    scene.c.vipctl("check", "add", "answers", "--file", "/run/checked/ok", "--scope", "owner", "--every", "1s", "--fall", "1")
+    options = ("--nodes", "a,b", "--prefer", "a=100", "--unit", "stubborn", "--require", "answers", "--wait")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", *options)
+    try:
+        scene.a.run("rm", "/run/checked/ok")
+        scene.wait_runs_only_on("b", unit="stubborn")
+        assert ("a", "stubborn", "stopped", True) in scene.read_events(), "ExecStopPost= has not run"
+
+        scene.c.vipctl("settings", "set", "unit-kill-after=100ms")
+        scene.c.vipctl("vip", "move", "web", "--to", "b", "--wait")
+        scene.c.vipctl("vip", "del", "web")
+        eventually(lambda: scene.b.systemctl("show", "-P", "SubState", "stubborn"), "stop-sigterm", every=0.1)
+        stays(lambda: scene.find_hosts_running("stubborn"), ["b"], until=after(1), every=0.3)
+    finally:
+        scene.c.run("vipctl", "vip", "del", "web", check=False)
+        for host in (scene.a, scene.b):
+            host.run("systemctl", "kill", "--signal=KILL", "stubborn", check=False)
+        scene.c.run("vipctl", "settings", "set", "unit-kill-after=5s", check=False)
+
+
+def test_one_crash_does_not_bar_a_node_for_good(scene):
+    def has_failures():
+        return "has failed on" in " ".join(scene.c.run("vipctl", "doctor", check=False).stdout.split())
+
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--prefer", "a=100", "--unit", "app", "--wait")
+    scene.a.systemctl("kill", "--signal=KILL", "app")
+    scene.wait_runs_only_on("b")
+    eventually(has_failures, every=0.3)
+    eventually(lambda: scene.c.vipctl("status")["survives"], every=0.3)
+    try:
+        scene.c.vipctl("drain", "b", "--wait")
+        assert scene.find_hosts_running() == ["a"]
+    finally:
+        scene.c.vipctl("undrain", "b", "--wait")
+
+    scene.a.systemctl("kill", "--signal=KILL", "app")
+    eventually(has_failures, every=0.3)
+    scene.c.vipctl("settings", "set", "unit-failure-expiry=1s")
+    try:
+        eventually(has_failures, False, every=0.3)
+    finally:
+        scene.c.vipctl("settings", "set", "unit-failure-expiry=10m")
 
 
 def test_a_slow_start_delays_no_other_vip_of_the_node(scene):

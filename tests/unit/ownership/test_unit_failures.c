@@ -10,7 +10,9 @@
 #include "api/request/call.h"
 #include "api/vip/serving.h"
 #include "api_cluster.h"
+#include "ownership/leader/leader_private.h"
 #include "ownership/view/lost_vips.h"
+#include "table/blocked.h"
 #include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/serving.h"
@@ -243,6 +245,106 @@ static void test_group_tries_other_nodes_again(void **state)
     assert_in_range(fail_one_round(), 20, 22);
 }
 
+#define EXPIRY_MS 20000
+
+/* The units have crashed on b, and run on c. */
+static void crash_units_on_b(uint32_t expiry_ms)
+{
+    cluster->table->settings.unit_failure_expiry_ms = expiry_ms;
+    fail_units_on(NODE_B);
+    cluster_pass(cluster, 3000);
+    assert_int_equal(web->owner, NODE_C);
+}
+
+static void block_units_on(int node)
+{
+    cluster->table->nodes[node].faults.blocked = (struct blocked_vips){.n = 1, .slots = {0}};
+    blocked_add_refusals(cluster->table);
+}
+
+/* Verifies what is predicted for the failure and for the drain of c, and that a drain does the same. */
+static void assert_replacement_of_c(int node)
+{
+    static struct plan_scratch scratch;
+    struct move *moves = cluster->scratch->moves;
+    uint64_t lost[VIPS_MAX / 64];
+
+    assert_int_equal(lost_vips_find(cluster->core, NODE_C, cluster->now, &scratch, moves, lost),
+                     node == SLOT_NONE);
+    assert_int_equal(overview_left_nowhere(cluster->core, NODE_C, cluster->now, &scratch, moves) != SLOT_NONE,
+                     node == SLOT_NONE);
+    drain(NODE_C);
+    assert_int_equal(web->owner, node == SLOT_NONE ? NODE_C : node);
+}
+
+static void test_node_with_a_past_failure_replaces_the_owner(void **state)
+{
+    crash_units_on_b(EXPIRY_MS);
+    assert_replacement_of_c(NODE_B);
+}
+
+static void test_failure_is_final_without_an_expiry(void **state)
+{
+    crash_units_on_b(0);
+    cluster_pass(cluster, 2 * EXPIRY_MS);
+    assert_replacement_of_c(SLOT_NONE);
+}
+
+static void test_node_that_may_not_run_the_units_replaces_nobody(void **state)
+{
+    crash_units_on_b(EXPIRY_MS);
+    block_units_on(NODE_B);
+    cluster_pass(cluster, 2 * EXPIRY_MS);
+    assert_replacement_of_c(SLOT_NONE);
+}
+
+static void test_past_failure_is_better_than_a_node_that_may_not_run_the_units(void **state)
+{
+    crash_units_on_b(EXPIRY_MS);
+    web->settings.nodes |= 1u << NODE_A;
+    block_units_on(NODE_A);
+    assert_replacement_of_c(NODE_B);
+}
+
+static void test_drain_prefers_a_node_without_a_failure(void **state)
+{
+    crash_units_on_b(EXPIRY_MS);
+    web->settings.nodes |= 1u << NODE_A;
+    assert_replacement_of_c(NODE_A);
+    assert_true(has_bit(web->refused, NODE_B));
+}
+
+static void test_drain_tries_a_failed_node_only_once(void **state)
+{
+    crash_units_on_b(EXPIRY_MS);
+    drain(NODE_C);
+    fail_units_on(NODE_B);
+    cluster_pass(cluster, 3000);
+    drain(NODE_C);
+    assert_ptr_equal(fallback_find_stuck_vip(cluster->table, NODE_C), web);
+}
+
+static unsigned count_seconds_until_b_is_forgiven(void)
+{
+    unsigned seconds = 0;
+
+    for (; has_bit(web->refused, NODE_B) && seconds < 100; seconds++) {
+        cluster_pass(cluster, 1000);
+    }
+    return seconds;
+}
+
+static void test_failure_expires_later_after_each_relapse(void **state)
+{
+    crash_units_on_b(EXPIRY_MS);
+    assert_in_range(count_seconds_until_b_is_forgiven(), 16, 18);
+    assert_int_equal(web->owner, NODE_C);
+
+    drain(NODE_C);
+    fail_units_on(NODE_B);
+    assert_in_range(count_seconds_until_b_is_forgiven(), 39, 41);
+}
+
 static void commit_maintenance_of_b(enum maintenance_op op)
 {
     commit((struct command){.type = COMMAND_MAINTENANCE,
@@ -342,6 +444,15 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_other_nodes_are_tried_again_at_growing_intervals, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_group_tries_other_nodes_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_node_with_a_past_failure_replaces_the_owner, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_failure_is_final_without_an_expiry, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_node_that_may_not_run_the_units_replaces_nobody, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_past_failure_is_better_than_a_node_that_may_not_run_the_units,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drain_prefers_a_node_without_a_failure, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drain_tries_a_failed_node_only_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_failure_expires_later_after_each_relapse, setup, teardown),
         cmocka_unit_test_setup_teardown(test_maintenance_stops_if_the_last_return_fails, setup, teardown),
         cmocka_unit_test_setup_teardown(
             test_maintenance_stops_if_a_drain_finds_the_unit_broken_on_an_earlier_node, setup, teardown),
