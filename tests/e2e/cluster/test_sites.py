@@ -40,6 +40,10 @@ SHORT_SEEDS = {
     138: "room-with-the-master-router",
     68: "link-between-rooms",
     8: "routers-that-cannot-be-seen",
+    256: "hanging-daemon-in-a-pair",
+    318: "restart-with-a-typo-in-a-pair",
+    178: "failed-restart-in-a-pair",
+    126: "replacement-of-a-voter",
 }
 PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are on a.
 PAIR_SEED = 34  # Its site is a pair without an arbiter.
@@ -142,7 +146,7 @@ def test_planted_faults_are_found():
         referee.run_step(sabotage)
         plant_second_holder(site, db)
         referee.run_step(steps[-1])
-    assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES - {"stateless"}
+    assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES - {"stateless", "bystander"}
 
 
 @needs_hosts
@@ -184,9 +188,9 @@ def test_a_lost_lease_excuses_a_move_only_in_a_measured_stall(does_machine_stall
         site = Site(plan, stack)
         site.start("wan")
         pause = Pause(random.Random(0), site.state)
-        pause.vip = db
+        pause.vip, pause.node = db, "w"
         violations = play(site, [pause], {})
-    assert [violation.rule for violation in violations] == ([] if does_machine_stall else ["independence"])
+    assert [violation.rule for violation in violations] == ([] if does_machine_stall else ["independence", "bystander"])
     assert ("inconclusive: independence" in capsys.readouterr().out) == does_machine_stall
 
 
@@ -216,6 +220,7 @@ def test_seeds_draw_every_shape_feature_and_step():
     assert {plan.has_storage_network for plan, _ in drawn} == {False, True}
     mixed_kinds = {*story.KINDS, *story.KINDS_AFTER_SILENCE, story.Age, story.Mend}
     short_kinds = {*returns.KINDS, *single_faults.KIND_WEIGHTS, single_faults.Restore}
+    short_kinds |= {*single_faults.DAEMON_KINDS, single_faults.VoterReplacement}
     assert {type(step) for _, steps in drawn for step in steps} == mixed_kinds | short_kinds
 
 

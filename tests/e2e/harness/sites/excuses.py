@@ -6,6 +6,7 @@ LONG_STALL_MS = 1500  # No timing tolerates a longer stall (docs/reference/timin
 FENCE_DELAY_S = 0.5  # A fence is recorded this soon after the stall that has caused it, even if it needs an election.
 FAILOVER_DELAY_S = 2  # The VIPs of a node that was fenced this long before a step may move during the step.
 STALL_SHARE_MIN = 1 / 3  # A stall explains a node's silence only if it has lasted for this share of it.
+LAPSE_STALL_S = 0.15  # This is that share of the shortest lease of an exclusive VIP.
 
 
 def measure_stall_ms(site, since_s):
@@ -42,4 +43,14 @@ def excuse_lost_lease(site, since_s):
         if stall_ms and event["subject"] in site.state.reachable and event["at_ms"] / 1000 > since_s - FAILOVER_DELAY_S:
             print(f"  stall: {event['subject']} was fenced when a processor stood still for {stall_ms:.0f} ms")
             return FAILOVER_RULES
+    return set()
+
+
+def excuse_lapsed_lease(site, since_s):
+    """Returns the rules that are suspended because a lease has ended in a stall, even without a fence. The time is the wall clock's."""
+    lapses = [at_s for name in site.state.connected for at_s in site.hosts[name].list_log_times("lease-lost", since_s)]
+    for start, end in site.read_stalls():
+        if end - start >= LAPSE_STALL_S and any(start < at_s < end + FENCE_DELAY_S for at_s in lapses):
+            print(f"  stall: a lease ended when a processor stood still for {(end - start) * 1000:.0f} ms")
+            return {"bystander"}
     return set()

@@ -60,6 +60,8 @@ HOME_PRIORITY, OTHER_PRIORITY = 150, 100
 NFTABLES_DROP_IN = """[Service]
 ExecStartPre=+/bin/sh -c 'grep -q ^fence: /etc/vipd/vipd.yaml || echo "fence: nftables" >>/etc/vipd/vipd.yaml'
 """
+CONFIG, MISSPELT_KEY = "/etc/vipd/vipd.yaml", "notify: {form: vipd@example.com}\n"
+FAILING_DROP_IN = "/etc/systemd/system/vipd.service.d/failing.conf"
 
 
 class Host(SystemdHost):
@@ -161,6 +163,21 @@ class Host(SystemdHost):
                     with contextlib.suppress(ProcessLookupError):
                         os.kill(int(pid), signal.SIGSTOP)
 
+    def misspell_config(self):
+        with self.path(CONFIG).open("a") as file:
+            file.write(MISSPELT_KEY)
+
+    def break_unit(self):
+        """The running daemon cannot know that the next one will not start."""
+        self.write(FAILING_DROP_IN, "[Service]\nExecStartPre=/bin/false\nRestart=no\n")
+        self.systemctl("daemon-reload")
+
+    def repair_daemon(self):
+        self.path(CONFIG).write_text(self.path(CONFIG).read_text().replace(MISSPELT_KEY, ""))
+        self.path(FAILING_DROP_IN).unlink(missing_ok=True)
+        self.systemctl("daemon-reload")
+        self.run("systemctl", "start", "vipd", check=False)  # The new daemon may exit once. The rules judge what comes of that.
+
     def wait_booted(self):
         def has_booted():
             assert self.process.poll() is None, f"{self.name} did not boot: {self.node.log_text()}"
@@ -208,3 +225,9 @@ class Host(SystemdHost):
     def read_daemon_log(self, *options):
         """Returns what vipd has logged in all boots. The host may be off."""
         return run("journalctl", "--directory", self.path("/var/log/journal"), "--quiet", "--identifier=vipd", *options, check=False).stdout
+
+    def list_log_times(self, message_id, since_s, *matches):
+        """Returns when vipd has logged that message, on the wall clock."""
+        lines = self.read_daemon_log("--output=json", f"VIPD_MSG_ID={message_id}", *matches).splitlines()
+        times = (int(json.loads(line)["__REALTIME_TIMESTAMP"]) / 1e6 for line in lines)
+        return [at_s for at_s in times if at_s > since_s]

@@ -5,7 +5,7 @@ import random
 
 from pairs import ARBITERS, GATEWAY
 
-NODE_NAMES = {"pair": "ab", "witness": "abw", "three": "abc", "five": "abcde", "growing": "abcd"}
+NODE_NAMES = {"pair": "ab", "witness": "abw", "three": "abc", "four": "abcd", "five": "abcde", "growing": "abcd"}
 NEWCOMERS = {"growing": "cd"}  # These hosts join during the story.
 WITNESS = "w"
 VIP_NAMES = ["web", "db", "mail"]
@@ -116,7 +116,7 @@ class Plan:
     is_whole_before_faults = False  # The story mends each fault before the next one.
 
     def __init__(self, rng):
-        self.shape = draw_weighted(rng, self.shape_weights)
+        self.shape = self._draw_shape(rng)
         self.nodes = list(NODE_NAMES[self.shape])
         self.newcomers = list(NEWCOMERS.get(self.shape, ""))
         self.holders = [name for name in self.nodes if name != WITNESS]
@@ -143,6 +143,9 @@ class Plan:
     @property
     def all_vips(self):
         return [*self.vips, self.stateless_vip] if self.stateless_vip else self.vips
+
+    def _draw_shape(self, rng):
+        return draw_weighted(rng, self.shape_weights)
 
     def _draw_arbiter(self, rng):
         arbiter = rng.choice(["none", *ARBITERS])
@@ -198,7 +201,7 @@ class ReturnsPlan(SimplePlan):
 class SingleFaultsPlan(SimplePlan):
     shape_weights = {"pair": 8, "witness": 1, "three": 1}
     arbiter_weights = {"auto": 6, "gateway": 1, "shared-folder": 1}
-    storage_network_chance, rooms_chance = 0.5, 0.55
+    storage_network_chance, rooms_chance, standby_chance = 0.5, 0.55, 0.15
     is_whole_before_faults = True
 
     def __init__(self, rng):
@@ -206,6 +209,10 @@ class SingleFaultsPlan(SimplePlan):
         # The manual forbids the setting `arbiter=gateway` with such routers.
         if self.holders == list(ROOMS) and self.arbiter != "gateway" and rng.random() < self.rooms_chance:
             self.routers = Routers(draw_weighted(rng, ROUTER_WEIGHTS), rng.choice(VRRP_ADVERTS_S))
+
+    def _draw_shape(self, rng):
+        shape = super()._draw_shape(rng)
+        return "four" if fork_rng(rng, "standby").random() < self.standby_chance else shape
 
 
 class State:
@@ -216,6 +223,7 @@ class State:
         self.off, self.unplugged, self.drained = set(plan.newcomers), set(), set()
         self.unjoined, self.removed = set(plan.newcomers), set()
         self.without_heartbeats, self.without_storage = set(), set()  # These cables are unplugged.
+        self.without_daemon = set()  # vipd cannot start on these hosts.
         self.routers_off, self.are_rooms_split = set(), False
         self.taker = None  # The story has taken over on this node, which serves from then on.
         self.perhaps_drained = set()  # A drain of these nodes has timed out, and may still take effect.
@@ -237,7 +245,7 @@ class State:
 
     @property
     def connected(self):
-        return [name for name in self.reachable if name not in self.partitioned | self.without_heartbeats]
+        return [name for name in self.reachable if name not in self.partitioned | self.without_heartbeats | self.without_daemon]
 
     @property
     def is_network_split(self):
@@ -245,7 +253,7 @@ class State:
 
     def list_able_nodes(self, vip):
         """Returns the nodes on which the client would be served if they had the address."""
-        return [name for name in self.reachable if name != WITNESS and (vip, name) not in self.broken]
+        return [name for name in self.reachable if name not in {WITNESS, *self.without_daemon} and (vip, name) not in self.broken]
 
     def switch_off(self, names):
         self.off.update(names)

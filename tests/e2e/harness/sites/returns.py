@@ -18,6 +18,8 @@ PRELUDE_WEIGHTS = {"nothing": 5, "takeover": 4, "shutdowns": 2}
 class PlotStep(Step):
     """The plot chooses the nodes of this step, and has made it possible."""
 
+    strikes_all_nodes = True  # A takeover suspends every lease, and a returning node may make another one yield.
+
     def __init__(self, node, names=()):
         self.node, self.names, self.vip = node, "".join(sorted(names)), None
 

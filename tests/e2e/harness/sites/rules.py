@@ -6,6 +6,7 @@ import re
 
 import kernel
 from cluster import ip
+from sites.bystanders import Bystanders
 from sites.client import fetch_page
 from sites.comparison import Comparison
 from sites.plan import DNAT_PORT, KEEPALIVED_ADDRESS
@@ -59,6 +60,7 @@ class Referee:
         promise = self._read_promise() if step.is_failure_of_node else {}
         was_redundant, self.was_promise_conditional = promise.get("survives"), "assumes" in promise.get("pair", {})
         must_recover = step.is_passing and site.console.read_status().get("node_quorum")
+        bystanders = Bystanders(site, step, {} if self.has_person_taken_over else holders, self._read_promise)
         self.steps.append(step)
         self._perform(step)
         if step.kind == Mend.kind:
@@ -88,6 +90,8 @@ class Referee:
                 self._report("redundancy", vip, f"{vip} stays down, although its node {holder} would have kept it without an arbiter")
             if vip in self.down and must_recover and not self._has_broken_server(vip):
                 self._report("recovery", vip, f"the fault has passed, but {vip} stays down")
+        for text in bystanders.judge():
+            self._report("bystander", None, text)
         self._check_status()
         self._check_advice()
         self._check_one_holder()
@@ -127,6 +131,7 @@ class Referee:
             "node-partitioned": state.partitioned,
             "node-drained": state.drained,
             "node-removed": state.removed,
+            "daemon-dead": state.without_daemon,
             "heartbeats-unplugged": state.without_heartbeats,
             "cluster-network": plan.has_cluster_network,
             "storage-network": plan.has_storage_network,

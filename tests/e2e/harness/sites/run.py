@@ -6,7 +6,7 @@ import time
 import traceback
 
 from sites import returns, single_faults
-from sites.excuses import excuse_long_stall, excuse_lost_lease
+from sites.excuses import excuse_lapsed_lease, excuse_long_stall, excuse_lost_lease
 from sites.plan import Plan, ReturnsPlan, SingleFaultsPlan
 from sites.rules import Referee
 from sites.site import Site
@@ -57,7 +57,7 @@ def play(site, story, known, accepts_limits=True):
         referee.run_step(step)
         excused = excuse_long_stall(site, starts[-2])  # A stall in the previous step may take effect only in this one.
         if referee.violations and not excused:
-            excused = excuse_lost_lease(site, wall_start)
+            excused = excuse_lost_lease(site, wall_start) or excuse_lapsed_lease(site, wall_start)
         new = []
         for violation in referee.violations:
             entry = violation.find_entry(known)

@@ -226,6 +226,14 @@ class Site(Stage):
         self._signal(name, signal.SIGKILL)
 
     @verb
+    def misspell_config(self, name):
+        self.hosts[name].misspell_config()
+
+    @verb
+    def break_unit(self, name):
+        self.hosts[name].break_unit()
+
+    @verb
     def storage_cable(self, name, state):
         ip_batch([f"link set s-{name} {'up' if state == 'on' else 'down'}"], self.network.bridge)
 

@@ -31,6 +31,7 @@ class Step:
     is_passing = False  # The fault ends with the step, so a cluster that had a quorum must serve again without a person.
     may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
     silenced_node = None  # The step pauses or stops the daemon of this node for some time.
+    strikes_all_nodes = False  # No node is a bystander.
     effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
 
     def __init__(self, rng, state):
@@ -41,6 +42,11 @@ class Step:
     def __str__(self):
         line = f" ({self.format_line()})" if self.line else ""
         return self.text.format(**vars(self)) + line
+
+    @property
+    def can_cost_a_vote(self):
+        """Whether the step takes its node away from the others, at least for a moment."""
+        return self.is_failure_of_node or self.silenced_node is not None
 
     def format_line(self):
         return self.line.format(**vars(self))
@@ -86,6 +92,7 @@ class Shutdown(PowerLoss):
     line = "shut_down {node}"
     weight = 3
     is_failure_of_node = False
+    can_cost_a_vote = True
 
 
 class Boot(Step):
@@ -105,6 +112,7 @@ class Blackout(Step):
     kind, text = "blackout", "all hosts lose power, and it returns for some"
     line = "cut_power {everyone}; boot {returning}"
     weight = 1
+    strikes_all_nodes = True
     effect_s = Boot.effect_s
 
     def __init__(self, rng, state):
@@ -163,6 +171,7 @@ class Restart(Step):
     kind, text = "restart", "vipd is restarted on {node}"
     line = "restart {node}"
     weight = 1
+    can_cost_a_vote = True
     effect_s = Boot.effect_s
 
     def is_possible(self, state):
@@ -420,6 +429,8 @@ class Mend(Step):
         site.rejoin_network()
         for name in state.without_storage:
             site.storage_cable(name, "on")
+        for name in state.without_daemon:
+            site.hosts[name].repair_daemon()
         for name in state.routers_off:
             site.router(name, "on")
         for vip, name in state.broken:
@@ -440,6 +451,7 @@ class Mend(Step):
         for faults in (state.off, state.unplugged, state.partitioned, state.drained, state.perhaps_drained, state.broken):
             faults.clear()
         state.without_storage.clear()
+        state.without_daemon.clear()
         state.routers_off.clear()
 
 
