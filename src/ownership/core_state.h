@@ -305,6 +305,7 @@ struct core
         struct ack owed[NODES_MAX]; /* to other voters, with this node's next heartbeat ... */
         time_ns owed_since[NODES_MAX];
         uint64_t fences_told; /* table->changed up to which waiting owners were told of fences */
+        uint64_t acking_standbys; /* from acking_standbys_find(), at the last change of the table */
     } voter;
 
     struct /* replies.c */
@@ -593,6 +594,7 @@ struct core
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
         time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
         time_ns departure_since; /* since when a voter's departure has needed a change of the voters, or 0 */
+        time_ns promotion_due_at; /* when a promotion stops waiting for the standby's acks, or 0 */
         time_ns roster_at;   /* no change of members or voters before */
         time_ns awake_at;    /* likewise, since it last stood still: by then who is gone is missed again */
         bool configuring;    /* what is proposed is a configuration */

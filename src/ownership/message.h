@@ -145,6 +145,7 @@ struct heartbeat
     bool awaits_members; /* It takes no VIP until the absent members respond, or ROLL_CALL_NS has passed. */
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
     uint64_t link_holdings; /* the stateless VIPs that it holds by the link's decision (stateless_is_in_holdings()) */
+    uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
 };
 
 #define ANSWER_REPORTS_MAX 64

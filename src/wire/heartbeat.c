@@ -110,6 +110,7 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, awaits_members, .since = 8),
     BOOL(heartbeat, has_changes, .since = 8),
     UINT(heartbeat, link_holdings, .since = 8),
+    UINT(heartbeat, supporting_standbys, .since = 8),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

@@ -47,7 +47,7 @@ static const char *WORDS =
     "stall MS                        lets time pass in which the process stands still\n"
     "heartbeat NODE [run=N seq=N gen=N|table applied=N|table released=N|table held=N|table lacks=VIP lease=N returns=0|1 waits=0|1 missing=A+B term=N writing=MS\n"
     "          checks=N|table passing=CHECK failing=CHECK except=VIP+VIP (all other VIPs are released)\n"
-    "          index=N leader=NODE reach=VIP:WORD]  from another node; `table` = as a good node would say now\n"
+    "          index=N leader=NODE standbys=NODE reach=VIP:WORD]  from another node; `table` = as a good node would say now\n"
     "asked VIP WORD                  this node asked it as a client does: unknown answered silent no-neighbour filtered no-route alone other-mac no-arp\n"
     "answer NODE acked|refused [seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table except=VIP+VIP]\n"
     "kernel ADDR present|gone [failed] [refused] [late] [interim]   refused: EINVAL; late: the addition is under way; interim: a route answers\n"
@@ -829,6 +829,8 @@ static void do_heartbeat(char **words, int n)
             beat.missing |= 1ull << node_slot(name);
         }
     }
+    const char *standby = option(words, n, "standbys");
+    beat.supporting_standbys = standby ? 1ull << node_slot(standby) : 0;
     const char *reach = option(words, n, "reach");
     if (reach) {
         char vip[NAME_SIZE];

@@ -71,6 +71,9 @@ add_test(NAME sim_stalls COMMAND sim --stalls --seconds 1300 --seeds 5..6)
 # Whenever the leader says that the loss of a node would be survived, it is.
 add_test(NAME sim_survival COMMAND sim --survival --seeds 1..2000)
 set_tests_properties(sim_survival PROPERTIES COST 30)
+# Voters are replaced, promoted and demoted, and no node without a fault loses its lease.
+add_test(NAME sim_voters COMMAND sim --voters --seeds 1..60)
+add_test(NAME sim_voters_auto COMMAND sim --voters --auto --seeds 61..90)
 # Two nodes with each kind of arbiter take over from each other, and at the end one of them is stopped for good.
 add_test(NAME sim_pair COMMAND sim --pair --seeds 1..200)
 add_test(NAME sim_pair_restarts COMMAND sim --pair --restarts --answers --faults 100 --seeds 201..260)

@@ -227,6 +227,9 @@ static void say(const struct sim_node *node, const struct action *action)
     if (world.stalls && action->log.id == LOG_LEASE_LOST) {
         stalls_check_lost_lease(node->slot);
     }
+    if (world.voters && action->log.id == LOG_LEASE_LOST) {
+        voters_check_lost_lease(node->slot);
+    }
     world_say(node->slot, "says: %s%s%c%s%s %llu", TEXTS[action->log.id], action->log.node >= 0 ? " node " : "",
               action->log.node >= 0 ? members_letter(node->table, action->log.node) : ' ', action->log.vip >= 0 ? " vip " : "",
               action->log.vip >= 0 ? stateless_get_vip_table(node)->vips[action->log.vip].name : "", (unsigned long long)action->log.value);

@@ -33,6 +33,7 @@ static const char *USAGE =
     "  --slow-kernel      some additions of addresses come late, and so does the packet fence\n"
     "  --slow-disks       syncs take up to 5 s; one event at a time, and each recovery has a bound\n"
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
+    "  --voters           the voters change, and no node without a fault may lose its lease\n"
     "  --auto             the timing is auto, so each node requests its lease; goes with the other modes\n"
     "  --stalls           hosts stall regularly for --seconds; only a host's first stall may cost its lease\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
@@ -308,6 +309,7 @@ int main(int argc, char **argv)
         {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
+        {"voters", no_argument, NULL, 'v'},
         {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
@@ -367,6 +369,9 @@ int main(int argc, char **argv)
             break;
         case 'V':
             options.survival = true;
+            break;
+        case 'v':
+            options.voters = true;
             break;
         case 'a':
             options.automatic = true;

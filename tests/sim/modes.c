@@ -44,6 +44,7 @@ bool modes_validate(const struct options *options)
         {"--stateless", options->stateless, MODE_FAILS_NODES},
         {"--slow-disks", options->slow_disks, MODE_SCRIPTED},
         {"--survival", options->survival, MODE_SCRIPTED},
+        {"--voters", options->voters, MODE_SCRIPTED},
         {"--stalls", options->stalls, MODE_SCRIPTED},
         {"--loss", options->loss != 0, MODE_NEEDS_HEALTH},
         {"--faulty", options->faulty, MODE_NEEDS_HEALTH | MODE_FAILS_NODES},

@@ -171,6 +171,8 @@ static void dispatch(struct timer *timer)
     case TIMER_SCRIPT:
         if (world.survival) {
             survival_handle_timer();
+        } else if (world.voters) {
+            voters_handle_timer();
         } else if (world.stalls) {
             stalls_handle_timer();
         } else {
@@ -316,8 +318,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.slow_disks = options->slow_disks;
     world.survival = options->survival;
     world.stalls = options->stalls;
+    world.voters = options->voters || sim_broken[SIM_RULE_L5_ACKS];
     world.automatic = options->automatic || world.stalls || is_any_rule_broken(SIM_RULE_V2_CEILING, SIM_RULE_L7_CEILING);
-    world.scripted = world.slow_disks || world.survival || world.stalls;
+    world.scripted = world.slow_disks || world.survival || world.stalls || world.voters;
     world.script_done = false;
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
@@ -357,6 +360,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     }
     if (world.survival) {
         survival_start_mode();
+    } else if (world.voters) {
+        voters_start_mode();
     } else if (world.stalls) {
         stalls_start_mode(options->seconds);
     } else if (world.slow_disks) {

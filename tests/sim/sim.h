@@ -431,7 +431,7 @@ struct world
     uint32_t *free; /* of `timers`: the slots from heap_n on */
     size_t heap_n, heap_size;
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
-    bool slow_disks, survival; /* the file of that name runs the seed */
+    bool slow_disks, survival, voters; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
     bool stateless; /* some VIPs are stateless (stateless.c) */
     bool takeovers; /* hosts are switched off, and an administrator takes over (takeovers.c) */
@@ -666,6 +666,11 @@ void survival_start_mode(void);
 void survival_handle_timer(void);
 uint64_t survival_get_unconnected_nodes(const struct sim_node *node); /* Returns the nodes with which it has no connection. */
 
+/* voters.c */
+void voters_start_mode(void);
+void voters_handle_timer(void);
+void voters_check_lost_lease(int host);
+
 /* slow_disks.c */
 void slow_disks_start_mode(void);
 void slow_disks_handle_timer(void);
@@ -836,7 +841,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases, takeovers, stateless;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, long_leases, takeovers, stateless;
     bool automatic, stalls;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */

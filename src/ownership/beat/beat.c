@@ -3,6 +3,7 @@
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
+#include "ownership/lease/acking_standbys.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
 #include "ownership/lease/released.h"
@@ -203,6 +204,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .is_returning = core_reports_returning(core),
         .awaits_members = core->roll_call.is_waiting,
         .link_holdings = link_decision_get_holdings(core, core->slot, now),
+        .supporting_standbys = acking_standbys_find_supporters(core, now),
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->beat.told.released && core->beat.told.released < core->wanted[core->slot];
@@ -246,7 +248,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (core->table->format >= HANDOVER_FORMAT) {
         to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
     }
-    to |= voter_get_acking_standbys(core);
+    to |= core->voter.acking_standbys;
     if (epoch_is_table_behind(core)) {
         to = 0; /* The heartbeat would name one epoch, and report the log indexes of another. */
     }

@@ -7,10 +7,13 @@
 #include <stdio.h>
 
 #include "ownership/leader/leader_private.h"
+#include "ownership/lease/acking_standbys.h"
 #include "ownership/pair/pair.h"
 #include "ownership/standing/departure.h"
 
 #define FURTHER_STOPS_WAIT_NS (500 * MS)
+/* A node that cannot reach the standby must not keep the cluster without a further voter for ever. */
+#define STANDBY_ACKS_WAIT_NS (5000 * MS)
 
 /* How dispensable a voter is. */
 enum weakness
@@ -42,10 +45,24 @@ static int tolerance(const struct core *core, uint64_t voters, time_ns now)
 /* A node that can become a voter now. */
 static bool is_fit(const struct core *core, int node, time_ns now)
 {
-    const struct node *n = &core->table->nodes[node];
+    return acking_standbys_is_eligible(core, node) && core_hears_node(core, node, now);
+}
 
-    return n->used && !is_voter(core, node) && n->listed && n->status == NODE_ADMITTED && core_hears_node(core, node, now) &&
-           !n->removing && !n->draining && !n->leaving && n->wish != WISH_SPARE;
+/* Returns a higher number for a standby that is to be promoted earlier. */
+static int rank_standby(const struct core *core, int node, time_ns now)
+{
+    int rank = 0;
+
+    if (!departure_awaits_acks_of(core, node, now)) {
+        rank += 4;
+    }
+    if (core->table->nodes[node].wish == WISH_VOTER) {
+        rank += 2;
+    }
+    if (!acking_standbys_is_ack_missing(core, node, now)) {
+        rank += 1;
+    }
+    return rank;
 }
 
 /* The best of them, or SLOT_NONE; *ret_n: how many there are. */
@@ -59,11 +76,7 @@ static int fittest(const struct core *core, int without, time_ns now, int *ret_n
             continue;
         }
         ++*ret_n;
-        if (best != SLOT_NONE && departure_awaits_acks_of(core, i, now)) {
-            continue;
-        }
-        if (best == SLOT_NONE || departure_awaits_acks_of(core, best, now) ||
-            (core->table->nodes[i].wish == WISH_VOTER && core->table->nodes[best].wish != WISH_VOTER)) {
+        if (best == SLOT_NONE || rank_standby(core, i, now) > rank_standby(core, best, now)) {
             best = i;
         }
     }
@@ -159,6 +172,7 @@ static void configure(struct core *core, int node, enum configure_role role, tim
     action->configure = role;
     core->lead.own = NEVER;
     core->lead.configuring = true;
+    core->lead.promotion_due_at = 0;
     core->lead.roster_at = now + core_suspect(core); /* if it is refused: not before */
     core_log(actions, get_role_log_id(role), node, SLOT_NONE, 0);
 }
@@ -199,9 +213,31 @@ static void change_role(struct core *core, int node, enum configure_role role, t
     }
 }
 
+/* Returns whether the promotion of `node` must wait, because some lease would lack its ack. */
+static bool waits_for_standby_acks(struct core *core, int node, time_ns now, struct actions *actions)
+{
+    time_ns wait = STANDBY_ACKS_WAIT_NS + core_suspect(core);
+
+    if (!acking_standbys_is_ack_missing(core, node, now)) {
+        return false;
+    }
+    bool is_of_earlier_promotion = now > core->lead.promotion_due_at + wait;
+    if (core->lead.promotion_due_at == 0 || is_of_earlier_promotion) {
+        core->lead.promotion_due_at = now + wait;
+    }
+    if (now >= core->lead.promotion_due_at) {
+        return false;
+    }
+    core_deadline(actions, core->lead.promotion_due_at);
+    return true;
+}
+
 static bool promote(struct core *core, int node, time_ns now, struct actions *actions)
 {
     if (tolerance(core, core->table->voters | 1ull << node, now) < 0 || departure_awaits_acks_of(core, node, now)) {
+        return false;
+    }
+    if (waits_for_standby_acks(core, node, now, actions)) {
         return false;
     }
     change_role(core, node, CONFIGURE_VOTER, now, actions);

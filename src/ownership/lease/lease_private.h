@@ -168,11 +168,6 @@ void voter_attach_owed_ack(struct core *core, int node, struct heartbeat *beat, 
 void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions);
 /* Answers a heartbeat whose epoch was not accepted, if its sender is behind. */
 void voter_answer_other_epoch(struct core *core, const struct heartbeat *heartbeat, struct actions *actions);
-/* Returns the standbys that receive and acknowledge heartbeats as voters do. There are such standbys only in
- * a cluster with one voter, and their acks count only once they are promoted (rule N1). Without these early
- * acks, the step from one voter to two would end every lease, because the new majority needs the second
- * voter's ack at once. */
-uint64_t voter_get_acking_standbys(const struct core *core);
 
 /* Returns whether `node` is this node, or has sent a heartbeat recently. */
 static inline bool core_hears_node(const struct core *core, int node, time_ns now)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "ownership/lease/acking_standbys.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_private.h"
 #include "ownership/lease/long_lease.h"
@@ -21,7 +22,7 @@ static bool armed(const struct core *core)
 
 static bool acks_heartbeats(const struct core *core)
 {
-    return in_set(core->table->voters | voter_get_acking_standbys(core), core->slot);
+    return in_set(core->table->voters | core->voter.acking_standbys, core->slot);
 }
 
 time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now)
@@ -184,7 +185,7 @@ static bool may_send_heartbeat_early(const struct core *core, int node, time_ns 
 
 void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
 {
-    if (heartbeat->ack.seq != 0 && in_set(core->table->voters, node)) {
+    if (heartbeat->ack.seq != 0 && in_set(core->table->voters | core->voter.acking_standbys, node)) {
         lease_ack(core, node, &heartbeat->ack, now);
     }
     if (!acks_heartbeats(core)) {
@@ -226,6 +227,7 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
 void voter_table_changed(struct core *core, time_ns now, struct actions *actions)
 {
     uint64_t newest = core->voter.fences_told, whom = 0;
+    core->voter.acking_standbys = acking_standbys_find(core);
     FOR_MEMBERS_OF(i, n, core) {
         if (n->status == NODE_FENCED && n->fence > core->voter.fences_told) {
             newest = MAX(n->fence, newest);
@@ -277,19 +279,4 @@ void voter_answer_other_epoch(struct core *core, const struct heartbeat *heartbe
         core->answer = (struct answer){.from = core->self, .to = heartbeat->from, .epoch = core->table->epoch.number};
         core_act(actions, ACT_ANSWER, heartbeat->from)->answer = &core->answer;
     }
-}
-
-uint64_t voter_get_acking_standbys(const struct core *core)
-{
-    uint64_t standbys = 0;
-
-    if (core->table->format < DEPARTURE_FORMAT || __builtin_popcountll(core->table->voters) != 1) {
-        return 0;
-    }
-    FOR_MEMBERS_OF(slot, member, core) {
-        if (!in_set(core->table->voters, slot) && member->listed && member->wish != WISH_SPARE) {
-            standbys |= 1ull << slot;
-        }
-    }
-    return standbys;
 }

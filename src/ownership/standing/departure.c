@@ -227,7 +227,7 @@ bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now
 
 bool departure_awaits_acks_of(const struct core *core, int node, time_ns now)
 {
-    if (!in_set(voter_get_acking_standbys(core), node)) {
+    if (!in_set(core->voter.acking_standbys, node) || count_voters(core) != 1) {
         return false;
     }
     time_ns age_max = core_suspect(core) + pace_get_extra_time(core, node);

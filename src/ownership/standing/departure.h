@@ -42,8 +42,8 @@ bool departure_is_any_pending(const struct core *core, time_ns now);
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now);
 
 /* Returns whether promoting the standby `node` now would end a lease, because `node` does not ack this node's
- * heartbeats yet or has no lease itself. Returns false for a node that is not in
- * voter_get_acking_standbys(). */
+ * heartbeats yet or has no lease itself. Returns false unless `node` is an acking standby
+ * of an only voter. */
 bool departure_awaits_acks_of(const struct core *core, int node, time_ns now);
 
 /* Returns whether the cluster is a pair to which the setting `pair-voters: one` applies. Its vote does not

@@ -98,6 +98,18 @@ def test_nodes_come_and_go_under_load(say):
             witness.assert_single()
 
 
+def test_the_replacement_of_a_dead_voter_costs_no_lease():
+    with Cluster(4, founders=3) as cluster:
+        cluster.start("a", "b", "c").wait_formed()
+        join(cluster, "d")
+        for number in range(4):
+            cluster.add_vip(cluster.vip4(number))
+        cluster["a"].vipctl("settings", "set", "voters.replace=1s")
+        cluster["c"].kill()
+        wait_until(lambda: voters(cluster) == ["a", "b", "d"], "d has replaced c")
+        assert [name for name in "abd" if "lease-lost" in cluster[name].log_text()] == []
+
+
 def test_what_is_unsafe_is_refused_and_a_node_moves(say):
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
