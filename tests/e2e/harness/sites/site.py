@@ -159,7 +159,8 @@ class Site(Stage):
         if self.plan.routers and "gateway_failure" in status.get("pair", {}):  # The pair has declined its gateway.
             return all(row["status"] == "up" for row in status["nodes"])
         is_complete = "pair" in status if self.plan.arbiter == "none" else status.get("survives")
-        return is_complete and not status["problems"]
+        # The observer probes every node for every VIP, which the nodes report if nothing else happens for a while.
+        return is_complete and all(problem["cause"] == "vip-packets-dropped" for problem in status["problems"])
 
     @property
     def console(self):
