@@ -272,6 +272,7 @@ struct core
     struct relayed relayed_partial[NODES_MAX];
     struct runout runout[NODES_MAX][NODES_MAX]; /* [fenced][voter] */
     time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
+    time_ns restart_cancelled; /* the send time of the last heartbeat before a restart was cancelled, or 0 */
     struct answer answer; /* of this step */
     struct answer pushed[NODES_MAX];
 
@@ -305,6 +306,7 @@ struct core
         struct ack owed[NODES_MAX]; /* to other voters, with this node's next heartbeat ... */
         time_ns owed_since[NODES_MAX];
         uint64_t fences_told; /* table->changed up to which waiting owners were told of fences */
+        uint64_t acking_standbys; /* from acking_standbys_find(), at the last change of the table */
     } voter;
 
     struct /* replies.c */
@@ -601,6 +603,7 @@ struct core
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
         time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
         time_ns departure_since; /* since when a voter's departure has needed a change of the voters, or 0 */
+        time_ns promotion_due_at; /* when a promotion stops waiting for the standby's acks, or 0 */
         time_ns roster_at;   /* no change of members or voters before */
         time_ns awake_at;    /* likewise, since it last stood still: by then who is gone is missed again */
         bool configuring;    /* what is proposed is a configuration */
@@ -665,6 +668,15 @@ struct core
             time_ns running_since; /* 0 while the VIP's units do not run */
         } trials[VIPS_MAX];
     } serving;
+
+    struct unit_failures /* unit_failures.c */
+    {
+        uint64_t term;      /* the leader's term in which the rest was observed */
+        uint64_t nodes;     /* the nodes on which the VIP's units had failed at the last scan */
+        time_ns failed_at;  /* when the last of them was added */
+        time_ns expired_at; /* when such failures last expired, or 0 */
+        uint8_t n_relapses; /* the number of expiries in a row that were followed by a failure */
+    } unit_failures[VIPS_MAX];
 
     struct /* reach.c */
     {
