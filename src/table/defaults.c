@@ -48,6 +48,16 @@ static bool has_two_voters_and_no_arbiter(const struct table *table)
            table->pair.arbiter[0] == '\0';
 }
 
+static bool has_three_nodes(const struct table *table)
+{
+    int n_nodes = 0;
+
+    FOR_NODES(slot, table) {
+        n_nodes++;
+    }
+    return n_nodes >= 3;
+}
+
 static bool draws_vips_back(const struct table *table)
 {
     FOR_VIPS(slot, vip, table) {
@@ -103,6 +113,8 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "a drain makes the other node the only voter, so the drained host can be switched off"},
     {"pair-voters", 0, 6, true, is_pair_without_arbiter,
      "either node keeps its VIPs when the other fails, but automatic failover needs an arbiter"},
+    {"restore-votes", 0, 8, true, has_three_nodes,
+     "after a reboot while another node is away, all three vote again, so any two of them are a quorum"},
     {"when-free", 0, 6, true, is_any_cluster,
      "a new VIP whose address another host uses stays unheld, unless it is added with --when-free"},
 };

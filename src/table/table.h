@@ -193,6 +193,7 @@ struct settings
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
     bool drain_keeps_vote; /* A drained node of a pair keeps its vote even without an arbiter. */
     bool ignores_last_backends; /* The redundancy and a maintenance do not ask whether a service depends on a node. */
+    bool awaits_third_node; /* A cluster returns from one voter to three only when three nodes are in service. */
 };
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000

@@ -85,7 +85,8 @@ FIELDS(SETTINGS_FIELDS,
     OTHER(settings, min_lease, min_lease, .since = 7),
     UINT(settings, drain_timeout_ms, .since = 8),
     BOOL(settings, ignores_last_backends, .since = 8),
-    BOOL(settings, drain_keeps_vote, .since = 8));
+    BOOL(settings, drain_keeps_vote, .since = 8),
+    BOOL(settings, awaits_third_node, .since = 8));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

@@ -64,6 +64,7 @@
     X(L5_ONE, "two voters are changed at once: one takes another one's place in one entry")                              \
     X(L5_APPLIED, "the voters are changed before all have applied the last change")                                          \
     X(L5_ACKS, "a standby is promoted before it acks heartbeats")                                                      \
+    X(L5_THIRD, "two running nodes keep one voter while the third node is away")                                       \
     X(L5_DELETE, "a node is deleted before it is cleared")                                                             \
     X(L6, "a leader judges before its first entry is applied")                                                         \
     X(R1, "a VIP leaves a node that nobody who asks hears, without that node's word")                                 \

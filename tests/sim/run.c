@@ -318,7 +318,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.slow_disks = options->slow_disks;
     world.survival = options->survival;
     world.stalls = options->stalls;
-    world.voters = options->voters || sim_broken[SIM_RULE_L5_ACKS];
+    world.voters = options->voters || is_any_rule_broken(SIM_RULE_L5_ACKS, SIM_RULE_L5_THIRD);
     world.automatic = options->automatic || world.stalls || is_any_rule_broken(SIM_RULE_V2_CEILING, SIM_RULE_L7_CEILING);
     world.scripted = world.slow_disks || world.survival || world.stalls || world.voters;
     world.script_done = false;

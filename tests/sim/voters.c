@@ -19,6 +19,7 @@ enum round_kind
 {
     ROUND_POWER_LOSS,
     ROUND_LATE_STANDBY, /* A voter loses power, and the standbys start when its replacement is overdue. */
+    ROUND_REBOOT,       /* All hosts but two lose power, and one of these two is rebooted cleanly. */
     ROUND_PROMOTION,
     ROUND_DEMOTION,
     ROUND_COUNT,
@@ -29,6 +30,8 @@ enum phase
 {
     PHASE_SETTLING,
     PHASE_AWAITING_STANDBYS,
+    PHASE_STOPPING,
+    PHASE_REBOOTING,
     PHASE_CHANGING,
 };
 
@@ -42,6 +45,7 @@ static struct voters_state
     struct voting voting;
     int target;          /* the host whose role the round sets by hand */
     enum node_wish wish; /* that role */
+    int rebooted;        /* the host that ROUND_REBOOT stops */
     uint64_t faulty;     /* the set of hosts that may lose their leases */
 } state;
 
@@ -184,7 +188,11 @@ static void begin_round(const struct table *table)
 
     state.faulty = 0;
     enter_phase(PHASE_CHANGING);
-    switch (standbys == 0 && kind != ROUND_COUNT ? ROUND_POWER_LOSS : kind) {
+    bool needs_standby = kind != ROUND_COUNT && kind != ROUND_REBOOT;
+    if ((needs_standby && standbys == 0) || (kind == ROUND_REBOOT && state.voting.count != 3)) {
+        kind = ROUND_POWER_LOSS;
+    }
+    switch (kind) {
     case ROUND_POWER_LOSS:
         cut_power(1ull << voter);
         if (state.voting.count == 5) {
@@ -194,6 +202,11 @@ static void begin_round(const struct table *table)
     case ROUND_LATE_STANDBY:
         cut_power(standbys | 1ull << voter);
         enter_phase(PHASE_AWAITING_STANDBYS);
+        break;
+    case ROUND_REBOOT:
+        cut_power(standbys | 1ull << voter);
+        state.rebooted = choose_host(table->voters & ~state.faulty);
+        enter_phase(PHASE_STOPPING);
         break;
     case ROUND_PROMOTION:
         state.target = choose_host(standbys);
@@ -207,6 +220,18 @@ static void begin_round(const struct table *table)
         state.voting.count = world.n >= 5 && state.voting.count == 3 ? 5 : 3;
         break;
     }
+}
+
+static void stop_host_for_reboot(void)
+{
+    state.faulty |= 1ull << state.rebooted;
+    FOR_BITS(host, get_running_hosts()) {
+        if (world.nodes[host].founder_witness) {
+            state.faulty = UINT64_MAX; /* A witness does not become the only voter. */
+        }
+    }
+    node_input(&world.nodes[state.rebooted], &(struct input){.kind = INPUT_TERM});
+    enter_phase(PHASE_REBOOTING);
 }
 
 void voters_handle_timer(void)
@@ -224,6 +249,17 @@ void voters_handle_timer(void)
     case PHASE_AWAITING_STANDBYS:
         if (leader != NULL && world.now > state.phase_at + state.voting.replace_ms * MS + QUIET_NS) {
             start_hosts(get_all_hosts() & ~leader->table->voters);
+            enter_phase(PHASE_CHANGING);
+        }
+        break;
+    case PHASE_STOPPING:
+        if (has_come_to_rest(leader, get_running_hosts())) {
+            stop_host_for_reboot();
+        }
+        break;
+    case PHASE_REBOOTING:
+        if (!world.nodes[state.rebooted].alive) {
+            start_hosts(1ull << state.rebooted);
             enter_phase(PHASE_CHANGING);
         }
         break;

@@ -144,6 +144,7 @@ static const struct setting
     { "backend-redundancy", NULL, "backend_redundancy", SETTING_WORD },
     { "pair-drain", NULL, "pair_drain", SETTING_WORD },
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },
+    { "restore-votes", NULL, "restore_votes", SETTING_WORD },
     { "when-free", NULL, "when_free", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },
     { "voters.replace", "voters", "replace_ms", SETTING_DURATION },

@@ -701,6 +701,8 @@ static const struct command table[] = {
         "pair-drain         moves-vote: without an arbiter, a drain leaves the other of\n"
         "                   two nodes as the only voter; or keeps-vote\n"
         "pair-voters        which of two nodes vote if there is no arbiter: both or one\n"
+        "restore-votes      on: two running nodes return to three voters while the third\n"
+        "                   node is away or drained; or off\n"
         "when-free          on: treat every new VIP as if it had --when-free; or off\n"
         "rebalance          never (default), or auto: move VIPs to spread them evenly\n"
         "hold-down.after    a node that fails more often than this in a row is held down:\n"

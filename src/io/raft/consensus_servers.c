@@ -224,13 +224,24 @@ static int next_configuration(const struct consensus *c, const struct consensus_
     return 0;
 }
 
+/* A third voter does not raise the majority, so it may be absent. Once it returns, it can replace either of the other two. */
+static bool is_absent_third_voter(struct consensus *c, uint64_t id)
+{
+    unsigned n_voters = 0;
+
+    FOR_FIRST(server, c->raft.configuration.servers, c->raft.configuration.n) {
+        n_voters += server->role == RAFT_VOTER;
+    }
+    return n_voters == 2 && consensus_server(c, id) != NULL && !consensus_answers(c, id);
+}
+
 /* A voter without the log would only be missed at the next majority. */
-static bool voters_caught_up(const struct consensus *c, const struct raft_configuration *configuration)
+static bool voters_caught_up(struct consensus *c, const struct raft_configuration *configuration)
 {
     FOR_FIRST(server, configuration->servers, configuration->n) {
         const struct raft_server *old = consensus_server(c, server->id);
         uint64_t match = consensus_match(c, server->id);
-        if (server->role == RAFT_VOTER && (old == NULL || old->role != RAFT_VOTER) &&
+        if (server->role == RAFT_VOTER && (old == NULL || old->role != RAFT_VOTER) && !is_absent_third_voter(c, server->id) &&
             (match < c->barrier || consensus_log_last(&c->log) - match > INFLIGHT_ENTRIES)) {
             return false;
         }

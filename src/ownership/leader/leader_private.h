@@ -129,6 +129,11 @@ bool roster_step(struct core *core, time_ns now, struct actions *actions);
 enum outcome_code roster_refuses(const struct core *core, const struct command *command, bool force, time_ns now,
                                  char ret_why[192]);
 
+/* ---------------------------------------------------------------- third_voter.c */
+
+/* Returns the absent or drained member that is to be the third voter of a cluster with fewer voters, or SLOT_NONE. */
+int third_voter_choose(const struct core *core, time_ns now);
+
 /* ---------------------------------------------------------------- serving_watch.c */
 
 bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions);

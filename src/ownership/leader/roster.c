@@ -324,7 +324,11 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
     if (weak >= WEAK_UNWANTED) {
         return demote(core, down, now, actions);
     }
-    return false;
+    int third = third_voter_choose(core, now);
+    if (third == SLOT_NONE || (n == 1 && up == SLOT_NONE)) {
+        return false;
+    }
+    return promote(core, n == 1 ? up : third, now, actions);
 }
 
 /* Returns whether it is too early to tell a departure from the shutdown of the whole cluster. That needs no demotion, and one would

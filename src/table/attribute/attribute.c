@@ -168,6 +168,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "which nodes vote in a cluster of two that has no arbiter"},
     {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
      .help = "whether VIPs are moved automatically to spread them evenly"},
+    {"restore-votes", 0, &ATTRIBUTE_WORD, MEMBER(settings, awaits_third_node), .since = 8, .words = {"on", "off"},
+     .help = "whether a cluster returns to three voters while one of the three nodes is absent or drained"},
     {"timing", .type = &ATTRIBUTE_TIMING, .since = 2, .help = "how quickly a failure is detected"},
     {"when-free", 0, &ATTRIBUTE_WORD, MEMBER(settings, when_free), .since = 7, .words = {"off", "on"},
      .help = "whether a new VIP whose address another host uses is taken once that host stops replying"},

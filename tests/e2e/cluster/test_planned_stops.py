@@ -6,6 +6,7 @@ import pytest
 
 from bounds import ENDLESS_LEASE, timed_in_release
 from cluster import DONE, UNSAFE, Cluster, wait_until
+from stories import cut_power, restore_power
 from waits import stays
 
 PROFILE = "wan"
@@ -124,6 +125,27 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays, is_tim
             wait_until(lambda: len(get_voters(last)) == 3, "all three vote again")
             cluster.wait_served(witness, vip)
             assert_only_planned_moves([last], witness, vip, is_timed)
+
+
+def test_a_reboot_while_the_third_node_is_off_leaves_three_voters():
+    """Any two nodes are then a quorum, so the rebooted node and the third one bring the VIP up."""
+    with Cluster(3) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        a.vipctl("settings", "set", "long-lease=0")
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        with cluster.witness(vip) as witness:
+            cut_power([c])
+            cluster.wait_fenced(c, a)
+            assert b.terminate() == 0
+            assert get_voters(a) == {"a"}
+            b.start()
+            wait_until(lambda: get_voters(a) == {"a", "b", "c"}, "all three vote again")
+            cut_power([a])
+            restore_power([c])
+            c.start()
+            cluster.wait_held(vip, but=["a"])
+            witness.assert_single()
 
 
 def test_node_that_starts_before_the_last_voter_names_it():
