@@ -110,6 +110,7 @@ X(ELSEWHERE, LOG_WARN, "this node's listen address differs from its address in t
 X(LOST, LOG_WARN, "log messages were lost: the journal, or the reader of standard error, was blocked for too long", "")
 X(LAUNCHER, LOG_WARN, "the helper process that runs health checks and hooks was killed, together with its programs; vipd has started a new one", "")
 X(ARBITER, LOG_NOTE, "the other node of the pair is unreachable, so this node queried the arbiter for permission to take over", "")
+X(RESIGNED, LOG_WARN, "the disk of this node hangs, so it lets the other node of the pair take over", "repair the disk; this node then rejoins by itself")
 X(ARBITER_FAILED, LOG_WARN, "the arbiter did not answer, so this node does not take over", "repair the arbiter; if the other node is off, run vipctl takeover NODE here")
 X(ARBITER_UNUSABLE, LOG_WARN, "the arbiter has failed a trial, so the failure of either node could take all VIPs down", "repair the arbiter; vipctl doctor shows when it works again")
 X(GATEWAY_WITHDRAWN, LOG_WARN, "the gateway has failed its trial, so the pair has no arbiter until it passes again", "vipctl status shows the reason; if a node fails meanwhile, run vipctl takeover NODE on the other one")

@@ -205,7 +205,8 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
     case ACT_TAKE_OVER:
         /* The result is ignored: if the pair's takeover terms were withdrawn meanwhile, there is nothing to
          * take over. */
-        (void)arbiter_take_over(modules->arbiter, action->number, PAIR_GATEWAY_ARBITER);
+        (void)arbiter_take_over(modules->arbiter, action->number,
+                                action->to != 0 ? "the other node, whose disk hangs" : PAIR_GATEWAY_ARBITER);
         break;
     case ACT_YIELD:
         yield_to_branch(dispatcher->context, modules->storage, modules->raft,

@@ -29,7 +29,8 @@ enum action_type
     ACT_TRANSFER,      /* hand the leadership to node `to` */
     ACT_ASK_ARBITER,   /* ask the arbiter program that the log names, and take over if it agrees; report EV_ARBITER */
     ACT_SOLICIT,       /* solicit the gateway of the pair, and the addresses and VIPs of node `to`; report EV_PRESENCE */
-    ACT_TAKE_OVER,     /* take over under the terms `number`; if that is done, report EV_ARBITER before the next step */
+    ACT_TAKE_OVER,     /* take over under the terms `number`; if that is done, report EV_ARBITER before the next step;
+                        * `to` is the other node if it has resigned, and 0 if the gateway has decided */
     ACT_YIELD,         /* another branch wins, which is in the epoch `number`: save the configuration, cut the log, and end */
     ACT_LOG,           /* tell people */
     ACT_LINK_DEADLINE, /* let the kernel pass the VIPs of core_holds_by_link(), and no others, until link.deadline */

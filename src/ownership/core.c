@@ -8,6 +8,7 @@
 #include "ownership/lease/lease_request.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/pair/pair.h"
+#include "ownership/pair/resignation.h"
 
 size_t core_size(void)
 {
@@ -246,6 +247,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_ANSWER:
         lease_answer(core, event->answer, event->now);
         roll_call_record_answer(core, event->answer);
+        resignation_record_answer(core, event->answer);
         return;
     case EV_DISK:
         core->beat.last_term = event->disk.last_term;

@@ -132,6 +132,8 @@ uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now);
 
 /* For how long the node's disk has not answered, by its last heartbeat, where that is longer than it should be; else 0. */
 uint32_t core_disk_late_ms(const struct core *core, int node, time_ns now);
+/* Returns the running voters whose disks are dead, if the other running voters are no majority. Returns 0 otherwise. */
+uint64_t core_find_blocking_disks(const struct core *core, time_ns now);
 
 /* The state of a node's disk. */
 struct core_disk

@@ -62,6 +62,7 @@ struct supported
 {
     uint64_t run, seq; /* run 0: none since this voter's start */
     time_ns before;    /* the end of what was promised before the first of these acks: to another run, or by an earlier one of this voter */
+    time_ns since;     /* All acks from this time on went to `run`. */
 };
 
 /* When voter v's promise to a fenced node runs out, by v's own report (V3) or, for this node as a voter, its record. */
@@ -518,7 +519,7 @@ struct core
 
     /* ---------------------------------------------------------------- Written by pair/ */
 
-    struct /* pair_takeover.c, split_brain.c */
+    struct /* pair_takeover.c, resignation.c, split_brain.c */
     {
         bool has_two_voters;       /* from the last event */
         bool has_seen_first_terms; /* This run has caught up, and has looked at the terms of that time. */
@@ -538,6 +539,12 @@ struct core
         time_ns gateway_replied_to;
         time_ns peer_replied_to;
         time_ns absent_since; /* the first of the consecutive rounds to which only the gateway replied, or 0 */
+
+        uint64_t resigned_number;      /* the last terms under which this run has resigned (P6) */
+        time_ns resignation_valid_at;  /* The resignation is reported from this time on. */
+        uint64_t peer_resigned_number; /* the terms under which the other node has just reported its resignation, or 0 */
+        time_ns peer_resigned_after;   /* the send time of the heartbeat which that report answered */
+        uint64_t accepted_number;      /* the last terms under which this run has accepted a resignation */
 
         uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
         time_ns yield_at;            /* when the loser of a split brain ends, or 0 */

@@ -49,7 +49,7 @@ static const char *WORDS =
     "          checks=N|table passing=CHECK failing=CHECK except=VIP+VIP (all other VIPs are released)\n"
     "          index=N leader=NODE standbys=NODE reach=VIP:WORD]  from another node; `table` = as a good node would say now\n"
     "asked VIP WORD                  this node asked it as a client does: unknown answered silent no-neighbour filtered no-route alone other-mac no-arp\n"
-    "answer NODE acked|refused [seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table except=VIP+VIP]\n"
+    "answer NODE acked|refused [resigned seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table except=VIP+VIP]\n"
     "kernel ADDR present|gone [failed] [refused] [late] [interim]   refused: EINVAL; late: the addition is under way; interim: a route answers\n"
     "foreign ADDR [MAC]              another host claims it; without a MAC: another node of the cluster\n"
     "probed VIP silent|failed        nobody answered the last probe of it, or nothing was asked\n"
@@ -64,9 +64,9 @@ static const char *WORDS =
     "request drain NODE [force] | delete VIP | pin VIP NODE | remove|promote|demote NODE [force] | address NODE\n"
     "shutdown\n"
     "expect add VIP | probe VIP | hook VIP POINT moved|again|lease|foreign within=MS | reset VIP | del ADDR | lease MS|0 | announce VIP | heartbeat TO [applied released held gen as key=N]\n"
-    "       | answer TO acked|refused [promise=NODE:LEFT] [released=NODE:N] | propose KIND [ARG...] [moves=N, of more than 8] | barrier\n"
+    "       | answer TO acked|refused [promise=NODE:LEFT] [released=NODE:N] [resigned=0|1] | propose KIND [ARG...] [moves=N, of more than 8] | barrier\n"
     "       | configure NODE voter|standby|none"
-    "       | elect LEADER | transfer NODE | exit | reply CODE | defend VIP\n"
+    "       | elect LEADER | transfer NODE | take-over NODE | exit | reply CODE | defend VIP\n"
     "expect none KIND...             no such action was made since it was last expected\n"
     "state VIP held|moving|unheld|disabled;  node NODE up|draining|drained|fenced|down\n"
     "at-rest                         nothing is due now\n"
@@ -885,6 +885,7 @@ static void do_answer(char **words, int n)
         .acked = flag(words, n, "acked"),
         .applied = option_or(words, n, "applied", table->applied),
         .lease_us = (uint32_t)option_or(words, n, "lease", 0) * 1000,
+        .resigned_number = flag(words, n, "resigned") ? table->pair.number : 0,
     };
     answer_reports(words, n, &answer);
     step(&(struct event){.type = EV_ANSWER, .answer = &answer});
@@ -1051,7 +1052,7 @@ static const struct
     {"add", ACT_ADDR_ADD},        {"probe", ACT_PROBE},      {"announce", ACT_ANNOUNCE}, {"silence", ACT_SILENCE}, {"propose", ACT_PROPOSE},
     {"barrier", ACT_BARRIER},     {"reply", ACT_REPLY},       {"report", ACT_REPORT},   {"elect", ACT_ELECT},
     {"transfer", ACT_TRANSFER},   {"exit", ACT_EXIT},         {"defend", ACT_DEFEND},
-    {"configure", ACT_CONFIGURE}, {"hook", ACT_HOOK}, {"reset", ACT_RESET},
+    {"configure", ACT_CONFIGURE}, {"hook", ACT_HOOK}, {"reset", ACT_RESET}, {"take-over", ACT_TAKE_OVER},
 };
 
 static enum action_type kind_of(const char *word)
@@ -1134,6 +1135,7 @@ static void describe(const struct pile *p, char *buf, size_t size)
                              (unsigned long long)p->answer.released[i].released);
         }
         describe_partial(&p->answer.partial, buf + strlen(buf), size - strlen(buf));
+        snprintf(buf + strlen(buf), size - strlen(buf), " resigned=%d", p->answer.resigned_number != 0);
         break;
     }
     case ACT_PROPOSE: {

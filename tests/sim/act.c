@@ -221,11 +221,15 @@ static void say(const struct sim_node *node, const struct action *action)
         [LOG_DISK_WELL] = "disk well",       [LOG_DISK_DEAD] = "disk dead",
         [LOG_MAINTENANCE] = "maintenance",   [LOG_MAINTENANCE_LOST] = "maintenance lost",
         [LOG_SPLIT_BRAIN] = "split brain",   [LOG_RIVAL] = "rival",
+        [LOG_RESIGNED] = "resigns",
         [LOG_LINK_TAKE] = "takes by link",   [LOG_LINK_YIELD] = "yields on link",
     };
 
     if (world.stalls && action->log.id == LOG_LEASE_LOST) {
         stalls_check_lost_lease(node->slot);
+    }
+    if (action->log.id == LOG_RESIGNED) {
+        hung_disk_record_resignation();
     }
     if (world.voters && action->log.id == LOG_LEASE_LOST) {
         voters_check_lost_lease(node->slot);

@@ -16,6 +16,7 @@
 #define POLL_NS (2 * MS)
 #define TERMS_WAIT_MAX_NS (20000 * MS)
 #define PROGRAMS_N 2
+#define HUNG_DISK_SEEDS 5 /* Every fifth seed ends with a disk that hangs. */
 #define PROGRAM_FAILURES_PERMILLE 150
 #define PROGRAM_OUTAGE_NS (3000 * MS)
 #define PAUSE_MAX_NS (2000 * MS) /* beyond the end of the survivor's lease */
@@ -91,6 +92,7 @@ static struct
     uint64_t kept_since;  /* since when has_cluster_survived_stop() has been true, or 0 */
     int victim;           /* the stopped host, or -1 */
     bool is_planned_stop;
+    bool has_hung_disk; /* hung_disk.c runs the rest of the final test. */
     enum hang hang;
     uint64_t program_fails_until; /* The arbiter program is out of order when the final test stops a node. */
     enum arbiter_kind kind;
@@ -382,6 +384,9 @@ bool pair_begin_final_test(void)
     world.slow_kernel = false; /* The time limits of the test do not allow for late additions. */
     state.chosen = (int)chance_below(&state.chance, 2);
     state.last_change = (enum last_change)chance_below(&state.chance, LAST_CHANGE_TIMING + 1);
+    if (world.seed % HUNG_DISK_SEEDS == 0 && state.last_change != LAST_CHANGE_TIMING) {
+        state.last_change = LAST_CHANGE_NONE; /* After the others, a takeover need not lead back to a pair. */
+    }
     state.final_since = world.now;
     schedule_pair_timer(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
     return true;
@@ -491,6 +496,11 @@ static void stop_one_node(void)
     if (chance_permille(&state.chance, 500)) {
         state.program_fails_until = world.now + PROGRAM_OUTAGE_NS;
     }
+    if (world.seed % HUNG_DISK_SEEDS == 0) {
+        state.has_hung_disk = true;
+        hung_disk_begin(state.victim);
+        return;
+    }
     victim->lost = true;
     if (world.takeovers && state.kind == ARBITER_NONE && state.last_change != LAST_CHANGE_MEMBER) {
         world_say(state.victim, "hangs");
@@ -551,6 +561,10 @@ static void poll_node_loss_test(void)
         } else if (world.now - state.final_since > TERMS_WAIT_MAX_NS) {
             world_violated(VIOLATION_LIVENESS, "the pair has no terms");
         }
+        return;
+    }
+    if (state.has_hung_disk) {
+        hung_disk_poll();
         return;
     }
     if (world.now < state.excused_until) {

@@ -101,6 +101,9 @@
     X(P5_WAIT, "a node takes over before the other one's lease from the gateway has ended")                            \
     X(P5_TIMING, "a node waits only for the promise of the terms, though the timing has a longer one")                 \
     X(P5_LEASE, "a node whose lease has ended takes over by the gateway")                                              \
+    X(P6, "a node of a pair whose disk hangs does not resign")                                                         \
+    X(P6_LEASE, "a node that has resigned keeps its lease alone")                                                      \
+    X(P6_RUN, "a resignation counts although a later process has had an ack")                                          \
     X(PLANNED_STOP, "the voters stay as they are when one of them is stopped in order")                                \
     X(T1, "a new epoch has leases before all running members have entered it")                                         \
     X(T2_LEASE, "a node that knows of a higher epoch has a lease")                                                     \

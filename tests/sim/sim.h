@@ -666,6 +666,11 @@ void survival_start_mode(void);
 void survival_handle_timer(void);
 uint64_t survival_get_unconnected_nodes(const struct sim_node *node); /* Returns the nodes with which it has no connection. */
 
+/* hung_disk.c */
+void hung_disk_begin(int host);
+void hung_disk_poll(void);
+void hung_disk_record_resignation(void);
+
 /* voters.c */
 void voters_start_mode(void);
 void voters_handle_timer(void);

@@ -16,6 +16,7 @@
 #include "api/events/event.h"
 #include "api/events/notice_events.h"
 #include "api/problems/condition_text.h"
+#include "api/problems/dead_disk.h"
 #include "api/problems/defaults.h"
 #include "api/problems/finding.h"
 #include "api/problems/heartbeat_network.h"
@@ -107,14 +108,15 @@ static void find_slow(const struct api_call *call, int slot)
     struct core_slew clock;
 
     if (late_ms > 0) {
-        api_add_finding(call, api_format(call, "node %s: its disk has not responded for %.1f s", name, late_ms / 1000.0),
-                        &(struct finding){
-                            .check = "disk",
-                            .cause = PROBLEM_DISK_STALLED,
-                            .node = name,
-                            .effect = "the node cannot be the leader, and gets no new VIPs",
-                            .command = api_format(call, "dmesg  # on %s", name),
-                        });
+        struct finding finding = {
+            .check = "disk",
+            .cause = PROBLEM_DISK_STALLED,
+            .node = name,
+            .effect = "the node cannot be the leader, and gets no new VIPs",
+            .command = api_format(call, "dmesg  # on %s", name),
+        };
+        api_advise_on_dead_disk(call, slot, &finding);
+        api_add_finding(call, api_format(call, "node %s: its disk has not responded for %.1f s", name, late_ms / 1000.0), &finding);
     }
     if (disk.error != 0) {
         api_add_finding(call, api_format(call, "node %s cannot write to its disk: %s", name, strerror(disk.error)),

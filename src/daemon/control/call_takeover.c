@@ -85,8 +85,10 @@ static void reply_to_takeover_outside_pair(const struct call_takeover *handler, 
                core_node_state(context->core, named, daemon_now()) != NODE_STATE_UP) {
         reply_to_takeover_request(handler, call, context->table->nodes[named].name, false);
     } else if (core_has_quorum(context->core, daemon_now())) {
-        call_refuse(call, ERROR_UNSAFE, "to move the VIPs off a running node, use vipctl drain",
-                    "node %s has a quorum, so there is nothing to take over", context->name);
+        call_refuse(
+            call, ERROR_UNSAFE,
+            "to move the VIPs off a running node, use vipctl drain; if a disk hangs, see vipctl status",
+            "node %s has a quorum, so there is nothing to take over", context->name);
     } else {
         call_refuse(call, ERROR_UNSAFE,
                     "start the voters that are down; if they are lost for good, see docs/repair/recovery.md",

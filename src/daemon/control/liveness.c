@@ -27,7 +27,8 @@ void liveness_end(struct liveness_test *test)
 
 void liveness_refuse_running_daemon(struct call *call, const char *name)
 {
-    call_refuse(call, ERROR_PEER_ALIVE, "to move the VIPs off a running node, use vipctl drain",
+    call_refuse(call, ERROR_PEER_ALIVE,
+                "to move the VIPs off a running node, use vipctl drain; if its disk hangs, switch it off",
                 "node %s is still running: its vipd is sending messages", name);
 }
 

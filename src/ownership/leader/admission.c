@@ -1,6 +1,7 @@
 /* Who may hold VIPs: the leader fences, clears and admits nodes (L1, L2, L4). */
 
 #include "ownership/leader/leader_private.h"
+#include "ownership/lease/acking_standbys.h"
 
 /* Whether a majority of the voters, this one among them, misses the node. When it died they all do, at the same time,
  * and say so at once; lost datagrams are missed by one at a time. */
@@ -42,6 +43,21 @@ static bool must_fence(const struct core *core, int i, time_ns now)
     return now >= core_get_give_up_deadline(core, i) || now > core->lead.lacking[i].since + overview_patience(core, i);
 }
 
+/* Returns whether the voters can change only after this node, whose disk is dead, has been fenced. Either L5 waits for it, or a standby
+ * could take its vote. */
+static bool delays_change_of_voters(const struct core *core, int node)
+{
+    if (core->hearing[node].applied < core->table->voters_index) {
+        return true;
+    }
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (in_set(core->table->voters, node) && acking_standbys_is_eligible(core, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether each VIP of the node is given to another one by the moves. */
 static bool all_go_elsewhere(const struct core *core, int node, uint32_t n_moves)
 {
@@ -52,7 +68,7 @@ static bool all_go_elsewhere(const struct core *core, int node, uint32_t n_moves
     FOR_FIRST(move, core->lead.moves, n_moves) {
         moved += core->table->vips[move->vip].owner == node && move->to != SLOT_NONE;
     }
-    return owned > 0 && moved == owned;
+    return moved == owned && (owned > 0 || delays_change_of_voters(core, node));
 }
 
 /* Hosts die together, and who rests is missed later: for a fence those count that spoke when they were to, if there are any. What they cannot be

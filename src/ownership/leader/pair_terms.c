@@ -95,7 +95,10 @@ bool pair_propose_withdrawal(struct core *core, struct actions *actions)
     if (core->table->pair.number == 0) {
         return false;
     }
-    propose_pair_command(core, PAIR_WITHDRAW_TERMS, actions);
+    /* A withdrawal that cannot commit would forbid the takeover from a node whose disk is dead (P3). */
+    if (core_find_blocking_disks(core, core->last_now) == 0) {
+        propose_pair_command(core, PAIR_WITHDRAW_TERMS, actions);
+    }
     return true;
 }
 

@@ -37,7 +37,7 @@ static int tolerance(const struct core *core, uint64_t voters, time_ns now)
     int heard = 0;
 
     for (int v = 0; v < core->nodes_end; v++) {
-        heard += in_set(voters, v) && core_hears_node(core, v, now);
+        heard += in_set(voters, v) && core_hears_node(core, v, now) && !disk_cannot_write(core, v, now);
     }
     return voters == 0 ? -1 : heard - majority_of(voters);
 }
@@ -45,7 +45,7 @@ static int tolerance(const struct core *core, uint64_t voters, time_ns now)
 /* A node that can become a voter now. */
 static bool is_fit(const struct core *core, int node, time_ns now)
 {
-    return acking_standbys_is_eligible(core, node) && core_hears_node(core, node, now);
+    return acking_standbys_is_eligible(core, node) && core_hears_node(core, node, now) && !disk_cannot_write(core, node, now);
 }
 
 /* Returns a higher number for a standby that is to be promoted earlier. */

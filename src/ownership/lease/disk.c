@@ -7,6 +7,9 @@
 #define DEAD_LEAST (10000 * MS)
 #define SYNCS_PER_WRITE_MAX 5 /* A write that includes a checkpoint of the database takes several syncs. */
 #define SYNC_MAX (5000 * MS)  /* of the slowest disk that is supported */
+/* A node that has nothing to write tests its disk at these intervals (io/store/sync_meter.c). */
+#define TEST_WRITE_GAP_MIN (10000 * MS)
+#define TEST_WRITE_GAP_SYNCS 20
 
 void core_set_disk(struct core *core, struct core_disk disk)
 {
@@ -89,6 +92,36 @@ bool disk_dead(const struct core *core, int node, time_ns now)
 bool disk_cannot_write(const struct core *core, int node, time_ns now)
 {
     return core_get_disk(core, node, now).error != 0 || disk_dead(core, node, now);
+}
+
+/* Two nodes may share their storage. The other node's next test write would then hang too, and is reported before it counts as dead. */
+bool disk_hangs_alone(const struct core *core, int other, time_ns now)
+{
+    struct core_disk disk = core_get_disk(core, other, now);
+    time_ns test_gap = MAX(TEST_WRITE_GAP_MIN, disk.sync_ms * MS * TEST_WRITE_GAP_SYNCS);
+
+    if (disk.error != 0 || writing(core, other, now) != 0) {
+        return false;
+    }
+    return writing(core, core->slot, now) >= dead_after(core, core->slot, now) + test_gap;
+}
+
+uint64_t core_find_blocking_disks(const struct core *core, time_ns now)
+{
+    uint64_t dead = 0;
+    int n_writing = 0;
+
+    FOR_BITS(voter, core->table->voters) {
+        if (!core_hears_node(core, voter, now)) {
+            continue;
+        }
+        if (disk_dead(core, voter, now)) {
+            dead |= 1ull << voter;
+        } else {
+            n_writing++;
+        }
+    }
+    return n_writing < majority_of(core->table->voters) ? dead : 0;
 }
 
 bool disk_any_voter_writes(const struct core *core, time_ns now)

@@ -37,6 +37,8 @@ bool disk_dead(const struct core *core, int node, time_ns now); /* it is to hold
 uint32_t disk_writing_ms(const struct core *core, time_ns now); /* of this node, for its heartbeat */
 /* Returns whether the node's last test write has failed, or its disk is dead. Such a voter can commit nothing. */
 bool disk_cannot_write(const struct core *core, int node, time_ns now);
+/* Returns whether this node's disk is dead, and has been for so long that `other` would report a fault of its own disk by now. */
+bool disk_hangs_alone(const struct core *core, int other, time_ns now);
 /* Returns whether this node or a voter is writing, so that an entry may be about to be applied. */
 bool disk_any_voter_writes(const struct core *core, time_ns now);
 /* Returns whether the node's disk may be the reason why it has not applied an entry of the time `since`. */
@@ -98,6 +100,10 @@ void pair_record_own_ack(struct core *core, time_ns now);
  * the other node has applied the takeover (rule P4). */
 bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat);
 uint64_t pair_get_own_takeover_number(const struct core *core);
+/* Returns whether this process has resigned under the pair's current terms (rule P6). */
+bool pair_has_resigned(const struct core *core);
+/* Returns the `resigned_number` for an answer. */
+uint64_t pair_get_reported_resignation(const struct core *core, time_ns now);
 
 /* ---------------------------------------------------------------- peer.c */
 

@@ -1,4 +1,4 @@
-/* How leases and acks differ in a pair, which is a cluster of two voters (rules P1 and P4, and
+/* How leases and acks differ in a pair, which is a cluster of two voters (rules P1, P4 and P6, and
  * docs/design/pairs.md). */
 
 #include "ownership/lease/lease_private.h"
@@ -53,6 +53,20 @@ static time_ns get_gateway_lease_end(const struct core *core, int peer)
     return MAX(by_ack, by_reply);
 }
 
+bool pair_has_resigned(const struct core *core)
+{
+    return core->pair.resigned_number != 0 && core->pair.resigned_number == core->table->pair.number;
+}
+
+uint64_t pair_get_reported_resignation(const struct core *core, time_ns now)
+{
+    if (!pair_has_resigned(core) || now < core->pair.resignation_valid_at ||
+        !disk_dead(core, core->slot, now)) {
+        return 0;
+    }
+    return core->pair.resigned_number;
+}
+
 /* Returns the time until which this node's own ack is enough for a lease. */
 static time_ns get_own_ack_limit(const struct core *core)
 {
@@ -60,6 +74,9 @@ static time_ns get_own_ack_limit(const struct core *core)
     int peer = pair_get_peer(core);
 
     if (peer == SLOT_NONE || (core->pair_lease.number != terms->number && RULE(P1_CONTINUE))) {
+        return 0;
+    }
+    if (pair_has_resigned(core) && RULE(P6_LEASE)) {
         return 0;
     }
     switch (pair_get_arbiter_kind(terms)) {
@@ -119,8 +136,24 @@ uint64_t pair_get_own_takeover_number(const struct core *core)
     return core->table->takeover.node == core->self ? core->table->takeover.number : 0;
 }
 
+/* Returns whether the heartbeat is from a successor of the process whose resignation this node has accepted.
+ */
+static bool is_from_later_process(const struct core *core, const struct heartbeat *heartbeat)
+{
+    int peer = pair_get_peer(core);
+
+    if (peer == SLOT_NONE || core->pair.accepted_number != core->table->pair.number) {
+        return false;
+    }
+    return heartbeat->from == core->table->nodes[peer].id &&
+           heartbeat->run != core->voter.supported[peer].run;
+}
+
 bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat)
 {
+    if (is_from_later_process(core, heartbeat) && RULE(P6_RUN)) {
+        return false;
+    }
     if (!RULE(P4)) {
         return true;
     }

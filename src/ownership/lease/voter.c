@@ -158,7 +158,7 @@ static bool fits_into_heartbeat(const struct core *core, int node, const struct 
     if ((answer->n_released > 0 || answer->partial_node != 0) && released_voter_needs_relay(core, heartbeat)) {
         return false;
     }
-    return answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->silence_ms == 0;
+    return answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->silence_ms == 0 && answer->resigned_number == 0;
 }
 
 /* Between voters, each of which speaks to the other once an interval, an ack need not be a datagram of its own: it may go with the next heartbeat
@@ -200,6 +200,7 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
     answer->gen = heartbeat->gen;
     answer->seq = heartbeat->seq;
     answer->silence_ms = delay_get_silence_ms(core, node, now);
+    answer->resigned_number = pair_get_reported_resignation(core, now);
     struct supported *last = &core->voter.supported[node];
     time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
     time_ns lease = 0;
@@ -209,7 +210,8 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
     answer->acked = lease > 0;
     answer->lease_us = (uint32_t)(lease / 1000);
     if (answer->acked) {
-        *last = (struct supported){heartbeat->run, heartbeat->seq, before};
+        time_ns since = last->run == heartbeat->run ? last->since : now;
+        *last = (struct supported){heartbeat->run, heartbeat->seq, before, since};
         answer->long_lease_index = long_lease_promise(core, node, now);
     }
     core->voter.owed[node] = (struct ack){0};

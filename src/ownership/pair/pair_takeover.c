@@ -4,6 +4,7 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
+#include "ownership/pair/resignation.h"
 
 /* After its start, a node gives the other one this long to connect before it asks the arbiter. */
 #define START_GRACE_NS (2000 * MS)
@@ -59,7 +60,7 @@ static bool is_due_or_set_timer(time_ns at, time_ns now, struct actions *actions
 static bool is_fit_to_take_over(const struct core *core, time_ns now)
 {
     if (core->shutdown.has_begun || core->restart_announced != 0 || slew_unfit(core) ||
-        epoch_suspends_leases(core)) {
+        epoch_suspends_leases(core) || pair_has_resigned(core)) {
         return false;
     }
     if (core->slot == SLOT_NONE) {
@@ -234,6 +235,16 @@ static void reset_state_for_new_takeover_terms(struct core *core)
     }
 }
 
+/* A program must still be queried, because it would grant the number to the other node's next process. */
+static void take_over_from_resigned_peer(struct core *core, int peer, time_ns now, struct actions *actions)
+{
+    if (pair_get_arbiter_kind(&core->table->pair) == ARBITER_PROGRAM) {
+        query_arbiter_if_due(core, now, actions);
+    } else if (is_fit_to_take_over(core, now)) {
+        core_act(actions, ACT_TAKE_OVER, core->table->nodes[peer].id)->number = core->table->pair.number;
+    }
+}
+
 void pair_step(struct core *core, time_ns now, struct actions *actions)
 {
     int peer = pair_get_peer(core);
@@ -255,6 +266,11 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     if (peer == SLOT_NONE) {
+        return;
+    }
+    resignation_offer_if_due(core, peer, now, actions);
+    if (resignation_accept(core, peer, now)) {
+        take_over_from_resigned_peer(core, peer, now, actions);
         return;
     }
     switch (pair_get_arbiter_kind(&core->table->pair)) {

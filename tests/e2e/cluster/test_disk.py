@@ -7,6 +7,8 @@ import pytest
 
 from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, wait_until
 from desk import vipctl
+from pairs import Pair
+from stories import cut_power
 
 
 def warnings(node):
@@ -74,6 +76,68 @@ def test_a_disk_that_hangs_costs_no_vip_its_only_place():
             assert made.owner(vip, at=made["a"]) is node and node.has(vip)
             made.thaw(node.data)
             wait_until(lambda: not warnings(made["a"]), "nothing to warn of")
+            witness.assert_single()
+
+
+def hang_disk(cluster, node, other):
+    """Freezes the node's file system, and gives it an entry to write."""
+    cluster.freeze(node.data)
+    other.vipctl_raw("settings", "set", "voters.replace=61s", "--timeout", "1s")
+
+
+@pytest.mark.parametrize(
+    ("arbiter", "leads"),
+    [("gateway", True), pytest.param("none", False, marks=pytest.mark.release), pytest.param("shared-folder", False, marks=pytest.mark.release)],
+)
+def test_a_pair_leaves_an_owner_whose_disk_hangs(arbiter, leads):
+    with Pair(arbiter) as pair:
+        owner, other = pair
+        if pair.own_disk(owner) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        pair.form()
+        vip = pair.vip4(0)
+        pair.add_vip(vip)
+        pair.move(vip, owner)
+        owner.vipctl("leader", "transfer", owner.name if leads else other.name, "--wait")
+        with pair.witness(vip) as witness:
+            hang_disk(pair, owner, other)
+            wait_until(lambda: other.has(vip) and not owner.has(vip), "the VIP has moved", every=0.1)
+            other.vipctl("vip", "add", pair.vip4(1), "--wait")
+            pair.thaw(owner.data)
+            pair.wait_paired()
+            witness.assert_single()
+
+
+@pytest.mark.parametrize("n_nodes", [3, pytest.param(2, marks=pytest.mark.release)])
+def test_status_names_the_way_out_if_the_quorum_needs_a_hanging_disk(n_nodes):
+    """Of three nodes one is off. In the pair, the node does not resign, because only it can hold one of its VIPs."""
+
+    def find_command():
+        commands = [problem.get("command", "").split("  #")[0] for problem in b.vipctl("status")["problems"]]
+        return next((command for command in commands if command.startswith("vipctl takeover a")), None)
+
+    with Cluster(n_nodes, profile=CALM) as made:
+        a, b, *others = made
+        if made.own_disk(a) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        made.start().wait_formed()
+        vip = made.vip4(0)
+        made.add_vip(vip)
+        made.move(vip, a)
+        made.add_vip(made.vip4(1), "--nodes", "a")
+        for node in others:
+            cut_power([node])
+            made.wait_fenced(node, b)
+        with made.witness(vip) as witness:
+            hang_disk(made, a, b)
+            command = wait_until(find_command, "status advises a takeover", every=0.2)
+            assert "if its disk hangs, switch it off" in b.vipctl_raw(*command.split()[1:], "--force").stderr
+            a.link("down")
+            a.process.kill()  # It ends only when its write does.
+            made.thaw(a.data)
+            cut_power([a])
+            b.vipctl(*command.split()[1:])
+            wait_until(lambda: b.has(vip), "b holds the VIP")
             witness.assert_single()
 
 

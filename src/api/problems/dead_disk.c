@@ -1,0 +1,43 @@
+/* Advises on a hanging disk without which the cluster can commit nothing. */
+
+#include "api/problems/dead_disk.h"
+
+#include "api/problems/pair.h"
+
+#define LISTED_NODES_MAX 8
+
+/* Returns a running node with a working disk that can hold VIPs, or SLOT_NONE. */
+static int find_survivor(const struct api_call *call, uint64_t lost)
+{
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (!has_bit(lost, slot) && !node->witness && core_disk_late_ms(call->core, slot, call->now) == 0) {
+            return slot;
+        }
+    }
+    return SLOT_NONE;
+}
+
+void api_advise_on_dead_disk(const struct api_call *call, int node, struct finding *finding)
+{
+    uint64_t dead_disks = core_find_blocking_disks(call->core, call->now);
+
+    if (!has_bit(dead_disks, node)) {
+        return;
+    }
+    finding->effect = "no change and no failover is possible, because the quorum needs this disk";
+
+    uint64_t lost = dead_disks | call->daemon->unconnected;
+    int survivor = find_survivor(call, lost);
+    if (survivor == SLOT_NONE || call->table->format < EPOCH_FORMAT) {
+        return;
+    }
+    const char *names = api_join_node_names(call, lost, LISTED_NODES_MAX);
+    finding->advice =
+        api_format(call,
+                   "Repair the disk%s. Otherwise switch off %s, and take over. That loses the "
+                   "changes which no other node has stored.",
+                   call->daemon->unconnected != 0 ? ", or start the nodes that are down" : "", names);
+    finding->command =
+        api_format(call, "%s  # on %s, only after switching off %s", api_format_takeover_command(call, lost),
+                   call->table->nodes[survivor].name, names);
+}
