@@ -25,6 +25,7 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         assert not a.vipctl("diff", "-f", FOLDER / f"format-{data_format}.yaml", "--force")["differs"]
         assert a.vipctl("settings")["backend_redundancy"] == ("off" if data_format < 7 else "on")
         assert a.vipctl("settings")["min_lease"] == "timing"  # The cluster of format 7 was given this value.
+        assert a.vipctl("settings")["restore_votes"] == "off"
         assert a.vipctl("settings")["pair_drain"] == ("keeps-vote" if data_format == 7 else "moves-vote")
         with cluster.witness("10.77.9.1") as witness:
             cluster.wait_served(witness, "10.77.9.1")
