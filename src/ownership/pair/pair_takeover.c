@@ -240,7 +240,7 @@ static void take_over_from_resigned_peer(struct core *core, int peer, time_ns no
 {
     if (pair_get_arbiter_kind(&core->table->pair) == ARBITER_PROGRAM) {
         query_arbiter_if_due(core, now, actions);
-    } else if (is_fit_to_take_over(core, now)) {
+    } else {
         core_act(actions, ACT_TAKE_OVER, core->table->nodes[peer].id)->number = core->table->pair.number;
     }
 }
@@ -269,7 +269,7 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     resignation_offer_if_due(core, peer, now, actions);
-    if (resignation_accept(core, peer, now)) {
+    if (is_fit_to_take_over(core, now) && resignation_accept(core, peer, now)) {
         take_over_from_resigned_peer(core, peer, now, actions);
         return;
     }
