@@ -49,6 +49,16 @@ static bool has_two_voters_and_no_arbiter(const struct table *table)
            table->pair.arbiter[0] == '\0';
 }
 
+static bool has_three_nodes(const struct table *table)
+{
+    int n_nodes = 0;
+
+    FOR_NODES(slot, table) {
+        n_nodes++;
+    }
+    return n_nodes >= 3;
+}
+
 static bool draws_vips_back(const struct table *table)
 {
     FOR_VIPS(slot, vip, table) {
@@ -124,6 +134,8 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "forgotten after that time"},
     {"unit-kill-after", 0, 8, 0, has_units_and_owner_checks,
      "a hung unit that has failed its check is killed, so its VIP does not wait for systemd's stop timeout"},
+    {"restore-votes", 0, 8, true, has_three_nodes,
+     "after a reboot while another node is away, all three vote again, so any two of them are a quorum"},
     {"when-free", 0, 6, true, is_any_cluster,
      "a new VIP whose address another host uses stays unheld, unless it is added with --when-free"},
 };

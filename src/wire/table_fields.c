@@ -87,7 +87,8 @@ FIELDS(SETTINGS_FIELDS,
     UINT(settings, unit_failure_expiry_ms, .since = 8),
     UINT(settings, unit_kill_after_ms, .since = 8),
     BOOL(settings, ignores_last_backends, .since = 8),
-    BOOL(settings, drain_keeps_vote, .since = 8));
+    BOOL(settings, drain_keeps_vote, .since = 8),
+    BOOL(settings, awaits_third_node, .since = 8));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

@@ -146,6 +146,7 @@ static const struct setting
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },
     { "unit-failure-expiry", NULL, "unit_failure_expiry_ms", SETTING_DURATION },
     { "unit-kill-after", NULL, "unit_kill_after_ms", SETTING_DURATION },
+    { "restore-votes", NULL, "restore_votes", SETTING_WORD },
     { "when-free", NULL, "when_free", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },
     { "voters.replace", "voters", "replace_ms", SETTING_DURATION },

@@ -37,7 +37,7 @@ static int tolerance(const struct core *core, uint64_t voters, time_ns now)
     int heard = 0;
 
     for (int v = 0; v < core->nodes_end; v++) {
-        heard += in_set(voters, v) && core_hears_node(core, v, now);
+        heard += in_set(voters, v) && core_hears_node(core, v, now) && !disk_cannot_write(core, v, now);
     }
     return voters == 0 ? -1 : heard - majority_of(voters);
 }
@@ -45,7 +45,7 @@ static int tolerance(const struct core *core, uint64_t voters, time_ns now)
 /* A node that can become a voter now. */
 static bool is_fit(const struct core *core, int node, time_ns now)
 {
-    return acking_standbys_is_eligible(core, node) && core_hears_node(core, node, now);
+    return acking_standbys_is_eligible(core, node) && core_hears_node(core, node, now) && !disk_cannot_write(core, node, now);
 }
 
 /* Returns a higher number for a standby that is to be promoted earlier. */
@@ -324,7 +324,11 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
     if (weak >= WEAK_UNWANTED) {
         return demote(core, down, now, actions);
     }
-    return false;
+    int third = third_voter_choose(core, now);
+    if (third == SLOT_NONE || (n == 1 && up == SLOT_NONE)) {
+        return false;
+    }
+    return promote(core, n == 1 ? up : third, now, actions);
 }
 
 /* Returns whether it is too early to tell a departure from the shutdown of the whole cluster. That needs no demotion, and one would
