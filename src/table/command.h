@@ -50,7 +50,7 @@ enum command_type
     COMMAND_NOTIFY_SET, /* creates or replaces a receiver of notifications */
     COMMAND_NOTIFY_DELETE,
     COMMAND_NOTIFY_TEST, /* an event that only this one is told of */
-    COMMAND_DELIVERY,    /* how far receivers were told */
+    COMMAND_DELIVERY,    /* how far receivers were told, and of which alerts they are to be told */
     COMMAND_TUNE,        /* `timing: auto`: the leader has chosen another one */
     COMMAND_OUTAGE,      /* nobody held VIPs for a while, which is over */
     COMMAND_RESTART,     /* A daemon is about to be restarted, and may get a longer lease. Since format 6. */
@@ -452,6 +452,8 @@ struct command
             uint64_t sender; /* id of the leader */
             uint32_t n_items;
             struct delivery_item items[RECEIVERS_MAX];
+            uint32_t n_alerts; /* since format 8 */
+            const struct alert *alerts; /* those that have begun or ended */
         } delivery;
     };
 };

@@ -83,6 +83,8 @@ static const char PATIENT_LEASE_EFFECT[] = "a pause of 0.3 s moves no exclusive 
                                            "VIPs can fail over in 60 ms";
 
 const struct changed_default CHANGED_DEFAULTS[] = {
+    {"alarms", 0, 8, true, is_any_cluster,
+     "notifications warn of every lasting problem, and /healthz fails while a held VIP is not served"},
     {"backend-redundancy", 0, 7, true, has_service_with_backends_on_nodes,
      "the redundancy is at risk, and a maintenance is refused, while one node has a service's last working "
      "backends"},
@@ -180,6 +182,9 @@ void defaults_switch_format(struct table *table, uint32_t format)
     /* Earlier releases did not add a second voter to a pair, but they did not take one away either. */
     if (table->format < PAIR_FORMAT && __builtin_popcountll(table->voters) > 1) {
         table->settings.pair_has_one_voter = false;
+    }
+    if (table->format < ALERTS_FORMAT && format >= ALERTS_FORMAT) {
+        table->alerts.first_entry = table->n_history;
     }
     arbiter_switch_format(table, format);
     table->format = format;

@@ -75,6 +75,7 @@
 #define RECEIVER_TARGET_SIZE 512 /* bytes of one's addresses or URL, with the NUL */
 #define RECEIVER_FILTER_SIZE 256 /* bytes of the names of VIPs, of groups, or of nodes that it is told of, with commas and the NUL */
 #define RECEIVER_WHY_SIZE 160   /* of the sentence that says why a message was lost, with the NUL */
+#define ALERTS_MAX 128          /* problems that notifications have announced, or are about to */
 #define HOOK_PROGRAM_MAX_LEN 31 /* bytes of the name of a hook's program */
 #define HOOK_PROGRAM_SIZE (HOOK_PROGRAM_MAX_LEN + 1)
 #define HOOK_TIMEOUT_MIN_MS 10

@@ -84,7 +84,15 @@ struct delivery_item
     uint64_t end;                /* the number of the first history entry after the notification */
     uint32_t unheld;             /* the number of VIPs that no node holds now; unused for DELIVERY_BEGINS */
     char why[RECEIVER_WHY_SIZE]; /* the reason for the failure, for DELIVERY_LOST */
+    uint64_t number;             /* the message's number, since format 8 */
+    bool resolves;               /* With DELIVERY_BEGINS, the message ends alerts and announces none. */
 };
+
+/* Returns the number of the receiver's pending message, or of its next one if none is pending. */
+static inline uint64_t receiver_get_message_number(const struct receiver *receiver)
+{
+    return receiver->sent + receiver->lost + 1;
+}
 
 /*
  * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute/attribute.h). The keys

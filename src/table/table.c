@@ -59,6 +59,7 @@ void table_copy(struct table *to, const struct table *from)
     copy_maintenance(&to->maintenance, &from->maintenance);
     memcpy(to->services, from->services, (size_t)from->services_end * sizeof from->services[0]);
     memcpy(to->receivers, from->receivers, sizeof to->receivers);
+    memcpy(&to->alerts, &from->alerts, offsetof(struct alerts, items) + from->alerts.n * sizeof from->alerts.items[0]);
     memcpy(to->by_name, from->by_name, sizeof to->by_name);
     memcpy(to->by_addr, from->by_addr, sizeof to->by_addr);
     to->required = from->required;

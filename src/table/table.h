@@ -8,6 +8,7 @@
  * protocol (docs/reference/safety.md): owner, prev, moved, gen, fence, clear, admit. */
 
 #include "base/error_cause.h"
+#include "table/alert.h"
 #include "table/epoch.h"
 #include "table/kernel_error.h"
 #include "table/node_fault.h"
@@ -188,6 +189,7 @@ struct settings
     bool bgp_uses_port_179;
     bool bgp_uses_main_table;
     bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
+    bool has_basic_alarms;   /* Only some causes of problems are sent, and /healthz ignores the state of held VIPs. */
     bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
     uint8_t min_lease;       /* enum min_lease */
     bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
@@ -306,6 +308,7 @@ struct table
     struct sessions sessions;
     struct service services[SERVICES_MAX]; /* not touched beyond services_end */
     struct receiver receivers[RECEIVERS_MAX];
+    struct alerts alerts;
     char mark[NAME_SIZE]; /* what the last COMMAND_MARK left: of the pretended next version alone (format.h) */
     /* Derived lookup indexes (linear probing, slot + 1, 0 = empty), rebuilt by table_index(). */
     uint16_t by_name[TABLE_HASH];

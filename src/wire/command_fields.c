@@ -219,11 +219,14 @@ static FIELDS(DELIVERY_ITEM,
     UINT_UPTO(delivery_item, what, DELIVERIES_N - 1),
     UINT(delivery_item, end),
     UINT_UPTO(delivery_item, unheld, VIPS_MAX),
-    TEXT(delivery_item, why));
+    TEXT(delivery_item, why),
+    UINT(delivery_item, number, .since = 8),
+    BOOL(delivery_item, resolves, .since = 8));
 
 static FIELDS(DELIVERY,
     UINT(command, delivery.sender),
-    LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM));
+    LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM),
+    POINTER(command, delivery.alerts, delivery.n_alerts, ALERTS_MAX, ALERT_FIELDS, .since = 8));
 /* clang-format on */
 
 /*

@@ -25,6 +25,7 @@ union command_item
     struct check_item check;
     struct service_item service;
     struct receiver_item receiver;
+    struct alert alert;
 };
 
 #endif

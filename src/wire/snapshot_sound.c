@@ -101,7 +101,7 @@ static bool receivers_sound(const struct table *table)
 
         if (receiver->name[0] != '\0' &&
             (table_receiver_by_name(table, receiver->name) != i || receiver->told > table->n_history || receiver->end > table->n_history ||
-             (receiver->end != 0 && receiver->end <= receiver->told))) {
+             (receiver->end != 0 && receiver->end < receiver->told))) {
             return false;
         }
     }

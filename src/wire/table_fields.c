@@ -84,6 +84,7 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, when_free, .since = 7),
     OTHER(settings, min_lease, min_lease, .since = 7),
     UINT(settings, drain_timeout_ms, .since = 8),
+    BOOL(settings, has_basic_alarms, .since = 8),
     BOOL(settings, ignores_last_backends, .since = 8),
     BOOL(settings, drain_keeps_vote, .since = 8));
 
@@ -254,6 +255,26 @@ FIELDS(RECEIVER_FIELDS,
     INT64(receiver, sent_ms),
     INT64(receiver, lost_ms),
     TEXT(receiver, why));
+
+static FIELDS(MESSAGE_NUMBER,
+    ITEM_UINT(uint64_t, UINT64_MAX));
+
+FIELDS(ALERT_FIELDS,
+    UINT(alert, key),
+    TEXT(alert, name),
+    TEXT(alert, cause),
+    UINT_UPTO(alert, severity, SEVERITIES_N - 1),
+    UINT_UPTO(alert, subject_kind, ALERT_SUBJECTS_N - 1),
+    TEXT(alert, subject),
+    TEXT(alert, node),
+    TEXT(alert, backend),
+    TEXT(alert, summary),
+    UINT(alert, observer_id),
+    INT_FROM(alert, since_ms, 0, INT64_MAX),
+    INT_FROM(alert, ended_ms, 0, INT64_MAX),
+    UINT(alert, receivers),
+    UINT(alert, resolving),
+    ARRAY(alert, announced, RECEIVERS_MAX, MESSAGE_NUMBER));
 /* clang-format on */
 
 void pack_mac(struct packer *packer, const void *from)

@@ -16,6 +16,7 @@ extern const struct field GROUP_FIELDS[];
 extern const struct field CHECK_FIELDS[]; /* the field table of struct check_spec */
 extern const struct field SERVICE_FIELDS[];
 extern const struct field RECEIVER_FIELDS[];
+extern const struct field ALERT_FIELDS[];
 extern const struct field CAUSE_FIELDS[];    /* the field table of struct stored_cause */
 extern const struct field CONFLICT_FIELDS[]; /* the field table of struct conflict_item */
 

@@ -355,7 +355,13 @@ static void notifications(void)
     command = (struct command){.type = COMMAND_DELIVERY, .format = 2,
                                .delivery = {.sender = 1, .n_items = 1,
                                             .items = {{.name = "ops", .created = table.receivers[0].created, .what = DELIVERY_BEGINS,
-                                                       .end = table.n_history}}}};
+                                                       .end = table.n_history, .number = 1}}}};
+    if (log_format >= ALERTS_FORMAT) {
+        static const struct alert ALERT = {.key = 7, .name = "VipdVipDown", .cause = "vip-unheld", .severity = SEVERITY_CRITICAL,
+                                           .subject_kind = ALERT_SUBJECT_VIP, .subject = "web", .summary = "down", .receivers = 1};
+        command.delivery.alerts = &ALERT;
+        command.delivery.n_alerts = 1;
+    }
     entry(&command, "delivery");
     snapshot("notifications");
     command = (struct command){.type = COMMAND_NOTIFY_DELETE, .format = 2, .notify = {.changed = table.receivers[0].changed, .name = "ops"}};

@@ -48,6 +48,11 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
         *ret_array = command->serving.vips;
         command->serving.vips = NULL;
         return sizeof command->serving.vips[0];
+    case COMMAND_DELIVERY:
+        *ret_n = command->delivery.n_alerts;
+        *ret_array = command->delivery.alerts;
+        command->delivery.alerts = NULL;
+        return sizeof command->delivery.alerts[0];
     case COMMAND_CONFLICT:
         *ret_n = command->conflict.n_items;
         *ret_array = command->conflict.items;
@@ -96,7 +101,6 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
     case COMMAND_NOTIFY_SET:
     case COMMAND_NOTIFY_DELETE:
     case COMMAND_NOTIFY_TEST:
-    case COMMAND_DELIVERY:
         break;
     }
     return 0;

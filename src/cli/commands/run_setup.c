@@ -140,6 +140,7 @@ static const struct setting
     { "bgp.port", "bgp", "port", SETTING_WORD },
     { "bgp.table", "bgp", "table", SETTING_WORD },
     { "min-lease", NULL, "min_lease", SETTING_WORD },
+    { "alarms", NULL, "alarms", SETTING_WORD },
     { "flap-damping", NULL, "flap_damping", SETTING_WORD },
     { "backend-redundancy", NULL, "backend_redundancy", SETTING_WORD },
     { "pair-drain", NULL, "pair_drain", SETTING_WORD },

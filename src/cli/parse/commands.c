@@ -694,6 +694,8 @@ static const struct command table[] = {
         "                   auto, or after the node has been healthy for a time like 10m\n"
         "long-lease         how long a voter keeps its VIPs if a voter fails while\n"
         "                   another one is down, 1s..30m (default 3m); 0 = disabled\n"
+        "alarms             all: notifications warn of every lasting problem, and\n"
+        "                   /healthz fails for every outage; or basic\n"
         "flap-damping       on: a VIP returns to a flapping node only once that node is\n"
         "                   stable; or off\n"
         "backend-redundancy on: the last working backends of a service count against the\n"

@@ -111,6 +111,8 @@ const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
 /* The rows of SETTING_ATTRIBUTES are sorted by name, which is the order in which changes are shown to
  * users. */
 const struct attribute SETTING_ATTRIBUTES[] = {
+    {"alarms", 0, &ATTRIBUTE_WORD, MEMBER(settings, has_basic_alarms), .since = 8, .words = {"all", "basic"},
+     .help = "whether notifications warn of every lasting problem, and /healthz fails while a held VIP is not served"},
     {"announce", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys count, interval and refresh, and optionally rate",
      .help = "gratuitous ARP and unsolicited neighbour advertisements"},
     {"announce.count", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_count), .min = 1, .max = 100, .standard = 5,

@@ -65,7 +65,7 @@ def test_pair_keeps_its_voter_and_its_failover(old_vipd):
         pair.wait_formed()
         pair.move(vip, b)
         assert list_voters(a) == ["a"]
-        assert list_suggestions(a) == ["pair-voters=both", "when-free=off"]
+        assert list_suggestions(a) == ["alarms=all", "pair-voters=both", "when-free=off"]
 
         with pair.witness(vip) as witness:
             pair.power_off(b)

@@ -24,6 +24,7 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         eventually(lambda: (version := a.vipctl("version"))["reads"].endswith(f" {version['format']}"), what="the newest format")
         assert not a.vipctl("diff", "-f", FOLDER / f"format-{data_format}.yaml", "--force")["differs"]
         assert a.vipctl("settings")["backend_redundancy"] == ("off" if data_format < 7 else "on")
+        assert a.vipctl("settings")["alarms"] == "basic"
         assert a.vipctl("settings")["min_lease"] == "timing"  # The cluster of format 7 was given this value.
         assert a.vipctl("settings")["pair_drain"] == ("keeps-vote" if data_format == 7 else "moves-vote")
         with cluster.witness("10.77.9.1") as witness:

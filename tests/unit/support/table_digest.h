@@ -303,8 +303,25 @@ static uint64_t digest_timing(uint64_t hash, const struct timing *timing)
     return digest_number(digest_number(hash, timing->margin_ms), timing->election_ms);
 }
 
+static uint64_t digest_alerts(uint64_t hash, const struct alerts *alerts)
+{
+    FOR_FIRST(alert, alerts->items, alerts->n) {
+        hash = digest_text(digest_text(digest_number(hash, alert->key), alert->name), alert->cause);
+        hash = digest_number(digest_number(hash, alert->severity), alert->subject_kind);
+        hash = digest_text(digest_text(digest_text(hash, alert->subject), alert->node), alert->backend);
+        hash = digest_number(digest_text(hash, alert->summary), alert->observer_id);
+        hash = digest_number(digest_number(hash, (uint64_t)alert->since_ms), (uint64_t)alert->ended_ms);
+        hash = digest_number(digest_number(hash, alert->receivers), alert->resolving);
+        FOR_ALL(number, alert->announced) {
+            hash = digest_number(hash, *number);
+        }
+    }
+    return hash;
+}
+
 static uint64_t digest_receivers(uint64_t hash, const struct table *table)
 {
+    hash = digest_alerts(hash, &table->alerts);
     for (int i = 0; i < RECEIVERS_MAX; i++) {
         const struct receiver *receiver = &table->receivers[i];
 
