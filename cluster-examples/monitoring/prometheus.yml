@@ -1,7 +1,8 @@
 # Use this file as /etc/prometheus/prometheus.yml, or copy its vipd sections into your own file.
 global:
-  scrape_interval: 15s
-  evaluation_interval: 15s
+  # With these intervals and alertmanager.yml, an outage pages within 30 seconds.
+  scrape_interval: 5s
+  evaluation_interval: 5s
 
 rule_files:
   - /etc/prometheus/vipd.rules.yml

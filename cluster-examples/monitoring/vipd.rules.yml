@@ -5,6 +5,14 @@
 groups:
   - name: vipd
     rules:
+      # The metric waits for an ordinary failover itself, so this rule needs no "for".
+      - alert: VipOutage
+        expr: max by (cluster, vip) (vipd_vip_outage) == 1
+        labels: {severity: page}
+        annotations:
+          summary: "The clients of VIP {{ $labels.vip }} are not served"
+          action: "vipctl status"
+
       - alert: VipUnheld
         expr: max by (cluster) (vipd_vips{state="unheld"} and ignoring (state) vipd_quorum == 1) > 0
         for: 30s
@@ -38,15 +46,23 @@ groups:
           action: "vipctl doctor; journalctl -u vipd on the VIP's node"
 
       - alert: VipdNoMajority
-        expr: max by (cluster) (vipd_quorum) == 0
-        for: 15s
+        expr: max by (cluster) (vipd_quorum) == 0 unless max by (cluster) (vipd_served_without_quorum) == 1
+        for: 5s
         labels: {severity: page}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no quorum: all VIPs may be down"
           action: "vipctl doctor on any node; start the nodes that are down, or repair the network between them"
 
+      - alert: VipdServedWithoutQuorum
+        expr: max by (cluster) (vipd_quorum) == 0 and max by (cluster) (vipd_served_without_quorum) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no quorum, but its stateless VIPs are served"
+          action: "vipctl status on any node; start the nodes that are down, or repair the network between them"
+
       - alert: VipdNoLeader
-        expr: max by (cluster) (vipd_leader) == 0
+        expr: max by (cluster) (vipd_leader) == 0 unless max by (cluster) (vipd_served_without_quorum) == 1
         for: 1m
         labels: {severity: page}
         annotations:

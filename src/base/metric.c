@@ -38,8 +38,13 @@ static const struct metric METRICS[] = {
         "1 if any one node can lose power without the loss of a VIP or of a service's last backend."},
     [METRIC_WARNINGS] = {"warnings", "gauge", "",
         "The number of problems that `vipctl status` reports."},
+    [METRIC_SERVED_WITHOUT_QUORUM] = {"served_without_quorum", "gauge", "",
+        "1 if every enabled VIP is stateless, and is being served without a quorum."},
 
     /* Table: VIPs */
+    /** See [Outages](../operate/monitoring.md#outages). It is absent if the node cannot know. */
+    [METRIC_VIP_OUTAGE] = {"vip_outage", "gauge", "vip",
+        "1 while the VIP's clients have not been served for longer than a failover or move takes."},
     [METRIC_VIP_HELD] = {"vip_held", "gauge", "vip",
         "1 on the node that holds the VIP, and 0 on the other nodes."},
     /** See [Held, but not serving](../configure/health.md#held-but-not-serving). */

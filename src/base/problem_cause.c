@@ -67,6 +67,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_VIP_UNHELD] = "vip-unheld",
     /** At least one VIP is [held, but not serving](../configure/health.md#held-but-not-serving). */
     [PROBLEM_VIP_NOT_SERVING] = "vip-not-serving",
+    /** A VIP has been moving for more than 10 s, and no node answers for it meanwhile. */
+    [PROBLEM_VIP_MOVE_OVERDUE] = "vip-move-overdue",
     /** A node serves a stateless VIP [without a quorum](../configure/stateless.md#without-a-quorum). That is
      * a warning, and no outage. */
     [PROBLEM_SERVED_WITHOUT_QUORUM] = "served-without-quorum",
@@ -81,6 +83,9 @@ static const char *const CAUSES[] = {
     [PROBLEM_VIP_PARTLY_REACHABLE] = "vip-partly-reachable",
     /** No other host answers a node on one of its interfaces. */
     [PROBLEM_LINK_ISOLATED] = "link-isolated",
+    /** The kernel or the attach program of a VIP's owner refuses the address. Only notifications have this
+     * cause; `vipctl status` reports `vip-unheld`. */
+    [PROBLEM_ADDRESS_REFUSED] = "address-refused",
     /** The kernel of a VIP's owner rejects a route or routing rule of the VIP. */
     [PROBLEM_ROUTE_REJECTED] = "route-rejected",
     /** A rolling maintenance has stopped or is waiting. */
@@ -144,6 +149,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_UNIT_FAILED_ELSEWHERE] = "unit-failed-elsewhere",
     /** The program that moves a VIP through a cloud provider's API failed. */
     [PROBLEM_PROVIDER_FAILED] = "provider-failed",
+    /** A backend fails its health check. Only notifications have this cause. */
+    [PROBLEM_BACKEND_FAILING] = "backend-failing",
     /** All backends of a service are drained. */
     [PROBLEM_BACKENDS_DRAINED] = "backends-drained",
     /** All backends of a service are failing their health check. */
@@ -187,7 +194,7 @@ static const char *const CAUSES[] = {
     /** A node's kernel cannot reset connections. */
     [PROBLEM_RESET_UNSUPPORTED] = "reset-unsupported",
     /** A node has no eBPF packet fence, so the connections of stateless VIPs are reset when those move to it
-       or from it. */
+       or from it. This is a note. */
     [PROBLEM_KEEPING_UNSUPPORTED] = "keeping-unsupported",
     /** A hook cannot be run, has failed, or was skipped on a node. */
     [PROBLEM_HOOK_FAILING] = "hook-failing",

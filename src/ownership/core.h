@@ -211,6 +211,10 @@ void core_set_approved_gateway(struct core *core, struct addr gateway);
 void core_set_rejected_gateway(struct core *core, struct addr gateway);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
 int64_t core_get_unheld_since_ms(const struct core *core, int vip);
+/* Returns whether this node leads, and its last scan has found that the VIP answers on some node. */
+bool core_was_vip_answering(const struct core *core, int vip);
+/* Returns whether a planned move waits for the previous owner, on which the VIP still answers. */
+bool core_answers_on_previous_owner(const struct core *core, int slot, time_ns now);
 /* Returns for how long the voters' long promises let this node keep its VIPs without further acks, or 0. */
 uint32_t core_get_long_lease_ms(const struct core *core, time_ns now);
 /* For how long this node has had no lease, ms; 0: it has one, or never had any. */

@@ -520,6 +520,7 @@ struct core
         time_ns lost;              /* when this node's lease ended; 0: it is running */
         int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
         uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
+        uint64_t served_by_link[VIPS_MAX / 64]; /* the VIPs that had a holder on the link when the lease returned */
         struct histogram lasted;
     } outage;
 

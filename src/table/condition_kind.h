@@ -120,10 +120,12 @@ enum __attribute__((packed)) condition_kind
     CONDITION_TIE,
     CONDITION_LAST_RESORT, /* The node is chosen although a required check fails. */
 
-    CONDITION_BACKENDS_FAIL, /* All backends of one of a VIP's services fail. */
-    CONDITION_RIVAL_ANSWERS, /* A VIP's owner has just started, and another host answers for the VIP. */
+    CONDITION_BACKENDS_FAIL,    /* All backends of one of a VIP's services fail. */
+    CONDITION_RIVAL_ANSWERS,    /* A VIP's owner has just started, and another host answers for the VIP. */
+    CONDITION_BACKENDS_DRAINED, /* All backends of one of a VIP's services are drained. */
+    CONDITION_BACKENDS_SILENT,  /* No reply of any of them comes back through the VIP's owner. */
 };
-#define CONDITION_KINDS_N 88
+#define CONDITION_KINDS_N 90
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 #define STORED_CAUSE_FORMAT 7 /* the first data format with struct stored_cause */

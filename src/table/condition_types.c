@@ -658,6 +658,16 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_SERVING] = {"all backends of service {detail} fail"},
         .problem = {.command = "vipctl service show {detail}"},
     },
+    [CONDITION_BACKENDS_DRAINED] = {
+        .code = "all-drained",
+        .in[VIEW_SERVING] = {"all backends of service {detail} are drained"},
+        .problem = {.command = "vipctl service show {detail}"},
+    },
+    [CONDITION_BACKENDS_SILENT] = {
+        .code = "no-replies",
+        .in[VIEW_SERVING] = {"no backend of service {detail} replies through {node}"},
+        .problem = {.command = "vipctl service show {detail}"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

@@ -15,6 +15,36 @@ struct fault
     bool is_role;
 };
 
+static bool passes_on_any_node(const struct table *table, const struct check *check)
+{
+    FOR_BITS(node, check->passing) {
+        if (table->nodes[node].status == NODE_ADMITTED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A weighted check only ranks the nodes. But if a VIP has no other checks, and they all fail everywhere, then
+ * nothing shows that its application runs. */
+static struct fault find_fault_of_weighted_checks(const struct table *table, const struct vip *vip)
+{
+    uint64_t checks = table_checks_of(table, vip);
+
+    if (checks == 0 || (checks & table->required) != 0) {
+        return (struct fault){.kind = CONDITION_NONE};
+    }
+    FOR_BITS(slot, checks) {
+        const struct check *check = &table->checks[slot];
+
+        if (!has_bit(check->failing, vip->owner) || passes_on_any_node(table, check)) {
+            return (struct fault){.kind = CONDITION_NONE};
+        }
+    }
+    return (struct fault){.kind = CONDITION_CHECK_FAILS,
+                          .detail = table->checks[__builtin_ctzll(checks)].spec.name};
+}
+
 static struct fault find_fault_on_owner(const struct table *table, const struct vip *vip)
 {
     if (vip->owner == SLOT_NONE) {
@@ -32,14 +62,21 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
                 .kind = CONDITION_CHECK_FAILS, .detail = check->spec.name, .is_role = check->spec.role};
         }
     }
-    return (struct fault){.kind = CONDITION_NONE};
+    return find_fault_of_weighted_checks(table, vip);
 }
 
-static bool have_all_backends_failed(const struct service *service, const struct vip *vip)
+static enum condition_kind find_fault_of_service(const struct service *service, const struct vip *vip)
 {
     const struct service_health health = {.failing = service_get_recorded_failures(service)};
+    uint32_t pool = service_get_backends_of_family(service, vip->address.addr.family);
 
-    return service_all_backends_failed(service, &health, vip->address.addr.family);
+    if (pool != 0 && (service_get_non_draining_backends(service) & pool) == 0) {
+        return CONDITION_BACKENDS_DRAINED;
+    }
+    if (service_all_backends_failed(service, &health, vip->address.addr.family)) {
+        return CONDITION_BACKENDS_FAIL;
+    }
+    return CONDITION_NONE;
 }
 
 static struct fault find_fault(const struct table *table, int slot)
@@ -52,9 +89,12 @@ static struct fault find_fault(const struct table *table, int slot)
     }
     FOR_FIRST(service, table->services, table->services_end) {
         FOR_FIRST(member, service->vips, service->n_vips) {
-            if (*member == slot && have_all_backends_failed(service, vip)) {
-                return (struct fault){
-                    .kind = CONDITION_BACKENDS_FAIL, .detail = service->name, .is_role = service->check.role};
+            if (*member != slot) {
+                continue;
+            }
+            enum condition_kind kind = find_fault_of_service(service, vip);
+            if (kind != CONDITION_NONE) {
+                return (struct fault){.kind = kind, .detail = service->name, .is_role = service->check.role};
             }
         }
     }
@@ -90,7 +130,7 @@ void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX /
     }
     FOR_FIRST(service, table->services, table->services_end) {
         FOR_FIRST(slot, service->vips, service->n_vips) {
-            if (have_all_backends_failed(service, &table->vips[*slot])) {
+            if (find_fault_of_service(service, &table->vips[*slot]) != CONDITION_NONE) {
                 bitset_assign(ret, *slot, true);
             }
         }

@@ -7,33 +7,69 @@
  * Other problems that doctor reports, such as a drained node, mixed versions or a lost standby node, do not
  * affect /healthz.
  */
-static const char *const CRITICAL_CHECKS[] = {"founding", "quorum", "leader", "address",
-                                              "disk",     "held",   "foreign"};
+static const char *const CRITICAL_CHECKS[] = {"founding", "address", "disk", "held", "foreign"};
 
-static bool is_critical_doctor_check(const char *check)
+/* These checks do not count while every VIP is served without a quorum. */
+static const char *const QUORUM_CHECKS[] = {"quorum", "leader"};
+
+/* An outage of a VIP has one of these causes. */
+static const char *const OUTAGE_CAUSES[] = {"vip-not-serving", "vip-move-overdue", "vip-unreachable",
+                                            "long-lease-wait", "vip-unheld"};
+
+static bool is_listed(const char *word, const char *const *words, size_t n_words)
 {
-    FOR_ALL(critical, CRITICAL_CHECKS) {
-        if (streq(*critical, check)) {
+    FOR_FIRST(listed, words, n_words) {
+        if (streq(*listed, word)) {
             return true;
         }
     }
     return false;
 }
 
-/* Returns the first failed critical check that concerns this node or the whole cluster, or NULL if there is
- * none. */
-static const struct vipd_value *find_failed_critical_check(const struct vipd_value *doctor_result)
+static bool is_critical_finding(const struct vipd_value *doctor_result, const struct vipd_value *finding)
 {
     const char *local_node = get_text(doctor_result, "node");
+    const char *check = get_text(finding, "check");
 
+    if (vipd_bool(vipd_get(finding, "ok"), true) ||
+        !streq(get_text_or(finding, "node", local_node), local_node)) {
+        return false;
+    }
+    if (is_listed(check, QUORUM_CHECKS, LENGTH(QUORUM_CHECKS))) {
+        return !get_bool(doctor_result, "served_without_quorum");
+    }
+    return is_listed(check, CRITICAL_CHECKS, LENGTH(CRITICAL_CHECKS));
+}
+
+/* Returns the text of the first problem that explains an outage, or NULL if no outage counts. */
+static const char *describe_outage(const struct vipd_value *doctor_result)
+{
+    bool counts_held_vips = has_text(doctor_result, "alarms", "all");
+
+    if (get_uint(doctor_result, "outages") == 0) {
+        return NULL;
+    }
     FOR_EACH(finding, vipd_get(doctor_result, "rows")) {
-        bool concerns_other_node = !streq(get_text_or(finding, "node", local_node), local_node);
-        bool is_ok = vipd_bool(vipd_get(finding, "ok"), true);
-        if (!concerns_other_node && !is_ok && is_critical_doctor_check(get_text(finding, "check"))) {
-            return finding;
+        const char *cause = get_text(finding, "cause");
+        bool is_about_held_vip = streq(cause, "vip-not-serving") || streq(cause, "vip-unreachable");
+
+        if (is_listed(cause, OUTAGE_CAUSES, LENGTH(OUTAGE_CAUSES)) &&
+            (counts_held_vips || !is_about_held_vip)) {
+            return get_text(finding, "text");
         }
     }
-    return NULL;
+    return counts_held_vips ? "a VIP is not served" : NULL;
+}
+
+/* Returns why this node or the whole cluster is not healthy, or NULL if it is. */
+static const char *describe_failure(const struct vipd_value *doctor_result)
+{
+    FOR_EACH(finding, vipd_get(doctor_result, "rows")) {
+        if (is_critical_finding(doctor_result, finding)) {
+            return get_text_or(finding, "text", "?");
+        }
+    }
+    return describe_outage(doctor_result);
 }
 
 int health_print_summary(struct cli *cli)
@@ -51,9 +87,9 @@ int health_print_summary(struct cli *cli)
         say(cli, "%s\n", error);
         return VIPD_FAILED;
     }
-    const struct vipd_value *finding = find_failed_critical_check(vipd_reply_result(reply));
-    if (finding != NULL) {
-        say(cli, "%s\n", CLEAN(get_text_or(finding, "text", "?")));
+    const char *failure = describe_failure(vipd_reply_result(reply));
+    if (failure != NULL) {
+        say(cli, "%s\n", CLEAN(failure));
         return VIPD_FAILED;
     }
     say(cli, "ok\n");

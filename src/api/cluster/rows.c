@@ -158,7 +158,8 @@ static struct value *make_row_without_quorum(const struct api_call *call, int sl
                   call->view->wall_ms - (int64_t)core_get_link_holder_ms(call->daemon->holder, &vip->address.addr, call->now), reason_text(vip->reason));
 
     api_put_reachability(call, row, REACHED_UNKNOWN);
-    value_fill(call->arena, row, "serving %d, without_quorum %d, why %s, cause %s", true, call->table->nodes[holder].id == call->daemon->id,
+    api_put_serving(call, row, slot, true);
+    value_fill(call->arena, row, "without_quorum %d, why %s, cause %s", call->table->nodes[holder].id == call->daemon->id,
                api_format(call, "%s serves it without a quorum", name), problem_cause_to_string(PROBLEM_SERVED_WITHOUT_QUORUM));
     value_fill(call->arena, row, "moved %ju, enabled %d, stateless %d", vip->moved, vip->settings.enabled, vip->settings.stateless);
     put_attributes(call, row, vip);
@@ -241,7 +242,8 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     struct value *row = value_row(call->arena, "id %ju, name %s, address %s, role %s", node->id, node->name, ENDPOINT_TEXT(&node->at),
                                   node_role_text(node->role));
     enum node_state state = api_get_node_state(call->view, slot);
-    bool known = api_has_quorum(call->view) || node->id == call->daemon->id || state != NODE_STATE_DOWN;
+    bool is_unheard = state == NODE_STATE_DOWN || (state == NODE_STATE_UP && !has_bit(call->daemon->heard, slot));
+    bool known = api_has_quorum(call->view) || node->id == call->daemon->id || !is_unheard;
     value_fill(call->arena, row, "status %s", known ? api_node_state_to_string(state) : "unknown"); /* it is this node that hears nobody */
     value_fill(call->arena, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(call->core) == node->id,
                core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);

@@ -17,6 +17,7 @@
 #include "api/events/notice_events.h"
 #include "api/problems/condition_text.h"
 #include "api/problems/defaults.h"
+#include "api/problems/duplicates.h"
 #include "api/problems/finding.h"
 #include "api/problems/heartbeat_network.h"
 #include "api/problems/kernel_errors.h"
@@ -646,6 +647,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
     } else {
         find_reported(call, call->view->local ? table_node_by_name(call->table, call->daemon->node) : asked);
     }
+    api_add_serving_findings(call);
     api_add_without_quorum_finding(call);
     if (call->table->cluster_id != 0 && api_has_quorum(call->view)) { /* else it knows what was, not what is */
         find_leader(call);
@@ -661,7 +663,6 @@ static struct value *problems_of(const struct api_call *call, int asked)
         find_foreign(call);
         find_checks(call);
         find_unheld(call);
-        api_add_serving_finding(call);
         api_add_unit_findings(call);
         api_add_provider_findings(call);
         find_restless(call);
@@ -686,7 +687,9 @@ struct value *api_list_problems(const struct api_call *call, const struct receiv
     struct api_call looking = *call;
 
     looking.findings = &(struct findings){ .receiver = receiver };
-    return problems_of(&looking, SLOT_NONE);
+    struct value *rows = problems_of(&looking, SLOT_NONE);
+    api_mark_duplicate_problems(call, rows);
+    return rows;
 }
 
 /* {healthy, node, rows}: the problems, then what is well. */
@@ -700,5 +703,7 @@ struct value *api_run_doctor(const struct api_call *call)
     bool healthy = value_first(rows) == NULL;
 
     api_move_findings_to_rows(&looking, true, rows);
-    return value_row(call->arena, "healthy %d, node %s, rows %p", healthy, asked, rows);
+    struct value *result = value_row(call->arena, "healthy %d, node %s, alarms %s", healthy, asked, call->table->settings.has_basic_alarms ? "basic" : "all");
+    api_put_outage_summary(call, result);
+    return value_fill(call->arena, result, "rows %p", rows);
 }

@@ -6,8 +6,8 @@
 #include "api/request/call.h"
 
 /*
- * Handles "doctor". Returns {healthy, node, rows}. The rows list the problems first, and then the things
- * that were found to be in order.
+ * Handles "doctor". Returns {healthy, node, alarms, outages, served_without_quorum, rows}. The rows list the
+ * problems first, and then the things that were found to be in order.
  */
 struct value *api_run_doctor(const struct api_call *call);
 

@@ -17,6 +17,7 @@
 #include "api/request/vip_cause.h"
 #include "api/service/service_status.h"
 #include "api/status/doctor.h"
+#include "api/vip/serving.h"
 #include "ownership/core.h"
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
@@ -138,6 +139,7 @@ struct value *api_show_status(const struct api_call *call)
     put_own(call, result);
     value_fill(call->arena, result, "nodes %p", api_make_node_rows(call));
     put_vips(call, result);
+    api_put_outage_summary(call, result);
     api_put_service_summary(call, result);
     api_put_timing(call, result);
     api_put_failover_time(call, result);

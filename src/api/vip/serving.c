@@ -1,4 +1,4 @@
-/* Describes the VIPs that are held, but not serving. See serving.h. */
+/* Describes the VIPs whose clients are not served. See serving.h. */
 
 #include "api/vip/serving.h"
 
@@ -6,106 +6,156 @@
 #include "api/problems/condition_text.h"
 #include "api/problems/finding.h"
 #include "api/request/object.h"
-#include "table/serving.h"
+#include "api/vip/served.h"
+#include "ownership/standing/standing.h"
 #include "wire/value.h"
 
 #define NAMED_VIPS_MAX 5
 
-struct diagnosis
+/* The VIPs of one problem. Only the first one is explained. */
+struct vip_list
 {
-    const char *why;     /* NULL if the VIP has no fault */
-    const char *command; /* shows the details */
+    uint32_t n;
+    int first;
+    int64_t since_ms;
+    const char *names;
 };
-
-/* The table has no fault of starting units. Yet their check may fail, or an earlier outage may still last. */
-static bool is_down_while_starting(const struct api_call *call, int slot)
-{
-    if (core_starting_units_fail_check(call->core, slot)) {
-        return true;
-    }
-    return call->table->vips[slot].unserved_since_ms != 0 && core_units_are_starting(call->core, slot);
-}
-
-static struct diagnosis diagnose_held_vip(const struct api_call *call, int slot)
-{
-    struct condition condition = {
-        .kind = CONDITION_UNITS_STARTING, .node = call->table->vips[slot].owner, .vip = slot};
-
-    if (!serving_find_condition(call->table, slot, &condition) && !is_down_while_starting(call, slot)) {
-        return (struct diagnosis){.why = NULL};
-    }
-    return (struct diagnosis){.why = api_describe_condition(call, &condition, VIEW_SERVING),
-                              .command = api_format_condition_command(call, &condition)};
-}
 
 void api_put_serving(const struct api_call *call, struct value *row, int slot, bool is_held)
 {
-    if (!is_held) {
-        value_put_bool(call->arena, row, "serving", false);
+    const struct served served = api_judge_served(call, NULL, slot);
+    struct condition fault;
+
+    if (is_held && served.state == SERVED_FAULTY && api_find_serving_fault(call, slot, &fault)) {
+        value_fill(call->arena, row, "serving %d, serving_why %s", false,
+                   api_describe_condition(call, &fault, VIEW_SERVING));
+    } else {
+        value_put_bool(call->arena, row, "serving", is_held);
+    }
+    if (served.state == SERVED_UNKNOWN) {
+        value_put(call->arena, row, "served", value_nil(call->arena));
+    } else {
+        value_put_bool(call->arena, row, "served", served.state == SERVED_YES);
+    }
+    value_put_bool(call->arena, row, "outage", served.is_outage);
+}
+
+void api_put_outage_summary(const struct api_call *call, struct value *result)
+{
+    struct served_scan scan;
+    uint32_t n_outages = 0;
+
+    api_begin_served_scan(call, &scan);
+    FOR_VIPS(slot, vip, call->table) {
+        if (api_judge_served(call, &scan, slot).is_outage) {
+            n_outages++;
+        }
+    }
+    value_fill(call->arena, result, "outages %u, served_without_quorum %d", n_outages,
+               api_are_all_vips_served_without_quorum(call));
+}
+
+static void add_vip(const struct api_call *call, struct vip_list *list, int slot, int64_t since_ms)
+{
+    const char *name = call->table->vips[slot].name;
+
+    if (list->n == 0) {
+        *list = (struct vip_list){.first = slot, .since_ms = since_ms, .names = name};
+    } else if (list->n < NAMED_VIPS_MAX) {
+        list->names = api_format(call, "%s, %s", list->names, name);
+    } else if (list->n == NAMED_VIPS_MAX) {
+        list->names = api_format(call, "%s, ...", list->names);
+    }
+    list->n++;
+}
+
+/* `state` continues "VIP web is ...", and `why` explains the first VIP. */
+static void add_problem(const struct api_call *call, const struct vip_list *list, const char *state,
+                        const char *why, struct finding finding)
+{
+    const char *name = call->table->vips[list->first].name;
+    const char *since = api_format_since_time(call, list->since_ms);
+
+    finding.vip = name;
+    finding.since_ms = list->since_ms;
+    if (list->n == 1) {
+        api_add_finding(call, api_format(call, "VIP %s is %s%s: %s", name, state, since, why), &finding);
         return;
     }
-    const char *why = diagnose_held_vip(call, slot).why;
-    value_fill(call->arena, row, "serving %d, serving_why %s?", why == NULL, why);
+    finding.effect = api_format(call, "%s%s: %s; for the others, run vipctl vip show VIP", name, since, why);
+    api_add_finding(call, api_format(call, "%u VIPs are %s: %s", list->n, state, list->names), &finding);
 }
 
-static bool is_held_and_selected(const struct api_call *call, int slot)
+static void add_problem_of_held_vips(const struct api_call *call, const struct vip_list *list)
 {
-    const struct receiver *receiver = call->findings->receiver;
+    const struct vip *vip = &call->table->vips[list->first];
+    struct condition fault = {.kind = CONDITION_UNITS_STARTING, .node = vip->owner, .vip = list->first};
+    struct finding finding = {.check = "serving", .cause = PROBLEM_VIP_NOT_SERVING};
+    const char *why = "its checks or units have not shown yet that it works again";
+
+    if (api_find_serving_fault(call, list->first, &fault) ||
+        core_units_are_starting(call->core, list->first)) {
+        why = api_describe_condition(call, &fault, VIEW_SERVING);
+        finding.command = api_format_condition_command(call, &fault);
+    } else {
+        finding.command = api_format(call, "vipctl explain vip %s", vip->name);
+    }
+    add_problem(call, list, "held, but not serving", why, finding);
+}
+
+static void add_problem_of_moving_vips(const struct api_call *call, const struct vip_list *list)
+{
+    const char *name = call->table->vips[list->first].name;
     char why[API_EXPLANATION_SIZE];
 
-    if (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot)) {
-        return false;
-    }
-    return api_get_vip_state(call->view, slot, why) == VIP_HELD;
+    (void)api_get_vip_state(call->view, list->first, why); /* Only the explanation is needed. */
+    add_problem(call, list, "moving, and not served", why,
+                (struct finding){.check = "serving",
+                                 .cause = PROBLEM_VIP_MOVE_OVERDUE,
+                                 .command = api_format(call, "vipctl explain vip %s", name)});
 }
 
-/* Adds the problem of `n_vips` VIPs. Only the fault of the first one is explained. */
-static void add_problem(const struct api_call *call, int first, uint32_t n_vips, const char *names)
+void api_add_serving_findings(const struct api_call *call)
 {
-    const struct vip *vip = &call->table->vips[first];
-    const struct diagnosis diagnosis = diagnose_held_vip(call, first);
-    const char *since = api_format_since_time(call, vip->unserved_since_ms);
-    struct finding finding = {.check = "serving",
-                              .cause = PROBLEM_VIP_NOT_SERVING,
-                              .vip = vip->name,
-                              .since_ms = vip->unserved_since_ms,
-                              .command = diagnosis.command};
-    const char *message;
+    const struct receiver *receiver = call->findings->receiver;
+    struct vip_list held = {0};
+    struct vip_list moving = {0};
+    struct served_scan scan;
 
-    if (n_vips == 1) {
-        message = api_format(call, "VIP %s is held, but not serving%s: %s", names, since, diagnosis.why);
-    } else {
-        message = api_format(call, "%u VIPs are held, but not serving: %s%s", n_vips, names,
-                             n_vips > NAMED_VIPS_MAX ? ", ..." : "");
-        finding.effect = api_format(call, "%s%s: %s; for the others, run vipctl vip show VIP", vip->name,
-                                    since, diagnosis.why);
-    }
-    api_add_finding(call, message, &finding);
-}
-
-void api_add_serving_finding(const struct api_call *call)
-{
-    uint64_t faulty[VIPS_MAX / 64];
-    const char *names = "";
-    int first = SLOT_NONE;
-    uint32_t n_vips = 0;
-
-    serving_find_faulty_vips(call->table, faulty);
+    api_begin_served_scan(call, &scan);
     FOR_VIPS(slot, vip, call->table) {
-        bool is_down = bitset_test(faulty, slot) || is_down_while_starting(call, slot);
+        const struct served served = api_judge_served(call, &scan, slot);
 
-        if (!is_down || !is_held_and_selected(call, slot)) {
+        if (served.state != SERVED_FAULTY && !served.is_outage) {
             continue;
         }
-        if (n_vips == 0) {
-            first = slot;
-            names = vip->name;
-        } else if (n_vips < NAMED_VIPS_MAX) {
-            names = api_format(call, "%s, %s", names, vip->name);
+        if (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot)) {
+            continue;
         }
-        n_vips++;
+        switch (served.state) {
+        case SERVED_FAULTY:
+        case SERVED_STARTING:
+        case SERVED_RECOVERING:
+            add_vip(call, &held, slot, served.since_ms);
+            break;
+        case SERVED_MOVING:
+            /* The wait for a long lease is a problem of its own, which has the remedy. */
+            if (!standing_awaits_long_lease(call->core, slot, call->now)) {
+                add_vip(call, &moving, slot, served.since_ms);
+            }
+            break;
+        case SERVED_UNHELD: /* These two states are problems even before they are an outage. */
+        case SERVED_UNREACHABLE:
+        case SERVED_YES:
+        case SERVED_DISABLED:
+        case SERVED_UNKNOWN:
+            break;
+        }
     }
-    if (n_vips > 0) {
-        add_problem(call, first, n_vips, names);
+    if (held.n > 0) {
+        add_problem_of_held_vips(call, &held);
+    }
+    if (moving.n > 0) {
+        add_problem_of_moving_vips(call, &moving);
     }
 }

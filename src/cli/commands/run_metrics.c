@@ -113,6 +113,8 @@ static void show_cluster(struct metrics *metrics, const struct vipd_value *statu
     sample(metrics, NULL, NULL, get_bool(status, "survives"));
     begin_family(metrics, METRIC_WARNINGS);
     sample(metrics, NULL, NULL, vipd_count(vipd_get(status, "warnings")));
+    begin_family(metrics, METRIC_SERVED_WITHOUT_QUORUM);
+    sample(metrics, NULL, NULL, get_bool(status, "served_without_quorum"));
     begin_family(metrics, METRIC_NODE_UP);
     FOR_EACH (row, vipd_get(status, "nodes")) {
         const char *is = get_text_or(row, "status", "down");
@@ -157,6 +159,13 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
     const char *node = get_text(own, "node");
     bool many = vipd_count(rows) > METRICS_VIPS_EACH;
 
+    begin_family(metrics, METRIC_VIP_OUTAGE);
+    FOR_EACH (row, rows) {
+        bool is_told_as_leader = get_bool(row, "outage") && has_text(own, "leader", node); /* Its owner may be down. */
+        if (vipd_type(vipd_get(row, "served")) == VIPD_BOOL && (!many || has_text(row, "owner", node) || is_told_as_leader)) {
+            sample(metrics, "vip", get_text(row, "name"), get_bool(row, "outage"));
+        }
+    }
     begin_family(metrics, METRIC_VIP_SERVING);
     FOR_EACH (row, rows) {
         if (vipd_get(row, "serving") != NULL && (!many || has_text(row, "owner", node))) {

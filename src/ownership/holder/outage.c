@@ -114,12 +114,25 @@ void outage_end_on_hold(struct core *core, int vip, time_ns now)
     core->outage.since[vip] = 0;
 }
 
+/* The link's decision ends with the return of the lease, which may be before this node becomes the leader. */
+static void note_vips_served_by_link(struct core *core)
+{
+    FOR_VIPS(slot, vip, core->table) {
+        bool is_served = core_get_link_holder(core, &vip->address.addr) != SLOT_NONE;
+
+        bit_put(core->outage.served_by_link, (unsigned)slot, is_served);
+    }
+}
+
 /* Records that this node's lease has begun or ended. The outage of its VIPs starts when the lease ended in
  * the kernel, which may be long ago if the process was stopped. */
 void outage_record_lease_change(struct core *core, bool running, time_ns now)
 {
     time_ns end = core->agent.gate != 0 && core->agent.gate < now ? core->agent.gate : now;
 
+    if (running && core->outage.lost != 0) {
+        note_vips_served_by_link(core);
+    }
     core->outage.lost = running ? 0 : end;
     if (!running && core->outage.alone_ms == 0) {
         core->outage.alone_ms = core->wall_ms - (int64_t)((now - end) / MS);

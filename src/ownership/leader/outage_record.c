@@ -26,6 +26,14 @@ int64_t core_get_unheld_since_ms(const struct core *core, int vip)
                : 0;
 }
 
+bool core_was_vip_answering(const struct core *core, int vip)
+{
+    if (!core_is_leader(core) || core->outage_record.term != core->lead.term) {
+        return false;
+    }
+    return bit_get(core->outage_record.had, (unsigned)vip) && core->outage_record.missing[vip] == 0;
+}
+
 static bool is_enabled_vip(const struct vip *v)
 {
     return vip_is_there(v) && v->settings.enabled;
@@ -41,6 +49,24 @@ static bool vip_had_holder(const struct vip *v)
         return v->reason == REASON_CRASH || v->reason == REASON_HEALTH;
     }
     return !v->fresh || !obstacles_exist(&v->obstacles);
+}
+
+static bool has_link_holder(const struct core *core, int slot)
+{
+    return core_get_link_holder(core, &core->table->vips[slot].address.addr) != SLOT_NONE;
+}
+
+/* Returns whether the VIP has outlasted the loss of the majority. Nothing is known of the time before the
+ * daemon's start. */
+static bool was_served_without_majority(const struct core *core, int slot)
+{
+    if (in_set(core->outage.unaffected, core->table->vips[slot].owner)) {
+        return true;
+    }
+    if (core->outage.lost != 0) {
+        return has_link_holder(core, slot);
+    }
+    return bit_get(core->outage.served_by_link, (unsigned)slot);
 }
 
 /* Starts to track outages when this node becomes the leader, or regains its majority. A VIP that has an
@@ -61,7 +87,7 @@ static void start_tracking_outages(struct core *core)
             bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));
         }
         if (lacked_majority && bit_get(core->outage_record.had, (unsigned)i) &&
-            core->outage_record.missing[i] == 0 && !in_set(core->outage.unaffected, v->owner)) {
+            core->outage_record.missing[i] == 0 && !was_served_without_majority(core, i)) {
             core->outage_record.missing[i] =
                 v->owner == SLOT_NONE && v->moved_ms < alone_ms ? v->moved_ms : alone_ms;
         }
@@ -82,8 +108,7 @@ static void add_recovered_vip_to_outage_record(struct core *core, int vip)
     core->outage_record.n_back++;
 }
 
-/* Returns whether a planned move waits for the previous owner, on which the VIP still answers. */
-static bool answers_on_previous_owner(const struct core *core, int slot, time_ns now)
+bool core_answers_on_previous_owner(const struct core *core, int slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
 
@@ -110,7 +135,7 @@ static uint64_t find_nodes_that_run_hooks(const struct core *core, time_ns now)
     FOR_VIPS(slot, vip, core->table) {
         const struct hook *hook = table_hook(core->table, vip, HOOK_BEFORE_RELEASE);
 
-        if (hook != NULL && answers_on_previous_owner(core, slot, now)) {
+        if (hook != NULL && core_answers_on_previous_owner(core, slot, now)) {
             nodes |= 1ull << vip->prev;
         }
     }
@@ -134,11 +159,11 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         int64_t *missing = &core->outage_record.missing[i];
-        bool waits_for_hook = in_set(hook_nodes, v->prev) && answers_on_previous_owner(core, i, now);
+        bool waits_for_hook = in_set(hook_nodes, v->prev) && core_answers_on_previous_owner(core, i, now);
         if (!is_enabled_vip(v)) {
             *missing = 0;
             bit_put(core->outage_record.had, (unsigned)i, false);
-        } else if (!state_held(core, i, now) && !waits_for_hook) {
+        } else if (!state_held(core, i, now) && !waits_for_hook && !has_link_holder(core, i)) {
             if (*missing == 0 && bit_get(core->outage_record.had, (unsigned)i)) {
                 *missing = core->wall_ms;
             }

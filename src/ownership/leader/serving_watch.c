@@ -1,5 +1,5 @@
 /* The leader watches whether held VIPs serve their clients, and records each lasting change in the table. The
- * history and the notifications follow from these records. See docs/design/serving.md. */
+ * history and the start of an outage follow from these records. See docs/design/serving.md. */
 
 #include "ownership/leader/leader_private.h"
 #include "table/fallback.h"
@@ -41,6 +41,21 @@ static bool is_starting_after_failure(const struct core *core, int slot)
            awaits_first_start(core, slot);
 }
 
+/* Older formats have only the events of the probes, and record no outage for an unreachable VIP. */
+static void add_unreachable_vips(const struct core *core, uint64_t faulty[VIPS_MAX / 64])
+{
+    enum reach why;
+
+    if (core->table->format < ALERTS_FORMAT) {
+        return;
+    }
+    FOR_VIPS(slot, vip, core->table) {
+        if (vip->silence != 0 && core_get_vip_reachability(core, slot, &why) == REACHED_NO) {
+            bitset_assign(faulty, slot, true);
+        }
+    }
+}
+
 /* Notes since when each VIP has had a fault, or has been waiting for a start that may yet fail. That time
  * outlasts moves to nodes on which the VIP fails too. */
 static void update_fault_times(struct core *core, time_ns now)
@@ -49,6 +64,7 @@ static void update_fault_times(struct core *core, time_ns now)
 
     core->serving.term = core->lead.term;
     serving_find_faulty_vips(core->table, core->serving.faulty);
+    add_unreachable_vips(core, core->serving.faulty);
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         const struct vip *vip = &core->table->vips[slot];
         time_ns *since = &core->serving.faulty_since[slot];

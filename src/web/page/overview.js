@@ -93,18 +93,20 @@ function createProblemList(problems) {
   );
 }
 
-const hasUnservedVip = (problems) => problems.some((problem) => problem.cause === "vip-not-serving");
+const hasUnservedVip = ({ outages, problems }) =>
+  outages > 0 || problems.some((problem) => problem.cause === "vip-not-serving");
 
-function formatHealthHeadline({ quorum, vips, nodes, problems }) {
+function formatHealthHeadline(status) {
+  const { quorum, vips, nodes, problems } = status;
   const missing = nodes.filter((node) => STATE_TONES[node.status] === "bad").length;
   const wrong =
     missing > 0
       ? `${formatCount(missing, "node is", "nodes are")} missing`
       : `${formatCount(problems.length, "problem needs", "problems need")} attention`;
   if (!quorum && problems.some((problem) => problem.cause === "served-without-quorum")) {
-    return vips.held === vips.total - vips.disabled
+    return status.served_without_quorum
       ? "This node has no quorum, but every VIP is served"
-      : "This node has no quorum: exclusive VIPs may be down";
+      : "This node has no quorum: some VIPs may be down";
   }
   if (!quorum) {
     return "This node has no quorum: all VIPs may be down";
@@ -112,7 +114,7 @@ function formatHealthHeadline({ quorum, vips, nodes, problems }) {
   if (vips.unheld > 0) {
     return `${formatCount(vips.unheld, "VIP is", "VIPs are")} not held by any node`;
   }
-  if (hasUnservedVip(problems)) {
+  if (hasUnservedVip(status)) {
     return "Not every VIP is serving its clients";
   }
   if (problems.length === 0) {
@@ -187,7 +189,8 @@ function sumDowntime(outages) {
 const ICON_COLOURS = { good: "#2a9d5c", warn: "#d9822b", bad: "#d03b36" };
 
 function getHealthTone(status, problems) {
-  if (status.vips.unheld > 0 || !status.quorum || hasUnservedVip(problems)) {
+  const isCutOff = !status.quorum && !status.served_without_quorum;
+  if (status.vips.unheld > 0 || isCutOff || hasUnservedVip({ ...status, problems })) {
     return "bad";
   }
   return problems.length > 0 ? "warn" : "good";
@@ -206,7 +209,7 @@ function formatOutageDurations(outages) {
 
 function renderHealthSummary(status) {
   const { vips, nodes, services } = status;
-  const problems = status.problems || [];
+  const problems = (status.problems || []).filter((problem) => !problem.duplicate);
   const is = getHealthTone(status, problems);
   /* A drained node counts as up. */
   const up = nodes.filter((node) => STATE_TONES[node.status] !== "bad" && node.status !== "unknown").length;
@@ -222,6 +225,8 @@ function renderHealthSummary(status) {
       status.losses,
       status.cluster,
       status.quorum,
+      status.outages,
+      status.served_without_quorum,
       services,
       outages,
       problems,
@@ -253,7 +258,7 @@ function renderHealthSummary(status) {
             ],
             ["Nodes up", status.quorum ? String(up) : "?", ` of ${nodes.length}`],
             services ? ["Backends up", String(services.up), ` of ${services.backends}`] : null,
-            hasUnservedVip(problems)
+            hasUnservedVip({ ...status, problems })
               ? [`Outages, last ${period}`, String(outages.length + 1), " · one is ongoing"]
               : [`Outages, last ${period}`, String(outages.length), formatOutageDurations(outages)],
           ]

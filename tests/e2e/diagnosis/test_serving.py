@@ -39,7 +39,8 @@ def test_dead_application_pages_and_counts_as_an_outage(fault):
         assert rows == {"web": ("held", False), "mail": ("held", True)}
         assert "NOT-SERVING" in node.vipctl_raw("vip", "list").stdout
         assert node.vipctl("status")["problems"][0]["cause"] == "vip-not-serving"
-        assert 'vipd_vip_serving{vip="web"} 0' in node.vipctl_raw("metrics").stdout
+        metrics = node.vipctl_raw("metrics").stdout
+        assert all(line in metrics for line in ('vip_serving{vip="web"} 0', 'vip_outage{vip="web"} 1', 'vip_outage{vip="mail"} 0'))
 
         node.vipctl("leader", "transfer", "c" if cluster.leader().name == "b" else "b", "--wait")
         node.vipctl(*remedy.split())

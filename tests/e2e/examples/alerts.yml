@@ -83,6 +83,28 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{alertname="VipdNoMajority"}', value: 1}, {labels: '{alertname="VipdNoLeader"}', value: 1}]
 
+  - name: the majority is lost, but all VIPs are stateless and served
+    interval: 15s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x4 0x40'}
+      - {series: 'vipd_leader{cluster="p", instance="a"}', values: '1x4 0x40'}
+      - {series: 'vipd_served_without_quorum{cluster="p", instance="a"}', values: '0x4 1x40'}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="VipdServedWithoutQuorum", severity="ticket"}', value: 1}]
+
+  - name: the move of web does not end
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="web"}', values: '0x3 1x4'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="b", vip="web"}', values: '0x3 1x4'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="mail"}', values: '0x8'}
+    promql_expr_test:
+      - expr: count by (alertname, vip, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="VipOutage", vip="web", severity="page"}', value: 1}]
+
   - name: a role moves, is missing for long, and is held twice; a service has no backend
     interval: 15s
     input_series:

@@ -254,8 +254,9 @@ def test_vip_is_announced_again_when_the_switch_port_starts_forwarding(cluster):
     # This keeps the client from refreshing its neighbour entry by itself.
     kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=600)
     wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has learned where it is")
+    n_earlier = list_event_kinds(cluster, "free").count("unreached")
     node.carry(False)
     cluster.any().vipctl("vip", "move", "free", "--to", "a", "--wait")
-    wait_until(lambda: "unreached" in list_event_kinds(cluster, "free")[-1:], "it is silent")
+    wait_until(lambda: list_event_kinds(cluster, "free").count("unreached") > n_earlier, "it is silent")
     node.carry(True)
     wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has heard where it is")

@@ -1,0 +1,260 @@
+/* Decides whether a VIP's clients are served. See served.h. */
+
+#include "api/vip/served.h"
+
+#include "api/events/notice_events.h"
+#include "api/request/link_holder.h"
+#include "api/service/service_gateway.h"
+#include "table/service_pool.h"
+#include "table/serving.h"
+
+/* A VIP that is not served has an outage after these times. */
+#define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
+#define MOVE_GRACE_MS 10000    /* A planned move may stop units on one node, and start them on another. */
+#define NEW_VIP_GRACE_MS 60000 /* A VIP that is being set up has no clients yet. */
+#define CLOCK_JITTER_MS 1000
+
+/* Returns whether the owner's report shows that no usable backend's replies come back to it. */
+static bool lacks_all_replies(const struct api_call *call, int slot, const struct vip *vip)
+{
+    const struct service *service = &call->table->services[slot];
+
+    if (service->mode != SERVICE_DNAT) {
+        return false;
+    }
+    uint32_t pool = service_get_backends_of_family(service, vip->address.addr.family) &
+                    service_get_non_draining_backends(service) & ~service_get_recorded_failures(service);
+    FOR_BITS(backend, pool) {
+        if (api_advise_on_missing_route(call, slot, backend) == NULL) {
+            return false;
+        }
+    }
+    return pool != 0;
+}
+
+static const struct service *find_service_without_replies(const struct api_call *call, int vip)
+{
+    for (int slot = 0; slot < call->table->services_end; slot++) {
+        const struct service *service = &call->table->services[slot];
+
+        FOR_FIRST(member, service->vips, service->n_vips) {
+            if (*member == vip && lacks_all_replies(call, slot, &call->table->vips[vip])) {
+                return service;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* The table has no fault of starting units. Yet their check may fail, or an earlier outage may still last. */
+static bool is_down_while_starting(const struct api_call *call, int slot)
+{
+    if (core_starting_units_fail_check(call->core, slot)) {
+        return true;
+    }
+    return call->table->vips[slot].unserved_since_ms != 0 && core_units_are_starting(call->core, slot);
+}
+
+void api_begin_served_scan(const struct api_call *call, struct served_scan *ret)
+{
+    serving_find_faulty_vips(call->table, ret->suspects);
+    for (int slot = 0; slot < call->table->services_end; slot++) {
+        const struct service *service = &call->table->services[slot];
+
+        FOR_FIRST(vip, service->vips, service->n_vips) {
+            if (lacks_all_replies(call, slot, &call->table->vips[*vip])) {
+                bitset_assign(ret->suspects, *vip, true);
+            }
+        }
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        if (!api_has_quorum(call->view) || is_down_while_starting(call, slot)) {
+            bitset_assign(ret->suspects, slot, true);
+        }
+    }
+}
+
+/* Without a quorum, no result of a check or a unit reaches the table. */
+static bool find_own_fault(const struct api_call *call, int slot, int self, struct condition *ret)
+{
+    const struct table *table = call->table;
+    const struct core *holder = call->daemon->holder != NULL ? call->daemon->holder : call->core;
+
+    FOR_BITS(check, table_checks_of(table, &table->vips[slot]) & table->required) {
+        if (core_own_check(holder, check) == DAMPING_FAILS) {
+            *ret = (struct condition){.kind = CONDITION_CHECK_FAILS, .node = self, .vip = slot};
+            TEXT_COPY(ret->detail, table->checks[check].spec.name);
+            return true;
+        }
+    }
+    if (table->vips[slot].owner == self &&
+        core_get_vip_obstacles(call->core, slot).refusal.kind == REFUSAL_UNIT) {
+        *ret = (struct condition){.kind = CONDITION_UNIT_FAILED, .node = self, .vip = slot};
+        return true;
+    }
+    return false;
+}
+
+static bool find_recorded_fault(const struct api_call *call, int slot, int holder, bool is_own,
+                                struct condition *ret)
+{
+    struct condition recorded;
+
+    if (holder != call->table->vips[slot].owner || !serving_find_condition(call->table, slot, &recorded)) {
+        return false;
+    }
+    if (is_own && recorded.kind == CONDITION_CHECK_FAILS) {
+        return false; /* This node has a newer result. */
+    }
+    *ret = recorded;
+    return true;
+}
+
+static int get_holder(const struct api_call *call, int slot)
+{
+    int holder = api_get_link_holder(call->view, slot);
+
+    return holder != SLOT_NONE ? holder : call->table->vips[slot].owner;
+}
+
+bool api_find_serving_fault(const struct api_call *call, int slot, struct condition *ret)
+{
+    int holder = get_holder(call, slot);
+    bool is_own = !api_has_quorum(call->view) && call->table->nodes[holder].id == call->daemon->id;
+
+    if (is_own && find_own_fault(call, slot, holder, ret)) {
+        return true;
+    }
+    if (find_recorded_fault(call, slot, holder, is_own, ret)) {
+        return true;
+    }
+    if (is_down_while_starting(call, slot)) {
+        *ret = (struct condition){.kind = CONDITION_UNITS_STARTING, .node = holder, .vip = slot};
+        return true;
+    }
+    const struct service *service = find_service_without_replies(call, slot);
+    if (service == NULL) {
+        return false;
+    }
+    *ret = (struct condition){.kind = CONDITION_BACKENDS_SILENT, .node = holder, .vip = slot};
+    TEXT_COPY(ret->detail, service->name);
+    return true;
+}
+
+/* A start in the future shows that a clock is wrong, which must not hide an outage. */
+static struct served judge_by_duration(const struct api_call *call, enum served_state state, int64_t since_ms,
+                                       int64_t grace_ms)
+{
+    int64_t now_ms = call->view->wall_ms;
+    bool has_lasted = since_ms <= now_ms - grace_ms || since_ms > now_ms + CLOCK_JITTER_MS;
+
+    return (struct served){.state = state, .is_outage = has_lasted, .since_ms = since_ms};
+}
+
+static int64_t get_move_grace_ms(const struct vip *vip)
+{
+    return vip->reason == REASON_NEW ? NEW_VIP_GRACE_MS : MOVE_GRACE_MS;
+}
+
+/* The leader records a fault once a move would have mended it. Where it cannot, the fault counts at once. */
+static struct served judge_faulty_vip(const struct api_call *call, const struct vip *vip,
+                                      const struct condition *fault)
+{
+    bool is_recordable = api_has_quorum(call->view) && call->table->format >= SERVING_FORMAT &&
+                         fault->kind != CONDITION_BACKENDS_SILENT;
+
+    if (vip->unserved_since_ms == 0 && is_recordable && fault->kind == CONDITION_UNITS_STARTING) {
+        return judge_by_duration(call, SERVED_FAULTY, vip->moved_ms, get_move_grace_ms(vip));
+    }
+    return (struct served){.state = SERVED_FAULTY,
+                           .is_outage = vip->unserved_since_ms != 0 || !is_recordable,
+                           .since_ms = vip->unserved_since_ms};
+}
+
+static struct served judge_held_vip(const struct api_call *call, const struct served_scan *scan, int slot)
+{
+    const struct vip *vip = &call->table->vips[slot];
+    bool is_suspect = scan == NULL || bitset_test(scan->suspects, slot);
+    struct condition fault;
+    enum reach why;
+
+    if (is_suspect && api_find_serving_fault(call, slot, &fault)) {
+        return judge_faulty_vip(call, vip, &fault);
+    }
+    if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
+        return (struct served){.state = SERVED_YES};
+    }
+    if (core_get_vip_reachability(call->core, slot, &why) == REACHED_NO) {
+        return (struct served){.state = SERVED_UNREACHABLE,
+                               .is_outage = vip->silence != 0 || vip->unserved_since_ms != 0,
+                               .since_ms = vip->unserved_since_ms};
+    }
+    if (core_units_are_starting(call->core, slot)) {
+        return judge_by_duration(call, SERVED_STARTING, vip->moved_ms, get_move_grace_ms(vip));
+    }
+    if (vip->unserved_since_ms != 0 && api_has_quorum(call->view)) {
+        return (struct served){
+            .state = SERVED_RECOVERING, .is_outage = true, .since_ms = vip->unserved_since_ms};
+    }
+    return (struct served){.state = SERVED_YES};
+}
+
+static struct served judge_vip_without_holder(const struct api_call *call, int slot, enum served_state state)
+{
+    const struct vip *vip = &call->table->vips[slot];
+    int64_t since_ms = core_get_unheld_since_ms(call->core, slot);
+
+    if (vip->unserved_since_ms != 0) {
+        return (struct served){.state = state, .is_outage = true, .since_ms = vip->unserved_since_ms};
+    }
+    if (core_was_vip_answering(call->core, slot)) {
+        bool still_answers = core_answers_on_previous_owner(call->core, slot, call->now);
+
+        return (struct served){.state = still_answers ? SERVED_YES : state};
+    }
+    if (since_ms != 0) {
+        return judge_by_duration(call, state, since_ms,
+                                 state == SERVED_UNHELD ? UNHELD_GRACE_MS : MOVE_GRACE_MS);
+    }
+    return judge_by_duration(call, state, vip->moved_ms,
+                             state == SERVED_UNHELD ? UNHELD_GRACE_MS : get_move_grace_ms(vip));
+}
+
+struct served api_judge_served(const struct api_call *call, const struct served_scan *scan, int slot)
+{
+    if (!call->table->vips[slot].settings.enabled) {
+        return (struct served){.state = SERVED_DISABLED};
+    }
+    if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
+        return judge_held_vip(call, scan, slot);
+    }
+    switch (notice_get_vip_state(call->view, slot)) {
+    case VIP_HELD:
+        return judge_held_vip(call, scan, slot);
+    case VIP_MOVING:
+    case VIP_ATTACHING:
+        return judge_vip_without_holder(call, slot, SERVED_MOVING);
+    case VIP_UNKNOWN:
+        return (struct served){.state = SERVED_UNKNOWN};
+    case VIP_UNHELD:
+    case VIP_DISABLED:
+        break;
+    }
+    return judge_vip_without_holder(call, slot, SERVED_UNHELD);
+}
+
+bool api_are_all_vips_served_without_quorum(const struct api_call *call)
+{
+    struct served_scan scan;
+
+    if (!api_are_all_vips_served_by_link(call->view)) {
+        return false;
+    }
+    api_begin_served_scan(call, &scan);
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->settings.enabled && api_judge_served(call, &scan, slot).state != SERVED_YES) {
+            return false;
+        }
+    }
+    return true;
+}
