@@ -614,7 +614,8 @@ static void create_control_modules(struct modules *modules)
                                                      .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
-    modules->notifications = notifications_new(context, modules->raft, modules->members, modules->view);
+    modules->notifications =
+        notifications_new(context, modules->raft, modules->members, modules->storage, modules->view);
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
     modules->requests =
         requests_new(context, &(struct requests_deps){.credentials = modules->credentials,

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes the tables of docs/reference/causes.md and metrics.md from the source. A test fails while they are stale.
+"""Writes the tables of causes.md, metrics.md and notifications.md in docs/ from the source. A test fails while they are stale.
 
 A table stands between the lines `<!-- table: NAME -->` and `<!-- end -->`. The text around it is edited in the page.
 In the source, a comment that begins with `/**` is text for the manual, in Markdown.
@@ -113,7 +113,42 @@ def make_metric_tables():
     return tables
 
 
-PAGES = {TOP / "docs/reference/causes.md": make_cause_tables, TOP / "docs/reference/metrics.md": make_metric_tables}
+def list_alert_rules():
+    """Yields (cause, severity, alert, delay in seconds, whether `alarms: basic` sends it) for the causes that are not silent."""
+    words = dict(re.findall(rf"\[(PROBLEM_\w+)\] = {CODE}", read_source("base/problem_cause.c")))
+    source = read_source("api/notify/alert_rules.c")
+    names = dict(re.findall(r'#define (ALERT_NAME_\w+) ("\w+")', read_source("api/notify/alert_rules.h")))
+    macros = {name: (parameters, body) for name, parameters, body in re.findall(r"#define (\w+)(?:\((.*?)\))?[\s\\]+\{([^\n]*)", source)}
+    for cause, row in re.findall(r" \[(PROBLEM_\w+)\] = \{?(.*)", source):
+        name, _, arguments = row.rstrip(",").partition("(")
+        fields = row.split(", ")
+        if name in macros:
+            parameters, body = macros[name]
+            values = dict(zip(parameters.split(", "), arguments.rstrip(")").split(", ")))
+            fields = [values.get(field, field) for field in body.rstrip("}").split(", ")]
+        if fields[0] != "ALERT_SOURCE_NONE":
+            severity, alert, delay_s, *rest = (field.rstrip(",") for field in fields[1:])
+            is_basic = rest[:1] == ["true"]
+            yield words[cause], severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s), is_basic
+
+
+def make_alert_tables():
+    causes = collections.defaultdict(list)
+    for cause, *columns in list_alert_rules():
+        causes[tuple(columns)].append(f"`{cause}`")
+
+    lines = ["| Alert | Severity | Causes | Delay | With `alarms: basic` |", "|---|---|---|---|---|"]
+    for (severity, alert, delay_s, is_basic), words in sorted(causes.items(), key=lambda item: (item[0][0], item[0][2])):
+        delay = f"{delay_s // 60} min" if delay_s >= 60 else f"{delay_s} s"
+        lines.append(f"| `{alert}` | {severity} | {', '.join(words)} | {delay if delay_s else 'none'} | {'yes' if is_basic else 'no'} |")
+    return {"alerts": lines}
+
+
+PAGES = {
+    TOP / "docs/reference/causes.md": make_cause_tables,
+    TOP / "docs/reference/metrics.md": make_metric_tables,
+    TOP / "docs/operate/notifications.md": make_alert_tables,
+}
 
 
 def make_page(page):

@@ -16,10 +16,11 @@ enum event_flags
 {
     /* The event is sent in notifications. Internal steps of the leader and redundant events are not. */
     EVENT_NOTIFIED = 1,
-    EVENT_OF_VIP = 2,         /* The event's subject is a VIP. */
-    EVENT_ON_NODE = 4,        /* The event's row in the history names a node. */
-    EVENT_BEGINS_PROBLEM = 8, /* The event starts a problem that lasts until a later event ends it. */
-    EVENT_ENDS_PROBLEM = 16,  /* The event ends a problem that an earlier event started. */
+    EVENT_OF_VIP = 2,  /* The event's subject is a VIP. */
+    EVENT_ON_NODE = 4, /* The event's row in the history names a node. */
+    /* The event starts or ends a problem. Only before format 8 do notifications report problems by events. */
+    EVENT_BEGINS_PROBLEM = 8,
+    EVENT_ENDS_PROBLEM = 16,
     EVENT_OF_SERVICE =
         32, /* The event's subject is a service, and filters treat it as one of the service's VIPs. */
 };

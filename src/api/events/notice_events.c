@@ -85,6 +85,41 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
     return true;
 }
 
+/* Returns whether the event `end` ends a problem that began before the table could store alerts. */
+static bool ends_older_problem(const struct table *table, const struct notice_event *end)
+{
+    const struct event_kind *kind = &EVENT_KINDS[end->entry->kind];
+
+    if (!end->over || table->alerts.first_entry == 0) {
+        return false;
+    }
+    FOR_ENTRIES_BEFORE(entry, table, end->number, API_HISTORY_SEARCH_ENTRIES_MAX) {
+        const struct event_kind *earlier = &EVENT_KINDS[entry->kind];
+        bool is_same_node = entry->to == end->entry->to || (kind->flags & EVENT_OF_VIP) != 0;
+
+        if (earlier->alert != NULL && streq(earlier->alert, kind->alert) && is_same_node &&
+            streq(entry->subject, end->entry->subject)) {
+            return entry_number < table->alerts.first_entry && (earlier->flags & EVENT_BEGINS_PROBLEM) != 0;
+        }
+    }
+    return false;
+}
+
+/* Adapts an event to a table that stores alerts. Returns false if an alert reports the same. */
+static bool adapt_event_to_alerts(const struct table *table, struct notice_event *event)
+{
+    bool is_about_problem =
+        (EVENT_KINDS[event->entry->kind].flags & (EVENT_BEGINS_PROBLEM | EVENT_ENDS_PROBLEM)) != 0;
+
+    if (table->format < ALERTS_FORMAT) {
+        return true;
+    }
+    if (event->entry->kind == HISTORY_OUTAGE) {
+        event->severity = SEVERITY_WARNING; /* It is over, so nobody needs to be woken. */
+    }
+    return !is_about_problem || event->severity == SEVERITY_INFO || ends_older_problem(table, event);
+}
+
 void notice_start_event_iterator(struct notice_walk *walk, const struct table *table, uint64_t from,
                                  uint64_t end)
 {
@@ -102,7 +137,9 @@ bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
             walk->event.to = event.to;
             memcpy(walk->event.subject, event.subject, sizeof walk->event.subject);
             ret->entry = &walk->event;
-            return true;
+            if (adapt_event_to_alerts(walk->at.table, ret)) {
+                return true;
+            }
         }
     }
     return false;
@@ -120,7 +157,7 @@ uint64_t notice_get_first_unsent_entry(const struct table *table, const struct r
     return MAX(receiver->told, oldest.entry);
 }
 
-static bool node_filter_matches(const struct table *table, const struct receiver *receiver, int node)
+bool notice_filter_matches_node(const struct table *table, const struct receiver *receiver, int node)
 {
     if (receiver->nodes[0] == '\0') {
         return true;
@@ -136,8 +173,7 @@ static const char *get_vip_group_name(const struct table *table, int vip)
     return table->groups[table->vips[vip].group].name;
 }
 
-/* Returns whether the receiver's filters match one of the VIPs of the service `name`. */
-static bool filter_matches_service(const struct table *table, const struct receiver *receiver,
+bool notice_filter_matches_service(const struct table *table, const struct receiver *receiver,
                                    const char *name)
 {
     int slot = table_service_by_name(table, name);
@@ -153,10 +189,8 @@ static bool filter_matches_service(const struct table *table, const struct recei
     return false;
 }
 
-/* Returns whether the receiver's filters match one of the VIPs that use the health check `name`. The check is
- * a role check, which exactly one node should pass. */
-static bool filter_matches_vip_with_role_check(const struct table *table, const struct receiver *receiver,
-                                               const char *name)
+bool notice_filter_matches_role_check(const struct table *table, const struct receiver *receiver,
+                                      const char *name)
 {
     int check = table_check_by_name(table, name);
 
@@ -191,10 +225,10 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
         return false;
     }
     if ((EVENT_KINDS[entry->kind].flags & EVENT_OF_SERVICE) != 0) {
-        return filter_matches_service(table, receiver, entry->subject);
+        return notice_filter_matches_service(table, receiver, entry->subject);
     }
     if (entry->kind >= HISTORY_ROLE_MISSING && entry->kind <= HISTORY_ROLE_SPLIT_END &&
-        filter_matches_vip_with_role_check(table, receiver, entry->subject)) {
+        notice_filter_matches_role_check(table, receiver, entry->subject)) {
         return true;
     }
     if (!is_about_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0')) {
@@ -209,8 +243,8 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
             return false;
         }
     }
-    return node_filter_matches(table, receiver, entry->to) ||
-           node_filter_matches(table, receiver, entry->from);
+    return notice_filter_matches_node(table, receiver, entry->to) ||
+           notice_filter_matches_node(table, receiver, entry->from);
 }
 
 bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot)
@@ -227,8 +261,8 @@ bool notice_filter_matches_vip(const struct table *table, const struct receiver 
         !receiver_filter_matches(receiver->groups, get_vip_group_name(table, slot))) {
         return false;
     }
-    return node_filter_matches(table, receiver, vip->owner) ||
-           node_filter_matches(table, receiver, vip->prev);
+    return notice_filter_matches_node(table, receiver, vip->owner) ||
+           notice_filter_matches_node(table, receiver, vip->prev);
 }
 
 /* Returns whether the VIP has never had an owner, and a node lacks only the first verdict of a check. */
@@ -308,33 +342,54 @@ static bool is_deferred_delivery_failure_event(const struct receiver *receiver, 
            (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
 }
 
+/* Returns whether the event may go into a message that resolves alerts, because it needs no attention. */
+static bool is_aftermath(const struct notice_event *event)
+{
+    enum history_kind kind = event->entry->kind;
+
+    if (event->severity == SEVERITY_INFO) {
+        return kind != HISTORY_NOTIFY_TEST;
+    }
+    return event->over || kind == HISTORY_MOVE || kind == HISTORY_OUTAGE || kind == HISTORY_UNIT_RUNS;
+}
+
+/*
+ * Before the table stores alerts, a notification is due when more VIPs lack a holder than at the last one,
+ * and when all VIPs are held again. The count alone misses a VIP that goes down while another recovers.
+ */
+static struct notice_due check_unheld_vips(const struct api_view *view, const struct receiver *receiver,
+                                           uint64_t end)
+{
+    if (view->table->format >= ALERTS_FORMAT) {
+        return (struct notice_due){.any = receiver->unheld > 0}; /* The count of an older format ends. */
+    }
+    struct unheld_vips unheld = find_unheld_vips(view, receiver, end);
+    bool has_changed =
+        unheld.has_new || unheld.n > receiver->unheld || (unheld.n == 0 && receiver->unheld > 0);
+
+    return (struct notice_due){.any = has_changed, .unheld = unheld.n};
+}
+
 void notice_check_if_message_is_due(const struct api_view *view, const struct receiver *receiver,
                                     uint64_t end, struct notice_due *ret)
 {
     struct notice_event event;
     struct notice_walk walk;
 
-    /*
-     * A notification is due, whatever the cause, when more VIPs lack a holder than at the last notification,
-     * and when all VIPs are held again. The count alone misses a VIP that goes down while another recovers.
-     */
-    struct unheld_vips unheld = find_unheld_vips(view, receiver, end);
-    ret->unheld = unheld.n;
-    ret->any = unheld.has_new || unheld.n > receiver->unheld || (unheld.n == 0 && receiver->unheld > 0);
+    *ret = check_unheld_vips(view, receiver, end);
     notice_start_event_iterator(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver),
                                 end);
     while (notice_get_next_event(&walk, &event)) {
-        if (!notice_filter_matches_event(view->table, receiver, &event)) {
+        if (!notice_filter_matches_event(view->table, receiver, &event) ||
+            is_deferred_delivery_failure_event(receiver, event.entry)) {
             continue;
         }
+        ret->any = true;
+        ret->needs_attention |= !is_aftermath(&event);
 
-        if (!is_deferred_delivery_failure_event(receiver, event.entry)) {
-            ret->any = true;
-        }
-
-        /* An outage that ended before it could be reported is first reported as ongoing, then as resolved. */
-        if (event.entry->kind == HISTORY_OUTAGE && event.entry->missed > ret->unheld) {
-            ret->unheld = event.entry->missed;
+        /* In older formats, an outage that is over is first reported as ongoing, and then as resolved. */
+        if (event.entry->kind == HISTORY_OUTAGE && view->table->format < ALERTS_FORMAT) {
+            ret->unheld = MAX(ret->unheld, event.entry->missed);
         }
     }
 }

@@ -52,15 +52,27 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
 /* Returns whether the VIP in `slot` exists and passes the receiver's filters for VIPs, groups and nodes. */
 bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot);
 
+/* Returns whether `node`, which may be SLOT_NONE, passes the receiver's filter for nodes. */
+bool notice_filter_matches_node(const struct table *table, const struct receiver *receiver, int node);
+
+/* Returns whether the receiver's filters match one of the VIPs of the service `name`. */
+bool notice_filter_matches_service(const struct table *table, const struct receiver *receiver,
+                                   const char *name);
+
+/* Returns whether the receiver's filters match one of the VIPs that use the role check `name`. */
+bool notice_filter_matches_role_check(const struct table *table, const struct receiver *receiver,
+                                      const char *name);
+
 /* Returns the VIP's state for notifications. A new VIP that waits for the first verdict of a check counts as
  * moving, so that it raises no alarm. */
 enum vip_state notice_get_vip_state(const struct api_view *view, int slot);
 
-/* Says whether a receiver needs a message. */
+/* Says whether a receiver needs a message for events. Alerts have their own backlog (table/alert.h). */
 struct notice_due
 {
-    bool any; /* true if there is something to send */
-    /* the receiver's VIPs that no node holds, or that were down in an outage not yet reported */
+    bool any;             /* true if there is something to send */
+    bool needs_attention; /* An event must not be hidden in a message that resolves alerts. */
+    /* Before format 8, this counts the VIPs that no node holds, or that were down in an unreported outage. */
     uint32_t unheld;
 };
 

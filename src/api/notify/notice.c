@@ -1,17 +1,20 @@
 /* Composes a notification for a person who may be woken by it: what happened, the current state of the
  * cluster, and what to do. */
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/api.h"
 #include "api/events/event.h"
 #include "api/events/move_cause.h"
+#include "api/notify/alert_rules.h"
+#include "api/notify/notice_alerts.h"
 #include "api/notify/notices.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/status/doctor.h"
+#include "api/vip/served.h"
 #include "base/buffer.h"
 #include "base/utf8.h"
 #include "wire/value.h"
@@ -109,6 +112,7 @@ static void count_vips_by_state(struct notice *notice)
     notice->moving = counts[VIP_MOVING] + counts[VIP_ATTACHING];
     notice->unheld = counts[VIP_UNHELD];
     notice->disabled = counts[VIP_DISABLED];
+    notice->down = view->table->format < ALERTS_FORMAT ? notice->unheld : 0;
 }
 
 static const struct notice_item *find_outage_item(const struct notice *notice)
@@ -153,15 +157,15 @@ static void write_indented_line_if_not_empty(const char *line, struct buffer *te
     }
 }
 
-/* Writes one row of the cluster's list of problems: its cause, its effect, and what to do. */
+/* Writes one row of the cluster's list of problems: its cause, the command to run, and its effect. */
 static void write_problem(const struct value *row, struct buffer *text)
 {
     const char *command = value_get_string(row, "command", "");
     const char *advice = value_get_string(row, "advice", "");
 
     buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
-    write_indented_line_if_not_empty(value_get_string(row, "effect", ""), text);
     write_indented_line_if_not_empty(command, text);
+    write_indented_line_if_not_empty(value_get_string(row, "effect", ""), text);
     if (!streq(advice, command)) {
         write_indented_line_if_not_empty(advice, text);
     }
@@ -179,7 +183,9 @@ static void write_current_problems(const struct notice *notice, struct buffer *t
         buffer_append(text, "  No problems\n");
     }
     for (; row != NULL; row = row->next) {
-        write_problem(row, text);
+        if (!value_get_bool(row, "duplicate", false)) {
+            write_problem(row, text);
+        }
     }
     value_arena_close(&arena);
 }
@@ -208,7 +214,7 @@ static void write_event_list(const struct notice *notice, struct buffer *text)
         buffer_print(text, "  %s  %s\n", CLOCK_TEXT(item->entry->at_ms, "%T"), item->text);
     }
     if (notice->n_more > 0) {
-        buffer_print(text, "  ... and %u more events: vipctl history\n", notice->n_more);
+        buffer_print(text, "  ... and %u more: vipctl history\n", notice->n_more);
     }
     if (notice->receiver->told < notice_get_first_unsent_entry(notice->view->table, notice->receiver)) {
         buffer_print(text, "  ... and earlier events that are no longer in the history\n");
@@ -219,6 +225,18 @@ static void write_event_list(const struct notice *notice, struct buffer *text)
     }
 }
 
+/* Returns the name of the node whose failure the item reports, or NULL. */
+static const char *get_failed_node(const struct notice_item *item)
+{
+    if (item->alert == NULL) {
+        bool is_failure = item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING;
+        return is_failure ? item->entry->subject : NULL;
+    }
+    bool has_failed = streq(item->alert->name, ALERT_NAME_NODE_DOWN) &&
+                      problem_cause_from_string(item->alert->cause) != PROBLEM_NODE_STOPPED;
+    return has_failed && !item->over ? item->alert->node : NULL;
+}
+
 /* Appends `prefix` and "node a failed", "nodes a and b failed" or "3 nodes failed" to `title`. Returns false,
  * and appends nothing, if the notification reports no failed node. */
 static bool write_failed_nodes(const struct notice *notice, const char *prefix, struct buffer *title)
@@ -227,9 +245,9 @@ static bool write_failed_nodes(const struct notice *notice, const char *prefix, 
     unsigned n_failed = 0;
 
     FOR_FIRST(item, notice->items, notice->n_items) {
-        if (item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING) {
+        if (get_failed_node(item) != NULL) {
             if (n_failed < LENGTH(names)) {
-                names[n_failed] = item->entry->subject;
+                names[n_failed] = get_failed_node(item);
             }
             n_failed++;
         }
@@ -277,36 +295,85 @@ static void write_worst_item(const struct notice *notice, struct buffer *title)
     }
 }
 
+/* Returns how many VIPs the message announces as held by no node. */
+static uint32_t count_announced_down_vips(const struct notice *notice)
+{
+    uint32_t n_vips = notice->down;
+
+    if (notice->resolves) {
+        return 0;
+    }
+    for (unsigned i = 0; i < notice->n_alerts; i++) {
+        const struct alert *alert = notice->alerts[i];
+
+        if (!streq(alert->name, ALERT_NAME_VIP_DOWN)) {
+            continue;
+        }
+        if (alert->subject_kind == ALERT_SUBJECT_NONE) {
+            return notice->unheld + notice->moving; /* This alert stands for many VIPs. */
+        }
+        n_vips++;
+    }
+    return n_vips;
+}
+
+static void write_title_of_resolution(const struct notice *notice, struct buffer *title)
+{
+    const struct alert *remaining = notice_find_remaining_alert(notice);
+
+    buffer_print(title, "%s%.100s", remaining == NULL ? "resolved: " : "", notice->items[0].text);
+    if (notice->n_alerts > 1) {
+        buffer_print(title, ", and %u more", notice->n_alerts - 1);
+    }
+    if (remaining != NULL) {
+        buffer_print(title, "; still open: %s", remaining->summary);
+    }
+}
+
+/* Appends what has failed, and what has become of the VIPs. Returns false if no node has failed. */
+static bool write_failover(const struct notice *notice, struct buffer *title)
+{
+    uint32_t n_moved = count_moved_vips(notice);
+
+    if (!write_failed_nodes(notice, "", title)) {
+        return false;
+    }
+    if (n_moved > 0) {
+        buffer_print(title, "; %u VIP%s moved, %s", n_moved, plural(n_moved),
+                     notice->moving + notice->unheld == 0 ? "all are held" : "not all are held yet");
+    }
+    return true;
+}
+
 static void write_notice_title(struct notice *notice)
 {
     const struct notice_item *outage = find_outage_item(notice);
     struct buffer title = {.bytes = notice->title, .size = sizeof notice->title};
-    uint32_t n_moved = count_moved_vips(notice);
+    uint32_t n_down = count_announced_down_vips(notice);
+    bool has_page = notice->n_alerts > 0 && notice->alerts[0]->severity == SEVERITY_CRITICAL;
 
     buffer_print(&title, "[%s] ", notice->view->table->cluster);
     if (notice->test) {
         buffer_print(&title, "test of notification %s", notice->receiver->name);
-        if (notice->unheld == 0) {
+        if (n_down == 0 && notice->n_alerts == 0) {
             return;
         }
-        buffer_append(&title, "; "); /* No other message reports these VIPs before their recovery. */
+        buffer_append(&title, "; "); /* No other message reports these problems before their end. */
     }
-    if (notice->unheld > 0) {
-        buffer_print(&title, "DOWN: %u VIP%s not held by any node", notice->unheld,
-                     notice->unheld == 1 ? " is" : "s are");
+    if (notice->resolves) {
+        write_title_of_resolution(notice, &title);
+    } else if (n_down > 0) {
+        buffer_print(&title, "DOWN: %u VIP%s not held by any node", n_down, n_down == 1 ? " is" : "s are");
         write_failed_nodes(notice, "; ", &title);
+    } else if (has_page) {
+        write_worst_item(notice, &title);
     } else if (outage != NULL) {
         buffer_print(&title, "%s", outage->text);
     } else if (notice->over) {
         buffer_print(&title, "resolved: %s",
                      notice->n_items > 0 ? notice->items[notice->n_items - 1].text
                                          : "every VIP is held again");
-    } else if (write_failed_nodes(notice, "", &title)) {
-        if (n_moved > 0) {
-            buffer_print(&title, "; %u VIP%s moved, %s", n_moved, plural(n_moved),
-                         notice->moving == 0 ? "all are held" : "not all are held yet");
-        }
-    } else if (notice->n_items > 0) {
+    } else if (!write_failover(notice, &title) && notice->n_items > 0) {
         write_worst_item(notice, &title);
     }
 }
@@ -349,12 +416,14 @@ static void set_notice_severity_and_flags(struct notice *notice)
     bool has_recovery = false;
     bool all_resolved = true;
 
-    notice->severity = notice->unheld > 0 || notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
+    notice->severity = notice->down > 0 || notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
         notice->severity = MAX(item->severity, notice->severity);
-        notice->missed = MAX(item->entry->missed, notice->missed);
+        if (notice->view->table->format < ALERTS_FORMAT) {
+            notice->missed = MAX(item->entry->missed, notice->missed);
+        }
         if (item->entry->kind == HISTORY_NOTIFY_TEST) {
             notice->test = true;
         }
@@ -368,7 +437,11 @@ static void set_notice_severity_and_flags(struct notice *notice)
             all_resolved = false;
         }
     }
-    notice->over = notice->unheld == 0 && all_resolved && (has_recovery || notice->n_items == 0);
+    if (notice->n_alerts > 0) {
+        notice->over = notice->resolves && notice_find_remaining_alert(notice) == NULL;
+        return;
+    }
+    notice->over = notice->down == 0 && all_resolved && (has_recovery || notice->n_items == 0);
 }
 
 static void collect_notice_items(struct notice *notice)
@@ -391,6 +464,9 @@ static void describe_notice_items(struct notice *notice)
     const struct table *table = notice->view->table;
 
     FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->alert != NULL) {
+            continue;
+        }
         if (item->entry->kind == HISTORY_MOVE) {
             describe_move_item(table, item);
         } else {
@@ -417,11 +493,24 @@ static struct notice *allocate_notice(const struct api_view *view, const struct 
     notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = NOTICE_BODY_SIZE};
     TEXT_PRINT(notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
                receiver->name, receiver->told, receiver->end);
+    if (view->table->format >= ALERTS_FORMAT && receiver->told == receiver->end) {
+        size_t len = strlen(notice->id); /* Several messages in a row may have no events. */
+
+        snprintf(notice->id + len, sizeof notice->id - len, "-%ju", receiver_get_message_number(receiver));
+    }
     return notice;
 }
 
+enum severity notice_get_quorum_severity(const struct api_view *view)
+{
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
+    const struct api_call call = API_INTERNAL_CALL(view, &arena);
+
+    return api_are_all_vips_served_without_quorum(&call) ? SEVERITY_WARNING : SEVERITY_CRITICAL;
+}
+
 struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
-                                             int64_t since_ms, bool is_over)
+                                             const struct quorum_message *message)
 {
     const char *cluster = view->table->cluster;
     const char *node = view->daemon->node;
@@ -431,17 +520,18 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
         return NULL;
     }
     notice->is_about_quorum = true;
-    notice->severity = SEVERITY_CRITICAL;
-    notice->over = is_over;
-    TEXT_PRINT(notice->id, "%.40s-%.40s-quorum-%ju-%jd-%d", cluster, receiver->name, view->daemon->id,
-               since_ms, is_over);
+    notice->severity = message->severity;
+    notice->over = message->is_over;
+    notice->has_warned = message->has_warned;
+    TEXT_PRINT(notice->incident, "%.40s-%.40s-quorum-%ju", cluster, receiver->name, view->daemon->id);
+    TEXT_PRINT(notice->id, "%.110s-%jd-%d%s", notice->incident, message->since_ms, message->is_over,
+               message->severity == SEVERITY_WARNING ? "-warning" : "");
     buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
-                 CLOCK_TEXT(since_ms, "%T"), node);
-    if (is_over) {
+                 CLOCK_TEXT(message->since_ms, "%T"), node);
+    if (message->is_over) {
         TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
         buffer_append(&notice->text, "  The node has a quorum\n");
-    } else if (api_are_all_vips_served_by_link(view)) {
-        notice->severity = SEVERITY_WARNING;
+    } else if (message->severity == SEVERITY_WARNING) {
         TEXT_PRINT(notice->title, "[%s] node %s has no quorum, but all VIPs are served", cluster, node);
         write_current_problems(notice, &notice->text);
     } else {
@@ -452,6 +542,18 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     return notice;
 }
 
+static void collect_older_problems(struct notice *notice)
+{
+    notice_collect_open_problems(notice);
+    describe_notice_items(notice);
+    /* VIPs that are down are repeated only after a message about them, because only then is their return
+     * reported. */
+    if (notice->receiver->unheld > 0) {
+        count_vips_by_state(notice);
+        write_current_cluster_state(notice, &notice->text);
+    }
+}
+
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
 {
     struct notice *notice = allocate_notice(view, receiver);
@@ -459,19 +561,35 @@ struct notice *notice_compose_repetition(const struct api_view *view, const stru
     if (notice == NULL) {
         return NULL;
     }
-    notice_collect_open_problems(notice);
-    describe_notice_items(notice);
-    /* VIPs that are down are repeated only after a message about them, because only then is their return
-     * reported. */
-    if (receiver->unheld > 0) {
-        count_vips_by_state(notice);
-        write_current_cluster_state(notice, &notice->text);
+    if (view->table->format < ALERTS_FORMAT) {
+        collect_older_problems(notice);
+    } else {
+        notice_collect_open_alerts(notice);
     }
-    if (notice->n_items == 0 && notice->unheld == 0) {
+    if (notice->n_items == 0 && notice->down == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0) {
         free(notice);
         return NULL;
     }
+    if (notice->n_alerts > 0 && notice->alerts[0]->severity == SEVERITY_CRITICAL) {
+        count_vips_by_state(notice);
+        write_current_cluster_state(notice, &notice->text);
+    }
     return notice;
+}
+
+struct delivery_item notice_plan_message(const struct api_view *view, int slot)
+{
+    const struct table *table = view->table;
+    const struct alert_backlog backlog = alerts_get_backlog(&table->alerts, slot);
+    struct notice_due due;
+
+    notice_check_if_message_is_due(view, &table->receivers[slot], table->n_history, &due);
+    return (struct delivery_item){
+        .what = due.any || backlog.has_new || backlog.has_ended ? DELIVERY_BEGINS : DELIVERY_SKIPS,
+        .end = table->n_history,
+        .unheld = due.unheld,
+        .resolves = backlog.has_ended && !backlog.has_new && !due.needs_attention,
+    };
 }
 
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
@@ -481,6 +599,7 @@ struct notice *notice_compose_message(const struct api_view *view, const struct 
     if (notice == NULL) {
         return NULL;
     }
+    notice_collect_alerts(notice);
     collect_notice_items(notice);
     describe_notice_items(notice);
     count_vips_by_state(notice);

@@ -5,9 +5,12 @@
 #include <time.h>
 
 #include "api/events/event.h"
+#include "api/notify/alert_rules.h"
+#include "api/notify/notice_alerts.h"
 #include "api/notify/notices.h"
 #include "api/request/call.h"
 #include "base/buffer.h"
+#include "base/fnv.h"
 #include "base/utf8.h"
 #include "wire/value.h"
 
@@ -204,6 +207,20 @@ static struct value *make_alert_labels(const struct api_call *call, const struct
         severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
 }
 
+/* Returns a string that is the same for all alerts with these labels. */
+static const char *make_fingerprint(const struct api_call *call, const struct value *labels)
+{
+    uint64_t hash = FNV64_OFFSET_BASIS;
+
+    FOR_ITEMS(label, labels) {
+        const char *text = value_as_string(label, "");
+
+        hash = fnv64_update(hash, label->key, strlen(label->key) + 1);
+        hash = fnv64_update(hash, text, strlen(text) + 1);
+    }
+    return api_format(call, "%016jx", (uintmax_t)hash);
+}
+
 /*
  * Returns one alert in Alertmanager's format.
  *
@@ -218,21 +235,81 @@ static struct value *make_alert(const struct api_call *call, struct value *label
     int64_t end_ms = over ? at_ms : call->view->wall_ms + lifetime_ms;
 
     return value_row(call->arena,
-                     "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s",
+                     "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s, "
+                     "fingerprint %s",
                      get_alert_status(over), labels, annotations, format_rfc3339_time(call, at_ms),
-                     format_rfc3339_time(call, end_ms), "");
+                     format_rfc3339_time(call, end_ms), "", make_fingerprint(call, labels));
 }
 
 static struct value *make_quorum_alert(const struct api_call *call, const struct notice *notice,
-                                       int64_t skew_ms)
+                                       enum severity severity, int64_t skew_ms)
 {
-    struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s, severity %s",
-                                     "VipdNoQuorum", call->table->cluster, call->daemon->node, "critical");
+    struct value *labels =
+        value_row(call->arena, "alertname %s, cluster %s, node %s, severity %s", "VipdNoQuorum",
+                  call->table->cluster, call->daemon->node, severity_text(severity));
     struct value *annotations =
         value_row(call->arena, "summary %s, description %s", notice->title, notice->text.bytes);
     int64_t at_ms = call->view->wall_ms - (notice->over ? skew_ms : 0);
 
     return make_alert(call, labels, annotations, at_ms, notice->over, true);
+}
+
+static const char *get_subject_label(enum alert_subject kind)
+{
+    switch (kind) {
+    case ALERT_SUBJECT_VIP:
+        return "vip";
+    case ALERT_SUBJECT_CHECK:
+        return "check";
+    case ALERT_SUBJECT_SERVICE:
+        return "service";
+    case ALERT_SUBJECT_NONE:
+        break;
+    }
+    return NULL;
+}
+
+/* The labels, and their order, are the same as those of the events that older formats send. */
+static struct value *make_labels_of_stored_alert(const struct api_call *call, const struct alert *alert)
+{
+    const char *label = get_subject_label(alert->subject_kind);
+    enum severity severity = streq(alert->name, ALERT_NAME_CONFLICT) ? SEVERITY_CRITICAL : alert->severity;
+    struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s?", alert->name,
+                                     call->table->cluster, alert->node);
+
+    if (label != NULL) {
+        value_put_string(call->arena, labels, label, alert->subject);
+    }
+    return value_fill(call->arena, labels, "backend %s?, cause %s?, severity %s", alert->backend,
+                      streq(alert->name, ALERT_NAME_PROBLEM) ? alert->cause : NULL, severity_text(severity));
+}
+
+static struct value *make_stored_alert(const struct api_call *call, const struct notice *notice,
+                                       const struct alert *alert, int64_t skew_ms)
+{
+    char text[NOTICE_ITEM_TEXT_SIZE];
+    struct buffer summary = buffer_from_array(text, sizeof text);
+    int64_t now_ms = call->view->wall_ms;
+    int64_t at_ms = notice->resolves ? now_ms - skew_ms : MIN(alert->since_ms, now_ms);
+
+    notice_describe_alert(alert, notice->resolves, &summary);
+    struct value *annotations = value_row(call->arena, "summary %s", text);
+    /* The body is long, so only one alert of a message has it. */
+    if (alert == notice->alerts[0] && alert->severity == SEVERITY_CRITICAL) {
+        value_fill(call->arena, annotations, "description %s", notice->text.bytes);
+    }
+    return make_alert(call, make_labels_of_stored_alert(call, alert), annotations, at_ms, notice->resolves,
+                      true);
+}
+
+static struct value *make_end_of_node_failure(const struct api_call *call, int node, int64_t skew_ms)
+{
+    const char *name = call->table->nodes[node].name;
+    struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s, severity %s",
+                                     ALERT_NAME_NODE_DOWN, call->table->cluster, name, "warning");
+    struct value *annotations = value_row(call->arena, "summary %s", api_format(call, "node %s is up", name));
+
+    return make_alert(call, labels, annotations, call->view->wall_ms - skew_ms, true, true);
 }
 
 /* Returns whether the item at `index` starts a problem that a later item of the same notification ends. */
@@ -261,31 +338,41 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
                                      int64_t skew_ms)
 {
     struct value *alerts = value_array(call->arena);
-    bool all_held = notice->unheld == 0;
+    bool all_held = notice->down == 0;
 
     if (notice->is_about_quorum) {
-        value_push(call->arena, alerts, make_quorum_alert(call, notice, skew_ms));
+        value_push(call->arena, alerts, make_quorum_alert(call, notice, notice->severity, skew_ms));
+        if (notice->over && notice->has_warned) {
+            value_push(call->arena, alerts, make_quorum_alert(call, notice, SEVERITY_WARNING, skew_ms));
+        }
         return alerts;
+    }
+    FOR_BITS(node, notice->cleared_nodes) {
+        value_push(call->arena, alerts, make_end_of_node_failure(call, node, skew_ms));
+    }
+    for (unsigned i = 0; i < notice->n_alerts; i++) {
+        value_push(call->arena, alerts, make_stored_alert(call, notice, notice->alerts[i], skew_ms));
     }
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
-        if (is_problem_ended_by_later_item(notice, i)) {
+        if (item->alert != NULL || is_problem_ended_by_later_item(notice, i)) {
             continue;
         }
         struct value *labels = make_alert_labels(call, item);
         struct value *annotations = value_row(call->arena, "summary %s", item->text);
         int64_t at_ms = item->entry->at_ms - (item->over ? skew_ms : 0);
-        bool has_end_event = (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0;
+        bool has_end_event = call->table->format < ALERTS_FORMAT &&
+                             (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0;
         value_push(call->arena, alerts,
                    make_alert(call, labels, annotations, at_ms, item->over, has_end_event));
     }
 
-    if (!all_held || notice->receiver->unheld > 0 || notice->n_items == 0) {
+    if (!all_held || notice->receiver->unheld > 0 || alerts == NULL || alerts->n == 0) {
         struct value *labels = value_row(call->arena, "alertname %s, cluster %s, severity %s", "VipdVipDown",
                                          call->table->cluster, "critical");
-        struct value *summary = value_format(call->arena, "%u VIP%s not held by any node", notice->unheld,
-                                             notice->unheld == 1 ? " is" : "s are");
+        struct value *summary = value_format(call->arena, "%u VIP%s not held by any node", notice->down,
+                                             notice->down == 1 ? " is" : "s are");
         struct value *annotations =
             value_row(call->arena, "summary %p, description %s", summary, notice->text.bytes);
         int64_t at_ms = call->view->wall_ms - (all_held ? skew_ms : 0);
@@ -350,7 +437,8 @@ static struct value *make_webhook_body(const struct api_call *call, const struct
     value_fill(call->arena, body, "first_event %ju, next_event %ju, vips %p", receiver->told, receiver->end,
                vips);
     value_fill(call->arena, body, "version %s, status %s, groupKey %s, receiver %s, truncatedAlerts %u", "4",
-               get_alert_status(notice->over), notice->id, receiver->name, notice->n_more);
+               get_alert_status(notice->over), notice->incident[0] != '\0' ? notice->incident : notice->id,
+               receiver->name, notice->n_more);
     value_fill(call->arena, body, "groupLabels %p, commonLabels %p, commonAnnotations %p",
                value_map(call->arena), value_row(call->arena, "cluster %s", call->table->cluster),
                value_map(call->arena));

@@ -2,7 +2,7 @@
 #define VIPD_API_NOTIFY_NOTICES_H
 
 /*
- * Notifications: selects the events of the history that a receiver gets, and composes the message.
+ * Notifications: selects the alerts and the events that a receiver gets, and composes the message.
  *
  * A message covers the history entries from receiver->told, the first that was not delivered, up to
  * receiver->end. Its events and its id are the same whichever node sends it. A message also describes the
@@ -22,9 +22,11 @@
 #define NOTICE_ITEMS_MAX 24
 #define NOTICE_ITEM_TEXT_SIZE 1280
 
-/* One line of a message: a single event, or the moves of several VIPs with the same nodes and reason. */
+/* One line of a message: an alert, a single event, or the moves of several VIPs with the same nodes and
+ * reason. */
 struct notice_item
 {
+    const struct alert *alert;   /* NULL for an event; for an alert, `event` has only the time */
     const struct history *entry; /* a pointer to the member `event` */
     struct history event;        /* a copy of the item's first event */
     const char *backend;         /* the backend that the event is about, or ""; it points into the table */
@@ -43,12 +45,18 @@ struct notice
 {
     const struct api_view *view;
     const struct receiver *receiver;
-    char id[NOTICE_ID_SIZE]; /* the message's id, which does not depend on the sending node */
+    char id[NOTICE_ID_SIZE];       /* the message's id, which does not depend on the sending node */
+    char incident[NOTICE_ID_SIZE]; /* the same for a message and its resolution, or "" */
     char title[NOTICE_TITLE_SIZE];
     enum severity severity;
-    bool over;            /* true if all problems that the message reports have ended */
-    bool test;            /* true if the message contains a test event */
-    bool is_about_quorum; /* true if the message only reports the sender's own quorum */
+    bool over;              /* true if all problems that the message reports have ended */
+    bool test;              /* true if the message contains a test event */
+    bool is_about_quorum;   /* true if the message only reports the sender's own quorum */
+    bool has_warned;        /* The lost quorum has also been reported with the lower severity. */
+    bool resolves;          /* The message ends its alerts. Otherwise it announces them. */
+    uint64_t cleared_nodes; /* A repetition resolves the failures of these nodes, in case any is firing. */
+    unsigned n_alerts;
+    const struct alert *alerts[ALERTS_MAX]; /* They point into the table, and the critical ones come first. */
     unsigned n_items;
     struct notice_item items[NOTICE_ITEMS_MAX];
     uint32_t n_more; /* number of events that did not fit into `items` */
@@ -59,9 +67,16 @@ struct notice
     uint32_t unheld;
     uint32_t disabled;
 
-    uint32_t missed;    /* number of VIPs that were down in the largest reported past outage */
+    /* Before format 8, these members count the VIPs that are down, and those of the largest past outage. */
+    uint32_t down;
+    uint32_t missed;
+
     struct buffer text; /* the message's body, as plain text */
 };
+
+/* Returns the step that begins the next message for the receiver in `slot`, or that skips the events if
+ * nothing concerns it. Only `what`, `end`, `unheld` and `resolves` are set. */
+struct delivery_item notice_plan_message(const struct api_view *view, int slot);
 
 /* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller
  * frees the message, which points to `view` and `receiver`. */
@@ -75,10 +90,22 @@ void notice_collect_open_problems(struct notice *notice);
  * memory ran out. The caller frees the message. */
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
 
-/* Composes the message that this node has had no quorum since `since_ms`, or with `is_over`, that it has one
- * again. The result is as for notice_compose_message(). */
+/* What a node without a quorum says to one receiver. */
+struct quorum_message
+{
+    int64_t since_ms;       /* the Unix time at which the node lost its quorum */
+    enum severity severity; /* for a resolution, that of the last message */
+    bool is_over;
+    bool has_warned; /* A critical message has followed a warning. */
+};
+
+/* Returns how severe it is that this node has no quorum. */
+enum severity notice_get_quorum_severity(const struct api_view *view);
+
+/* Composes the message that this node has no quorum, or has one again. The result is as for
+ * notice_compose_message(). */
 struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
-                                             int64_t since_ms, bool is_over);
+                                             const struct quorum_message *message);
 
 /* Appends `notice` to `out` as a mail with CR LF line ends. The mail has no From header. */
 void notice_write_mail(const struct notice *notice, struct buffer *out);

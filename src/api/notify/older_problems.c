@@ -1,4 +1,5 @@
-/* Finds the problems that a receiver has been notified of, and that have not ended. */
+/* Finds the problems that a receiver has been notified of, and that have not ended, in a cluster whose data
+ * format cannot store alerts. */
 
 #include <string.h>
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/notify/alert_watch.h"
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
@@ -18,6 +19,9 @@
 #define POLL_INTERVAL_MS 100u
 #define PROPOSE_INTERVAL_MS 1000
 #define REPORT_ARENA_BYTES 4096
+/* The leader looks for problems at this interval, which grows by SCAN_INTERVAL_PER_VIP_US for each VIP. */
+#define SCAN_INTERVAL_MS 500u
+#define SCAN_INTERVAL_PER_VIP_US 100u
 /*
  * The time limit for analysing which further node failures the cluster survives. If the analysis takes
  * longer, the message leaves it out.
@@ -28,12 +32,13 @@
 /* Events that follow each other closely are gathered into one message. */
 #define GATHER_QUIET_MS 1500u /* Gathering ends after this long without an event, if no VIP is moving. */
 #define GATHER_MAX_MS 10000u
+#define GATHER_PAGE_MS 1000u /* A new critical alert waits only for the alerts of the next scans. */
 /* The interval of checks whether VIPs that were reported as down are up again, which may cause no event. */
 #define RECOVERY_POLL_MS 2000u
 
 /*
  * After BURST_MESSAGES messages within BURST_WINDOW_MS, events are gathered for BURST_GATHER_MS before each
- * further message.
+ * further message. That does not apply to a new critical alert.
  */
 #define BURST_MESSAGES 6
 #define BURST_WINDOW_MS 600000u
@@ -60,6 +65,8 @@ struct receiver_state
 
     /* The gathering of the next message. */
     uint64_t n_events_seen;  /* how many events of the table's history have been examined */
+    uint64_t alerts_seen;    /* the log index of the last change of the alerts that has been examined */
+    uint64_t page_due_ms;    /* when a new critical alert is sent, or 0 if there is none */
     uint64_t first_event_ms; /* 0 while nothing is being gathered */
     uint64_t last_event_ms;
     uint64_t next_recovery_poll_ms;
@@ -98,6 +105,8 @@ struct notifications
     int next_receiver;
     bool is_vip_moving;
     uint64_t is_vip_moving_until_ms; /* `is_vip_moving` is cached until this time. */
+    struct alert_watch *watch;       /* NULL until this node leads a cluster that has receivers */
+    uint64_t next_scan_ms;
     char notify_path[PATH_MAX];
     struct receiver_state receivers[RECEIVERS_MAX];
 };
@@ -120,10 +129,71 @@ static void set_pending_delivery_update(struct receiver_state *state, enum deliv
 {
     const struct receiver *receiver = get_receiver(state);
 
-    state->update = (struct delivery_item){
-        .created = receiver->created, .what = what, .end = receiver->end, .unheld = state->update.unheld};
+    state->update = (struct delivery_item){.created = receiver->created,
+                                           .what = what,
+                                           .end = receiver->end,
+                                           .unheld = state->update.unheld,
+                                           .number = receiver_get_message_number(receiver)};
     TEXT_COPY(state->update.name, receiver->name);
     state->notifications->next_poll_ms = 0;
+}
+
+/* ---------------------------------------------------------------- Alerts */
+
+static bool has_receivers(const struct table *table)
+{
+    FOR_ALL(receiver, table->receivers) {
+        if (receiver->name[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void stop_watching_alerts(struct notifications *notifications)
+{
+    if (notifications->watch != NULL) {
+        alert_watch_reset(notifications->watch);
+    }
+}
+
+/* Proposes the alerts that have begun or ended. Returns whether it has scanned the cluster for them. */
+static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
+{
+    const struct context *context = notifications->context;
+    const struct table *table = context->table;
+
+    if (table->format < ALERTS_FORMAT || !core_has_quorum(context->core, daemon_now()) ||
+        (!has_receivers(table) && table->alerts.n == 0)) {
+        stop_watching_alerts(notifications);
+        return false;
+    }
+    if (now_ms < notifications->next_scan_ms) {
+        return false;
+    }
+    notifications->next_scan_ms =
+        now_ms + SCAN_INTERVAL_MS + (uint64_t)table->vips_end * SCAN_INTERVAL_PER_VIP_US / 1000;
+    if (notifications->watch == NULL) {
+        notifications->watch = daemon_alloc(sizeof *notifications->watch);
+    }
+    struct alert_watch *watch = notifications->watch;
+    struct api_view view = view_make_with_diagnostics(notifications->view, false);
+
+    alert_watch_scan(watch, &view);
+    if (watch->n_changes > 0) {
+        const struct command command = {
+            .type = COMMAND_DELIVERY,
+            .at_ms = daemon_wall_ms(),
+            .delivery = {.sender = context->self, .n_alerts = watch->n_changes, .alerts = watch->changes},
+        };
+        (void)raft_node_propose(notifications->raft, &command); /* The next scan finds what is missing. */
+    }
+    return true;
+}
+
+static struct alert_backlog get_backlog(const struct receiver_state *state)
+{
+    return alerts_get_backlog(&state->notifications->context->table->alerts, get_slot(state));
 }
 
 /* ---------------------------------------------------------------- The gathering of events */
@@ -136,8 +206,8 @@ static bool is_message_rate_limited(const struct receiver_state *state, uint64_t
 }
 
 /*
- * Returns whether any VIP is moving between nodes. A VIP that no node can hold does not count. The result is
- * cached for one poll interval, because all VIPs are scanned.
+ * Returns whether any VIP is moving between nodes, or may soon get an alert. A VIP that no node can hold does
+ * not count otherwise. The result is cached for one poll interval, because all VIPs are scanned.
  */
 static bool is_any_vip_moving(struct notifications *notifications, uint64_t now_ms)
 {
@@ -145,6 +215,9 @@ static bool is_any_vip_moving(struct notifications *notifications, uint64_t now_
     char reason[VIP_STATE_REASON_SIZE];
     time_ns now = daemon_now();
 
+    if (notifications->watch != NULL && notifications->watch->is_outage_undecided) {
+        return true;
+    }
     if (now_ms < notifications->is_vip_moving_until_ms) {
         return notifications->is_vip_moving;
     }
@@ -191,6 +264,35 @@ static bool mark_new_events_as_seen(struct receiver_state *state, uint64_t now_m
     return has_test;
 }
 
+/* Starts or prolongs the gathering if the receiver's alerts have changed. Returns whether they are due now.
+ */
+static bool gather_alerts(struct receiver_state *state, uint64_t now_ms)
+{
+    const struct alerts *alerts = &state->notifications->context->table->alerts;
+    const struct alert_backlog backlog = get_backlog(state);
+    bool has_changed = state->alerts_seen != alerts->changed;
+
+    state->alerts_seen = alerts->changed;
+    if (!backlog.has_new_critical) {
+        state->page_due_ms = 0;
+    } else if (state->page_due_ms == 0) {
+        state->page_due_ms = now_ms + GATHER_PAGE_MS;
+    }
+    if (!backlog.has_new && !backlog.has_ended) {
+        return false;
+    }
+    if (has_changed) {
+        state->last_event_ms = now_ms;
+    }
+    if (state->first_event_ms == 0) {
+        if (!has_changed) {
+            return true; /* These alerts were gathered for the last message, which could not take them all. */
+        }
+        state->first_event_ms = now_ms;
+    }
+    return state->page_due_ms != 0 && now_ms >= state->page_due_ms;
+}
+
 /* Starts to gather a message if VIPs that the last message has reported as down are up again. */
 static void poll_for_recovered_vips(struct receiver_state *state, uint64_t now_ms)
 {
@@ -208,7 +310,9 @@ static void poll_for_recovered_vips(struct receiver_state *state, uint64_t now_m
 /* Checks the table's history for new events. Returns whether the gathered events should be sent now. */
 static bool gather_events(struct receiver_state *state, uint64_t now_ms)
 {
-    if (mark_new_events_as_seen(state, now_ms)) {
+    bool are_alerts_due = gather_alerts(state, now_ms);
+
+    if (mark_new_events_as_seen(state, now_ms) || are_alerts_due) {
         return true;
     }
     if (state->first_event_ms == 0) {
@@ -233,18 +337,21 @@ static bool gather_events(struct receiver_state *state, uint64_t now_ms)
  */
 static void finish_gathering_events(struct receiver_state *state, uint64_t now_ms)
 {
-    struct notice_due due = find_due_message(state);
+    struct api_view view = view_make(state->notifications->view, false);
+    const struct delivery_item plan = notice_plan_message(&view, get_slot(state));
 
-    set_pending_delivery_update(state, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS);
-    state->update.end = state->notifications->context->table->n_history;
-    state->update.unheld = due.unheld;
+    set_pending_delivery_update(state, plan.what);
+    state->update.end = plan.end;
+    state->update.unheld = plan.unheld;
+    state->update.resolves = plan.resolves;
+    state->page_due_ms = 0;
     state->first_event_ms = 0;
     state->last_event_ms = 0;
     state->pending_addresses = 0;
     state->next_attempt_ms = 0;
     state->is_relay_due = false;
     state->n_failures = 0;
-    if (due.any) {
+    if (plan.what == DELIVERY_BEGINS) {
         state->message_ms[state->n_messages % BURST_MESSAGES] = now_ms;
         state->n_messages++;
     }
@@ -349,7 +456,7 @@ static void attempt_delivery(struct receiver_state *state)
         record_failed_attempt(state, false, strerror(ENOMEM));
         return;
     }
-    state->update.unheld = MAX(notice->unheld, notice->missed);
+    state->update.unheld = MAX(notice->down, notice->missed);
     state->is_test = notice->test;
     const struct notification_job job = {.notice = notice,
                                          .notify_path = notifications->notify_path,
@@ -455,6 +562,11 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
         state->is_relay_due = false;
         notification_relay_end_round(state->notifications->relay, get_slot(state));
     }
+    if (state->page_due_ms == 0 && get_backlog(state).has_new_critical) {
+        /* A page waits behind this message, so the message does not wait for its next retry. */
+        state->page_due_ms = now_ms;
+        state->next_attempt_ms = now_ms;
+    }
     if (notification_relay_poll_round(state->notifications->relay, get_slot(state))) {
         return false;
     }
@@ -474,13 +586,19 @@ static bool is_update_applied_or_obsolete(const struct receiver_state *state)
     const struct receiver *receiver = get_receiver(state);
     const struct delivery_item *update = &state->update;
 
+    if (update->number != receiver_get_message_number(receiver)) {
+        return true;
+    }
     switch (update->what) {
     case DELIVERY_NONE:
         return true;
     case DELIVERY_BEGINS:
-        if (update->end ==
-            receiver->told) { /* The message has no events, and only says that VIPs are back. */
-            return receiver->end != 0 || receiver->unheld == 0;
+        if (update->end == receiver->told) {
+            /* The message has no events. It has only alerts, or says that VIPs are back. */
+            const struct alert_backlog backlog = get_backlog(state);
+            bool has_alerts = update->resolves ? backlog.has_ended : backlog.has_new;
+
+            return receiver->end != 0 || (receiver->unheld == 0 && !has_alerts);
         }
         return receiver->end != 0 || receiver->told >= update->end;
     case DELIVERY_SKIPS:
@@ -538,8 +656,8 @@ static const struct value *make_report(const struct receiver_state *state, struc
     const struct receiver *receiver = get_receiver(state);
 
     if (update->what == DELIVERY_DONE) {
-        return value_row(arena, "name %s, created %ju, end %ju, unheld %u", update->name, update->created,
-                         update->end, update->unheld);
+        return value_row(arena, "name %s, created %ju, end %ju, unheld %u, number %ju", update->name,
+                         update->created, update->end, update->unheld, update->number);
     }
     return value_row(arena, "undelivered %s, created %ju, end %ju", receiver->name, receiver->created,
                      receiver->end);
@@ -586,6 +704,10 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
     if (receiver->end == 0 || receiver->end != value_get_uint(request->args, "end", 0)) {
         return;
     }
+    uint64_t number = receiver_get_message_number(receiver);
+    if (value_get_uint(request->args, "number", number) != number) {
+        return;
+    }
     struct receiver_state *state = &notifications->receivers[slot];
     if (undelivered[0] != '\0') {
         state->is_sender_idle = true;
@@ -610,7 +732,11 @@ void notifications_poll(struct notifications *notifications)
     if (!core_is_leader(context->core)) {
         notifications->next_poll_ms = now_ms + POLL_INTERVAL_MS;
         notifications->next_receiver = 0;
+        stop_watching_alerts(notifications);
         report_deliveries_to_leader(notifications, now_ms);
+        return;
+    }
+    if (poll_alerts(notifications, now_ms)) {
         return;
     }
     while (notifications->next_receiver < RECEIVERS_MAX) {
@@ -653,7 +779,8 @@ struct api_notices notifications_get_api_callbacks(const struct notifications *n
 /* ---------------------------------------------------------------- Start and stop */
 
 struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
-                                        const struct members *members, struct view_source *view)
+                                        const struct members *members, struct storage *storage,
+                                        struct view_source *view)
 {
     struct notifications *notifications = daemon_alloc(sizeof *notifications);
 
@@ -665,7 +792,8 @@ struct notifications *notifications_new(const struct context *context, struct ra
         state->notifications = notifications;
     }
     notification_program_find(notifications->notify_path);
-    notifications->quorum_alert = quorum_alert_new(context, members, view, notifications->notify_path);
+    notifications->quorum_alert =
+        quorum_alert_new(context, members, storage, view, notifications->notify_path);
     notifications->relay = notification_relay_new(context, members, notifications->notify_path,
                                                   on_message_relayed, notifications);
     return notifications;
@@ -675,6 +803,7 @@ void notifications_free(struct notifications *notifications)
 {
     quorum_alert_free(notifications->quorum_alert);
     notification_relay_free(notifications->relay);
+    free(notifications->watch);
     free(notifications);
 }
 

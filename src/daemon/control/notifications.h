@@ -3,10 +3,11 @@
 
 /* Delivers notifications, on the leader (docs/design/notifications.md).
  *
- * Events are gathered until the cluster has settled. One COMMAND_DELIVERY then records which events a message
- * covers, a program sends it, and a second command records the success. A failed delivery is repeated with
- * backoff, and finally given up. A deposed leader reports its results to the new one. If the leader dies, the
- * new one sends the same message with the same id. So each event is delivered at least once. */
+ * Alerts and events are gathered until the cluster has settled. One COMMAND_DELIVERY then records which
+ * events a message covers, a program sends it, and a second command records the success. A failed delivery is
+ * repeated with backoff, and finally given up. A deposed leader reports its results to the new one. If the
+ * leader dies, the new one sends the same message with the same id. So each event is delivered at least once.
+ */
 
 #include "api/notify/notices.h"
 #include "daemon/cluster/members.h"
@@ -17,7 +18,8 @@
 struct notifications;
 
 struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
-                                        const struct members *members, struct view_source *view);
+                                        const struct members *members, struct storage *storage,
+                                        struct view_source *view);
 void notifications_free(struct notifications *notifications);
 
 /* Kills the running programs, which would delay a restart beyond the lease. The next leader repeats their

@@ -15,13 +15,25 @@
 #define REPORT_ARENA_BYTES 8192
 #define RETRY_FIRST_MS 5000u
 #define RETRY_MAX_MS 600000u
+#define RETURN_WAIT_MS                                                                                       \
+    3000u /* A member that has connected again may restore the quorum within this time.                      \
+           */
+#define RETURN_INTERVAL_MS 15000u /* A member that comes and goes cannot delay the message for good. */
+
+/* The value has the set of receivers that were warned in its low bits, and above them those that were paged.
+ */
+#define STORE_KEY "quorum-alerts"
 
 /* What one receiver has been sent. */
 struct alert_delivery
 {
     uint64_t created_index; /* identifies the receiver in this slot */
     char name[NAME_SIZE];
-    bool is_firing; /* The last delivered message reported the loss of the quorum. */
+    /* These messages may have arrived, and have not been resolved. */
+    bool has_warned;
+    bool has_paged;
+    enum severity delivered;       /* that of the last message about this loss, or SEVERITY_INFO */
+    struct quorum_message message; /* the one that `child` is delivering */
     struct child *child;
     uint32_t n_failures;
     uint64_t next_attempt_ms;
@@ -39,22 +51,29 @@ struct quorum_alert
 {
     const struct context *context;
     const struct members *members;
+    struct storage *storage;
     struct view_source *view;
     const char *notify_path;
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
+    uint32_t n_connected; /* members */
+    uint64_t returned_ms; /* when a member's return last postponed the message, or 0 */
+    bool has_loaded;      /* The store has been read. */
+    uint64_t stored;      /* the value of STORE_KEY */
     struct alert_delivery deliveries[RECEIVERS_MAX];
     struct alert_report reports[RECEIVERS_MAX];
 };
 
 struct quorum_alert *quorum_alert_new(const struct context *context, const struct members *members,
-                                      struct view_source *view, const char *notify_path)
+                                      struct storage *storage, struct view_source *view,
+                                      const char *notify_path)
 {
     struct quorum_alert *alert = daemon_alloc(sizeof *alert);
 
     alert->context = context;
     alert->members = members;
+    alert->storage = storage;
     alert->view = view;
     alert->notify_path = notify_path;
     return alert;
@@ -70,6 +89,57 @@ void quorum_alert_close(struct quorum_alert *alert)
     FOR_ALL(delivery, alert->deliveries) {
         child_abandon(delivery->child);
         delivery->child = NULL;
+    }
+}
+
+static bool awaits_resolution(const struct alert_delivery *delivery)
+{
+    return delivery->has_warned || delivery->has_paged;
+}
+
+/* Reads which receivers an earlier run of the daemon has left without a resolution. */
+static void load_open_alerts(struct quorum_alert *alert)
+{
+    alert->has_loaded = true;
+    alert->lost_wall_ms = alert->context->started_ms;
+    if (store_get_u64(storage_store(alert->storage), STORE_KEY, &alert->stored) != 0) {
+        return; /* The node has never sent such a message. */
+    }
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        alert->deliveries[slot].has_warned = has_bit(alert->stored, slot);
+        alert->deliveries[slot].has_paged = has_bit(alert->stored, RECEIVERS_MAX + slot);
+    }
+}
+
+static void store_open_alerts(struct quorum_alert *alert)
+{
+    uint64_t value = 0;
+
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        value |= (uint64_t)alert->deliveries[slot].has_warned << slot;
+        value |= (uint64_t)alert->deliveries[slot].has_paged << (RECEIVERS_MAX + slot);
+    }
+    /* After an error, the next poll tries again. */
+    if (value != alert->stored && store_set_u64(storage_store(alert->storage), STORE_KEY, value) == 0) {
+        alert->stored = value;
+    }
+}
+
+static void note_possible_arrival(struct alert_delivery *delivery)
+{
+    delivery->has_warned |= delivery->message.severity == SEVERITY_WARNING;
+    delivery->has_paged |= delivery->message.severity == SEVERITY_CRITICAL;
+}
+
+/* A node that is cut off cannot deliver its message either. It must not page when its network returns. */
+static void abandon_announcements(struct quorum_alert *alert)
+{
+    FOR_ALL(delivery, alert->deliveries) {
+        if (delivery->child != NULL && !delivery->message.is_over) {
+            child_abandon(delivery->child);
+            delivery->child = NULL;
+            note_possible_arrival(delivery);
+        }
     }
 }
 
@@ -92,12 +162,27 @@ static void on_program_ended(void *ud, const struct child_result *result)
         record_failure(delivery, result->why);
         return;
     }
-    delivery->is_firing = !delivery->is_firing;
+    if (delivery->message.is_over) {
+        delivery->has_warned = false;
+        delivery->has_paged = false;
+        delivery->delivered = SEVERITY_INFO;
+    } else {
+        note_possible_arrival(delivery);
+        delivery->delivered = delivery->message.severity;
+    }
     delivery->n_failures = 0;
     log_write(LOG_NOTIFY, "notification=%s", delivery->name);
 }
 
-static void send_message(struct quorum_alert *alert, int slot)
+static enum severity get_severity(struct quorum_alert *alert)
+{
+    struct api_view view = view_make(alert->view, true);
+
+    view_use_stored_state(alert->view, &view);
+    return notice_get_quorum_severity(&view);
+}
+
+static void send_message(struct quorum_alert *alert, int slot, enum severity severity, bool is_over)
 {
     static const struct child_ops OPS = {.ended = on_program_ended};
     struct alert_delivery *delivery = &alert->deliveries[slot];
@@ -107,8 +192,12 @@ static void send_message(struct quorum_alert *alert, int slot)
     if (view.table->receivers[slot].created != delivery->created_index) {
         return; /* The view does not show the stored state. */
     }
-    AUTO_FREE struct notice *notice = notice_compose_quorum_message(&view, &view.table->receivers[slot],
-                                                                    alert->lost_wall_ms, delivery->is_firing);
+    delivery->message = (struct quorum_message){.since_ms = alert->lost_wall_ms,
+                                                .severity = severity,
+                                                .is_over = is_over,
+                                                .has_warned = delivery->has_warned && delivery->has_paged};
+    AUTO_FREE struct notice *notice =
+        notice_compose_quorum_message(&view, &view.table->receivers[slot], &delivery->message);
     if (notice == NULL) {
         record_failure(delivery, strerror(ENOMEM));
         return;
@@ -151,7 +240,8 @@ static void report_delivery(struct quorum_alert *alert, const struct table *tabl
     struct alert_delivery *delivery = &alert->deliveries[receiver];
     bool is_first_attempt = delivery->child != NULL && delivery->n_failures == 0;
 
-    if ((!delivery->is_firing && !is_first_attempt) || daemon_now_ms() < delivery->next_report_ms) {
+    if ((delivery->delivered == SEVERITY_INFO && !is_first_attempt) ||
+        daemon_now_ms() < delivery->next_report_ms) {
         return;
     }
     delivery->next_report_ms = daemon_now_ms() + REPORT_INTERVAL_MS;
@@ -191,25 +281,106 @@ static bool selects_any_vip(const struct table *table, const struct receiver *re
     return false;
 }
 
-static void send_next_due_message(struct quorum_alert *alert, const struct table *table, bool is_lost)
+/* Returns the state for the receiver in `slot`, or NULL if no message can be sent to it now. */
+static struct alert_delivery *find_idle_delivery(struct quorum_alert *alert, const struct table *table,
+                                                 int slot)
+{
+    const struct receiver *receiver = &table->receivers[slot];
+    struct alert_delivery *delivery = &alert->deliveries[slot];
+
+    if (delivery->child != NULL) {
+        return NULL;
+    }
+    bool is_replaced = delivery->created_index != 0 && delivery->created_index != receiver->created;
+    if (is_replaced || receiver->name[0] == '\0') {
+        *delivery = (struct alert_delivery){0};
+    }
+    delivery->created_index = receiver->created;
+    TEXT_COPY(delivery->name, receiver->name);
+    return receiver->name[0] != '\0' ? delivery : NULL;
+}
+
+static void send_next_resolution(struct quorum_alert *alert)
 {
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        const struct receiver *receiver = &table->receivers[slot];
-        struct alert_delivery *delivery = &alert->deliveries[slot];
-        if (receiver->name[0] == '\0' || delivery->child != NULL) {
+        struct alert_delivery *delivery = find_idle_delivery(alert, alert->context->table, slot);
+
+        if (delivery == NULL) {
             continue;
         }
-        if (delivery->created_index != receiver->created || (!is_lost && !delivery->is_firing)) {
-            *delivery = (struct alert_delivery){.created_index = receiver->created};
-            TEXT_COPY(delivery->name, receiver->name);
+        if (!delivery->message.is_over || !awaits_resolution(delivery)) {
+            /* The failures of an announcement delay neither its resolution nor the next announcement. */
+            delivery->n_failures = 0;
+            delivery->next_attempt_ms = 0;
         }
-        if (delivery->is_firing == is_lost || daemon_now_ms() < delivery->next_attempt_ms) {
-            continue;
-        }
-        if (!is_lost || (is_sender(alert, table, slot) && selects_any_vip(table, receiver))) {
-            send_message(alert, slot);
+        if (awaits_resolution(delivery) && daemon_now_ms() >= delivery->next_attempt_ms) {
+            send_message(alert, slot, delivery->has_paged ? SEVERITY_CRITICAL : SEVERITY_WARNING, true);
             return;
         }
+    }
+}
+
+/* A warning is followed by a page if a VIP stops being served. */
+static void send_next_announcement(struct quorum_alert *alert, const struct table *table)
+{
+    enum severity severity = SEVERITY_INFO;
+
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        struct alert_delivery *delivery = find_idle_delivery(alert, table, slot);
+        const struct receiver *receiver = &table->receivers[slot];
+
+        if (delivery == NULL || delivery->delivered == SEVERITY_CRITICAL ||
+            daemon_now_ms() < delivery->next_attempt_ms) {
+            continue;
+        }
+        if (!is_sender(alert, table, slot) || !selects_any_vip(table, receiver)) {
+            continue;
+        }
+        if (severity == SEVERITY_INFO) {
+            severity = get_severity(alert);
+        }
+        if (severity > delivery->delivered && severity >= receiver->severity) {
+            send_message(alert, slot, severity, false);
+            return;
+        }
+    }
+}
+
+static uint32_t count_connected_members(const struct quorum_alert *alert, const struct table *table)
+{
+    uint32_t n_connected = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        if (is_possible_sender(alert, node->id)) {
+            n_connected++;
+        }
+    }
+    return n_connected;
+}
+
+/* Returns whether a member has just connected again, so that the quorum may be about to return. */
+static bool awaits_returning_member(struct quorum_alert *alert, const struct table *table, uint64_t now_ms)
+{
+    uint32_t n_connected = count_connected_members(alert, table);
+    bool may_wait = alert->returned_ms == 0 || now_ms >= alert->returned_ms + RETURN_INTERVAL_MS;
+
+    if (n_connected > alert->n_connected && may_wait) {
+        alert->returned_ms = now_ms;
+        abandon_announcements(alert);
+    }
+    alert->n_connected = n_connected;
+    return alert->returned_ms != 0 && now_ms < alert->returned_ms + RETURN_WAIT_MS;
+}
+
+static void announce_loss(struct quorum_alert *alert, uint64_t now_ms)
+{
+    const struct table *table = view_get_stored_table(alert->view);
+
+    if (!awaits_returning_member(alert, table, now_ms)) {
+        send_next_announcement(alert, table);
+    }
+    for (int receiver = 0; receiver < RECEIVERS_MAX; receiver++) {
+        report_delivery(alert, table, receiver);
     }
 }
 
@@ -223,20 +394,22 @@ void quorum_alert_poll(struct quorum_alert *alert)
         return;
     }
     alert->next_poll_ms = now_ms + POLL_INTERVAL_MS;
+    if (!alert->has_loaded) {
+        load_open_alerts(alert);
+    }
     view_poll_leader(alert->view);
     if (core_has_quorum(context->core, daemon_now())) {
         alert->lost_ms = 0;
-        send_next_due_message(alert, context->table, false);
+        abandon_announcements(alert);
+        send_next_resolution(alert);
     } else if (core_leader(context->core) != 0) {
         alert->lost_ms = 0; /* The leader reports what is wrong with this node. */
     } else if (alert->lost_ms == 0) {
         alert->lost_ms = now_ms;
         alert->lost_wall_ms = daemon_wall_ms();
+        alert->n_connected = UINT32_MAX;
     } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
-        const struct table *table = view_get_stored_table(alert->view);
-        send_next_due_message(alert, table, true);
-        for (int receiver = 0; receiver < RECEIVERS_MAX; receiver++) {
-            report_delivery(alert, table, receiver);
-        }
+        announce_loss(alert, now_ms);
     }
+    store_open_alerts(alert);
 }

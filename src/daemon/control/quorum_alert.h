@@ -2,7 +2,7 @@
 #define VIPD_DAEMON_CONTROL_QUORUM_ALERT_H
 
 /* Sends the notification that this node has no quorum, and later that it has one again. No leader can send
- * the first one, and no log can record it, so its state is only in memory. */
+ * the first one, and no log can record it, so the node's own store notes which receivers await the second. */
 
 #include "daemon/control/view.h"
 
@@ -10,7 +10,8 @@ struct quorum_alert;
 
 /* `notify_path` is the path of vipd-notify, and must outlive the module. */
 struct quorum_alert *quorum_alert_new(const struct context *context, const struct members *members,
-                                      struct view_source *view, const char *notify_path);
+                                      struct storage *storage, struct view_source *view,
+                                      const char *notify_path);
 void quorum_alert_free(struct quorum_alert *alert);
 
 /* Kills the programs that are delivering messages. */

@@ -52,6 +52,7 @@ static void store_receiver(const struct apply *apply, int slot, const struct rec
 static void delete_receiver(const struct apply *apply, int slot)
 {
     apply_add_simple_history_event(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
+    alerts_forget_receiver(&apply->table->alerts, slot);
     memset(&apply->table->receivers[slot], 0, sizeof apply->table->receivers[slot]);
     apply_mark_new_revision(apply);
 }
@@ -125,20 +126,38 @@ void apply_notify_test(const struct apply *apply)
     apply_mark_table_changed(apply);
 }
 
+static int get_slot(const struct apply *apply, const struct receiver *receiver)
+{
+    return (int)(receiver - apply->table->receivers);
+}
+
+/* Assigns alerts to the message that begins. Returns whether it has any. */
+static bool assign_alerts(const struct apply *apply, const struct receiver *receiver,
+                          const struct delivery_item *item)
+{
+    struct alerts *alerts = &apply->table->alerts;
+
+    if (item->resolves) {
+        return alerts_begin_resolution(alerts, get_slot(apply, receiver));
+    }
+    return alerts_begin_announcement(alerts, get_slot(apply, receiver), item->number);
+}
+
 static void begin_delivery(const struct apply *apply, struct receiver *receiver,
                            const struct delivery_item *item)
 {
     bool has_new_events = item->end > receiver->told;
-    /*
-     * A notification may begin without new events if its purpose is to report that VIPs are held again after
-     * an outage.
-     */
-    bool reports_recovery = apply->table->format >= 3 && receiver->unheld > 0 && item->end == receiver->told;
+    /* Without new events, a message may report alerts, or that VIPs are held again after an outage. */
+    bool reports_recovery = apply->table->format >= 3 && receiver->unheld > 0;
 
     if (receiver->end != 0 || item->end > apply->table->n_history) {
         return;
     }
-    if (!has_new_events && !reports_recovery) {
+    if (item->end < receiver->told || item->end == 0) {
+        return;
+    }
+    bool has_alerts = assign_alerts(apply, receiver, item);
+    if (!has_new_events && !reports_recovery && !has_alerts) {
         return;
     }
     receiver->end = item->end;
@@ -157,7 +176,8 @@ static void skip_filtered_events(const struct apply *apply, struct receiver *rec
 }
 
 /* Ends the notification that is being sent. Returns false if `item` is not about that notification. */
-static bool finish_delivery(struct receiver *receiver, const struct delivery_item *item)
+static bool finish_delivery(const struct apply *apply, struct receiver *receiver,
+                            const struct delivery_item *item)
 {
     if (receiver->end == 0 || item->end != receiver->end) {
         return false;
@@ -165,12 +185,17 @@ static bool finish_delivery(struct receiver *receiver, const struct delivery_ite
     receiver->told = receiver->end;
     receiver->unheld = item->unheld;
     receiver->end = 0;
+    alerts_finish_message(&apply->table->alerts, get_slot(apply, receiver));
     return true;
 }
 
 static void update_delivery_state(const struct apply *apply, struct receiver *receiver,
                                   const struct delivery_item *item)
 {
+    /* Several messages in a row can have the same `end`, if they have no events. */
+    if (apply->command->format >= ALERTS_FORMAT && item->number != receiver_get_message_number(receiver)) {
+        return;
+    }
     switch (item->what) {
     case DELIVERY_NONE:
         break;
@@ -181,13 +206,13 @@ static void update_delivery_state(const struct apply *apply, struct receiver *re
         skip_filtered_events(apply, receiver, item);
         break;
     case DELIVERY_DONE:
-        if (finish_delivery(receiver, item)) {
+        if (finish_delivery(apply, receiver, item)) {
             receiver->sent++;
             receiver->sent_ms = apply->command->at_ms;
         }
         break;
     case DELIVERY_LOST:
-        if (finish_delivery(receiver, item)) {
+        if (finish_delivery(apply, receiver, item)) {
             receiver->lost++;
             receiver->lost_ms = apply->command->at_ms;
             memcpy(receiver->why, item->why, sizeof receiver->why);
@@ -203,6 +228,10 @@ static void update_delivery_state(const struct apply *apply, struct receiver *re
  */
 void apply_delivery_progress(const struct apply *apply)
 {
+    FOR_FIRST(alert, apply->command->delivery.alerts, apply->command->delivery.n_alerts) {
+        alerts_update(&apply->table->alerts, alert);
+        apply->table->alerts.changed = apply->index;
+    }
     FOR_FIRST(item, apply->command->delivery.items, apply->command->delivery.n_items) {
         int slot = table_receiver_by_name(apply->table, item->name);
 

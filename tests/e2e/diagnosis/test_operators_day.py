@@ -207,7 +207,7 @@ def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
         shop.kill(lost)
         killed = time.time() * 1000
         problems = [Problem("no-quorum", "a has no quorum since", "it reaches 1 of 3 voters, and needs 2", "all VIPs are down",
-                            "vipd --recover")]  # fmt: skip
+                            "vipctl takeover")]  # fmt: skip
         expect_problems(left, problems)
         assert {row["state"] for row in left.rows("vip", "list")} == {"unknown"}
         assert left.vipctl("status")["vips"]["unheld"] == 0
@@ -233,13 +233,8 @@ def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
         expect_page(chrome, left, ["no quorum from", f"Outages, last day {n_outages}"])
         assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "other3"))
 
-        def list_titles_of_leader():
-            """If the outage was long enough, the remaining node has also reported its own quorum."""
-            titles = [line.partition(" {")[0] for line in shop.list_messages()]
-            return [title for title in titles if "node a has " not in title]
-
-        first, second, *_ = eventually(list_titles_of_leader, lambda titles: len(titles) >= 2, "two messages")
-        assert first.startswith("critical firing") and "not held by any node" in first, first
-        assert second.startswith("critical resolved"), second
+        # An outage that is over is a warning. If it was long enough, the remaining node has also reported its own quorum.
+        summary = eventually(lambda: [line for line in shop.list_messages() if "no quorum from" in line], bool, "the outage is told")
+        assert not any(line.startswith("critical firing") and "no quorum from" in line.partition(" {")[0] for line in summary), summary
         shop.wait_healthy()
     skip_without_browser(chrome)

@@ -69,7 +69,7 @@ static const struct report_case CASES[] = {
     /* ---- The quorum and firewalls ---- */
     {"a lost quorum", "kill bc", .causes = "no-quorum",
      .problems = {"a has no quorum since *it reaches 1 of 3 voters, and needs 2", "If b and c are down, all VIPs are down",
-                  "the VIPs may be up there", "firewalls must allow TCP and UDP", "vipd --recover", "vipctl takeover b c"},
+                  "the VIPs may be up there", "firewalls must allow TCP and UDP", "!vipd --recover", "vipctl takeover b c"},
      .notification = NO_QUORUM,
      .replies = {{"status", {"held=0 moving=0 unheld=0 disabled=0 unknown=2"}},
                  {"vip.list", {"name=web *state=unknown *cause=no-quorum"}},
@@ -171,7 +171,7 @@ static const struct report_case CASES[] = {
     {"a node with a failing check crashes", "fail_check c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a full disk and a crash of another node", "fill_disk b; kill c", .causes = "node-down disk-full", .notification = C_FAILED},
     {"the owner of an unreachable VIP crashes", "probe c no-route; " WEB_IS_SILENT "; kill c", .causes = "node-down vip-unheld",
-     .problems = {"!c has no route back"}, .notification = C_FAILED_WITH_WEB},
+     .problems = {"!c has no route back"}, .notification = UNREACHABLE ", and 1 more"}, /* The outage keeps its alert. */
     {"a node whose UDP did not arrive crashes", "drop_udp_from c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a node that received no UDP crashes", "drop_udp_to c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a stopped and a crashed node", "stop b; kill c", .causes = "no-quorum", .notification = NO_QUORUM},

@@ -159,28 +159,25 @@ static inline void report_assert_problems(const char *reader, const struct value
     assert_string_equal(causes.bytes, row->causes);
 }
 
-/* Checks the message that a receiver with the default severity gets about the whole story. */
-static inline void report_assert_notification(const struct story *story, const struct report_case *row)
+/* Checks the message that a receiver with the default severity gets about the whole story, once a VIP without
+ * a holder has become an outage. */
+static inline void report_assert_notification(struct story *story, const struct report_case *row)
 {
-    struct api_view view = report_make_view(story);
-    struct receiver receiver = {.name = "ops",
-                                .severity = SEVERITY_WARNING,
-                                .told = story->first_entry,
-                                .end = view.table->n_history};
-    struct notice_due due = {.any = true};
+    const struct receiver *receiver = &story->cluster->table->receivers[0];
     char summary[NOTICE_TITLE_SIZE + 16];
     char bytes[REPORT_TEXT_SIZE];
     struct buffer text = buffer_from_array(bytes, sizeof bytes);
 
-    if (!view.local) {
-        notice_check_if_message_is_due(&view, &receiver, receiver.end, &due);
-    }
-    if (!due.any) {
+    story_tell(story, "wait 6s");
+    struct api_view view = report_make_view(story);
+    if (!view.local && !story_begin_message(story)) {
         assert_null(row->notification);
         return;
     }
-    struct notice *notice = view.local ? notice_compose_quorum_message(&view, &receiver, view.wall_ms, false)
-                                       : notice_compose_message(&view, &receiver);
+    const struct quorum_message lost = {.since_ms = view.wall_ms,
+                                        .severity = notice_get_quorum_severity(&view)};
+    struct notice *notice = view.local ? notice_compose_quorum_message(&view, receiver, &lost)
+                                       : notice_compose_message(&view, receiver);
     assert_non_null(notice);
     TEXT_PRINT(summary, "%s: %s", severity_text(notice->severity), notice->title);
     buffer_print(&text, "%s\n%s", summary, notice->text.bytes);
@@ -229,12 +226,12 @@ static inline void report_run_case(void **state)
     report_assert_problems("doctor", value_get(doctor, "rows"), row);
     assert_int_equal(value_get_bool(doctor, "healthy", false), row->causes[0] == '\0');
 
-    report_assert_notification(story, row);
     FOR_ALL(reply, row->replies) {
         if (reply->request != NULL) {
             report_assert_value(reply->request, report_ask(story, reply->request), reply->phrases);
         }
     }
+    report_assert_notification(story, row);
 }
 
 /* Runs each row as a test of its name, and returns the program's exit code. The program's optional argument

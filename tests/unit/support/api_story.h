@@ -5,30 +5,36 @@
  * Brings the cluster of api_cluster.h into a state by a story, such as "drain b; kill c".
  *
  * Every story begins with a healthy cluster of the nodes a, b and c. Node b holds the VIP db, and node c
- * holds the VIP web, which requires the check shop. Requests go to node a, which is the leader.
- * STORY_VERBS lists what can happen. After each step, the cluster gets STORY_STEP_MS to react. The step
- * "wait 5s" gives it more.
+ * holds the VIP web, which requires the check shop. The notification ops has the defaults. Requests go to
+ * node a, which is the leader. STORY_VERBS lists what can happen. After each step, the cluster gets
+ * STORY_STEP_MS to react. The step "wait 5s" gives it more.
  */
 
+#include "api/notify/alert_watch.h"
+#include "api/notify/notices.h"
 #include "api_bench.h"
 #include "base/buffer.h"
 #include "table/format.h"
 
 #define STORY_STEP_MS 1500
 #define STORY_TICK_MS 25
+#define STORY_SCAN_MS 500
 #define STORY_OWN_NODE 0
 
 struct story
 {
     struct bench *bench;
     struct cluster *cluster;
-    uint64_t first_entry; /* the number of the first history entry that the story has caused */
+    struct alert_watch *watch;
+    time_ns next_scan;
 
     /* These are sets of nodes, by slot. */
     uint64_t silent;                 /* No heartbeat of theirs arrives. */
     uint64_t deaf;                   /* They send heartbeats, but get no replies. */
     uint64_t failing;                /* The check shop fails on them. */
     enum reach reach[CLUSTER_NODES]; /* what each node finds out about the VIP web */
+
+    bool keeps_promises; /* The other voters still support the leases of fenced nodes. */
 
     struct api_check own_checks[CHECKS_MAX];
     struct value *reports[CLUSTER_NODES]; /* the diagnostics that b and c have sent to the leader */
@@ -46,7 +52,7 @@ struct story_step
 
 static inline int story_find_web(const struct story *story)
 {
-    return table_vip_by_name(story->cluster->table, "web");
+    return table_vip_find(story->cluster->table, "10.0.0.50");
 }
 
 /* Lets b or c send a heartbeat, and acknowledge that of a. */
@@ -95,7 +101,7 @@ static inline void story_run_peer(struct story *story, int slot)
     };
     /* A voter reports that its promises to the fenced nodes have ended. */
     FOR_EACH_NODE(other, node, table) {
-        if (node->status == NODE_FENCED) {
+        if (node->status == NODE_FENCED && !story->keeps_promises) {
             answer.promises[answer.n_promises++] =
                 (struct promise_report){.node = node->id, .fence = node->fence};
         }
@@ -122,6 +128,56 @@ static inline void story_run_own_node(struct story *story)
     }
 }
 
+static inline void story_commit(struct story *story, struct command *command)
+{
+    command->format = story->cluster->table->format;
+    command->at_ms = cluster_view(story->cluster).wall_ms;
+    cluster_entry(story->cluster, command);
+}
+
+/* Lets the leader commit the alerts that have begun or ended. */
+static inline void story_scan_alerts(struct story *story)
+{
+    struct alert_watch *watch = story->watch;
+    const struct api_view view = cluster_view(story->cluster);
+
+    if (view.now < story->next_scan || view.table->format < ALERTS_FORMAT) {
+        return;
+    }
+    story->next_scan = view.now + STORY_SCAN_MS * MS;
+    if (!core_has_quorum(view.core, view.now)) {
+        alert_watch_reset(watch);
+        return;
+    }
+    alert_watch_scan(watch, &view);
+    if (watch->n_changes > 0) {
+        story_commit(story,
+                     &(struct command){.type = COMMAND_DELIVERY,
+                                       .delivery = {.n_alerts = watch->n_changes, .alerts = watch->changes}});
+    }
+}
+
+static inline void story_commit_delivery(struct story *story, struct delivery_item item)
+{
+    const struct receiver *receiver = &story->cluster->table->receivers[0];
+
+    TEXT_COPY(item.name, receiver->name);
+    item.created = receiver->created;
+    item.number = receiver_get_message_number(receiver);
+    story_commit(story,
+                 &(struct command){.type = COMMAND_DELIVERY, .delivery = {.n_items = 1, .items = {item}}});
+}
+
+/* Begins the message that is due for the notification ops. Returns false if there is none. */
+static inline bool story_begin_message(struct story *story)
+{
+    const struct api_view view = cluster_view(story->cluster);
+    struct delivery_item item = notice_plan_message(&view, 0);
+
+    story_commit_delivery(story, item);
+    return item.what == DELIVERY_BEGINS;
+}
+
 static inline void story_pass(struct story *story, unsigned ms)
 {
     struct cluster *cluster = story->cluster;
@@ -135,6 +191,7 @@ static inline void story_pass(struct story *story, unsigned ms)
                 story_run_peer(story, slot);
             }
         }
+        story_scan_alerts(story);
     }
     cluster->daemon.heard = ~story->silent;
 }
@@ -144,13 +201,6 @@ static inline const struct value *story_get_report(const void *ud, int node)
     const struct story *story = ud;
 
     return has_bit(story->silent, node) ? NULL : story->reports[node];
-}
-
-static inline void story_commit(struct story *story, struct command *command)
-{
-    command->format = FORMAT_LAST;
-    command->at_ms = cluster_view(story->cluster).wall_ms;
-    cluster_entry(story->cluster, command);
 }
 
 /* Records a node's report of its only interface in the table. */
@@ -273,6 +323,17 @@ static inline void story_fail_check(struct story *story, int slot, const struct 
     }
 }
 
+static inline void story_pass_check(struct story *story, int slot, const struct story_step *step)
+{
+    story->failing &= ~(1ull << slot);
+    story->reports[slot] = NULL;
+}
+
+static inline void story_rename(struct story *story, int slot, const struct story_step *step)
+{
+    assert_int_equal(set(story->bench, "web", "name", step->object, NULL), CONTROL_DONE);
+}
+
 /* Another node's diagnostics come from the same code as those of node a. */
 static inline void story_fill_disk(struct story *story, int slot, const struct story_step *step)
 {
@@ -380,6 +441,8 @@ static const struct
     {"block_port", story_block_port},               /* Its interface has a carrier, but no host replies. */
     {"drain", story_drain},
     {"fail_check", story_fail_check},
+    {"pass_check", story_pass_check},
+    {"rename", story_rename},                       /* "rename a shop": the VIP web gets that name. */
     {"fill_disk", story_fill_disk},
     {"accept_second_key", story_accept_second_key},
     {"defend", story_defend},                       /* "defend c web": another host announces c's VIP. */
@@ -436,8 +499,13 @@ static inline void story_open(struct story *story)
     (void)setup(&bench); /* It always returns 0. */
     *story = (struct story){.bench = bench, .cluster = ((struct bench *)bench)->cluster};
 
+    story->watch = calloc(1, sizeof *story->watch);
+    assert_non_null(story->watch);
+    story->watch->started_ms = 1; /* Node a has been the leader for long. */
+
     struct cluster *cluster = story->cluster;
     cluster->table->format = FORMAT_LAST;
+    cluster->table->settings.has_basic_alarms = false;
     cluster->daemon.names_interfaces = true;
     cluster->daemon.checks = story->own_checks;
     cluster->daemon.report = story_get_report;
@@ -463,13 +531,17 @@ static inline void story_open(struct story *story)
                      CONTROL_DONE);
     assert_int_equal(add(bench, "10.0.0.51/24", "name", "db", "nodes*", "b", NULL), CONTROL_DONE);
     story_tell(story, "wait 2s; limit abc web; limit abc db");
-    story->first_entry = cluster->table->n_history;
+
+    struct command notify = {.type = COMMAND_NOTIFY_SET};
+    notify.notify.spec = (struct receiver){.name = "ops", .target = "root", .severity = SEVERITY_WARNING};
+    story_commit(story, &notify);
 }
 
 static inline void story_close(struct story *story)
 {
     void *bench = story->bench;
 
+    free(story->watch);
     (void)teardown(&bench); /* It always returns 0. */
 }
 

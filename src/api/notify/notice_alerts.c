@@ -1,0 +1,168 @@
+/* Selects and describes the alerts of a message. See notice_alerts.h. */
+
+#include "api/notify/notice_alerts.h"
+
+#include "api/notify/alert_list.h"
+#include "api/notify/alert_rules.h"
+
+#define ALERT_ITEMS_MAX (NOTICE_ITEMS_MAX / 2) /* The other lines are left to events. */
+#define RETURN_PERIOD_MS 120000                /* This allows for several repetitions. */
+
+/* Returns SLOT_NONE for a receiver that is not in the table. */
+static int get_receiver_slot(const struct notice *notice)
+{
+    return table_receiver_by_name(notice->view->table, notice->receiver->name);
+}
+
+static void write_duration(int64_t seconds, struct buffer *out)
+{
+    if (seconds < 120) {
+        buffer_print(out, "%jd s", (intmax_t)seconds);
+    } else if (seconds < 7200) {
+        buffer_print(out, "%jd min", (intmax_t)seconds / 60);
+    } else {
+        buffer_print(out, "%jd h", (intmax_t)seconds / 3600);
+    }
+}
+
+void notice_describe_alert(const struct alert *alert, bool is_over, struct buffer *out)
+{
+    const struct alert_rule *rule = alert_rules_get(problem_cause_from_string(alert->cause));
+    bool is_outage = rule->source == ALERT_SOURCE_OUTAGE;
+
+    if (!is_over) {
+        buffer_append(out, alert->summary);
+    } else if (rule->ends == NULL || (is_outage && alert->subject_kind != ALERT_SUBJECT_VIP)) {
+        buffer_print(out, "this is over: %s", alert->summary);
+    } else {
+        alert_write_text(alert, rule->ends, out);
+    }
+    if (is_over && is_outage && alert->ended_ms > alert->since_ms) {
+        buffer_append(out, " after ");
+        write_duration((alert->ended_ms - alert->since_ms) / 1000, out);
+    }
+}
+
+static void add_line(struct notice *notice, const struct alert *alert)
+{
+    if (notice->n_items == ALERT_ITEMS_MAX) {
+        notice->n_more++;
+        return;
+    }
+    struct notice_item *item = &notice->items[notice->n_items];
+    notice->n_items++;
+    *item = (struct notice_item){
+        .alert = alert,
+        .entry = &item->event,
+        .event.at_ms = notice->resolves && alert->ended_ms != 0 ? alert->ended_ms : alert->since_ms,
+        .backend = "",
+        .severity = alert->severity,
+        .over = notice->resolves,
+        .n = 1,
+    };
+    struct buffer text = buffer_from_array(item->text, sizeof item->text);
+    notice_describe_alert(alert, notice->resolves, &text);
+}
+
+static bool is_in_message(const struct notice *notice, const struct alert *alert, int slot)
+{
+    return has_bit(alert->resolving, slot) ||
+           alert->announced[slot] == receiver_get_message_number(notice->receiver);
+}
+
+static void collect_alerts_of_severity(struct notice *notice, int slot, enum severity severity)
+{
+    const struct alerts *alerts = &notice->view->table->alerts;
+
+    FOR_FIRST(alert, alerts->items, alerts->n) {
+        if (alert->severity == severity && is_in_message(notice, alert, slot)) {
+            notice->resolves = has_bit(alert->resolving, slot);
+            notice->alerts[notice->n_alerts] = alert;
+            notice->n_alerts++;
+            add_line(notice, alert);
+        }
+    }
+}
+
+void notice_collect_alerts(struct notice *notice)
+{
+    const struct table *table = notice->view->table;
+    int slot = get_receiver_slot(notice);
+
+    if (slot == SLOT_NONE) {
+        return;
+    }
+    collect_alerts_of_severity(notice, slot, SEVERITY_CRITICAL);
+    collect_alerts_of_severity(notice, slot, SEVERITY_WARNING);
+    if (notice->n_alerts == 0) {
+        return;
+    }
+    const struct alert *first = notice->alerts[0];
+    TEXT_PRINT(notice->incident, "%.40s-%08jx-%ju-%ju-%s", table->cluster, table->cluster_id & 0xffffffff,
+               notice->receiver->created, first->announced[slot], severity_text(first->severity));
+}
+
+static bool is_announced_as_down(const struct table *table, const struct node *node)
+{
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        if (streq(alert->name, ALERT_NAME_NODE_DOWN) && alert->observer_id == node->id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The losing side of a takeover has announced that the other nodes failed, and its table is lost when it
+ * returns. This function returns the nodes whose alerts nobody may know of any more. */
+static uint64_t find_nodes_with_lost_alerts(const struct api_view *view)
+{
+    uint64_t nodes = 0;
+    bool has_return = false;
+
+    if (view->table->epoch.number == 0) {
+        return 0;
+    }
+    FOR_EACH_NODE(slot, node, view->table) {
+        if (node->status == NODE_ADMITTED && !is_announced_as_down(view->table, node)) {
+            nodes |= 1ull << slot;
+            has_return |= node->since_ms > view->wall_ms - RETURN_PERIOD_MS;
+        }
+    }
+    return has_return ? nodes : 0;
+}
+
+void notice_collect_open_alerts(struct notice *notice)
+{
+    const struct alerts *alerts = &notice->view->table->alerts;
+    int slot = get_receiver_slot(notice);
+
+    if (slot == SLOT_NONE) {
+        return;
+    }
+    notice->cleared_nodes = find_nodes_with_lost_alerts(notice->view);
+    for (int severity = SEVERITY_CRITICAL; severity >= SEVERITY_WARNING; severity--) {
+        FOR_FIRST(alert, alerts->items, alerts->n) {
+            if (alert->severity == (enum severity)severity && alert->ended_ms == 0 &&
+                alert->announced[slot] != 0) {
+                notice->alerts[notice->n_alerts] = alert;
+                notice->n_alerts++;
+            }
+        }
+    }
+}
+
+const struct alert *notice_find_remaining_alert(const struct notice *notice)
+{
+    const struct alerts *alerts = &notice->view->table->alerts;
+    int slot = get_receiver_slot(notice);
+
+    if (!notice->resolves) {
+        return NULL;
+    }
+    FOR_FIRST(alert, alerts->items, alerts->n) {
+        if (!has_bit(alert->resolving, slot) && alerts_share_incident(alert, notice->alerts[0], slot)) {
+            return alert;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,143 @@
+"""Tests that the status, the web page, /healthz, the metrics and the notifications agree on whether clients are served.
+
+The sequences of messages for other faults are in tests/unit/api/test_alerts.c."""
+
+import contextlib
+import json
+import time
+
+import pytest
+
+import browser as chromium
+import scenes
+from cluster import CALM, VIPCTL, Cluster, wait_until
+from fault_reports import expect_page
+from pairs import Pair
+from receivers import WEB, run_inbox
+from stories import SWITCHED_GATEWAY, DaemonStage
+from waits import eventually
+
+DEAD_CHECK = ("check", "add", "app", "--tcp", "127.0.0.1:81", "--every", "200ms", "--time", "200ms")
+
+
+def list_messages(received, path):
+    return [json.loads(row["body"]) for row in received("http") if row["path"] == path]
+
+
+def list_states(received, path):
+    return [f"{message['severity']} {message['status']}" for message in list_messages(received, path)]
+
+
+def open_browser():
+    return contextlib.nullcontext() if chromium.describe_missing_browser() else chromium.start_browser()
+
+
+@pytest.mark.weight(2)
+def test_a_move_that_does_not_end_is_an_outage_for_every_reader():
+    with Cluster(3, CALM) as cluster, open_browser() as chrome:
+        hooks = cluster.folder / "hooks.d"
+        hooks.mkdir(mode=0o755)
+        (hooks / "hang").write_text(f"#!/bin/sh\nwhile test -e {hooks}/hangs; do sleep 0.2; done\n")
+        (hooks / "hang").chmod(0o755)
+        for member in cluster:
+            member.extra["hooks-dir"] = hooks
+        node = cluster.start().wait_formed()["a"]
+        with run_inbox(cluster) as received, scenes.Web(VIPCTL, node.control) as web:
+            cluster.add_vip(cluster.vip4(0), "--name", "web", "--prefer", "a", "--hook", "before-take=hang,timeout=60s")
+            node.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+            (hooks / "hangs").touch()
+            node.vipctl("vip", "move", "web", "--to", "b")
+
+            eventually(lambda: list_states(received, "/pager"), ["critical firing"])
+            row = node.vipctl("vip", "show", "web")
+            assert (row["state"], row["served"], row["outage"]) == ("moving", False, True)
+            assert "vip-move-overdue" in [problem["cause"] for problem in node.vipctl("status")["problems"]]
+            assert 'vipd_vip_outage{vip="web"} 1' in node.vipctl_raw("metrics").stdout
+            eventually(lambda: web.get("/healthz")[0], 503)
+            expect_page(chrome, node, ["Not every VIP is serving", "one is ongoing"])
+
+            node.vipctl("vip", "set", "web", "--name", "shop")
+            (hooks / "hangs").unlink()
+            eventually(lambda: list_states(received, "/pager"), ["critical firing", "critical resolved"])
+            page, resolution = list_messages(received, "/pager")
+            assert page["groupKey"] == resolution["groupKey"] and page["id"] != resolution["id"]
+            assert page["alerts"][0]["labels"]["vip"] == "web"
+            assert page["alerts"][0]["fingerprint"] == resolution["alerts"][0]["fingerprint"]
+            eventually(lambda: web.get("/healthz")[0], 200)
+
+
+def test_a_page_overtakes_the_rate_limit():
+    """The rate limit would delay the page by a minute. It must arrive before another receiver's repetition, which takes half of that."""
+    with Cluster(1, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        node = cluster["a"]
+        cluster.add_vip(cluster.vip4(0), "--name", "web")
+        node.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+        for _ in range(6):
+            node.vipctl("notify", "test", "pager")
+        node.vipctl(*DEAD_CHECK)
+        node.vipctl("vip", "set", "web", "--require", "app")
+        wait_until(lambda: node.vipctl("vip", "show", "web")["outage"], "the VIP has an outage")
+        node.vipctl("notify", "add", "alerts", "--webhook", f"{WEB}/api/v2/alerts", "--severity", "critical")
+        wait_until(lambda: len(list_messages(received, "/api/v2/alerts")) >= 2 or "critical firing" in list_states(received, "/pager"))
+        assert "critical firing" in list_states(received, "/pager")
+
+
+@pytest.mark.parametrize("arbiter, cause", [("gateway", "arbiter-unusable"), pytest.param("auto", "no-arbiter", marks=pytest.mark.release)])
+def test_a_pair_that_loses_its_gateway_warns(arbiter, cause):
+    with Pair(arbiter, SWITCHED_GATEWAY, profile=CALM) as pair:
+        DaemonStage(pair).gateway("on")
+        a, _ = pair.form()
+        pair.add_vip(pair.vip4(0))
+        with run_inbox(pair) as received:
+            a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+            DaemonStage(pair).gateway("off")
+            (alert, *_) = eventually(lambda: [one for each in list_messages(received, "/ops") for one in each["alerts"]], bool)
+            assert (alert["labels"]["cause"], alert["labels"]["severity"]) == (cause, "warning")
+
+
+def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, b, c = cluster
+        works = cluster.folder / "works"
+        works.touch()
+        a.vipctl("check", "add", "app", "--file", works, "--every", "200ms", "--time", "200ms")
+        cluster.add_vip(cluster.vip4(0), "--name", "web", "--stateless", "yes", "--nodes", "a", "--require", "app")
+        a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+        cluster["a"].vipctl("leader", "transfer", "a", "--wait")
+
+        def list_quorum_states():
+            messages = [message for message in list_messages(received, "/ops") if "quorum-" in message["groupKey"]]
+            assert len({message["groupKey"] for message in messages}) <= 1
+            return [f"{message['severity']} {message['status']}" for message in messages]
+
+        with scenes.Web(VIPCTL, a.control) as web:
+            b.kill()
+            c.kill()
+            eventually(list_quorum_states, ["warning firing"])
+            assert "vipd_served_without_quorum 1" in a.vipctl_raw("metrics").stdout
+            eventually(lambda: web.get("/healthz")[0], 200)
+
+            works.unlink()
+            eventually(list_quorum_states, ["warning firing", "critical firing"])
+            eventually(lambda: web.get("/healthz")[0], 503)
+
+        works.touch()
+        a.terminate()  # The next run of the daemon owes the resolution.
+        cluster.start().wait_formed()
+        eventually(lambda: list_quorum_states()[-1], "critical resolved")
+
+
+def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        cluster.add_vip(cluster.vip4(0), "--name", "web", "--stateless", "yes", "--nodes", "a")
+        cluster.add_vip(cluster.vip4(1), "--name", "db", "--nodes", "a")
+        a.vipctl("leader", "transfer", "a", "--wait")
+        b.terminate()
+        a.vipctl("vip", "add", cluster.vip4(2), "--disabled")  # Node b lacks this change, so a is the next leader.
+        c.kill()
+        wait_until(lambda: a.vipctl("vip", "show", "web").get("without_quorum"), "a serves web without a quorum")
+        wait_until(lambda: not a.has(cluster.vip4(1)), "db is down")
+        wait_until(lambda: time.time() * 1000 > a.vipctl("vip", "show", "db")["state_since_ms"] + 1500, "that is long enough for a record")
+        b.start()
+        eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])

@@ -1,0 +1,292 @@
+/* Tests which messages a receiver gets in the course of a story (api_story.h). */
+
+#include "api/notify/alert_rules.h"
+#include "api_reports.h"
+#include "base/heap.h"
+#include "wire/snapshot.h"
+
+#define JSON_SIZE 262144
+
+/* One delivered message. */
+struct message
+{
+    char summary[NOTICE_TITLE_SIZE + 32]; /* "SEVERITY STATUS: TITLE", or "" if none was due */
+    char id[NOTICE_ID_SIZE];
+    char incident[NOTICE_ID_SIZE];
+    char json[JSON_SIZE];
+};
+
+static struct message first;
+static struct message second;
+
+static int set_up(void **state)
+{
+    struct story *story = calloc(1, sizeof *story);
+
+    assert_non_null(story);
+    story_open(story);
+    *state = story;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    story_close(*state);
+    free(*state);
+    return 0;
+}
+
+/* Takes the steps, and then delivers the next message. */
+static const char *receive_after(struct story *story, const char *steps, struct message *ret)
+{
+    const struct receiver *receiver = &story->cluster->table->receivers[0];
+    struct buffer json = buffer_from_array(ret->json, sizeof ret->json);
+
+    ret->summary[0] = '\0';
+    story_tell(story, steps);
+    if (!story_begin_message(story)) {
+        return "";
+    }
+    const struct api_view view = cluster_view(story->cluster);
+    AUTO_FREE struct notice *notice = notice_compose_message(&view, receiver);
+    TEXT_PRINT(ret->summary, "%s %s: %s", severity_text(notice->severity),
+               notice->over ? "resolved" : "firing", notice->title + strlen("[prod] "));
+    TEXT_COPY(ret->id, notice->id);
+    TEXT_COPY(ret->incident, notice->incident);
+    notice_write_json(notice, false, &json);
+    assert_int_equal(json.lost, 0);
+    story_commit_delivery(
+        story, (struct delivery_item){.what = DELIVERY_DONE, .end = receiver->end, .unheld = notice->down});
+    return ret->summary;
+}
+
+static void assert_matches(const char *text, const char *pattern)
+{
+    if (fnmatch(pattern, text, 0) != 0) {
+        fail_msg("\"%.3000s\" does not match \"%s\"", text, pattern);
+    }
+}
+
+/* Delivers the remaining messages, all of which must be resolutions. */
+static void assert_all_is_resolved(struct story *story)
+{
+    while (receive_after(story, "", &second)[0] != '\0') {
+        assert_matches(second.summary, "* resolved: *");
+    }
+    assert_int_equal(story->cluster->table->alerts.n, 0);
+}
+
+static void test_each_cause_has_a_severity_or_is_silent(void **state)
+{
+    for (enum problem_cause cause = 0; cause < PROBLEM_CAUSES_N; cause++) {
+        const struct alert_rule *rule = alert_rules_get(cause);
+
+        if (rule->source == ALERT_SOURCE_MISSING) {
+            fail_msg("the cause %s needs a row in alert_rules.c", problem_cause_to_string(cause));
+        }
+        assert_in_range(strlen(problem_cause_to_string(cause)), 1, ALERT_WORD_SIZE - 1);
+        if (rule->source != ALERT_SOURCE_NONE) {
+            assert_in_range(rule->severity, SEVERITY_WARNING, SEVERITY_CRITICAL);
+            assert_in_range(strlen(rule->name), 1, ALERT_WORD_SIZE - 1);
+        }
+    }
+}
+
+static void test_page_is_resolved_under_its_key_while_a_warning_lasts(void **state)
+{
+    assert_string_equal(receive_after(*state, "limit c web; kill c; wait 6s", &first),
+                        "critical firing: DOWN: 1 VIP is not held by any node; node c failed");
+    assert_string_equal(receive_after(*state, "wait 30s", &second), "");
+    assert_matches(receive_after(*state, "limit abc web; wait 3s", &second),
+                   "critical resolved: resolved: the outage of VIP web has ended after 3? s");
+    assert_string_equal(first.incident, second.incident);
+    assert_string_not_equal(first.id, second.id);
+    assert_string_equal(receive_after(*state, "wait 5s", &second), "");
+    assert_string_equal(receive_after(*state, "start c; wait 5s", &second),
+                        "warning resolved: resolved: node c is back");
+    assert_string_not_equal(first.incident, second.incident);
+    assert_all_is_resolved(*state);
+}
+
+static void test_renamed_vip_is_resolved_with_the_labels_that_were_sent(void **state)
+{
+    assert_matches(receive_after(*state, "fail_check abc; wait 5s", &first),
+                   "critical firing: VIP web is held, but*");
+    assert_string_equal(receive_after(*state, "rename a shop; wait 5s", &second), "");
+    assert_matches(receive_after(*state, "pass_check abc; wait 5s", &second), "critical resolved: *");
+    assert_matches(second.json,
+                   "*\"resolved\", \"labels\": {\"alertname\": \"VipdVipNotServing\", \"cluster\": "
+                   "\"prod\", \"vip\": \"web\", \"severity\": \"critical\"}*");
+    assert_all_is_resolved(*state);
+}
+
+static void test_outage_that_changes_its_cause_pages_once(void **state)
+{
+    assert_matches(receive_after(*state, "limit c web; fail_check c; wait 5s", &first), "critical firing: *");
+    assert_string_equal(receive_after(*state, "kill c; wait 10s", &second), "warning firing: node c failed");
+    assert_string_equal(receive_after(*state, "wait 10s", &second), "");
+}
+
+static void test_short_outage_pages_nobody(void **state)
+{
+    assert_matches(receive_after(*state, "limit c web; kill c; limit abc web; wait 10s", &first),
+                   "warning firing: *");
+    assert_string_equal(receive_after(*state, "wait 10s", &second), "");
+}
+
+static void test_overdue_move_is_an_outage(void **state)
+{
+    struct story *story = *state;
+    const char *const served[REPORT_PHRASES_MAX] = {"name=web *state=moving *served=false outage=true"};
+    const char *const summary[REPORT_PHRASES_MAX] = {"outages=1", "cause=vip-move-overdue"};
+
+    story->keeps_promises = true;
+    assert_matches(receive_after(story, "kill c", &first),
+                   "warning firing: node c failed*not all are held yet");
+    assert_string_equal(receive_after(story, "wait 10s", &first),
+                        "critical firing: DOWN: 1 VIP is not held by any node");
+    report_assert_value("vip list", report_ask(story, "vip.list"), served);
+    report_assert_value("status", report_ask(story, "status"), summary);
+}
+
+static void test_stopped_node_is_a_warning_once_it_lasts(void **state)
+{
+    assert_string_equal(receive_after(*state, "stop c; wait 100s", &first), "");
+    assert_string_equal(receive_after(*state, "wait 25s", &first),
+                        "warning firing: node c was shut down, and has not returned");
+    story_tell(*state, "start c; wait 5s");
+    assert_all_is_resolved(*state);
+}
+
+static void test_problem_without_an_event_is_sent_unless_alarms_are_basic(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->settings.has_basic_alarms = true;
+    assert_string_equal(receive_after(story, "fill_disk b; wait 15s", &first), "");
+    story->cluster->table->settings.has_basic_alarms = false;
+    assert_matches(receive_after(story, "wait 15s", &first),
+                   "warning firing: node b: the disk is almost full*");
+    assert_matches(first.json, "*\"VipdProblem\"*\"node\": \"b\", \"cause\": \"disk-full\"*");
+
+    /* Nothing is known about the disk of a node that is down. */
+    assert_matches(receive_after(story, "kill b; wait 10s", &second), "warning firing: node b failed*");
+    assert_string_equal(receive_after(story, "wait 10s", &second), "");
+}
+
+static void test_weighted_check_that_fails_everywhere_is_an_outage(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->checks[0].spec.weight = 10;
+    table_index(story->cluster->table);
+    assert_matches(receive_after(story, "fail_check bc; wait 5s", &first), "warning firing: *");
+    assert_matches(receive_after(story, "fail_check a; wait 5s", &first),
+                   "critical firing: VIP web is held, but*");
+}
+
+static void test_unreachable_vip_is_recorded_as_an_outage(void **state)
+{
+    const char *const outage[REPORT_PHRASES_MAX] = {"kind=outage subject=web"};
+
+    assert_matches(receive_after(*state, "limit c web; probe c no-route; probe ab silent; wait 8s", &first),
+                   "critical firing: VIP web is unreachable*");
+    story_tell(*state, "probe abc answered; wait 5s");
+    assert_all_is_resolved(*state);
+    report_assert_value("history", report_ask(*state, "history"), outage);
+}
+
+static void test_many_outages_fit_into_one_page(void **state)
+{
+    struct story *story = *state;
+
+    for (int i = 0; i < 2 * ALERTS_MAX; i++) {
+        const char *address =
+            FORMAT_TEMP("10.9.%d.%d/16", i / 200, 1 + i % 200); /* No node has this subnet. */
+
+        cluster_add_vip(story->cluster, FORMAT_TEMP("vip-%d", i), address, 1);
+    }
+    assert_string_equal(receive_after(story, "wait 7s", &first),
+                        "critical firing: DOWN: 256 VIPs are not held by any node");
+    assert_int_equal(story->cluster->table->alerts.n, ALERT_OUTAGES_MAX + 1);
+    assert_string_equal(receive_after(story, "wait 5s", &second), "");
+}
+
+static void test_problem_of_an_older_format_is_resolved_after_the_switch(void **state)
+{
+    struct story *story = *state;
+    struct table *table = story->cluster->table;
+
+    table->format = ALERTS_FORMAT - 1;
+    table->nodes[2].reads_last = table->format; /* Node c is upgraded while it is down. */
+    assert_string_equal(receive_after(story, "limit c web; kill c", &first),
+                        "critical firing: DOWN: 1 VIP is not held by any node; node c failed");
+    assert_matches(receive_after(story, "start c; wait 5s", &second), "critical resolved: *");
+    assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdNodeDown\"*"
+                                "\"resolved\", \"labels\": {\"alertname\": \"VipdVipDown\"*");
+    assert_int_equal(table->format, FORMAT_LAST);
+    assert_all_is_resolved(story);
+}
+
+static void test_late_report_does_not_finish_the_next_message(void **state)
+{
+    struct story *story = *state;
+    const struct receiver *receiver = &story->cluster->table->receivers[0];
+
+    assert_matches(receive_after(story, "fill_disk b; wait 15s", &first), "warning firing: *");
+    struct command late = {.type = COMMAND_DELIVERY, .delivery.n_items = 1};
+    late.delivery.items[0] = (struct delivery_item){.name = "ops",
+                                                    .created = receiver->created,
+                                                    .what = DELIVERY_DONE,
+                                                    .end = receiver->told,
+                                                    .number = 1};
+
+    story_tell(story, "fill_disk c; wait 15s");
+    assert_true(story_begin_message(story));
+    story_commit(story, &late);
+    assert_int_equal(receiver->end, late.delivery.items[0].end);
+}
+
+/* This pending message has alerts, but no events. */
+static void test_alerts_outlast_a_snapshot(void **state)
+{
+    struct story *story = *state;
+    const struct table *table = story->cluster->table;
+    AUTO_FREE void *bytes = malloc(SNAPSHOT_BYTES_MAX);
+    AUTO_FREE struct table *copy = calloc(1, sizeof *copy);
+    size_t len;
+
+    story_tell(story, "fill_disk b; wait 15s");
+    assert_true(story_begin_message(story));
+    assert_int_equal(table->receivers[0].end, table->receivers[0].told);
+    assert_int_equal(snapshot_encode(table, bytes, SNAPSHOT_BYTES_MAX, &len), 0);
+    assert_int_equal(snapshot_decode(bytes, len, copy), 0);
+    assert_int_equal(copy->alerts.n, 1);
+    assert_int_equal(copy->alerts.items[0].key, table->alerts.items[0].key);
+    assert_int_equal(copy->alerts.items[0].announced[0], 1);
+    assert_string_equal(copy->alerts.items[0].summary, table->alerts.items[0].summary);
+}
+
+#define STORY_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_cause_has_a_severity_or_is_silent),
+        STORY_TEST(test_page_is_resolved_under_its_key_while_a_warning_lasts),
+        STORY_TEST(test_renamed_vip_is_resolved_with_the_labels_that_were_sent),
+        STORY_TEST(test_outage_that_changes_its_cause_pages_once),
+        STORY_TEST(test_short_outage_pages_nobody),
+        STORY_TEST(test_overdue_move_is_an_outage),
+        STORY_TEST(test_stopped_node_is_a_warning_once_it_lasts),
+        STORY_TEST(test_problem_without_an_event_is_sent_unless_alarms_are_basic),
+        STORY_TEST(test_weighted_check_that_fails_everywhere_is_an_outage),
+        STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
+        STORY_TEST(test_many_outages_fit_into_one_page),
+        STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
+        STORY_TEST(test_late_report_does_not_finish_the_next_message),
+        STORY_TEST(test_alerts_outlast_a_snapshot),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
