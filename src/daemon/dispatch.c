@@ -22,6 +22,8 @@
 #define QUIET_SELF_CHECKS 2
 /* An idle daemon polls the modules that follow the table at most this often. */
 #define IDLE_POLL_INTERVAL_MS 90
+/* A harmless stall is logged only if it is the longest one of this period. */
+#define STALL_LOG_PERIOD_NS (600000 * MS)
 
 struct event_queue
 {
@@ -42,6 +44,8 @@ struct dispatcher
     time_ns core_timer_due;
     uint64_t idle_poll_due_ms; /* by the loop's clock; 0 after any event that is not routine */
     time_ns cpu_time_at_wait;  /* this thread's CPU time when the loop last waited */
+    time_ns logged_stall;      /* the length of the last harmless stall that was logged */
+    time_ns logged_stall_at;
     uint64_t applied_at_self_check;
     unsigned n_quiet_self_checks; /* how many in a row have found that no entry was applied */
     unsigned n_queued; /* in both queues together, so that an idle daemon does not touch their memory */
@@ -250,8 +254,17 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->phase = interval_ms != 0 ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
 }
 
-/* Logs a warning if the ownership state machine runs more than one heartbeat interval after its deadline. */
-static void warn_if_deadline_missed(const struct dispatcher *dispatcher, time_ns now)
+/* Returns whether a stall of that length can cost this node its lease. */
+static bool is_stall_harmful(const struct dispatcher *dispatcher, time_ns late)
+{
+    const struct table *table = dispatcher->context->table;
+    int self = table_node_by_id(table, dispatcher->context->self);
+
+    return late / MS + table->timing.interval_ms >= core_get_promise_ms(dispatcher->core, self);
+}
+
+/* Logs that the ownership state machine runs more than one heartbeat interval after its deadline. */
+static void log_missed_deadline(struct dispatcher *dispatcher, time_ns now)
 {
     uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
     time_ns late = now - MIN(dispatcher->actions.latest, now);
@@ -259,9 +272,18 @@ static void warn_if_deadline_missed(const struct dispatcher *dispatcher, time_ns
     if (interval_ms == 0 || late <= interval_ms * MS) {
         return;
     }
+    bool is_harmful = is_stall_harmful(dispatcher, late);
+    if (!is_harmful) {
+        if (late <= dispatcher->logged_stall && now < dispatcher->logged_stall_at + STALL_LOG_PERIOD_NS) {
+            return;
+        }
+        dispatcher->logged_stall = late;
+        dispatcher->logged_stall_at = now;
+    }
     time_ns busy = clock_ns(CLOCK_THREAD_CPUTIME_ID) - dispatcher->cpu_time_at_wait;
-    log_write(LOG_TIMING, "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", late / MS, busy / MS,
-              interval_ms, priority_is_realtime() ? "yes" : "no");
+    log_write(is_harmful ? LOG_TIMING : LOG_BRIEF_STALL,
+              "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", late / MS, busy / MS, interval_ms,
+              priority_is_realtime() ? "yes" : "no");
 }
 
 /* Returns whether an idle cluster has this event all the time. Such an event never changes the table. */
@@ -276,7 +298,7 @@ static void run_state_machine_step(struct dispatcher *dispatcher, struct event *
     bool catches_up = event->type == EV_DISK && event->disk.caught_up && !core_caught_up(dispatcher->core);
 
     fill_common_event_fields(dispatcher, event);
-    warn_if_deadline_missed(dispatcher, event->now);
+    log_missed_deadline(dispatcher, event->now);
     if (!is_routine_event(event)) {
         dispatcher->idle_poll_due_ms = 0;
     }

@@ -106,6 +106,14 @@ static uint32_t get_promise_of_owner_ms(const struct api_call *call, int owner)
     return timing_get_promise_for_timeout_ms(table, timing_grant_timeout_ms(table, requested_ms));
 }
 
+static uint32_t add_wait_for_gateway_ms(const struct table *table, uint32_t promise_ms)
+{
+    if (pair_get_arbiter_kind(&table->pair) != ARBITER_GATEWAY) {
+        return promise_ms;
+    }
+    return MAX(promise_ms, table->pair.promise_ms) + GATEWAY_PROBING_MS;
+}
+
 /* Returns how long the VIPs of a node that loses power stay down, or 0 if they do not fail over. */
 static uint32_t get_expected_failover_ms(const struct api_call *call)
 {
@@ -118,9 +126,8 @@ static uint32_t get_expected_failover_ms(const struct api_call *call)
     }
     switch (pair_get_arbiter_kind(&table->pair)) {
     case ARBITER_GATEWAY:
-        return MAX(promise_ms, table->pair.promise_ms) + GATEWAY_PROBING_MS;
     case ARBITER_PROGRAM:
-        return promise_ms;
+        return add_wait_for_gateway_ms(table, promise_ms);
     case ARBITER_NONE:
         break;
     }
@@ -151,9 +158,10 @@ const char *api_describe_timing_slowdown(const struct api_call *call, int node)
     struct delay delay = core_get_limiting_delay(call->core, node);
     const char *age = describe_age_of_delay(call->table, node, &delay);
 
-    return describe_delay(call, &delay,
-                          api_format(call, " %s, so a failover from that node takes %u ms", age,
-                                     core_get_promise_ms(call->core, node)));
+    return describe_delay(
+        call, &delay,
+        api_format(call, " %s, so a failover from that node takes %u ms", age,
+                   add_wait_for_gateway_ms(call->table, core_get_promise_ms(call->core, node))));
 }
 
 /* Returns a message that explains the nodes' leases, and stores its cause. */

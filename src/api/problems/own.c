@@ -192,8 +192,13 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
         api_format(call, "vipctl status  # on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
     if (!has_wrong_address && !is_quorum_blocked_by_udp(call, silent, n_needed)) {
         finding.advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
-                         "and UDP to vipd's port (7400 by default). If the voters are lost for good, create "
-                         "a cluster of one node with vipd --recover (see docs/repair/recovery.md).";
+                         "and UDP to vipd's port (7400 by default).";
+        if (call->table->format < EPOCH_FORMAT) {
+            finding.advice = api_format(call,
+                                        "%s If the voters are lost for good, create a cluster of one node "
+                                        "with vipd --recover (see docs/repair/recovery.md).",
+                                        finding.advice);
+        }
         advise_takeover(call, (silent & ~daemon->connected) | daemon->unconnected, &finding);
     }
     api_add_quorum_finding(call,
@@ -549,12 +554,16 @@ static void diagnose_kept_connection_support(const struct api_call *call)
             api_add_ok_finding(call, "connections", "open connections to stateless VIPs outlive a move");
             return;
         }
-        api_add_problem(
-            call, "connections", PROBLEM_KEEPING_UNSUPPORTED,
-            "let this node use the eBPF packet fence, or run vipctl settings set drain-timeout=0s",
-            "this node has no eBPF packet fence, so open connections are reset when a stateless VIP "
-            "such as %s moves to it or from it",
-            vip->name);
+        api_add_finding(
+            call,
+            api_format(call,
+                       "this node has no eBPF packet fence, so open connections are reset when a stateless "
+                       "VIP such as %s moves to it or from it",
+                       vip->name),
+            &(struct finding){.check = "connections",
+                              .cause = PROBLEM_KEEPING_UNSUPPORTED,
+                              .ok = true,
+                              .advice = "to keep them, let this node use the eBPF packet fence"});
         return;
     }
 }

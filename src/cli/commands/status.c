@@ -31,11 +31,21 @@ static void print_headline(struct cli *cli, const struct vipd_value *status, con
         MAX(vipd_count(vipd_get(status, "problems")), vipd_count(vipd_get(status, "warnings")));
     const char *leader = get_text_or(status, "leader", "unknown");
 
+    FOR_EACH(problem, vipd_get(status, "problems")) {
+        if (cli->format != FORMAT_WIDE && get_bool(problem, "duplicate")) {
+            n_problems--;
+        }
+    }
     say(cli, "Cluster %s: ", get_text(status, "cluster"));
     if (!get_bool(daemon, "quorum")) {
         /* A node of a pair, or one with a long lease, keeps its VIPs without a quorum. */
         bool holds_vips = get_uint(vipd_get(status, "vips"), "held") > 0;
-        say(cli, "%s%s", COLOURED("no quorum", COLOUR_BAD), holds_vips ? "" : " (this node holds no VIP)");
+        if (get_bool(status, "served_without_quorum")) {
+            say(cli, "%s (every VIP is served)", COLOURED("no quorum", COLOUR_WARN));
+        } else {
+            say(cli, "%s%s", COLOURED("no quorum", COLOUR_BAD),
+                holds_vips ? "" : " (this node holds no VIP)");
+        }
     } else if (n_problems > 0) {
         const char *count = FORMAT_TEMP("%u problem%s", n_problems, plural(n_problems));
         say(cli, "%s", COLOURED(count, COLOUR_BAD));
@@ -61,7 +71,7 @@ static void print_local_node(struct cli *cli, const struct vipd_value *daemon)
     say(cli, "\n");
 }
 
-/* Prints the heartbeat interval. The reason for it is printed if a node has slowed the cluster down. */
+/* Prints the heartbeat interval and the time of a failover. Only wide output has the reason for them. */
 static void print_timing(struct cli *cli, const struct vipd_value *timing, uintmax_t failover_ms)
 {
     const char *why = get_text_or(timing, "why", NULL);
@@ -76,7 +86,7 @@ static void print_timing(struct cli *cli, const struct vipd_value *timing, uintm
         say(cli, ", failover in about %ju ms", failover_ms);
     }
     say(cli, "\n");
-    if (why != NULL && (cli->format == FORMAT_WIDE || vipd_get(timing, "limited_by") != NULL)) {
+    if (why != NULL && cli->format == FORMAT_WIDE) {
         say(cli, "  ");
         text_wrap(cli->out, CLEAN(why), LINE_COLUMNS, 2);
     }
@@ -97,6 +107,9 @@ static void print_cluster_summary(struct cli *cli, const struct vipd_value *stat
         if (get_uint(vips, *state) > 0) {
             say(cli, ", %ju %s", get_uint(vips, *state), *state);
         }
+    }
+    if (get_uint(status, "outages") > 0) {
+        say(cli, "; %s", COLOURED(FORMAT_TEMP("%ju not served", get_uint(status, "outages")), COLOUR_BAD));
     }
     say(cli, "\n");
 }
@@ -344,13 +357,13 @@ unsigned status_print_problem(struct cli *cli, const struct vipd_value *row, con
     }
     say(cli, "%s ", COLOURED(mark, colour));
     text_wrap(cli->out, first_line, LINE_COLUMNS, indent);
-    if (effect != NULL) {
-        print_indented_paragraph(cli, effect, indent);
-        n_lines++;
-    }
     if (command != NULL && !command_fits) {
         /* The command is not wrapped, so that the user can copy it. */
         say(cli, "%*s%s\n", (int)indent, "", text_clean(command, clean, sizeof clean));
+        n_lines++;
+    }
+    if (effect != NULL) {
+        print_indented_paragraph(cli, effect, indent);
         n_lines++;
     }
     if (advice != NULL && (command == NULL || !streq(advice, command))) {
@@ -370,6 +383,9 @@ unsigned status_print_problems(struct cli *cli, const struct vipd_value *rows, b
          row = vipd_next(row)) {
         if (wide) {
             n_lines += status_print_problem(cli, row, mark, COLOUR_BAD);
+            continue;
+        }
+        if (get_bool(row, "duplicate")) {
             continue;
         }
         if (alike_shown(&similar, get_text(row, "text"))) {
@@ -407,7 +423,7 @@ static bool is_vip_unreachable(const struct vipd_value *vip)
 static bool is_vip_healthy(const struct vipd_value *vip)
 {
     return has_text(vip, "state", "held") && !is_vip_unreachable(vip) && vipd_get(vip, "failing") == NULL &&
-           vipd_get(vip, "serving_why") == NULL;
+           vipd_get(vip, "serving_why") == NULL && !get_bool(vip, "outage");
 }
 
 static const char *format_vip_status_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],

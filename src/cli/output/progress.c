@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/fnv.h"
 #include "base/utf8.h"
 #include "cli/commands/maintenance.h"
 #include "cli/output/phrases.h"
@@ -19,6 +20,7 @@
 #define COMMAND_SIZE 4096 /* of COMMAND with its quotes */
 #define BAR 20
 #define NODES_SHOWN 64
+#define WAITS_REMEMBERED 16
 #define EARLY_MAX 65536
 #define QUIET_WAIT_MS 5000 /* Plain output does not explain a shorter wait for a node. */
 
@@ -34,7 +36,9 @@ struct progress
     char told[128];         /* plain: the last node whose command was told to begin ... */
     char *early;            /* ... and output of a later one, which waits for that */
     size_t early_len;
-    char wait[LINE_SIZE]; /* plain: the last reason for a wait that was printed */
+    char wait[LINE_SIZE]; /* plain: the last line about open connections that was printed */
+    uint64_t waits[WAITS_REMEMBERED]; /* plain: a ring with the hashes of the reasons why nodes were not healthy yet */
+    unsigned n_waits;
     char reset_on[128];   /* the last node whose reset connections were reported */
     bool said_away;
     char state[16];
@@ -399,7 +403,7 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
     *shown = now;
 }
 
-/* Prints why the current node is not healthy yet, once the wait is unusually long and whenever the reason changes. */
+/* Prints why the current node is not healthy yet, once the wait is unusually long. Each reason is printed once. */
 static void print_wait(struct progress *p, const struct vipd_value *row, const struct vipd_value *node)
 {
     const char *why = get_text_or(row, "waits", NULL);
@@ -409,10 +413,15 @@ static void print_wait(struct progress *p, const struct vipd_value *row, const s
         return;
     }
     TEXT_PRINT(wait, "waiting up to %s for %s: %s", TOOK(get_int(row, "return_ms")), get_text(node, "name"), why);
-    if (!streq(wait, p->wait)) {
-        note(p, "maintenance", wait);
-        TEXT_COPY(p->wait, wait);
+    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, wait, strlen(wait));
+    FOR_ALL(printed, p->waits) {
+        if (*printed == hash) {
+            return;
+        }
     }
+    p->waits[p->n_waits % WAITS_REMEMBERED] = hash;
+    p->n_waits++;
+    note(p, "maintenance", wait);
 }
 
 /* Prints for how many connections the drain of the current node waits, whenever that number changes. */

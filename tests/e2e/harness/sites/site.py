@@ -64,8 +64,6 @@ class Site(Stage):
             first.vipctl("settings", "set", f"timing={profile}", "--wait")
         if sets_arbiter:
             first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
-        if self.plan.stateless_vip and self.plan.fence == "nftables":
-            first.vipctl("settings", "set", "drain-timeout=0s")  # The status advises this, because such nodes keep no connections.
         for vip in self.plan.all_vips:
             self._add_vip(first, vip)
             self._start_client(vip)
