@@ -17,7 +17,6 @@ FAILOVER_S = 11  # A default check fails within 7 s, and the slowest timing need
 REPORT_S = 18  # After those 7 s, a notification may wait 10 s for related events.
 RECOVERY_S = 45  # vipd retries a failed unit every 30 s.
 MOVE_S = 5  # The client may be unserved this long while a unit stops on one node and starts on another.
-BURST_N, BURST_DELAY_S = 6, 60  # After so many notifications, vipd delays each further one.
 ADVICE_ROUNDS = 3
 STALE_TIMEOUT_S = 0.3
 MUST_JOIN_AGAIN = "cannot undo its side's takeover"  # A node that has followed the losing takeover logs this, and stops.
@@ -187,9 +186,12 @@ class Referee:
 
     def _check_notified(self, vip, earlier_n):
         def is_notified():
-            return any((row["severity"], row["status"]) == ("critical", "firing") for row in self.site.read_notifications()[earlier_n:])
+            rows = self.site.read_notifications()
+            latest = {row["groupKey"]: row for row in rows}.values()  # An earlier page stays open if the VIP fails again soon.
+            still_open = [row for row in latest if any(alert["labels"].get("vip") == str(vip) for alert in row["alerts"])]
+            return any((row["severity"], row["status"]) == ("critical", "firing") for row in rows[earlier_n:] + still_open)
 
-        if not self.clock.wait(is_notified, BURST_DELAY_S if len(self.site.read_notifications()) >= BURST_N else 0):
+        if not is_notified():
             self._report("notification", vip, f"{vip} is not served for {REPORT_S} s, and no critical notification has arrived")
 
     # The advice works

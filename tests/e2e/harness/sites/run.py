@@ -7,6 +7,7 @@ import traceback
 
 from sites import returns, single_faults
 from sites.excuses import excuse_long_stall, excuse_lost_lease
+from sites.paging import MonitoredSite, PagingReferee
 from sites.plan import Plan, ReturnsPlan, SingleFaultsPlan
 from sites.rules import Referee
 from sites.site import Site
@@ -43,7 +44,7 @@ def describe(seed, has_keepalived):
 
 def play(site, story, known, accepts_limits=True):
     """Stops at the first step with violations that are neither known, nor documented, nor explained by a stall, and returns them."""
-    referee = Referee(site)
+    referee = PagingReferee(site) if isinstance(site, MonitoredSite) else Referee(site)
     starts = [time.monotonic()]
     for number, step in enumerate(story, 1):
         if not step.is_possible(site.state):
@@ -88,19 +89,20 @@ def print_evidence(site):
     print(*(observer.report() for observer in site.observers), sep="\n")
 
 
-def list_options(profile, is_strict, has_keepalived):
+def list_options(profile, is_strict, has_keepalived, has_paging):
     """Returns the options of tests/nemesis that repeat a story."""
     options = ["--profile", profile] if profile else []
-    return options + [option for option, is_set in (("--strict", is_strict), ("--keepalived", has_keepalived)) if is_set]
+    flags = {"--strict": is_strict, "--keepalived": has_keepalived, "--paging": has_paging}
+    return options + [flag for flag, is_set in flags.items() if is_set]
 
 
-def run_site(seed, profile, is_strict, has_keepalived):
+def run_site(seed, profile, is_strict, has_keepalived, has_paging=False):
     """Returns the exit code. With is_strict, known violations and documented limits count too."""
     print(describe(seed, has_keepalived), flush=True)
     plan, story = draw(seed, has_keepalived)
     start = time.monotonic()
     with contextlib.ExitStack() as stack:
-        site = Site(plan, stack)
+        site = MonitoredSite(plan, stack) if has_paging else Site(plan, stack)
         try:
             site.start(profile)
             failures = play(site, story, {} if is_strict else read_known(), accepts_limits=not is_strict)
@@ -110,6 +112,6 @@ def run_site(seed, profile, is_strict, has_keepalived):
             print(f"site {seed}: no new violation in {time.monotonic() - start:.0f} s")
             return 0
         print(*(f"VIOLATION: {failure}" for failure in failures), describe(seed, has_keepalived), sep="\n")
-        print(f"once more: tests/nemesis --site --seed {seed}", *list_options(profile, is_strict, has_keepalived), flush=True)
+        print(f"once more: tests/nemesis --site --seed {seed}", *list_options(profile, is_strict, has_keepalived, has_paging), flush=True)
         print_evidence(site)
         return 1

@@ -9,7 +9,7 @@ KNOWN_FILE = TOP / "tests" / "known-violations.toml"
 # These rules assume that no other node fails during the step, so a lease that is lost in a stall can explain a violation.
 FAILOVER_RULES = {"redundancy", "planned-work", "independence"}
 # A long stall can explain a violation of these rules. Nothing excuses the other rules.
-TIMED_RULES = FAILOVER_RULES | {"status", "notification", "advice", "recovery", "stateless"}
+TIMED_RULES = FAILOVER_RULES | {"status", "notification", "paging", "advice", "recovery", "stateless"}
 RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
 # A pair cannot see that such routers are redundant. A fault of a room then breaks the assumption that its status has stated.
 LIMIT_RULES, LIMIT_FACTS = {"one-holder", "redundancy"}, {"routers:unicast", "fault-of-room", "conditional-promise"}
