@@ -345,9 +345,23 @@ static bool write_failover(const struct notice *notice, struct buffer *title)
     return true;
 }
 
-static void write_notice_title(struct notice *notice)
+static void write_title_of_events(struct notice *notice, struct buffer *title)
 {
     const struct notice_item *outage = find_outage_item(notice);
+
+    if (outage != NULL) {
+        buffer_print(title, "%s", outage->text);
+    } else if (notice->over) {
+        buffer_print(title, "resolved: %s",
+                     notice->n_items > 0 ? notice->items[notice->n_items - 1].text
+                                         : "every VIP is held again");
+    } else if (!write_failover(notice, title) && notice->n_items > 0) {
+        write_worst_item(notice, title);
+    }
+}
+
+static void write_notice_title(struct notice *notice)
+{
     struct buffer title = {.bytes = notice->title, .size = sizeof notice->title};
     uint32_t n_down = count_announced_down_vips(notice);
     bool has_page = notice->n_alerts > 0 && notice->alerts[0]->severity == SEVERITY_CRITICAL;
@@ -367,14 +381,8 @@ static void write_notice_title(struct notice *notice)
         write_failed_nodes(notice, "; ", &title);
     } else if (has_page) {
         write_worst_item(notice, &title);
-    } else if (outage != NULL) {
-        buffer_print(&title, "%s", outage->text);
-    } else if (notice->over) {
-        buffer_print(&title, "resolved: %s",
-                     notice->n_items > 0 ? notice->items[notice->n_items - 1].text
-                                         : "every VIP is held again");
-    } else if (!write_failover(notice, &title) && notice->n_items > 0) {
-        write_worst_item(notice, &title);
+    } else {
+        write_title_of_events(notice, &title);
     }
 }
 
