@@ -62,6 +62,7 @@ struct supported
 {
     uint64_t run, seq; /* run 0: none since this voter's start */
     time_ns before;    /* the end of what was promised before the first of these acks: to another run, or by an earlier one of this voter */
+    time_ns since;     /* All acks from this time on went to `run`. */
 };
 
 /* When voter v's promise to a fenced node runs out, by v's own report (V3) or, for this node as a voter, its record. */
@@ -272,6 +273,7 @@ struct core
     struct relayed relayed_partial[NODES_MAX];
     struct runout runout[NODES_MAX][NODES_MAX]; /* [fenced][voter] */
     time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
+    time_ns restart_cancelled; /* the send time of the last heartbeat before a restart was cancelled, or 0 */
     struct answer answer; /* of this step */
     struct answer pushed[NODES_MAX];
 
@@ -305,6 +307,7 @@ struct core
         struct ack owed[NODES_MAX]; /* to other voters, with this node's next heartbeat ... */
         time_ns owed_since[NODES_MAX];
         uint64_t fences_told; /* table->changed up to which waiting owners were told of fences */
+        uint64_t acking_standbys; /* from acking_standbys_find(), at the last change of the table */
     } voter;
 
     struct /* replies.c */
@@ -526,7 +529,7 @@ struct core
 
     /* ---------------------------------------------------------------- Written by pair/ */
 
-    struct /* pair_takeover.c, split_brain.c */
+    struct /* pair_takeover.c, resignation.c, split_brain.c */
     {
         bool has_two_voters;       /* from the last event */
         bool has_seen_first_terms; /* This run has caught up, and has looked at the terms of that time. */
@@ -546,6 +549,12 @@ struct core
         time_ns gateway_replied_to;
         time_ns peer_replied_to;
         time_ns absent_since; /* the first of the consecutive rounds to which only the gateway replied, or 0 */
+
+        uint64_t resigned_number;      /* the last terms under which this run has resigned (P6) */
+        time_ns resignation_valid_at;  /* The resignation is reported from this time on. */
+        uint64_t peer_resigned_number; /* the terms under which the other node has just reported its resignation, or 0 */
+        time_ns peer_resigned_after;   /* the send time of the heartbeat which that report answered */
+        uint64_t accepted_number;      /* the last terms under which this run has accepted a resignation */
 
         uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
         time_ns yield_at;            /* when the loser of a split brain ends, or 0 */
@@ -602,6 +611,7 @@ struct core
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
         time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
         time_ns departure_since; /* since when a voter's departure has needed a change of the voters, or 0 */
+        time_ns promotion_due_at; /* when a promotion stops waiting for the standby's acks, or 0 */
         time_ns roster_at;   /* no change of members or voters before */
         time_ns awake_at;    /* likewise, since it last stood still: by then who is gone is missed again */
         bool configuring;    /* what is proposed is a configuration */
@@ -666,6 +676,15 @@ struct core
             time_ns running_since; /* 0 while the VIP's units do not run */
         } trials[VIPS_MAX];
     } serving;
+
+    struct unit_failures /* unit_failures.c */
+    {
+        uint64_t term;      /* the leader's term in which the rest was observed */
+        uint64_t nodes;     /* the nodes on which the VIP's units had failed at the last scan */
+        time_ns failed_at;  /* when the last of them was added */
+        time_ns expired_at; /* when such failures last expired, or 0 */
+        uint8_t n_relapses; /* the number of expiries in a row that were followed by a failure */
+    } unit_failures[VIPS_MAX];
 
     struct /* reach.c */
     {

@@ -37,6 +37,8 @@ bool disk_dead(const struct core *core, int node, time_ns now); /* it is to hold
 uint32_t disk_writing_ms(const struct core *core, time_ns now); /* of this node, for its heartbeat */
 /* Returns whether the node's last test write has failed, or its disk is dead. Such a voter can commit nothing. */
 bool disk_cannot_write(const struct core *core, int node, time_ns now);
+/* Returns whether this node's disk is dead, and has been for so long that `other` would report a fault of its own disk by now. */
+bool disk_hangs_alone(const struct core *core, int other, time_ns now);
 /* Returns whether this node or a voter is writing, so that an entry may be about to be applied. */
 bool disk_any_voter_writes(const struct core *core, time_ns now);
 /* Returns whether the node's disk may be the reason why it has not applied an entry of the time `since`. */
@@ -98,6 +100,10 @@ void pair_record_own_ack(struct core *core, time_ns now);
  * the other node has applied the takeover (rule P4). */
 bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat);
 uint64_t pair_get_own_takeover_number(const struct core *core);
+/* Returns whether this process has resigned under the pair's current terms (rule P6). */
+bool pair_has_resigned(const struct core *core);
+/* Returns the `resigned_number` for an answer. */
+uint64_t pair_get_reported_resignation(const struct core *core, time_ns now);
 
 /* ---------------------------------------------------------------- peer.c */
 
@@ -168,11 +174,6 @@ void voter_attach_owed_ack(struct core *core, int node, struct heartbeat *beat, 
 void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions);
 /* Answers a heartbeat whose epoch was not accepted, if its sender is behind. */
 void voter_answer_other_epoch(struct core *core, const struct heartbeat *heartbeat, struct actions *actions);
-/* Returns the standbys that receive and acknowledge heartbeats as voters do. There are such standbys only in
- * a cluster with one voter, and their acks count only once they are promoted (rule N1). Without these early
- * acks, the step from one voter to two would end every lease, because the new majority needs the second
- * voter's ack at once. */
-uint64_t voter_get_acking_standbys(const struct core *core);
 
 /* Returns whether `node` is this node, or has sent a heartbeat recently. */
 static inline bool core_hears_node(const struct core *core, int node, time_ns now)
