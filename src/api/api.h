@@ -112,6 +112,7 @@ struct api_daemon
     const void *interfaces_ud;
     unsigned (*interfaces)(const void *ud, const char **ret, unsigned max); /* names of all that this host has; NULL: not known */
     const struct addr *dropped_vip; /* for "doctor": the VIP whose packets the fence keeps dropping, of family 0 if it is not known; or NULL */
+    bool suspects_arp_limit; /* for "doctor": many VIPs have lately replied to probes only late */
     const char *lacks_rule; /* for "doctor": a rule of the host that a VIP here cannot follow; NULL: none is known */
     uint64_t connected;    /* nodes, by slot, from which data arrives by TCP, but no datagrams */
     const char *const *refusals; /* by slot: why a node and this one refuse each other, one clause, or NULL; NULL = none */

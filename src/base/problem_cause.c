@@ -196,6 +196,9 @@ static const char *const CAUSES[] = {
     /** A node has no eBPF packet fence, so the connections of stateless VIPs are reset when those move to it
        or from it. This is a note. */
     [PROBLEM_KEEPING_UNSUPPORTED] = "keeping-unsupported",
+    /** In the last hour, many VIPs have replied to the node's probes only late, as behind [a switch that
+     * limits ARP](../design/reachability.md#a-switch-that-limits-arp). This is a note. */
+    [PROBLEM_ARP_LIMITED] = "arp-limited",
     /** A hook cannot be run, has failed, or was skipped on a node. */
     [PROBLEM_HOOK_FAILING] = "hook-failing",
     /** A file with a secret is readable by too many users. */

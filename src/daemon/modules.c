@@ -603,6 +603,7 @@ static void create_control_modules(struct modules *modules)
                                                      .bootstrap = modules->bootstrap,
                                                      .datagrams = modules->datagrams,
                                                      .fence = modules->fence,
+                                                     .prober = modules->prober,
                                                      .addresses = modules->addresses,
                                                      .routes = modules->routes,
                                                      .kernel = modules->kernel,

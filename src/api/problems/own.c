@@ -568,6 +568,20 @@ static void diagnose_kept_connection_support(const struct api_call *call)
     }
 }
 
+static void diagnose_arp_limit(const struct api_call *call)
+{
+    if (!call->daemon->suspects_arp_limit) {
+        return;
+    }
+    api_add_finding(
+        call, "many VIPs have lately replied to this node only late, probably because a switch limits ARP",
+        &(struct finding){.check = "reach",
+                          .cause = PROBLEM_ARP_LIMITED,
+                          .ok = true,
+                          .advice = "clients may need some seconds more after a failover; raise the switch's "
+                                    "limit for the nodes' ports"});
+}
+
 /* Returns a map from the name of each health check that fails on this node to the check's last output. */
 static struct value *collect_failing_check_outputs(const struct api_call *call)
 {
@@ -599,6 +613,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     diagnose_host_network(&call);
     diagnose_packet_fence(&call);
     diagnose_dropped_vip_packets(&call);
+    diagnose_arp_limit(&call);
     diagnose_disk_space(&call);
     diagnose_unfinished_key_rotation(&call);
     diagnose_interfaces(&call);

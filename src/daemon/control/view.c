@@ -287,6 +287,7 @@ struct api_view view_make_with_diagnostics(struct view_source *r, bool local)
         }
     }
     own->dropped_vip = packet_fence_get_dropped_vip(r->deps.fence);
+    own->suspects_arp_limit = prober_has_suspected_arp_limit(r->deps.prober);
     own->lacks_rule = vip_routes_describe_uncopied_rule(r->deps.routes);
     return view;
 }

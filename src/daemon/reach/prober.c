@@ -30,6 +30,7 @@ _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses
  * prober_tick_if_due() runs the tick. Otherwise the timer would often wake the loop a millisecond earlier.
  */
 #define TICK_TIMER_SLACK_MS 4
+#define ARP_LIMIT_REPORT_MS 3600000
 
 /* The prober's state for the VIP of another node. It is reset when the VIP moves. */
 struct vip_probe_state
@@ -55,6 +56,7 @@ struct prober
     int last_urgent_vip;
     int last_routine_vip;
     struct arp_loss arp_losses[NODES_MAX]; /* by the slot of the VIPs' owner */
+    uint64_t arp_loss_ms;                  /* when the last suspicion of such a loss began, or 0 */
     unsigned n_paced_retries;              /* in this tick, of VIPs whose ARP seems to be lost */
 
     /*
@@ -112,7 +114,14 @@ static void record_late_reply(struct prober *prober, int owner)
     if (arp_loss_record_late_reply(&prober->arp_losses[owner], reach_round_get_current_tick(prober->round),
                                    was_overdrawn)) {
         log_write(LOG_PROBE_LOSS, "owner=%s", context->table->nodes[owner].name);
+        prober->arp_loss_ms = uv_now(context->loop);
     }
+}
+
+bool prober_has_suspected_arp_limit(const struct prober *prober)
+{
+    return prober->arp_loss_ms != 0 &&
+           uv_now(prober->context->loop) < prober->arp_loss_ms + ARP_LIMIT_REPORT_MS;
 }
 
 /* Withdraws the result that the VIP's timeouts may have caused. The next result needs another timeout. */

@@ -56,3 +56,4 @@ def test_healthy_vips_stay_on_their_node(frames_per_s, n_vips):
         owners = add_vips(cluster, n_vips)
         wait_until(lambda: all(row["reached"] for row in cluster["c"].rows("vip", "list")), "all VIPs are reached", every=0.5)
         assert read_owners(cluster) == owners
+        assert "arp-limited" in cluster["c"].vipctl_raw("doctor", "-o", "json").stdout
