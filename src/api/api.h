@@ -111,6 +111,8 @@ struct api_daemon
     const char *bare_link; /* ... the interface, if it has no address of that family now; or NULL */
     const void *interfaces_ud;
     unsigned (*interfaces)(const void *ud, const char **ret, unsigned max); /* names of all that this host has; NULL: not known */
+    const void *unit_listing, *program_listing; /* the files that permit units, and those of hooks-dir */
+    unsigned (*list_files)(const void *listing, const char **ret, unsigned max); /* It returns `max` if it does not know all names. It may be NULL. */
     const struct addr *dropped_vip; /* for "doctor": the VIP whose packets the fence keeps dropping, of family 0 if it is not known; or NULL */
     const char *lacks_rule; /* for "doctor": a rule of the host that a VIP here cannot follow; NULL: none is known */
     uint64_t connected;    /* nodes, by slot, from which data arrives by TCP, but no datagrams */
@@ -193,7 +195,7 @@ struct api_view
     const char *asked; /* the node that the client is at; NULL: this one */
     bool admin;      /* the client could change what it asks about */
     const struct api_survey *survey; /* NULL: there is none */
-    struct api_note *note; /* NULL but for a request with a document */
+    struct api_note *note; /* NULL unless a client has made the request */
 };
 
 enum api_kind api_kind(const char *op);

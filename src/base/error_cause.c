@@ -74,12 +74,14 @@ static const struct
     [ERROR_MALFORMED_TOKEN] = {"malformed-token", 2},
     /** The change was refused as unsafe, and no more specific cause applies. */
     [ERROR_UNSAFE] = {"unsafe", 3},
-    /** No node has a suitable interface for the VIP, or a node that the document names has none. */
+    /** No node has a suitable interface for the VIP, or has an interface that it tracks. */
     [ERROR_NO_INTERFACE] = {"no-interface", 3},
     /** The address is the gateway of a node. */
     [ERROR_IS_GATEWAY] = {"is-gateway", 3},
     /** The VIP cannot be announced with BGP as requested. */
     [ERROR_BGP_NOT_USABLE] = {"bgp-not-usable", 3},
+    /** A serving VIP would get a unit that root has permitted on none of its nodes. */
+    [ERROR_UNIT_NOT_PERMITTED] = {"unit-not-permitted", 3},
     /** The change would leave the service without a usable backend. */
     [ERROR_LAST_BACKEND] = {"last-backend", 3},
     /** No node, or no other node, can hold the VIP now. */

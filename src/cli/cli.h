@@ -394,6 +394,7 @@ int run_vip_enable(struct cli *cli);
 int run_vip_disable(struct cli *cli);
 int run_group_list(struct cli *cli);
 int run_group_show(struct cli *cli);
+int run_group_set(struct cli *cli);
 int run_hook_list(struct cli *cli);
 int run_service_add(struct cli *cli);
 int run_service_set(struct cli *cli);

@@ -4,8 +4,8 @@
 /* The cluster's document (docs/reference/cluster-document.md): read from YAML into what the table shall say, compared with what it
  * says, written from it. The keys are the rows of table/attribute/attribute.c. What a request gives is read by the same functions.
  *
- * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can
- * honour; cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about
+ * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes;
+ * cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about
  * services. */
 
 #include "base/buffer.h"
@@ -90,36 +90,6 @@ struct cluster_settings
     struct voting voting; /* `voters`, in a request */
 };
 
-/* Nodes, a set, that a VIP may be on by what is said of it; whether one has an interface for it; for a refusal: the interface that none of these nodes has,
- * "interface 'etho' for 10.0.0.50/24; did you mean 'eth0'?". */
-uint64_t cluster_may_hold(const struct table *table, const struct vip_spec *spec);
-bool cluster_has_link(const struct table *table, int node, const struct vip_spec *spec);
-#define CLUSTER_DEV_SIZE 256
-const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE]);
-
-/* Tests whether a new VIP could take the address of a real router. Nodes may use a VIP as their gateway. But if all nodes
- * that may hold it do, none of them would have a route onwards, and if the VIP skips its probe, nothing would detect a
- * router. In those cases, returns a node whose gateway the address is, and sets *ret_dev to the node's interface.
- * Otherwise returns SLOT_NONE. */
-int cluster_find_foreign_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev);
-
-#define CLUSTER_LINK_LIMIT_ADVICE \
-    "delete unused interfaces, or list the ones for VIPs under interfaces: in the node configuration file; " \
-    "if all need VIPs, divide them between two clusters on separate hosts"
-#define CLUSTER_OLD_LINK_LIMIT_ADVICE "upgrade all nodes to vipd 0.6 or later, which raises the limit; vipctl version shows them"
-
-struct cluster_link_limit
-{
-    char reason[CLUSTER_DEV_SIZE];
-    const char *advice;
-};
-
-/* Tests whether the limit of interfaces may be why none of `nodes` has an interface for the VIP. Returns true
- * and fills *ret if one of the nodes is at that limit. */
-bool cluster_find_link_limit(const struct table *table, uint64_t nodes, const struct vip_spec *spec,
-                             struct cluster_link_limit *ret);
-
-int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *vip); /* a part of it; a VIP that changes */
 int cluster_judge_services(struct cluster_reader *reader); /* a part of it, once the VIPs have their slots */
 
 /* Whether it changes anything. */
@@ -144,6 +114,8 @@ struct cluster_text
 
 /* What the table says of a VIP, as a document would. */
 void cluster_spec(const struct table *table, int slot, struct vip_spec *ret);
+/* Removes the preferences for nodes that the VIP's `nodes` exclude, and that therefore have no effect. */
+void cluster_drop_idle_preferences(struct vip_settings *settings);
 /* Attributes in which two VIPs differ (enum vip_set); names of groups and sets count, not their order. */
 uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b);
 /* The names that VIPs and checks have in the table, or, where a document with such is given, by that. */

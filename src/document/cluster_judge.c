@@ -1,8 +1,7 @@
 /* What a document changes.
  *
  * VIPs are told apart by their addresses. Each gets the slot that it has, or a free one, before any refers to another; then
- * what differs becomes an item of the command. Only what changes is held against the nodes: an interface that is gone
- * must not stand in the way of a document that is about something else. */
+ * what differs becomes an item of the command. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -252,38 +251,30 @@ static void changed_groups(struct cluster_reader *reader)
     }
 }
 
-static bool group_changes(const struct cluster_document *into, const char *name)
+/* Returns the attributes in which the VIP in `slot` differs from `wanted`. */
+static uint32_t find_changed_attributes(const struct table *table, int slot, const struct vip_spec *wanted)
 {
-    FOR_FIRST(changed_group, into->changed_groups, into->changes.n_groups) {
-        if (streq(changed_group->name, name)) {
-            return true;
-        }
+    struct vip_spec now;
+
+    cluster_spec(table, slot, &now);
+    uint32_t set = cluster_differ(&now, wanted);
+    if ((set & (VIP_SET_PREFERS | VIP_SET_NODES)) != VIP_SET_PREFERS) {
+        return set;
     }
-    return false;
+    /* The exports of earlier versions lack idle preferences, and must still show no difference. */
+    cluster_drop_idle_preferences(&now.settings);
+    return cluster_differ(&now, wanted);
 }
 
-static int changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
+static void changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
 {
     const struct table *table = reader->table;
     struct cluster_document *into = reader->into;
     struct vip_item *item = &vip->item;
-    struct vip_spec now;
 
     item->set = attribute_get_bits_in_format(table->format);
     if (table->vips[item->slot].used) {
-        cluster_spec(table, item->slot, &now);
-        item->set = cluster_differ(&now, &item->spec);
-        if ((item->set & VIP_SET_NODES) != 0) {
-            item->set |= VIP_SET_PREFERS; /* one that said nothing so far may do so now */
-        }
-    }
-    if ((item->set & (VIP_SET_DEV | VIP_SET_NODES | VIP_SET_PREFERS | VIP_SET_GROUP | VIP_SET_LEN)) != 0 ||
-        group_changes(into, item->spec.group)) {
-        int rv = cluster_check_place(reader, vip);
-
-        if (rv != 0) {
-            return rv;
-        }
+        item->set = find_changed_attributes(table, item->slot, &item->spec);
     }
     if (item->set != 0) {
         struct vip_item *to = &into->items[into->changes.n_vips++];
@@ -293,7 +284,6 @@ static int changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
             memset(to->spec.name, 0, sizeof to->spec.name); /* it has one only where it is given */
         }
     }
-    return 0;
 }
 
 static int compare_items(const void *a, const void *b)
@@ -447,10 +437,7 @@ int cluster_judge(struct cluster_reader *reader)
     }
     changed_groups(reader);
     FOR_FIRST(vip, into->vips, into->n_vips) {
-        err = changed_vip(reader, vip);
-        if (err != 0) {
-            return err;
-        }
+        changed_vip(reader, vip);
     }
     qsort(into->items, into->changes.n_vips, sizeof into->items[0], compare_items);
     if (into->has_vips) {
@@ -488,18 +475,24 @@ void cluster_spec(const struct table *table, int slot, struct vip_spec *ret)
     }
     hooks_set(ret->hooks, table_vip_hooks(table, slot));
     ret->texts = table_get_vip_strings(table, slot);
-    vip_settings_assign(to, settings, ~(uint32_t)(VIP_SET_PREFERS | VIP_SET_APART));
-    FOR_FIRST(prefer, settings->prefers, settings->n_prefers) { /* what is preferred and may not hold it says nothing, and is refused in a document */
-        if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
-            to->prefers[to->n_prefers].node = prefer->node;
-            to->prefers[to->n_prefers++].weight = prefer->weight;
-        }
-    }
+    vip_settings_assign(to, settings, ~(uint32_t)VIP_SET_APART);
     for (int i = 0; i < settings->n_apart; i++) { /* of one that is deleted nobody has to be apart */
         if (!table->vips[settings->apart[i]].deleted) {
             to->apart[to->n_apart++] = settings->apart[i];
         }
     }
+}
+
+void cluster_drop_idle_preferences(struct vip_settings *settings)
+{
+    uint8_t n_kept = 0;
+
+    FOR_FIRST(prefer, settings->prefers, settings->n_prefers) {
+        if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
+            settings->prefers[n_kept++] = *prefer;
+        }
+    }
+    settings->n_prefers = n_kept;
 }
 
 /* Lists whose order says nothing, in one order. */

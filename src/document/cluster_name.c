@@ -150,20 +150,9 @@ int cluster_compare_slots(const void *a, const void *b)
     return *(const uint16_t *)a - *(const uint16_t *)b;
 }
 
-/* Returns whether the document puts the VIP `spec` and the VIP in `other_slot` into the same group. */
-static bool vips_share_group(const struct cluster_document *document, const struct vip_spec *spec,
-                             int other_slot)
-{
-    if (spec->group[0] == '\0') {
-        return false;
-    }
-    const struct wanted_vip *other = &document->vips[document->by_slot[other_slot]];
-    return streq(spec->group, other->item.spec.group);
-}
-
-/* Resolves one item of `apart-from`, and adds the slot to the VIP `spec`, whose attributes are in `map`. */
-static int add_vip_to_apart_from_list(struct cluster_reader *reader, const struct document_node *map,
-                                      const struct document_node *item, struct vip_spec *spec, int own_slot)
+/* Resolves one item of `apart-from`, and adds the slot to the VIP `spec`. */
+static int add_vip_to_apart_from_list(struct cluster_reader *reader, const struct document_node *item,
+                                      struct vip_spec *spec, int own_slot)
 {
     struct vip_settings *settings = &spec->settings;
     struct service_vip vip;
@@ -180,12 +169,6 @@ static int add_vip_to_apart_from_list(struct cluster_reader *reader, const struc
             return config_refuse(&reader->config, item, "VIP '%s' is listed twice", item->text);
         }
     }
-    if (!config_is_request(&reader->config) && vips_share_group(reader->into, spec, slot)) {
-        return config_refuse(&reader->config, item,
-                             "VIPs '%s' and '%s' cannot be kept apart, because they are in the same group: "
-                             "expected a VIP outside that group",
-                             map->key->text, item->text);
-    }
     settings->apart[settings->n_apart++] = (uint16_t)slot;
     return 0;
 }
@@ -198,7 +181,7 @@ int cluster_settle_apart(struct cluster_reader *reader, const struct document_no
 
     if (list != map && !config_is_none(list)) {
         FOR_LISTED(item, list) {
-            int err = add_vip_to_apart_from_list(reader, map, item, spec, self);
+            int err = add_vip_to_apart_from_list(reader, item, spec, self);
             if (err != 0) {
                 return err;
             }

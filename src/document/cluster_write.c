@@ -8,6 +8,9 @@
 #include "table/attribute/type.h"
 #include "table/service_text.h"
 
+/* Nodes of earlier data formats refuse a document that prefers a node outside a VIP's `nodes`. */
+#define IDLE_PREFERENCES_FORMAT 8
+
 #define NAMES_MAX MAX(SERVICES_MAX, CHECKS_MAX)
 _Static_assert(RECEIVERS_MAX <= NAMES_MAX, "put_all() has room for all names");
 
@@ -126,6 +129,9 @@ static void put_vips(const struct table *table, struct cluster_text *text)
     put_head(text, "vips", n > 0);
     for (size_t i = 0; i < n; i++) {
         cluster_spec(table, order[i], &spec);
+        if (table->format < IDLE_PREFERENCES_FORMAT) {
+            cluster_drop_idle_preferences(&spec.settings);
+        }
         put_object(text, spec.name, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, &spec);
     }
 }

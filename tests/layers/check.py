@@ -62,7 +62,7 @@ MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian
 LAYERS = tuple(MAY_INCLUDE)
 # A folder of these layers may use those before it. The files in the layer's own folder may use all of them.
 FOLDER_ORDER = {
-    "api": ("request", "events", "problems", "service", "vip", "cluster", "document", "status", "notify", "dispatch"),
+    "api": ("request", "events", "problems", "service", "vip", "cluster", "review", "document", "status", "notify", "dispatch"),
     "ownership": ("lease", "holder", "pair", "standing", "leader", "beat", "view"),
 }
 # The layers whose sources are sorted into subfolders.

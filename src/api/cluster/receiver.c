@@ -82,48 +82,10 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
     return row;
 }
 
-/*
- * Catches typing errors in the receiver's filter `key`: each name in it that has no wildcard must exist in
- * the cluster. A filter that the request does not set is not checked. Returns false after rejecting the
- * request.
- */
-static bool validate_filter_names(const struct api_call *call, const struct receiver *receiver, int key,
-                                  enum api_object_type type)
-{
-    const char *filter = attribute_get_string(&RECEIVER_ATTRIBUTES[key], receiver);
-    char name[NAME_SIZE];
-
-    if (value_get(api_get_arg(call, "set"), RECEIVER_ATTRIBUTES[key].name) == NULL) {
-        return true;
-    }
-    while (*filter != '\0' && receiver_read_list_item(&filter, name)) {
-        if (strchr(name, '*') == NULL && api_resolve_name(call, type, name) == SLOT_NONE) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool validate_receiver_filters(const struct api_call *call, const struct receiver *receiver)
-{
-    _Static_assert(RECEIVER_KEYS_N - RECEIVER_KEY_VIPS == 3, "each filter is validated here");
-    if (!validate_filter_names(call, receiver, RECEIVER_KEY_VIPS, OBJECT_VIP)) {
-        return false;
-    }
-    if (!validate_filter_names(call, receiver, RECEIVER_KEY_GROUPS, OBJECT_GROUP)) {
-        return false;
-    }
-    return validate_filter_names(call, receiver, RECEIVER_KEY_NODES, OBJECT_NODE);
-}
-
 bool api_validate_receiver_command(const struct api_call *call, struct command *command)
 {
     const struct receiver *receiver = &command->notify.spec;
     const char *error = receiver_validate(receiver);
-
-    if (!call->request->force && !validate_receiver_filters(call, receiver)) {
-        return false;
-    }
 
     if (error != NULL) {
         api_reject(call, ERROR_INVALID_ARGUMENT, "vipctl notify add --help shows examples",

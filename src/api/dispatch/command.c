@@ -11,7 +11,6 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
-#include "api/vip/vip_fit.h"
 #include "document/cluster_document.h"
 #include "ownership/core.h"
 #include "table/first_probe.h"
@@ -41,13 +40,60 @@ enum probe_rule api_get_probe_rule(const struct api_call *call)
     return value_as_bool(api_get_arg(call, "when_free"), false) ? PROBE_RULE_WHEN_FREE : PROBE_RULE_GUARD;
 }
 
+/* The table rejects this too, but cannot tell the client to repeat the request. */
+static bool require_free_address(const struct api_call *call, const struct addr *addr)
+{
+    int slot = table_vip_by_addr(call->table, addr);
+
+    if (slot == SLOT_NONE) {
+        return true;
+    }
+    const struct vip *other = &call->table->vips[slot];
+    if (!other->deleted) {
+        /* Released programs get no hint for a VIP that is there; vipctl adds its own. */
+        api_reject(call, ERROR_ADDRESS_IN_USE, NULL, "%s is the address of VIP %s", ADDR_TEXT(addr), other->name);
+        return false;
+    }
+    api_reject(call, ERROR_ADDRESS_IN_USE, "try again in a moment; vipctl vip del --wait returns only when the address is free",
+               "%s is still being released by VIP %s, which was deleted", ADDR_TEXT(addr), other->name);
+    call->reply->retry = true;
+    return false;
+}
+
+/* Checks that no VIP other than the one in slot `self` is called `name`. Returns false after rejecting the request. */
+static bool require_free_name(const struct api_call *call, const char *name, int self)
+{
+    int other = name[0] == '\0' ? SLOT_NONE : table_vip_by_name(call->table, name);
+
+    if (other == SLOT_NONE || other == self) {
+        return true;
+    }
+    api_reject(call, ERROR_NAME_IN_USE, api_format(call, "to change or rename (--name) the existing VIP, use vipctl vip set %s", name),
+               "the name %s is in use by the VIP with the address %s", name, ADDR_TEXT(&call->table->vips[other].address.addr));
+    return false;
+}
+
+/* Parses one item of a "vip.add" request into *ret. Returns false after rejecting the request. */
+static bool parse_new_vip(const struct api_call *call, const struct value *given, struct vip_spec *ret)
+{
+    struct vip_item item;
+
+    memset(&item, 0, sizeof item);
+    item.spec.settings = vip_settings_default();
+    if (!api_parse_attributes(call, "", given, cluster_read_vip, &item)) {
+        return false;
+    }
+    *ret = item.spec;
+    return require_free_address(call, &ret->address.addr) && require_free_name(call, ret->name, SLOT_NONE);
+}
+
 bool api_add_vips(const struct api_call *call, struct command *command)
 {
     struct vip_spec *specs = call->scratch->specs;
     uint32_t n = 0;
 
     for (const struct value *item = api_get_vips_arg(call, API_VIPS_MAX); item != NULL; item = item->next) {
-        if (!api_parse_new_vip(call, item, &specs[n])) {
+        if (!parse_new_vip(call, item, &specs[n])) {
             return false;
         }
         n++;
@@ -84,42 +130,6 @@ int api_begin_vip_set(const struct api_call *call, struct command *command)
     return slot;
 }
 
-/* A VIP that is given another interface, other nodes or another way can be held there: a slip of the pen takes none off the network. */
-static bool keeps_a_place(const struct api_call *call, const struct command *command)
-{
-    const struct vip *vip = &call->table->vips[command->vip_set.vip];
-    struct vip_spec spec = {.address = vip->address, .settings = vip->settings};
-
-    if ((command->vip_set.set & (VIP_SET_DEV | VIP_SET_NODES | VIP_SET_BGP | VIP_SET_EVERY_NODE | VIP_SET_ATTACH)) == 0) {
-        return true;
-    }
-    vip_settings_assign(&spec.settings, &command->vip_set.spec.settings, command->vip_set.set);
-    if (vip_settings_find_differences(&spec.settings, &vip->settings) == 0) {
-        return true; /* what changes nothing takes it off no network */
-    }
-    return api_require_node_for_vip(call, &spec);
-}
-
-/* What it is apart from and its group, the new or the present ones, go together. */
-static bool keeps_apart(const struct api_call *call, const struct command *command)
-{
-    const struct vip_spec *wanted = &command->vip_set.spec;
-    struct vip_spec spec;
-
-    if ((command->vip_set.set & (VIP_SET_GROUP | VIP_SET_APART)) == 0) {
-        return true;
-    }
-    cluster_spec(call->table, command->vip_set.vip, &spec);
-    if ((command->vip_set.set & VIP_SET_GROUP) != 0) {
-        memcpy(spec.group, wanted->group, sizeof spec.group);
-    }
-    if ((command->vip_set.set & VIP_SET_APART) != 0) {
-        memcpy(spec.settings.apart, wanted->settings.apart, sizeof spec.settings.apart);
-        spec.settings.n_apart = wanted->settings.n_apart;
-    }
-    return api_validate_vip_group(call, &spec, command->vip_set.vip);
-}
-
 bool api_change_vip(const struct api_call *call, struct command *command)
 {
     const struct value *set = api_get_arg(call, "set");
@@ -146,13 +156,7 @@ bool api_change_vip(const struct api_call *call, struct command *command)
     if (!good) {
         return false;
     }
-    if (!api_require_free_vip_name(call, item.spec.name, slot)) {
-        return false;
-    }
-    if (!keeps_apart(call, command)) {
-        return false;
-    }
-    return keeps_a_place(call, command);
+    return require_free_name(call, item.spec.name, slot);
 }
 
 /* ----------------------------------------------------------------------------------------------------------- the rest */

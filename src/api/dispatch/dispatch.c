@@ -11,8 +11,8 @@
 #include "api/document/document.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
+#include "api/review/review.h"
 #include "api/service/service_change.h"
-#include "api/vip/stateless_review.h"
 #include "document/cluster_document.h"
 #include "table/first_probe.h"
 #include "wire/value.h"
@@ -164,6 +164,32 @@ static bool is_noop_command(const struct table *table, const struct command *com
     return false;
 }
 
+/* Reviews the request's command, and saves the warnings for the reply. Returns false after rejecting the
+ * request. */
+static bool review_command(const struct api_call *call, const struct command *command)
+{
+    struct api_note *note = call->view->note;
+    struct value_arena *arena = note != NULL ? note->arena : call->arena;
+    struct value *warnings = value_array(arena);
+    struct change change = {.command = command, .is_forced = call->request->force};
+
+    if (note != NULL) {
+        change.document = note->document;
+    }
+    if (!api_review_change(call, &change, arena, warnings)) {
+        return false;
+    }
+    if (note == NULL || value_first(warnings) == NULL) {
+        return true;
+    }
+    if (note->changes == NULL) {
+        note->changes = value_map(arena);
+        note->wait = value_map(arena);
+    }
+    value_put(arena, note->changes, "warnings", warnings);
+    return true;
+}
+
 /*
  * Translates the request into `command`. Returns false if there is no command to propose to Raft; the reply
  * to the client is then already complete.
@@ -190,7 +216,7 @@ static bool translate_request(const struct api_call *call, struct command *comma
         api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
         return false;
     }
-    return api_review_stateless_vips(call, command);
+    return review_command(call, command);
 }
 
 int api_command(const struct api_view *view, const struct control_request *request, const char *who,

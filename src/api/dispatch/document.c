@@ -17,8 +17,9 @@
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
-#include "api/vip/stateless_review.h"
+#include "api/review/review.h"
 #include "document/cluster_document.h"
+#include "document/cluster_warning.h"
 #include "document/deflated.h"
 #include "table/upgrade.h"
 #include "wire/command.h"
@@ -83,32 +84,42 @@ static bool keep(const struct api_call *call, struct command *command)
 #define NOT_KEPT "the current document is too large to keep, so this apply could not be rolled back"
 #define NOT_KEPT_HINT "save it to a file with vipctl export, then use --force to apply anyway"
 
+/* Builds and reviews the command that an apply would propose. Returns false after rejecting the request. */
+static bool preview(const struct api_call *call, bool force, struct command *ret, struct value **ret_warnings)
+{
+    struct cluster_document *document;
+
+    if (!judge(call, force, &document)) {
+        return false;
+    }
+    *ret = (struct command){.type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = document->changes};
+    *ret_warnings = value_array(call->arena);
+    const struct change change = {.command = ret, .document = call->view->note->document, .is_forced = force};
+    return !cluster_changes(&document->changes) || api_review_change(call, &change, call->arena, *ret_warnings);
+}
+
 /* What apply would refuse as unsafe is shown with the reason: how else would one see what --force does? The table has a say, too: what it would
  * refuse of an apply is refused here; what could not be taken back is unsafe. */
 struct value *api_diff_document(const struct api_call *call)
 {
     struct control_reply *reply = call->reply, begun = *reply;
-    struct cluster_document *document;
+    const struct cluster_document *document = &call->scratch->document;
     struct value *result = value_map(call->arena);
+    struct value *warnings;
+    struct command command;
     struct outcome outcome;
 
-    if (!judge(call, call->request->force, &document)) {
+    if (!preview(call, call->request->force, &command, &warnings)) {
         if (reply->code != CONTROL_UNSAFE) {
             return NULL;
         }
         value_fill(call->arena, result, "unsafe %s, hint %s", reply->error, reply->hint);
         *reply = begun;
-        if (!judge(call, true, &document)) {
+        if (!preview(call, true, &command, &warnings)) {
             return NULL;
         }
     }
     bool changes = cluster_changes(&document->changes);
-    struct command command = {
-        .type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = document->changes
-    };
-    if (changes && !api_review_stateless_vips(call, &command)) {
-        return NULL;
-    }
     const struct api_effects effects = api_trial(call->view, &command, call->arena, &outcome);
     if (changes && outcome.code != OUTCOME_DONE && outcome.code != OUTCOME_STALE) {
         api_outcome(call->view, call->request, &outcome, call->arena, reply);
@@ -120,6 +131,9 @@ struct value *api_diff_document(const struct api_call *call)
     value_fill(call->arena, result, "differs %d, revision %ju", changes, call->table->revision);
     api_put_document_changes(call, document, result);
     api_put_predicted_effects(call->arena, result, &effects);
+    api_append_warnings(call->arena, warnings, effects.warnings);
+    cluster_warn_of_lifted_restrictions(call->view->note->document, call->arena, warnings);
+    api_put_warnings(call->arena, result, warnings);
     return result;
 }
 

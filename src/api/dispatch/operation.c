@@ -75,6 +75,7 @@ static const struct api_operation OPERATIONS[] = {
 #endif
     { "group.list", API_READ, .read = api_list_groups },
     { "group.show", API_READ, .read = api_show_group },
+    { "group.set", API_CHANGE, .translate = api_change_group },
     { "check.list", API_READ, .read = api_list_objects },
     { "check.show", API_READ, .read = api_show_object },
     { "check.own", API_OWN, .read = api_list_local_check_results },

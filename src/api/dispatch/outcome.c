@@ -13,11 +13,8 @@
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
-#include "api/service/service_change.h"
-#include "api/vip/bgp.h"
-#include "api/vip/check_warnings.h"
-#include "api/vip/group.h"
-#include "api/vip/vip_fit.h"
+#include "api/review/result_warnings.h"
+#include "document/cluster_warning.h"
 #include "wire/value.h"
 
 static const struct
@@ -68,7 +65,6 @@ void api_put_predicted_effects(struct value_arena *arena, struct value *result, 
 {
     value_fill(arena, result, "moves %p, services %p", effects->moves != NULL ? effects->moves : value_array(arena),
                effects->services != NULL ? effects->services : value_array(arena));
-    api_put_warnings(arena, result, effects->warnings);
 }
 
 static struct value *wait_for(const struct api_view *view, const struct control_request *request,
@@ -79,6 +75,28 @@ static struct value *wait_for(const struct api_view *view, const struct control_
     }
     /* A request that was done before is not judged again, so what it changed is not known any more: all VIPs. */
     return view->note != NULL && view->note->wait != NULL ? view->note->wait : value_map(arena);
+}
+
+/* Returns the warnings of the review, and those about the table after the change. `vips` has the rows of the VIPs that the request names. */
+static struct value *collect_warnings(const struct api_call *call, const struct outcome *outcome, const struct value *vips)
+{
+    const struct api_note *note = call->view->note;
+    const char *op = call->request->op;
+    struct value *warnings = value_array(call->arena);
+    enum api_object_type type;
+
+    if (note != NULL) {
+        api_append_warnings(call->arena, warnings, value_get(note->changes, "warnings"));
+        cluster_warn_of_lifted_restrictions(note->document, call->arena, warnings);
+    }
+    if (call->request->dry_run) {
+        api_append_warnings(call->arena, warnings, note != NULL ? note->effects.warnings : NULL);
+    } else if (api_has_document(op)) {
+        api_warn_of_result(call->table, outcome->index, NULL, call->arena, warnings);
+    } else if (streq(op, "vip.add") || streq(op, "vip.set") || (api_get_object_type_of_op(op, &type) && type != OBJECT_NOTIFICATION)) {
+        api_warn_of_result(call->table, outcome->index, vips, call->arena, warnings);
+    }
+    return warnings;
 }
 
 void api_outcome(const struct api_view *view, const struct control_request *request, const struct outcome *outcome,
@@ -104,6 +122,8 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
         return;
     }
     struct value *result = value_row(arena, "changed %d", !request->dry_run && outcome->index > 0);
+    struct value *vips = outcome_vips(&call);
+    struct value *warnings = collect_warnings(&call, outcome, vips);
     enum api_object_type noun;
     bool of_object = api_get_object_type_of_op(request->op, &noun);
     if (of_object) {
@@ -115,32 +135,14 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
         value_put(arena, result, "maintenance", api_show_maintenance(&call));
     } else if (of_object && noun == OBJECT_NOTIFICATION) {
         api_put_test_event_number(&call, outcome, result);
-    } else if (of_object && noun == OBJECT_SERVICE) {
-        struct value *warnings = value_array(arena);
-
-        if (!request->dry_run && outcome->index > 0) {
-            api_warn_of_unbracketed_ports(view->table, arena, outcome->index, warnings);
-        }
-        api_put_warnings(arena, result, warnings);
-    } else {
-        struct value *vips = outcome_vips(&call);
-
+    } else if (!of_object || noun == OBJECT_CHECK) {
         value_put(arena, result, "vips", vips);
         api_put_saved_changes(&call, result);
         if (streq(request->op, "vip.add") || streq(request->op, "vip.set")) {
             api_warn_of_unknown_tracked_link(&call, result);
-            api_put_warnings(arena, result, request->dry_run ? NULL : api_warn_of_circular_checks(view->table, arena, api_warn_of_split_groups(view->table, arena, vips)));
-        } else if (of_object && noun == OBJECT_CHECK && !request->dry_run) {
-            struct value *warnings = api_warn_of_circular_checks(view->table, arena, value_array(arena));
-
-            if (outcome->index > 0) {
-                api_warn_of_hidden_files(view->table, arena, outcome->index, warnings);
-            }
-            api_put_warnings(arena, result, warnings);
-        } else if (streq(request->op, "settings.set") && outcome->index > 0) {
-            api_put_warnings(arena, result, api_warn_of_bgp_session_reset(&call));
         }
     }
+    api_put_warnings(arena, result, warnings);
     if (request->dry_run) {
         value_put_bool(arena, result, "dry_run", true);
         value_put_bool(arena, result, "would_change", view->note != NULL && view->note->effects.would_change);

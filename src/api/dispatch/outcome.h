@@ -5,7 +5,7 @@
 
 #include "api/api.h"
 
-/* Adds to `result` what a change is predicted to cause: VIP moves, effects on services, and warnings. */
+/* Adds to `result` what a change is predicted to cause: VIP moves, and effects on services. */
 void api_put_predicted_effects(struct value_arena *arena, struct value *result,
                                const struct api_effects *effects);
 

@@ -11,11 +11,8 @@
 #include "api/api.h"
 #include "api/cluster/explain.h"
 #include "api/request/call.h"
-#include "api/service/service_change.h"
+#include "api/review/result_warnings.h"
 #include "api/service/service_plan.h"
-#include "api/vip/check_warnings.h"
-#include "api/vip/group.h"
-#include "document/cluster_warning.h"
 #include "placement/plan.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
@@ -186,16 +183,9 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
     if (ret->code == OUTCOME_DONE) {
         effects.moves = predict_moves(&call, copy);
         effects.services = predict_service_effects(&call, copy, effects.moves);
-        effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
-        api_warn_of_circular_checks(copy, arena, effects.warnings);
-        api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
-        api_warn_of_hidden_files(copy, arena, copy->applied, effects.warnings);
-        if (view->note != NULL) {
-            cluster_warn_of_lifted_restrictions(view->note->document, arena, effects.warnings);
-        }
-        FOR_ITEMS(warning, own_addresses) {
-            value_say(arena, effects.warnings, "%s", value_as_string(warning, ""));
-        }
+        effects.warnings = value_array(arena);
+        api_warn_of_result(copy, copy->applied, NULL, arena, effects.warnings);
+        api_append_warnings(arena, effects.warnings, own_addresses);
     }
     free(copy);
     return effects;

@@ -1,4 +1,4 @@
-/* Translates "vip.enable", "vip.disable" and "vip.move".
+/* Translates "vip.enable", "vip.disable", "vip.move" and "group.set".
  *
  * A request for one VIP becomes a COMMAND_VIP_SET. A request for several VIPs becomes a single COMMAND_APPLY,
  * as if a document had changed them. */
@@ -117,6 +117,42 @@ bool api_enable_or_disable_vips(const struct api_call *call, struct command *com
     }
     command->vip_set.set = VIP_SET_ENABLED;
     return get_requested_enabled_setting(call, slot, &command->vip_set.spec.settings);
+}
+
+bool api_change_group(const struct api_call *call, struct command *command)
+{
+    int group = api_resolve_name(call, OBJECT_GROUP, api_get_string_arg(call, "name"));
+    const struct value *set = api_get_arg(call, "set");
+    struct vip_item *items = call->scratch->document.items;
+    uint32_t n_items = 0;
+
+    if (group == SLOT_NONE) {
+        return false;
+    }
+    if (value_get(set, "stateless") == NULL || set->n != 1) {
+        api_reject(call, ERROR_INVALID_ARGUMENT, "the other attributes of a group are set with vipctl apply",
+                   "expected --stateless yes or --stateless no");
+        return false;
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->group != group) {
+            continue;
+        }
+        struct vip_item item = {.slot = (uint16_t)slot,
+                                .spec = {.address = vip->address, .settings = vip_settings_default()}};
+        memcpy(item.spec.settings.dev, vip->settings.dev, sizeof item.spec.settings.dev);
+        if (!api_parse_attributes(call, vip->name, set, cluster_read_vip, &item)) {
+            return false;
+        }
+        if (item.spec.settings.stateless != vip->settings.stateless) {
+            memset(item.spec.name, 0, sizeof item.spec.name); /* The parser names a link-local VIP. */
+            items[n_items++] = item;
+        }
+    }
+    command->type = COMMAND_APPLY;
+    command->apply =
+        (struct apply_command){.revision = call->table->revision, .n_vips = n_items, .vips = items};
+    return true;
 }
 
 /*

@@ -5,6 +5,10 @@
 
 #include "api/request/call.h"
 
+/* Translates "group.set", which makes all VIPs of a group stateless or exclusive, into `command`. Returns
+ * false after rejecting the request. */
+bool api_change_group(const struct api_call *call, struct command *command);
+
 /* Translates "vip.enable" or "vip.disable" into `command`. Returns false after rejecting the request. */
 bool api_enable_or_disable_vips(const struct api_call *call, struct command *command);
 

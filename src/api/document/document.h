@@ -29,12 +29,12 @@ struct buffer api_write_document(const struct table *table, bool hides);
 void api_put_document_changes(const struct api_call *call, const struct cluster_document *document,
                               struct value *result);
 
-/* Puts the revision, changes and warnings of a finished "apply" or "rollback" into `result`. */
+/* Puts the revision and the changes of a finished "apply" or "rollback" into `result`. */
 void api_put_apply_result(const struct api_call *call, const struct outcome *outcome, struct value *result);
 
 /*
- * Moves the list of changes that was saved for this request in call->view->note into `result`. A second call
- * adds nothing.
+ * Moves the list of changes that was saved for this request in call->view->note into `result`, without the
+ * warnings. A second call adds nothing.
  */
 void api_put_saved_changes(const struct api_call *call, struct value *result);
 

@@ -7,11 +7,7 @@
 #include "api/document/document.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
-#include "api/service/service_change.h"
-#include "api/vip/check_warnings.h"
-#include "api/vip/group.h"
 #include "document/cluster_document.h"
-#include "document/cluster_warning.h"
 #include "table/attribute/attribute.h"
 #include "table/service_text.h"
 #include "wire/value.h"
@@ -174,7 +170,9 @@ void api_put_saved_changes(const struct api_call *call, struct value *result)
     }
     for (struct value *item = note->changes->items.first, *next; item != NULL; item = next) {
         next = item->next;
-        value_put_kept(call->arena, result, item->key, item);
+        if (!streq(item->key, "warnings")) {
+            value_put_kept(call->arena, result, item->key, item);
+        }
     }
     note->changes = NULL;
 }
@@ -182,25 +180,6 @@ void api_put_saved_changes(const struct api_call *call, struct value *result)
 /* The revision is the one that the apply made, whatever came later. */
 void api_put_apply_result(const struct api_call *call, const struct outcome *outcome, struct value *result)
 {
-    if (!call->request->dry_run) {
-        struct value *warnings = api_warn_of_split_groups(call->table, call->arena, NULL);
-
-        api_warn_of_circular_checks(call->table, call->arena, warnings);
-        if (outcome->index > 0) {
-            api_warn_of_unbracketed_ports(call->table, call->arena, outcome->index, warnings);
-            api_warn_of_hidden_files(call->table, call->arena, outcome->index, warnings);
-        }
-        if (call->view->note != NULL) {
-            cluster_warn_of_lifted_restrictions(call->view->note->document, call->arena, warnings);
-        }
-        api_put_warnings(call->arena, result, warnings);
-    } else if (call->view->note != NULL && call->view->note->effects.warnings == NULL) {
-        /* A dry run that changes nothing has no trial, which would have added these warnings. */
-        struct value *warnings = value_array(call->arena);
-
-        cluster_warn_of_lifted_restrictions(call->view->note->document, call->arena, warnings);
-        api_put_warnings(call->arena, result, warnings);
-    }
     value_fill(call->arena, result, "revision %ju", outcome->index > 0 ? outcome->index : call->table->revision);
     api_put_saved_changes(call, result);
 }

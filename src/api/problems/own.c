@@ -430,7 +430,7 @@ static void diagnose_too_many_interfaces(const struct api_call *call, const stru
          * into the report, and there is no problem.
          */
         if (!call->daemon->names_interfaces) {
-            api_add_problem(call, "interfaces", PROBLEM_INTERFACE_UNUSABLE, CLUSTER_LINK_LIMIT_ADVICE,
+            api_add_problem(call, "interfaces", PROBLEM_INTERFACE_UNUSABLE, LINK_LIMIT_ADVICE,
                             "this node has more than %d interfaces: only %d can carry VIPs (interfaces with "
                             "a subnet are chosen first, then the oldest)",
                             LINKS_MAX, LINKS_MAX);
@@ -449,7 +449,7 @@ static void diagnose_too_many_interfaces(const struct api_call *call, const stru
      * out, and reporting one would hold up an upgrade.
      */
     if (call->daemon->names_interfaces || n_with_subnet == LINKS_MAX_FORMAT_5) {
-        api_add_problem(call, "interfaces", PROBLEM_INTERFACE_UNUSABLE, CLUSTER_OLD_LINK_LIMIT_ADVICE,
+        api_add_problem(call, "interfaces", PROBLEM_INTERFACE_UNUSABLE, OLD_LINK_LIMIT_ADVICE,
                         "only %d interfaces of this node can carry VIPs while the cluster uses format %u",
                         LINKS_MAX_FORMAT_5, call->table->format);
     }

@@ -46,6 +46,13 @@ struct api_call api_make_call(const struct api_view *view, const struct control_
     };
 }
 
+void api_append_warnings(struct value_arena *arena, struct value *warnings, const struct value *more)
+{
+    FOR_ITEMS(warning, more) {
+        value_say(arena, warnings, "%s", value_as_string(warning, ""));
+    }
+}
+
 void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings)
 {
     if (value_first(warnings) != NULL) {

@@ -79,6 +79,9 @@ static inline uint64_t api_get_usable_nodes(const struct api_view *view)
     return core_usable(view->core, view->now);
 }
 
+/* Appends copies of the sentences in `more`, which may be NULL, to the array `warnings`. */
+void api_append_warnings(struct value_arena *arena, struct value *warnings, const struct value *more);
+
 /* Puts the array `warnings` into `result`, unless the array is NULL or empty. */
 void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings);
 

@@ -421,28 +421,3 @@ void api_add_routed_in_subnet_finding(const struct api_call *call)
         }
     }
 }
-
-struct value *api_warn_of_bgp_session_reset(const struct api_call *call)
-{
-    static const struct
-    {
-        const char *key;
-        const char *effect;
-    } DISRUPTIVE[] = {
-        {"hold_ms", "bgp.hold resets all BGP sessions"},
-        {"extensions", "bgp.extensions resets all BGP sessions"},
-        {"port", "bgp.port resets all BGP sessions"},
-        {"table", "bgp.table withdraws all routes and announces them again"},
-    };
-    const struct value *changed = value_get(call->request->args, "bgp");
-    struct value *warnings = value_array(call->arena);
-
-    FOR_ALL(setting, DISRUPTIVE) {
-        if (value_get(changed, setting->key) != NULL && bgp_get_vip_families(call->table, SLOT_NONE) != 0) {
-            value_say(call->arena, warnings,
-                      "a change of %s, which interrupts the clients of VIPs with --bgp for about a second",
-                      setting->effect);
-        }
-    }
-    return warnings;
-}

@@ -39,8 +39,4 @@ void api_add_bgp_findings(const struct api_call *call, int slot);
  */
 void api_add_routed_in_subnet_finding(const struct api_call *call);
 
-/* Returns the warnings for a request "settings.set" whose change would interrupt the clients of routed VIPs.
- */
-struct value *api_warn_of_bgp_session_reset(const struct api_call *call);
-
 #endif

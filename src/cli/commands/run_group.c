@@ -1,4 +1,4 @@
-/* Implements the commands `vipctl group list`, `vipctl group show` and `vipctl hook list`. */
+/* Implements the commands `vipctl group ...` and `vipctl hook list`. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -56,6 +56,16 @@ static void print_group_details(struct cli *cli, const struct vipd_value *row)
 int run_group_show(struct cli *cli)
 {
     return cli_show(cli, "group.show", args_named(cli), print_group_details);
+}
+
+int run_group_set(struct cli *cli)
+{
+    struct vipd_args *args = args_named(cli);
+    struct vipd_value *set = vipd_new_map(args);
+
+    vip_options_put(cli, args, set);
+    args_put(args, "set", set);
+    return cli_change(cli, "group.set", args, FORMAT_TEMP("group %s", cli->args[0]), "changed");
 }
 
 /* Orders user hooks by program, event and timeout. Equal hooks of different VIPs compare as equal. */

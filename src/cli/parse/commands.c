@@ -50,6 +50,11 @@ static const struct option_spec list_options[] = {
     { 0 },
 };
 
+static const struct option_spec group_set_options[] = {
+    { "stateless", 0, "yes|no", "make all VIPs of the group stateless, or exclusive" },
+    { 0 },
+};
+
 static const struct option_spec move_options[] = {
     { "to", 't', "NODE", "the destination node (default: the node that would get the VIP if its owner were drained)" },
     { "from", 0, "NODE", "move the VIP only if it is on this node; otherwise exit with code 7" },
@@ -323,10 +328,17 @@ static const struct command table[] = {
         "vip set", "VIP", VIPS, "Change the attributes of a VIP",
         "Attributes that you do not give keep their values. The address cannot be changed. --hook replaces\n"
         "all hooks of the VIP (see docs/configure/hooks.md). The command is refused (exit code 3) if no allowed node\n"
-        "would have an interface for the VIP, unless you give --force.",
+        "would have an interface for the VIP, or if a serving VIP would get a unit or a tracked interface that none\n"
+        "of its nodes has. --force makes the change anyway.",
         "  vipctl vip set web --nodes a,b\n  vipctl vip set web --prefer none --group front\n"
         "  vipctl vip set web --hook after-take=notify,timeout=5s,after-release=notify\n", set_options, 1, 1, true,
         run_vip_set,
+    },
+    {
+        "group set", "GROUP", VIPS, "Make the VIPs of a group stateless or exclusive",
+        "The VIPs of a group must all be of one kind, so they change together. To set the other attributes of a\n"
+        "group, use vipctl apply.",
+        "  vipctl group set front --stateless yes\n", group_set_options, 1, 1, true, run_group_set,
     },
     {
         "vip del", "VIP...", VIPS, "Delete VIPs",

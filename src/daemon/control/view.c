@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/problems/inventory.h"
 #include "base/fnv.h"
 #include "daemon/cluster/forward.h"
+#include "daemon/programs/listing.h"
 #include "io/net/device.h"
 #include "io/process/pages.h"
 #include "table/arbiter.h"
@@ -35,6 +37,8 @@ struct view_source
     char own_address[ADDR_TEXT_MAX];
     struct api_hooks hooks;
     struct api_services services;
+    struct listing *permitted_units;
+    struct listing *programs;
     uint64_t told_leader, told_ms, told_hash; /* of this node's last report */
     struct node_report
     {
@@ -50,6 +54,8 @@ struct view_source *view_source_new(const struct context *context, const struct 
 
     r->context = context;
     r->deps = *deps;
+    r->permitted_units = listing_new(context, UNITS_PERMIT_DIR);
+    r->programs = listing_new(context, context->config->hooks_dir);
     return r;
 }
 
@@ -58,6 +64,8 @@ void view_source_free(struct view_source *r)
     FOR_ALL(report, r->reports) {
         value_arena_close(&report->arena);
     }
+    listing_free(r->permitted_units);
+    listing_free(r->programs);
     free(r->stored_core);
     free(r);
 }
@@ -243,6 +251,9 @@ struct api_view view_make(struct view_source *r, bool local)
         .notices = &r->notices,
         .interfaces_ud = r->context->netlink,
         .interfaces = interfaces,
+        .unit_listing = r->permitted_units,
+        .program_listing = r->programs,
+        .list_files = listing_get_names,
         .dead_link = dev[0] && !netlink_is_up(r->context->netlink, dev) && !core_has_quorum(r->context->core, daemon_now()) ? dev : NULL,
         .lacks_carrier = dev[0] && !netlink_is_up(r->context->netlink, dev) && device_is_enabled(dev),
         .data = disk->all ? r->context->config->data : NULL,
@@ -316,6 +327,8 @@ void view_send_report(struct view_source *r)
 {
     uint64_t leader = r->context->table->cluster_id ? forward_get_connected_leader(r->context, r->deps.members) : 0;
 
+    listing_refresh(r->permitted_units);
+    listing_refresh(r->programs);
     if (!leader) {
         r->told_leader = 0;
         return;
@@ -326,6 +339,7 @@ void view_send_report(struct view_source *r)
     struct value *args = api_own_report(&view, &arena);
     size_t len;
 
+    api_put_own_inventory(&view, &arena, args);
     if (value_failed(&arena) || value_encode(args, 0, SENT_BYTES, &bytes, &len)) {
         return;
     }

@@ -342,8 +342,8 @@ def test_what_is_exported_can_be_applied(ready, tmp_path):
     a.vipctl("apply", "-f", str(exported), "--wait")
     a.vipctl("vip", "set", "web", "--reset-connections", "no", "--conflict", "yield")
     row, shown = a.vipctl("vip", "show", "web"), a.vipctl_raw("vip", "show", "web").stdout
-    assert (row["nodes"], row["prefer"], row["apart_from"]) == (["b"], {"b": 6}, ["six"])
-    for line in ("nodes       b", "prefer      b=6", "apart from  six", "connections not reset on a planned move", "conflict    yield"):
+    assert (row["nodes"], row["prefer"], row["apart_from"]) == (["b"], {"a": 5, "b": 6}, ["six"])
+    for line in ("nodes       b", "prefer      a=5,b=6", "apart from  six", "connections not reset on a planned move", "conflict    yield"):
         assert f"{line}\n" in shown, shown
 
 

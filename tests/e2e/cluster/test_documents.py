@@ -390,7 +390,6 @@ WRONG = [
     (VIP.format(A + ", nodes: [a, a]"), USAGE, "2:41", ["listed twice"]),
     (VIP.format(A + ", nodes: [d]"), USAGE, "2:38", ["witness"]),
     (VIP.format(A + ", prefer: {z: 1}"), USAGE, "2:39", ["'z' is not a node"]),
-    (VIP.format(A + ", nodes: [a], prefer: {b: 1}"), USAGE, "2:50", ["not among the nodes"]),
     (VIP.format(A + ", apart-from: [w]"), USAGE, "2:43", ["'w' is not a VIP"]),
     (VIP.format(A + ", apart-from: [v]"), USAGE, "2:43", ["apart from itself"]),
     ("groups: {web: {}}\n" + VIP.format(A + ", group: wbe"), USAGE, "3:37", ["did you mean 'web'"]),
@@ -403,10 +402,10 @@ WRONG = [
     ("vips:\n  10.77.1.8: {address: 10.77.1.9/16}\n", USAGE, "2:3", ["not the address of this VIP"]),
     ('vips:\n  "fd77::9": {address: "fd77::9/64"}\n  "FD77::9": {address: "fd77::a/64"}\n', USAGE, "3:3", ["not the address of this VIP"]),
     # what the nodes cannot honour
-    (VIP.format(A + ", dev: eht0"), UNSAFE, "2:35", ["did you mean 'eth0'", "--force"]),
-    (VIP.format(A + ", dev: eth0@if7"), UNSAFE, "2:35", ["did you mean 'eth0'"]),
-    (VIP.format("address: 192.0.2.9/24"), UNSAFE, "2:16", ["no interface whose subnet contains", "--force"]),
-    (VIP.format("address: 192.0.2.9/24, nodes: [b]"), UNSAFE, "2:37", ["node 'b' has no interface", "vipctl node show"]),
+    (VIP.format(A + ", dev: eht0"), UNSAFE, "2:35", ['did you mean "eth0"', "--force"]),
+    (VIP.format(A + ", dev: eth0@if7"), UNSAFE, "2:35", ['did you mean "eth0"']),
+    (VIP.format("address: 192.0.2.9/24"), UNSAFE, "2:16", ["no node has an interface whose subnet contains", "--force"]),
+    (VIP.format("address: 192.0.2.9/24, nodes: [b]"), UNSAFE, "2:37", ["no node in the given list has an interface", "--force"]),
 ]
 
 COMMANDS = [

@@ -543,6 +543,16 @@ def test_a_unit_that_root_has_not_permitted_is_neither_started_nor_stopped(scene
     assert scene.find_hosts_running("foreign") == []
 
 
+def test_a_misspelt_unit_does_not_replace_one_that_works(scene):
+    scene.add_vip_on_a()
+    scene.forget_events()
+    change = ("vip", "set", "web", "--unit", "apq")
+    wait_until(lambda: scene.c.run("vipctl", *change, "--dry-run", check=False).returncode == UNSAFE, "all nodes have reported their units")
+    refused = scene.c.run("vipctl", *change, check=False)
+    assert refused.returncode == UNSAFE and '"app.service"' in refused.stderr, refused
+    assert scene.read_events() == [] and scene.find_hosts_running() == ["a"]
+
+
 def test_only_the_daemons_user_can_connect(scene):
     assert scene.a.run("stat", "-c", "%U %a", "/run/vipd-units.sock").stdout.split() == ["vipd", "600"]
 
@@ -568,7 +578,7 @@ def test_units_are_validated_and_a_host_without_systemd_says_so():
         assert "app.service already follows VIP" in node.vipctl_raw("apply", "-f", document).stderr
         for pair in (("app", "other"), ("other", "app")):  # One document can exchange the units of two VIPs.
             document.write_text(vips % pair)
-            node.vipctl("apply", "-f", str(document))
+            node.vipctl("apply", "-f", str(document), "--force")
 
         finding = "cannot connect to vipd-units.socket"
         wait_until(lambda: finding in " ".join(node.vipctl_raw("doctor").stdout.split()), finding)

@@ -144,7 +144,7 @@ def test_vip_does_not_take_over_the_address_of_a_real_gateway(empty_cluster, add
         assert refused["cause"] == "is-gateway" and "node b" in refused["error"]
         document.write_text(f"vips: {{gate: {{address: '{address}', probe: false}}}}\n")
         refused = empty_cluster["a"].vipctl("apply", "-f", document, code=UNSAFE)
-        assert refused["cause"] == "is-gateway" and "'b'" in refused["error"]
+        assert refused["cause"] == "is-gateway" and "node b" in refused["error"]
 
         mac = kernel.links(empty_cluster.client)["eth0"].mac
         empty_cluster["a"].vipctl("vip", "add", address, "--name", "gate")

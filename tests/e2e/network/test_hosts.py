@@ -7,7 +7,7 @@ import time
 import control
 import pytest
 
-from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 from witness import spawn
 
 
@@ -353,13 +353,15 @@ def test_deleted_control_socket_is_recreated(cluster):
     wait_until(lambda: node.vipctl_raw("status").returncode == 0, "vipctl finds the daemon again")
 
 
-def test_tracking_an_unknown_interface_prints_a_warning(cluster):
+def test_a_serving_vip_tracks_an_unknown_interface_only_with_force(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.13/16", "--name", "tracks", "--wait")
     ip("-n", node.netns, "link", "add", "up0", "type", "bridge")
-    said = node.vipctl_raw("vip", "set", "tracks", "--track", "upp")
+    change = ("vip", "set", "tracks", "--track", "upp")
+    wait_until(lambda: node.vipctl_raw(*change, "--dry-run").returncode == UNSAFE, "all nodes have reported their interfaces")
+    said = node.vipctl_raw(*change, "--force")
     assert 'no such interface' in said.stderr and 'did you mean "up0"' in said.stderr
-    assert "interface" not in node.vipctl_raw("vip", "set", "tracks", "--track", "up0").stderr
+    assert "interface" not in node.vipctl_raw("vip", "set", "tracks", "--track", "up0", "--force").stderr
     node.vipctl("vip", "del", "tracks", "--wait")
     ip("-n", node.netns, "link", "del", "up0")
 

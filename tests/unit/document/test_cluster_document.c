@@ -280,29 +280,6 @@ static void known_by_its_address(void **state)
     assert_true(table_vip_find(&table, "b") != first);
 }
 
-static void what_nodes_cannot_honour(void **state)
-{
-    table.nodes[2].links[0].prefixes[0] = parse_test_prefix("172.16.0.1/16");
-    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", false), CONTROL_UNSAFE);
-    assert_string_equal(error, "c.yaml:1:41: node 'c' has no interface whose subnet contains 10.0.0.9/24: expected a different "
-                               "address, an explicit interface (dev), or other nodes");
-    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", true), CONTROL_DONE);
-    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE); /* some node can */
-    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, prefer: {c: 1}}}", false), CONTROL_UNSAFE);
-    assert_int_equal(validate_document("vips: {x: {address: 203.0.113.9/24}}", false), CONTROL_UNSAFE);
-    assert_int_equal(validate_document("vips: {x: {address: 203.0.113.9/24, dev: eth0}}", false), CONTROL_DONE);
-    assert_int_equal(validate_document("vips: {x: {address: 203.0.113.9/24, dev: eht0}}", false), CONTROL_UNSAFE);
-    assert_non_null(strstr(error, "did you mean 'eth0'"));
-    assert_int_equal(validate_document("groups: {g: {prefer: {c: 1}}}\nvips: {x: {address: 10.0.0.9/24, group: g}}", false),
-                     CONTROL_UNSAFE);
-    assert_non_null(strstr(error, "c.yaml:1:22: "));
-    /* what is so already may be so although a node has lost its interface since */
-    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", true), CONTROL_DONE);
-    apply_validated_document();
-    assert_int_equal(validate_document("settings: {announce: {count: 9}}\nvips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", false),
-                     CONTROL_DONE);
-}
-
 static void bad_hooks(void **state)
 {
     static const char *const BAD[][2] = {
@@ -659,7 +636,6 @@ int main(void)
         cmocka_unit_test_setup(checks_come_and_go_with_what_requires_them, set_up_four_node_table),
         cmocka_unit_test_setup(as_many_checks_as_there_may_be, set_up_four_node_table),
         cmocka_unit_test_setup(known_by_its_address, set_up_four_node_table),
-        cmocka_unit_test_setup(what_nodes_cannot_honour, set_up_four_node_table),
         cmocka_unit_test_setup(bad_hooks, set_up_four_node_table),
         cmocka_unit_test_setup(a_group_leaves_its_hooks, set_up_four_node_table),
         cmocka_unit_test_setup(not_all_at_once, set_up_four_node_table),

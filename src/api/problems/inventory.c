@@ -1,0 +1,90 @@
+/* Writes and reads the lists of what a node's host has. See inventory.h. */
+
+#include "api/problems/inventory.h"
+
+#define INVENTORY_FORMAT 8 /* the first data format whose reports have these lists */
+
+static const char *const REPORT_KEYS[] = {
+    [INVENTORY_UNITS] = "permitted_units",
+    [INVENTORY_PROGRAMS] = "programs",
+    [INVENTORY_INTERFACES] = "interfaces",
+};
+_Static_assert(LENGTH(REPORT_KEYS) == INVENTORY_INTERFACES + 1, "each list has a key");
+
+static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_list list,
+                              struct inventory *ret)
+{
+    unsigned (*get_names)(const void *, const char **, unsigned) = daemon->list_files;
+    const void *source = NULL;
+
+    switch (list) {
+    case INVENTORY_UNITS:
+        source = daemon->unit_listing;
+        break;
+    case INVENTORY_PROGRAMS:
+        source = daemon->program_listing;
+        break;
+    case INVENTORY_INTERFACES:
+        get_names = daemon->interfaces;
+        source = daemon->interfaces_ud;
+        break;
+    }
+    if (get_names == NULL) {
+        return false;
+    }
+    ret->n = get_names(source, ret->names, LENGTH(ret->names));
+    return ret->n <= INVENTORY_NAMES_MAX;
+}
+
+void api_put_own_inventory(const struct api_view *view, struct value_arena *arena, struct value *report)
+{
+    struct inventory inventory;
+
+    if (view->table->format < INVENTORY_FORMAT) {
+        return;
+    }
+    for (enum inventory_list list = 0; list < LENGTH(REPORT_KEYS); list++) {
+        if (!get_own_inventory(view->daemon, list, &inventory)) {
+            continue;
+        }
+        struct value *names = value_array(arena);
+        FOR_FIRST(name, inventory.names, inventory.n) {
+            value_push(arena, names, value_string(arena, *name));
+        }
+        value_put(arena, report, REPORT_KEYS[list], names);
+    }
+}
+
+bool api_get_inventory(const struct api_call *call, int node, enum inventory_list list, struct inventory *ret)
+{
+    const struct api_daemon *daemon = call->daemon;
+
+    if (call->table->format < INVENTORY_FORMAT) {
+        return false;
+    }
+    if (call->table->nodes[node].id == daemon->id) {
+        return get_own_inventory(daemon, list, ret);
+    }
+    if (daemon->report == NULL) {
+        return false;
+    }
+    const struct value *names = value_get(daemon->report(daemon->reports_ud, node), REPORT_KEYS[list]);
+    if (!value_is(names, VALUE_ARRAY) || names->n > INVENTORY_NAMES_MAX) {
+        return false;
+    }
+    ret->n = 0;
+    FOR_ITEMS(name, names) {
+        ret->names[ret->n++] = value_as_string(name, "");
+    }
+    return true;
+}
+
+bool inventory_contains(const struct inventory *inventory, const char *name)
+{
+    FOR_FIRST(listed, inventory->names, inventory->n) {
+        if (streq(*listed, name)) {
+            return true;
+        }
+    }
+    return false;
+}

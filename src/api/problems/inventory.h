@@ -1,0 +1,35 @@
+#ifndef VIPD_API_PROBLEMS_INVENTORY_H
+#define VIPD_API_PROBLEMS_INVENTORY_H
+
+/* Each node lists in its report to the leader what its host has. The review of a change uses these lists to
+ * find misspelt names (docs/design/changes.md). */
+
+#include "api/request/call.h"
+
+/* A longer list is not reported, and then counts as unknown. */
+#define INVENTORY_NAMES_MAX 128
+
+enum inventory_list
+{
+    INVENTORY_UNITS = 0, /* the systemd units that root has permitted */
+    INVENTORY_PROGRAMS,  /* the files in hooks-dir */
+    INVENTORY_INTERFACES,
+};
+
+struct inventory
+{
+    const char *names[INVENTORY_NAMES_MAX + 1];
+    unsigned n;
+};
+
+/* Adds this node's lists to its report. */
+void api_put_own_inventory(const struct api_view *view, struct value_arena *arena, struct value *report);
+
+/* Stores one list of `node` in *ret. Returns false if the list is unknown. The names last as long as the
+ * call. */
+bool api_get_inventory(const struct api_call *call, int node, enum inventory_list list,
+                       struct inventory *ret);
+
+bool inventory_contains(const struct inventory *inventory, const char *name);
+
+#endif

@@ -1,0 +1,181 @@
+/* Reviews whether the hosts have the units, interfaces and programs that a change names. A misspelt name
+ * would otherwise stop a service that works. */
+
+#include <ctype.h>
+#include <string.h>
+
+#include "api/problems/inventory.h"
+#include "api/review/rules.h"
+#include "base/near.h"
+#include "table/arbiter.h"
+#include "table/serving.h"
+#include "table/units.h"
+#include "table/vip_texts.h"
+
+/* An attribute that lists names which must exist on a VIP's owner. */
+struct host_need
+{
+    uint32_t bit; /* of enum vip_set */
+    enum inventory_list list;
+    enum error_cause cause;
+    const char *lack;   /* continues "no node of the VIP ..." */
+    const char *remedy; /* what the user can do if the name is right */
+};
+
+static const struct host_need HOST_NEEDS[] = {
+    {VIP_SET_UNIT, INVENTORY_UNITS, ERROR_UNIT_NOT_PERMITTED, "permits the unit",
+     "create a file with the unit's name in " UNITS_PERMIT_DIR " on each node"},
+    {VIP_SET_TRACK, INVENTORY_INTERFACES, ERROR_NO_INTERFACE, "has the interface",
+     "create the interface first"},
+};
+
+bool review_is_vip_serving(const struct review *review, const struct vip_change *vip)
+{
+    const struct api_call *call = review->call;
+    char why[API_EXPLANATION_SIZE];
+    struct condition fault;
+
+    if (vip->slot == SLOT_NONE || !vip->after.settings.enabled) {
+        return false;
+    }
+    return api_get_vip_state(call->view, vip->slot, why) == VIP_HELD &&
+           !serving_find_condition(review->table, vip->slot, &fault) &&
+           !core_units_fail(call->core, vip->slot);
+}
+
+/* Returns whether all of the VIP's nodes are known to lack `name`. A node that is down is left out, unless
+ * all are. If so, *ret_similar is a similar name that one of them has, or NULL. */
+static bool do_all_nodes_lack(const struct review *review, const struct vip_change *vip,
+                              enum inventory_list list, const char *name, const char **ret_similar)
+{
+    const char *similar = NULL;
+    bool is_any_node_up = false;
+
+    FOR_BITS(node, vip->nodes) {
+        struct inventory inventory;
+
+        if (review->table->nodes[node].status != NODE_ADMITTED) {
+            continue;
+        }
+        if (!api_get_inventory(review->call, node, list, &inventory) ||
+            inventory_contains(&inventory, name)) {
+            return false;
+        }
+        is_any_node_up = true;
+        if (similar == NULL) {
+            similar = near_name(name, inventory.names, inventory.n);
+        }
+    }
+    *ret_similar = similar;
+    return is_any_node_up;
+}
+
+static bool review_needed_name(struct review *review, const struct vip_change *vip,
+                               const struct host_need *need, const char *name)
+{
+    bool is_serving = review_is_vip_serving(review, vip);
+    const char *similar = NULL;
+    char suggestion[NEAR_HINT_SIZE];
+
+    if (!is_serving && need->bit == VIP_SET_TRACK && review->document == NULL) {
+        return true; /* The reply has that warning in its key `warning`. */
+    }
+    if (!do_all_nodes_lack(review, vip, need->list, name, &similar)) {
+        return true;
+    }
+    if (is_serving && review_get_result(review) == NULL) {
+        return true; /* The table's own error is more precise. */
+    }
+    struct objection objection = make_vip_objection(vip, is_serving ? OBJECTION_REFUSES : OBJECTION_WARNS,
+                                                    need->cause, attribute_find_by_bit(need->bit)->name);
+    objection.hint = api_format(review->call, "%s, or use --force to do it anyway", need->remedy);
+    objection.may_end_soon = true; /* The next report of a node may have the name. */
+    return review_object(review, &objection, "VIP %s %s, because none of its nodes %s \"%s\"%s", vip->name,
+                         is_serving ? "would stop serving" : "cannot serve yet", need->lack, name,
+                         near_hint(similar, '"', suggestion));
+}
+
+static bool review_need(struct review *review, const struct vip_change *vip, const struct host_need *need)
+{
+    const char *cursor = attribute_get_string(attribute_find_by_bit(need->bit), vip->texts);
+    const char *before = "";
+    char name[UNIT_NAME_SIZE];
+
+    if (vip->slot != SLOT_NONE) {
+        before = table_get_vip_string(review->table, &review->table->vips[vip->slot], need->bit);
+    }
+    while (units_parse_next_name(&cursor, name)) {
+        if (!units_list_contains(before, name) && !review_needed_name(review, vip, need, name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip)
+{
+    FOR_ALL(need, HOST_NEEDS) {
+        if ((vip->changed & need->bit) != 0 && !review_need(review, vip, need)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns the keyword from which a program's name differs only in case or punctuation, or NULL. */
+static const char *find_mistyped_arbiter_keyword(const char *program)
+{
+    static const char *const KEYWORDS[] = {ARBITER_AUTO_WORD, "gateway", "none"};
+    char letters[HOOK_PROGRAM_SIZE] = "";
+    size_t len = 0;
+
+    for (; *program != '\0'; program++) {
+        if (isalnum((unsigned char)*program)) {
+            letters[len++] = (char)tolower((unsigned char)*program);
+        }
+    }
+    FOR_ALL(keyword, KEYWORDS) {
+        if (streq(*keyword, letters)) {
+            return *keyword;
+        }
+    }
+    return NULL;
+}
+
+static bool is_program_on_any_node(const struct review *review, const char *program)
+{
+    FOR_NODES(node, review->table) {
+        struct inventory inventory;
+
+        if (api_get_inventory(review->call, node, INVENTORY_PROGRAMS, &inventory) &&
+            inventory_contains(&inventory, program)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool review_arbiter(struct review *review)
+{
+    static const struct objection MISTYPED = {
+        .level = OBJECTION_REFUSES,
+        .cause = ERROR_UNSAFE,
+        .section = "settings",
+        .attribute = "arbiter",
+        .hint = "if you mean a program of that name, install it in hooks-dir first, or use --force",
+    };
+    const struct settings *settings = review_get_settings(review);
+    const char *program = settings->arbiter;
+
+    if (!arbiter_is_named(settings) || streq(program, review->table->settings.arbiter)) {
+        return true;
+    }
+    const char *keyword = find_mistyped_arbiter_keyword(program);
+    if (keyword == NULL || streq(keyword, program) || is_program_on_any_node(review, program)) {
+        return true;
+    }
+    return review_object(
+        review, &MISTYPED,
+        "the arbiter \"%s\" is neither a keyword nor an installed program; did you mean \"%s\"?", program,
+        keyword);
+}

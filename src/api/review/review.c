@@ -1,0 +1,276 @@
+/* Splits a table command into the changes of single objects, and passes them to the rules. */
+
+#include "api/review/review.h"
+
+#include <stdlib.h>
+
+#include "api/request/refusal.h"
+#include "api/review/rules.h"
+#include "table/stateless.h"
+#include "table/vip_texts.h"
+
+typedef bool vip_rule(struct review *review, const struct vip_change *vip);
+
+/* One pass over the changed VIPs, and what it has found out for the later rules. */
+struct vip_pass
+{
+    vip_rule *rule;
+    bool regroups;    /* A VIP joins a group, or is in one and gets other VIPs to stay apart from. */
+    bool keeps_apart; /* A changed VIP is kept apart from others. */
+    bool has_stateless;
+    bool has_host_needs; /* A VIP gets units or tracked interfaces. */
+};
+
+static uint64_t find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
+{
+    uint64_t nodes = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        if (!node->witness) {
+            nodes |= UINT64_C(1) << slot;
+        }
+    }
+    return settings->nodes == 0 ? nodes : nodes & settings->nodes;
+}
+
+/* Returns the group `name` as it would be after the change, or NULL if it is not defined. */
+static const struct group *find_group(const struct review *review, const char *name)
+{
+    if (name[0] == '\0') {
+        return NULL;
+    }
+    if (review->command->type == COMMAND_APPLY) {
+        FOR_FIRST(group, review->command->apply.groups, review->command->apply.n_groups) {
+            if (streq(group->name, name)) {
+                return group;
+            }
+        }
+    }
+    int slot = table_group_by_name(review->table, name);
+    return slot != SLOT_NONE ? &review->table->groups[slot] : NULL;
+}
+
+/* Describes a VIP of the table that stays as it is. */
+static struct vip_change describe_existing_vip(const struct table *table, int slot)
+{
+    const struct vip *vip = &table->vips[slot];
+
+    return (struct vip_change){.name = vip->name,
+                               .slot = slot,
+                               .after = {.address = vip->address, .settings = vip->settings},
+                               .group_name = vip->group != SLOT_NONE ? table->groups[vip->group].name : ""};
+}
+
+/* Describes the VIP in `slot` after it has got the attributes `set` of `spec`. */
+static struct vip_change describe_changed_vip(const struct table *table, int slot,
+                                              const struct vip_spec *spec, uint32_t set)
+{
+    struct vip_change vip = describe_existing_vip(table, slot);
+    const struct vip_texts texts = table_get_vip_strings(table, slot);
+
+    vip_settings_assign(&vip.after.settings, &spec->settings, set);
+    vip.texts = &spec->texts;
+    vip.changed = vip_settings_find_differences(&table->vips[slot].settings, &vip.after.settings);
+    vip.changed |= set & vip_texts_find_differences(&texts, &spec->texts);
+    if ((set & VIP_SET_NAME) != 0 && spec->name[0] != '\0') {
+        vip.name = spec->name;
+    }
+    if ((set & VIP_SET_GROUP) != 0 && !streq(vip.group_name, spec->group)) {
+        vip.group_name = spec->group;
+        vip.changed |= VIP_SET_GROUP;
+    }
+    if ((set & VIP_SET_LEN) != 0) {
+        vip.after.address.len = spec->address.len;
+        vip.changed |= VIP_SET_LEN;
+    }
+    return vip;
+}
+
+static bool review_vip(struct review *review, struct vip_change *vip, struct vip_pass *pass)
+{
+    vip->group = find_group(review, vip->group_name);
+    vip->nodes = find_allowed_nodes(review->table, &vip->after.settings);
+    pass->regroups |= vip->group_name[0] != '\0' && (vip->changed & (VIP_SET_GROUP | VIP_SET_APART)) != 0;
+    pass->keeps_apart |= vip->after.settings.n_apart > 0;
+    pass->has_stateless |= vip->after.settings.stateless;
+    pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
+    pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
+    return pass->rule(review, vip);
+}
+
+static bool review_new_vip(struct review *review, const struct vip_spec *spec, struct vip_pass *pass)
+{
+    char address[ADDR_TEXT_MAX];
+    struct vip_change vip = {.name = spec->name,
+                             .slot = SLOT_NONE,
+                             .changed = UINT32_MAX,
+                             .after = {.address = spec->address, .settings = spec->settings},
+                             .texts = &spec->texts,
+                             .group_name = spec->group};
+
+    if (spec->name[0] == '\0') {
+        vip.name = addr_format(&spec->address.addr, address);
+    }
+    return review_vip(review, &vip, pass);
+}
+
+static bool review_vip_item(struct review *review, int slot, const struct vip_spec *spec, uint32_t set,
+                            struct vip_pass *pass)
+{
+    if (!review->table->vips[slot].used) {
+        return review_new_vip(review, spec, pass);
+    }
+    struct vip_change vip = describe_changed_vip(review->table, slot, spec, set);
+    return review_vip(review, &vip, pass);
+}
+
+/* Reviews the VIPs that change only because their group gets other preferred nodes. */
+static bool review_members_of_changed_groups(struct review *review, struct vip_pass *pass)
+{
+    const struct apply_command *apply = &review->command->apply;
+    uint64_t is_reviewed[VIPS_MAX / 64] = {0};
+    bool is_group_changed[GROUPS_MAX] = {false};
+
+    FOR_FIRST(group, apply->groups, apply->n_groups) {
+        int slot = table_group_by_name(review->table, group->name);
+        if (slot != SLOT_NONE) {
+            is_group_changed[slot] = group->n_prefers > 0;
+        }
+    }
+    FOR_FIRST(item, apply->vips, apply->n_vips) {
+        bitset_assign(is_reviewed, item->slot, (item->set & (VIP_SET_GROUP | VIP_SET_NODES)) != 0);
+    }
+    FOR_FIRST(deletion, apply->deletes, apply->n_deletes) {
+        bitset_assign(is_reviewed, deletion->vip, true);
+    }
+    FOR_VIPS(slot, vip, review->table) {
+        if (vip->group == SLOT_NONE || !is_group_changed[vip->group] || bitset_test(is_reviewed, slot)) {
+            continue;
+        }
+        struct vip_change member = describe_existing_vip(review->table, slot);
+        member.changed = VIP_SET_GROUP;
+        if (!review_vip(review, &member, pass)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool review_vips(struct review *review, struct vip_pass *pass)
+{
+    const struct command *command = review->command;
+
+    if (command->type == COMMAND_VIP_SET) {
+        return review_vip_item(review, command->vip_set.vip, &command->vip_set.spec, command->vip_set.set,
+                               pass);
+    }
+    if (command->type == COMMAND_VIP_ADD) {
+        FOR_FIRST(spec, command->vip_add.vips, command->vip_add.n_vips) {
+            if (!review_new_vip(review, spec, pass)) {
+                return false;
+            }
+        }
+    }
+    if (command->type != COMMAND_APPLY) {
+        return true;
+    }
+    FOR_FIRST(item, command->apply.vips, command->apply.n_vips) {
+        if (!review_vip_item(review, item->slot, &item->spec, item->set, pass)) {
+            return false;
+        }
+    }
+    return command->apply.n_groups == 0 || review_members_of_changed_groups(review, pass);
+}
+
+static const struct receiver *find_notification(const struct table *table, const char *name)
+{
+    int slot = table_receiver_by_name(table, name);
+
+    return slot != SLOT_NONE ? &table->receivers[slot] : NULL;
+}
+
+static bool review_notifications(struct review *review)
+{
+    const struct command *command = review->command;
+
+    if (command->type == COMMAND_NOTIFY_SET) {
+        return review_notification(review, find_notification(review->table, command->notify.name),
+                                   &command->notify.spec);
+    }
+    if (command->type != COMMAND_APPLY) {
+        return true;
+    }
+    FOR_FIRST(item, command->apply.receivers, command->apply.n_receivers) {
+        if (!item->gone &&
+            !review_notification(review, find_notification(review->table, item->spec.name), &item->spec)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_apart_rules(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip->settings.n_apart > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool may_change_stateless_vips(const struct review *review, const struct vip_pass *pass)
+{
+    enum command_type type = review->command->type;
+    bool changes_vips = type == COMMAND_VIP_ADD || type == COMMAND_VIP_SET || type == COMMAND_APPLY ||
+                        type == COMMAND_GROUP_SET || type == COMMAND_CHECK_SET || type == COMMAND_VIP_DELETE;
+
+    return changes_vips && (pass->has_stateless || stateless_is_used(review->table));
+}
+
+static bool apply_rules(struct review *review)
+{
+    struct vip_pass pass = {.rule = review_network_of_vip};
+
+    if (!review_vips(review, &pass)) {
+        return false;
+    }
+    bool may_split_group = pass.regroups && (pass.keeps_apart || has_apart_rules(review->table));
+    if (may_split_group && !review_apart_rules(review)) {
+        return false;
+    }
+    if (may_change_stateless_vips(review, &pass) && !review_stateless_vips(review)) {
+        return false;
+    }
+    /* --force overrides this rule, so it follows the ones that tell the user what cannot be done at all. */
+    pass.rule = review_host_needs_of_vip;
+    if (pass.has_host_needs && !review_vips(review, &pass)) {
+        return false;
+    }
+    review_bgp_settings(review);
+    return review_arbiter(review) && review_notifications(review);
+}
+
+bool api_review_change(const struct api_call *call, const struct change *change, struct value_arena *arena,
+                       struct value *warnings)
+{
+    struct review review = {.call = call,
+                            .table = call->table,
+                            .command = change->command,
+                            .document = change->document,
+                            .is_forced = change->is_forced,
+                            .arena = arena,
+                            .warnings = warnings};
+    bool is_accepted = apply_rules(&review);
+
+    free(review.result);
+    if (review.is_out_of_memory) {
+        api_reject(call, ERROR_OUT_OF_MEMORY, NULL, "out of memory while validating the change");
+        return false;
+    }
+    if (review.n_warnings > REVIEW_WARNINGS_MAX) {
+        value_say(arena, warnings, "warning: further warnings are not shown (%u)",
+                  review.n_warnings - REVIEW_WARNINGS_MAX);
+    }
+    return is_accepted;
+}

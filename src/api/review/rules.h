@@ -1,0 +1,53 @@
+#ifndef VIPD_API_REVIEW_RULES_H
+#define VIPD_API_REVIEW_RULES_H
+
+/* The rules of the review. Each returns false after rejecting the request. */
+
+#include "api/review/objection.h"
+
+/* What a change does to one VIP. */
+struct vip_change
+{
+    const char *name; /* the VIP's name after the change */
+    int slot;         /* SLOT_NONE for a new VIP */
+    uint32_t changed; /* the attributes that get another value (enum vip_set); all for a new VIP */
+    struct vip after; /* Only `address` and `settings` are valid. */
+    const struct vip_texts *texts; /* Only the strings in `changed` are valid. */
+    const char *group_name;        /* the VIP's group after the change, or "" */
+    const struct group *group;     /* NULL unless that group has attributes of its own */
+    uint64_t nodes;                /* the nodes that are allowed to hold the VIP after the change */
+};
+
+/* Returns an objection to an attribute of the VIP. */
+static inline struct objection make_vip_objection(const struct vip_change *vip, enum objection_level level,
+                                                  enum error_cause cause, const char *attribute)
+{
+    return (struct objection){
+        .level = level, .cause = cause, .section = "vips", .name = vip->name, .attribute = attribute};
+}
+
+/* Objects if the nodes of the VIP lack an interface or a router for it, or if it is their gateway. */
+bool review_network_of_vip(struct review *review, const struct vip_change *vip);
+
+/* Warns of settings whose change interrupts the BGP sessions. */
+void review_bgp_settings(struct review *review);
+
+/* Returns whether the VIP serves its clients now, and is meant to go on doing so after the change. */
+bool review_is_vip_serving(const struct review *review, const struct vip_change *vip);
+
+/* Objects if the VIP gets a unit or a tracked interface that its nodes do not have. */
+bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip);
+
+/* Objects if a mistyped keyword would be taken for the name of an arbiter program. */
+bool review_arbiter(struct review *review);
+
+/* Objects if two VIPs of one group are to be kept apart. */
+bool review_apart_rules(struct review *review);
+
+/* Objects if a filter of the notification names something that does not exist. `before` may be NULL. */
+bool review_notification(struct review *review, const struct receiver *before, const struct receiver *after);
+
+/* Objects if a VIP cannot be stateless, or cannot safely stop being so. */
+bool review_stateless_vips(struct review *review);
+
+#endif

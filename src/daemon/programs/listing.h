@@ -1,0 +1,23 @@
+#ifndef VIPD_DAEMON_PROGRAMS_LISTING_H
+#define VIPD_DAEMON_PROGRAMS_LISTING_H
+
+/* Keeps a recent list of the names in a directory, which a worker reads. */
+
+#include "daemon/context.h"
+
+struct listing;
+
+/* Returns a listing of the directory `path`, which must outlast it. */
+struct listing *listing_new(const struct context *context, const char *path);
+
+/* Frees the listing. The workers must have been stopped. */
+void listing_free(struct listing *listing);
+
+/* Begins to read the directory again, unless that is in progress. Call it once a second. */
+void listing_refresh(struct listing *listing);
+
+/* Stores up to `max` names in `ret`, and returns their number. Returns `max` if the list is incomplete or out
+ * of date. The names are valid until the event loop runs again. `ud` is the listing. */
+unsigned listing_get_names(const void *ud, const char **ret, unsigned max);
+
+#endif

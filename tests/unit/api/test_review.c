@@ -1,0 +1,678 @@
+/* Commands and documents take one path (docs/design/changes.md), so they must give the same results. */
+
+#include "api/document/document.h"
+#include "api_bench.h"
+#include "base/heap.h"
+#include "document/document.h"
+#include "table/format.h"
+#include "table/service_text.h"
+
+#define YAML_SIZE 2048
+
+static struct api_note note;
+static char reply_warnings[4096];
+
+/* ------------------------------------------------------------------ the cluster */
+
+static const struct value *peer_report;
+
+static const struct value *get_peer_report(const void *ud, int node)
+{
+    return peer_report;
+}
+
+static unsigned list_one_name(const void *name, const char **ret, unsigned max)
+{
+    ret[0] = name;
+    return 1;
+}
+
+static struct value *convert_node(struct value_arena *arena, const struct document_node *node)
+{
+    if (node->kind == DOCUMENT_SCALAR) {
+        if (!node->quoted && (streq(node->text, "true") || streq(node->text, "false"))) {
+            return value_bool(arena, streq(node->text, "true"));
+        }
+        if (!node->quoted && node->text[strspn(node->text, "0123456789")] == '\0') {
+            return value_int(arena, atoll(node->text));
+        }
+        return value_string(arena, node->text);
+    }
+    struct value *container = node->kind == DOCUMENT_MAP ? value_map(arena) : value_array(arena);
+    FOR_VALUES(item, node) {
+        if (node->kind == DOCUMENT_MAP) {
+            value_put(arena, container, item->key->text, convert_node(arena, item));
+        } else {
+            value_push(arena, container, convert_node(arena, item));
+        }
+    }
+    return container;
+}
+
+static struct document *parse_yaml(const char *yaml)
+{
+    char error[DOCUMENT_ERROR_SIZE];
+    struct document *document;
+
+    if (document_parse("c.yaml", yaml, strlen(yaml), &document, error) != 0) {
+        fail_msg("%s\n%s", error, yaml);
+    }
+    return document;
+}
+
+static struct value *make_value(struct bench *bench, const char *yaml)
+{
+    struct document *document = parse_yaml(yaml);
+    struct value *value = convert_node(&bench->arena, document_root(document));
+
+    document_free(document);
+    return value;
+}
+
+/* Opens a cluster in the newest format. Only a and b have the subnet 10.88.0.0/24. Each host has the
+ * interface "uplink", permits nginx.service, and has the program "Gate-way". */
+static struct bench *open_bench(void)
+{
+    void *state;
+
+    setup(&state);
+    struct bench *bench = state;
+    struct cluster *cluster = bench->cluster;
+    cluster->table->format = FORMAT_LAST;
+    cluster->table->settings = table_settings_default();
+    cluster->table->settings.timing = cluster->table->timing;
+    for (int node = 0; node < 2; node++) {
+        struct link *link = &cluster->table->nodes[node].links[0];
+        const char *address = FORMAT_TEMP("10.88.0.%d/24", node + 1);
+        assert_int_equal(prefix_parse(address, &link->prefixes[link->n_prefixes++], NULL), 0);
+    }
+    struct report report = {.node = 1, .identity = 101, .run = CLUSTER_RUN, .n_links = 1, .version = "0.1.0"};
+    report.links[0] = cluster->table->nodes[0].links[0];
+    cluster_step(cluster, (struct event){.type = EV_LINKS, .report = &report});
+    cluster->daemon.list_files = list_one_name;
+    cluster->daemon.unit_listing = "nginx.service";
+    cluster->daemon.program_listing = "Gate-way";
+    cluster->daemon.interfaces = list_one_name;
+    cluster->daemon.interfaces_ud = "uplink";
+    cluster->daemon.report = get_peer_report;
+    peer_report = make_value(bench, "{permitted_units: [nginx.service], interfaces: [uplink], programs: []}");
+    return bench;
+}
+
+static void close_bench(struct bench *bench)
+{
+    void *state = bench;
+
+    teardown(&state);
+}
+
+/* ------------------------------------------------------------------ requests */
+
+enum request_flag
+{
+    FORCE = 1 << 0,
+    DRY_RUN = 1 << 1,
+};
+
+static void commit_request(struct bench *bench, const struct api_view *view)
+{
+    struct command command;
+    struct outcome outcome;
+
+    if (api_command(view, &bench->request, "root", &bench->arena, &command, &bench->reply) != 0) {
+        return;
+    }
+    if (bench->request.dry_run) {
+        note.effects = api_trial(view, &command, &bench->arena, &outcome);
+    } else {
+        table_apply(bench->cluster->table, bench->cluster->table->applied + 1, &command, &outcome);
+        cluster_step(bench->cluster, (struct event){.type = EV_APPLIED});
+    }
+    api_outcome(view, &bench->request, &outcome, &bench->arena, &bench->reply);
+}
+
+/* Serves a request, whose arguments or document are `yaml`. Its warnings are stored in `reply_warnings`. */
+static enum control_code request(struct bench *bench, const char *op, unsigned flags, const char *yaml)
+{
+    struct api_view view = cluster_view(bench->cluster);
+    struct document *document = api_has_document(op) ? parse_yaml(yaml) : NULL;
+    struct buffer warnings = buffer_from_array(reply_warnings, sizeof reply_warnings);
+
+    note = (struct api_note){.document = document, .arena = &bench->arena};
+    view.note = &note;
+    bench->request = (struct control_request){.id = bench->next_id++,
+                                              .args = make_value(bench, document != NULL ? "{}" : yaml),
+                                              .force = (flags & FORCE) != 0,
+                                              .dry_run = (flags & DRY_RUN) != 0};
+    TEXT_COPY(bench->request.op, op);
+    if (api_kind(op) == API_CHANGE) {
+        commit_request(bench, &view);
+    } else {
+        api_read(&view, &bench->request, &bench->arena, &bench->reply);
+    }
+    document_free(document);
+    reply_warnings[0] = '\0';
+    FOR_ITEMS(warning, result(bench, "warnings")) {
+        buffer_print(&warnings, "%s\n", value_as_string(warning, ""));
+    }
+    return bench->reply.code;
+}
+
+static void require(struct bench *bench, const char *op, unsigned flags, const char *yaml)
+{
+    if (request(bench, op, flags, yaml) != CONTROL_DONE) {
+        fail_msg("%s %s\n%s", op, yaml, bench->reply.error);
+    }
+}
+
+/* The caller frees the text. */
+static char *export_table(const struct bench *bench)
+{
+    return api_write_document(bench->cluster->table, false).bytes;
+}
+
+static void assert_same_configuration(const struct bench *a, const struct bench *b)
+{
+    AUTO_FREE char *of_a = export_table(a);
+    AUTO_FREE char *of_b = export_table(b);
+
+    assert_string_equal(of_a, of_b);
+}
+
+static void assert_contains(const char *text, const char *part)
+{
+    if (text == NULL || strstr(text, part) == NULL) {
+        fail_msg("expected \"%s\" in: %s", part, text != NULL ? text : "nothing");
+    }
+}
+
+/* ------------------------------------------------------------------ every attribute, both ways */
+
+/* How one kind of object is added by a command and by a document. The attributes follow these texts. */
+struct kind_sample
+{
+    const char *section;
+    const struct attribute *rows;
+    int n_rows;
+    const char *op;
+    const char *args;
+    const char *document;
+};
+
+#define BASE_VIPS "base: {address: 10.0.0.40/24, group: g}"
+#define BASE_CHECKS "ok: {file: /ok}"
+
+struct attribute_sample
+{
+    const char *section;
+    const char *attribute;
+    const char *valid;       /* attributes as a document has them */
+    const char *invalid;     /* likewise, or NULL */
+    const char *as_argument; /* `valid` as a request has it, if that differs */
+};
+
+#define AT "address: 10.0.0.50/24, "
+#define POOL "vips: [base], ports: [\"80\"], to: [10.0.0.21], "
+#define URL "http: \"https://127.0.0.1/\", "
+
+/* clang-format off */
+static const struct attribute_sample SAMPLES[] = {
+    {"vips", "address", .valid = "address: 10.0.0.50/25", "address: 192.0.2.9/24"},
+    {"vips", "dev", .valid = AT "dev: eth0", AT "dev: etho"},
+    {"vips", "group", .valid = AT "group: g", AT "group: g, apart-from: [base]"},
+    {"vips", "nodes", .valid = AT "nodes: [a, b]", "address: 10.88.0.50/24, nodes: [c]"},
+    {"vips", "prefer", .valid = AT "nodes: [a], prefer: {a: 5, b: 7}", AT "prefer: {a: 70000}"},
+    {"vips", "apart-from", .valid = AT "apart-from: [base]", AT "apart-from: [base, base]"},
+    {"vips", "enabled", .valid = AT "enabled: false", AT "enabled: maybe"},
+    {"vips", "probe", .valid = AT "probe: false", AT "probe: maybe"},
+    {"vips", "conflict", .valid = AT "conflict: yield", AT "conflict: flee"},
+    {"vips", "require", .valid = AT "require: [ok]", AT "require: [ok, ok]"},
+    {"vips", "hooks", .valid = AT "hooks: {after-take: up}", AT "hooks: {after-take: /bin/sh}"},
+    {"vips", "reset-connections", .valid = AT "reset-connections: false"},
+    {"vips", "failback", .valid = AT "failback: never", AT "failback: sometimes"},
+    {"vips", "track", .valid = AT "track: [uplink]", AT "track: [a/b]"},
+    {"vips", "route", .valid = AT "route: [default via 10.0.0.254]", AT "route: [\"default via fd00::1\"]"},
+    {"vips", "rule", .valid = AT "rule: [from 10.0.0.50 table 100]", AT "rule: [nonsense]"},
+    {"vips", "source", .valid = AT "source: true"},
+    {"vips", "vmac", .valid = AT "vmac: 7", AT "vmac: 300"},
+    {"vips", "bgp", .valid = AT "bgp: true"},
+    {"vips", "every-node", .valid = AT "bgp: true, every-node: true"},
+    {"vips", "community", .valid = AT "community: [\"65000:1\"]", AT "community: [x]"},
+    {"vips", "attach", .valid = AT "dev: eth0, attach: hcloud", AT "attach: /bin/sh"},
+    {"vips", "unit", .valid = AT "unit: [nginx.service]", AT "unit: [../x]"},
+    {"vips", "source-subnet", .valid = AT "source-subnet: true"},
+    {"vips", "stateless", .valid = AT "stateless: true", AT "stateless: true, group: g"},
+    {"checks", "http", .valid = "http: \"http://127.0.0.1/\"", "http: ftp"},
+    {"checks", "tcp", .valid = "tcp: \"127.0.0.1:80\"", "tcp: nowhere"},
+    {"checks", "exec", .valid = "exec: test.sh", "exec: /bin/sh"},
+    {"checks", "process", .valid = "process: nginx"},
+    {"checks", "file", .valid = "file: /run/ok", "file: relative"},
+    {"checks", "ping", .valid = "ping: gateway", "ping: somebody"},
+    {"checks", "unit", .valid = "unit: nginx.service", "unit: ../x"},
+    {"checks", "every", .valid = URL "every: 500ms", URL "every: 1ms"},
+    {"checks", "timeout", .valid = URL "timeout: 200ms", URL "timeout: 1h"},
+    {"checks", "fall", .valid = URL "fall: 7", URL "fall: 0"},
+    {"checks", "rise", .valid = URL "rise: 7", URL "rise: 0"},
+    {"checks", "weight", .valid = URL "weight: 7", URL "weight: 70000"},
+    {"checks", "scope", .valid = URL "scope: node", URL "scope: world"},
+    {"checks", "all-failed", .valid = URL "all-failed: release", URL "all-failed: cry"},
+    {"checks", "role", .valid = URL "role: true"},
+    {"checks", "host", .valid = URL "host: example.com", "file: /ok, host: example.com"},
+    {"checks", "expect", .valid = URL "expect: fine", "file: /ok, expect: fine"},
+    {"checks", "ca", .valid = URL "ca: own.pem", URL "ca: own.pem, insecure: true"},
+    {"checks", "insecure", .valid = URL "insecure: true", "file: /ok, insecure: true"},
+    {"services", "vips", .valid = POOL},
+    {"services", "ports", .valid = "vips: [base], ports: [53/udp], to: [10.0.0.21]", "vips: [base], ports: [\"70000\"], to: [10.0.0.21]"},
+    {"services", "to", .valid = "vips: [base], ports: [\"80\"], to: [\"10.0.0.21:81\"]", "vips: [base], ports: [\"80\"], to: [web1]"},
+    {"services", "backup", .valid = POOL "backup: [10.0.0.22]", POOL "backup: [10.0.0.21]"},
+    {"services", "mode", .valid = POOL "mode: dnat", POOL "mode: magic"},
+    {"services", "sticky", .valid = POOL "sticky: client", POOL "sticky: glue"},
+    {"services", "on-fail", .valid = POOL "on-fail: keep", POOL "on-fail: cry"},
+    {"services", "all-failed", .valid = POOL "all-failed: refuse", POOL "all-failed: cry"},
+    {"services", "allow", .valid = POOL "allow: [10.0.0.0/8]", POOL "allow: [friends]"},
+    {"services", "check", .valid = POOL "check: {http: /up, fall: 5}", NULL, POOL "http: /up, fall: 5"},
+    {"notifications", "mail", .valid = "mail: ops@example.com", "mail: a b"},
+    {"notifications", "webhook", .valid = "webhook: \"http://127.0.0.1/x\"", "webhook: ftp"},
+    {"notifications", "exec", .valid = "exec: page", "exec: /bin/sh"},
+    {"notifications", "severity", .valid = "exec: page, severity: critical", "exec: page, severity: bad"},
+    {"notifications", "vips", .valid = "exec: page, vips: [base]"},
+    {"notifications", "groups", .valid = "exec: page, groups: [g]"},
+    {"notifications", "nodes", .valid = "exec: page, nodes: [a]"},
+};
+/* clang-format on */
+
+static const struct attribute_sample *find_sample(const char *section, const char *attribute)
+{
+    FOR_ALL(sample, SAMPLES) {
+        if (streq(sample->section, section) && streq(sample->attribute, attribute)) {
+            return sample;
+        }
+    }
+    fail_msg("SAMPLES needs a row for the attribute %s in the section %s", attribute, section);
+    return NULL;
+}
+
+/* An invalid value has a cause of its own in a document. */
+static const char *get_general_cause(const struct bench *bench)
+{
+    return streq(bench->reply.cause, "invalid-document") ? "invalid-argument" : bench->reply.cause;
+}
+
+static void give_attribute_both_ways(const struct kind_sample *kind, const struct attribute_sample *sample)
+{
+    struct bench *by_command = open_bench();
+    struct bench *by_document = open_bench();
+    char args[YAML_SIZE];
+    char document[YAML_SIZE];
+
+    require(by_command, "apply", 0, "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS "}}");
+    require(by_document, "apply", 0, "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS "}}");
+    AUTO_FREE char *before = export_table(by_command);
+    if (sample->invalid != NULL) {
+        TEXT_PRINT(args, "%s%s}%s}", kind->args, sample->invalid, streq(kind->section, "vips") ? "]" : "");
+        TEXT_PRINT(document, "%s%s}}}", kind->document, sample->invalid);
+        if (request(by_command, kind->op, 0, args) == CONTROL_DONE ||
+            request(by_document, "apply", 0, document) == CONTROL_DONE) {
+            fail_msg("%s was accepted", sample->invalid);
+        }
+        assert_string_equal(get_general_cause(by_command), get_general_cause(by_document));
+    }
+    TEXT_PRINT(args, "%s%s}%s}", kind->args,
+               sample->as_argument != NULL ? sample->as_argument : sample->valid,
+               streq(kind->section, "vips") ? "]" : "");
+    TEXT_PRINT(document, "%s%s}}}", kind->document, sample->valid);
+    require(by_command, kind->op, FORCE, args);
+    require(by_document, "apply", FORCE, document);
+    assert_same_configuration(by_command, by_document);
+    AUTO_FREE char *after = export_table(by_command);
+    assert_string_not_equal(before, after);
+    assert_contains(strstr(after, "\n  new: {"), sample->attribute);
+    close_bench(by_command);
+    close_bench(by_document);
+}
+
+static void test_each_attribute_has_the_same_effect_by_command_and_by_document(void **state)
+{
+    const struct kind_sample kinds[] = {
+        {"vips", VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, "vip.add", "{vips: [{name: new, ",
+         "{vips: {" BASE_VIPS ", new: {"},
+        {"checks", CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, "check.add", "{name: new, check: {",
+         "{checks: {" BASE_CHECKS ", new: {"},
+        {"services", SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N, "service.add", "{name: new, set: {",
+         "{services: {new: {"},
+        {"notifications", RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N, "notify.add", "{name: new, set: {",
+         "{notifications: {new: {"},
+    };
+
+    FOR_ALL(kind, kinds) {
+        for (const struct attribute *row = kind->rows; row < kind->rows + kind->n_rows;
+             row = attribute_next_sibling(row)) {
+            if (row->type != &ATTRIBUTE_NAME && row->type != &ATTRIBUTE_PINNED) {
+                give_attribute_both_ways(kind, find_sample(kind->section, row->name));
+            }
+        }
+    }
+}
+
+/* ------------------------------------------------------------------ objections */
+
+static void test_what_one_way_has_accepted_gets_a_warning(void **state)
+{
+    static const struct
+    {
+        const char *attributes;
+        enum control_code command_code;
+        const char *position;
+        const char *message;
+    } CASES[] = {
+        {"address: 10.88.0.50/24, nodes: [a, b, c]", CONTROL_DONE, "1:45", "node c cannot hold VIP db"},
+        {"address: 10.88.0.50/24, prefer: {c: 1}", CONTROL_DONE, "1:46", "node c cannot hold VIP db"},
+        {AT "nodes: [a], prefer: {b: 1}", CONTROL_DONE, "1:57", "node b is preferred, but is not among"},
+        {AT "bgp: true", CONTROL_UNSAFE, "1:42", "is in the subnet of node a"},
+        {AT "every-node: true", CONTROL_UNSAFE, "1:49", "only a VIP that is announced by BGP"},
+        {"address: 192.0.2.9/32, bgp: true", CONTROL_UNSAFE, "1:42", "the nodes have no AS number"},
+        {"address: 192.0.2.9/32, attach: hcloud", CONTROL_UNSAFE, "1:23", "has a default route"},
+        {AT "unit: [ngnix.service]", CONTROL_DONE, "1:43", "did you mean \"nginx.service\"?"},
+    };
+    char yaml[YAML_SIZE];
+
+    FOR_ALL(row, CASES) {
+        struct bench *bench = open_bench();
+
+        TEXT_PRINT(yaml, "{vips: [{name: db, %s}]}", row->attributes);
+        assert_int_equal(request(bench, "vip.add", DRY_RUN, yaml), row->command_code);
+        assert_contains(row->command_code == CONTROL_DONE ? reply_warnings : bench->reply.error,
+                        row->message);
+        TEXT_PRINT(yaml, "{vips: {db: {%s}}}", row->attributes);
+        for (int i = 0; i < 3; i++) {
+            require(bench, i == 0 ? "diff" : "apply", i == 1 ? DRY_RUN : 0, yaml);
+            assert_contains(reply_warnings, FORMAT_TEMP("c.yaml:%s: warning: ", row->position));
+            assert_contains(reply_warnings, row->message);
+        }
+        require(bench, "apply", 0, yaml);
+        assert_false(value_as_bool(result(bench, "changed"), true));
+        close_bench(bench);
+    }
+}
+
+static void test_a_filter_with_an_unknown_name(void **state)
+{
+    struct bench *bench = open_bench();
+
+    assert_int_equal(request(bench, "notify.add", 0, "{name: n, set: {exec: page, vips: [wbe]}}"),
+                     CONTROL_NOT_FOUND);
+    require(bench, "apply", 0, "{vips: {web: {" AT "}}, notifications: {n: {exec: page, vips: [web, wbe]}}}");
+    assert_contains(reply_warnings, "there is no VIP \"wbe\"; did you mean \"web\"?");
+    assert_int_equal(result(bench, "warnings")->n, 1);
+    close_bench(bench);
+}
+
+static void test_only_what_changes_is_reviewed(void **state)
+{
+    struct bench *bench = open_bench();
+
+    assert_int_equal(request(bench, "apply", 0, "{vips: {x: {address: 192.0.2.9/24}}}"), CONTROL_UNSAFE);
+    require(bench, "diff", 0, "{vips: {x: {address: 192.0.2.9/24}}}");
+    assert_contains(text(bench->reply.result, "unsafe"), "c.yaml:1:22: no node has an interface");
+    require(bench, "apply", FORCE, "{vips: {x: {address: 192.0.2.9/24}}}");
+    require(bench, "apply", 0, "{vips: {x: {address: 192.0.2.9/24, prefer: {a: 1}}}}");
+    require(bench, "apply", 0, "{vips: {x: {address: 192.0.2.9/24}, y: {address: 10.88.0.9/24, group: g}}}");
+    assert_string_equal(reply_warnings, "");
+    require(bench, "apply", 0, "{groups: {g: {prefer: {c: 1}}}}");
+    assert_contains(reply_warnings, "c.yaml:1:23: warning: node c cannot hold VIP y");
+    close_bench(bench);
+}
+
+static void test_an_export_without_idle_preferences_shows_no_difference(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "vip.add", 0, "{vips: [{name: x, " AT "nodes: [a], prefer: {a: 1, b: 2}}]}");
+    require(bench, "diff", 0, "{vips: {x: {" AT "nodes: [a], prefer: {a: 1}}}}");
+    assert_false(value_as_bool(result(bench, "differs"), true));
+    close_bench(bench);
+}
+
+static void test_many_warnings_are_counted(void **state)
+{
+    struct bench *bench = open_bench();
+    char yaml[YAML_SIZE];
+    struct buffer document = buffer_from_array(yaml, sizeof yaml);
+
+    buffer_append(&document, "vips:\n");
+    for (int i = 0; i < 25; i++) {
+        buffer_print(&document, "  v%d: {address: 10.88.0.%d/24, nodes: [a, c]}\n", i, 50 + i);
+    }
+    require(bench, "apply", 0, yaml);
+    assert_int_equal(result(bench, "warnings")->n, 21);
+    assert_contains(reply_warnings, "not shown (5)");
+    close_bench(bench);
+}
+
+static void test_a_serving_vip_is_protected(void **state)
+{
+    static const struct
+    {
+        const char *attributes;
+        const char *cause;
+    } MISTAKES[] = {
+        {"unit: [ngnix.service]", "unit-not-permitted"},
+        {"unit: [nginx.service, exporter.service]", "unit-not-permitted"},
+        {"track: [uplnk]", "no-interface"},
+        {"bgp: true", "bgp-not-usable"},
+    };
+    char args[YAML_SIZE];
+    char document[YAML_SIZE];
+
+    FOR_ALL(mistake, MISTAKES) {
+        struct bench *bench = open_bench();
+
+        require(bench, "apply", 0, "{vips: {app: {" AT "nodes: [b]}}}");
+        cluster_pass(bench->cluster, 1000);
+        TEXT_PRINT(args, "{vips: [app], set: {%s}}", mistake->attributes);
+        TEXT_PRINT(document, "{vips: {app: {" AT "nodes: [b], %s}}}", mistake->attributes);
+        assert_int_equal(request(bench, "vip.set", 0, args), CONTROL_UNSAFE);
+        assert_string_equal(bench->reply.cause, mistake->cause);
+        assert_int_equal(request(bench, "apply", 0, document), CONTROL_UNSAFE);
+        assert_string_equal(bench->reply.cause, mistake->cause);
+        require(bench, "vip.set", FORCE | DRY_RUN, args);
+        require(bench, "vip.set", DRY_RUN, "{vips: [app], set: {unit: [nginx.service], track: [uplink]}}");
+
+        /* A VIP that does not serve has nothing to lose. */
+        require(bench, "vip.disable", 0, "{vips: [app]}");
+        cluster_pass(bench->cluster, 1000);
+        require(bench, "apply", 0, document);
+        assert_string_not_equal(reply_warnings, "");
+        close_bench(bench);
+    }
+}
+
+static void test_a_node_without_a_report_may_have_any_unit(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    cluster_pass(bench->cluster, 1000);
+    peer_report = NULL;
+    require(bench, "vip.set", 0, "{vips: [app], set: {unit: [other.service]}}");
+    close_bench(bench);
+}
+
+static void test_a_mistyped_keyword_is_no_arbiter(void **state)
+{
+    struct bench *bench = open_bench();
+
+    assert_int_equal(request(bench, "apply", 0, "{settings: {arbiter: Auto}}"), CONTROL_UNSAFE);
+    assert_contains(bench->reply.error, "did you mean \"auto\"?");
+    assert_int_equal(request(bench, "settings.set", 0, "{arbiter: gateway.}"), CONTROL_UNSAFE);
+    require(bench, "settings.set", 0, "{arbiter: gateway}");
+    require(bench, "settings.set", 0, "{arbiter: Gate-way}");
+    require(bench, "settings.set", 0, "{arbiter: etcd}");
+    require(bench, "settings.set", FORCE, "{arbiter: Auto}");
+    require(bench, "apply", 0, "{settings: {arbiter: Auto, failback: auto}}");
+    close_bench(bench);
+}
+
+static void test_a_group_becomes_stateless_as_a_whole(void **state)
+{
+    struct bench *bench = open_bench();
+    const struct table *table = bench->cluster->table;
+
+    require(bench, "apply", 0,
+            "{vips: {x: {" AT "group: g}, y: {address: \"fe80::5/64\", dev: eth0, group: g}, "
+            "z: {address: 10.0.0.51/24}}}");
+    assert_int_equal(request(bench, "vip.set", 0, "{vips: [x], set: {stateless: true}}"), CONTROL_USAGE);
+    assert_contains(bench->reply.hint, "vipctl group set");
+    require(bench, "group.set", 0, "{name: g, set: {stateless: true}}");
+    FOR_VIPS(slot, vip, table) {
+        assert_int_equal(vip->settings.stateless, !streq(vip->name, "z"));
+    }
+    require(bench, "group.set", 0, "{name: g, set: {stateless: true}}");
+    assert_false(value_as_bool(result(bench, "changed"), true));
+    require(bench, "group.set", 0, "{name: g, set: {stateless: false}}");
+    assert_false(table->vips[table_vip_by_name(table, "y")].settings.stateless);
+    assert_int_equal(request(bench, "group.set", 0, "{name: g, set: {dev: eth0}}"), CONTROL_USAGE);
+    close_bench(bench);
+}
+
+/* ------------------------------------------------------------------ every export applies */
+
+static uint64_t random_state;
+
+static unsigned pick_below(size_t n)
+{
+    random_state ^= random_state << 13;
+    random_state ^= random_state >> 7;
+    random_state ^= random_state << 17;
+    return (unsigned)((random_state >> 11) % n);
+}
+
+#define PICK(...) ((const char *[]){__VA_ARGS__})[pick_below(LENGTH(((const char *[]){__VA_ARGS__})))]
+
+/* Writes `pattern` with a random digit from 0 to 3 for each '#', and a random node for each '?'. */
+static void fill_pattern(const char *pattern, struct buffer *to)
+{
+    for (; *pattern != '\0'; pattern++) {
+        if (*pattern == '#') {
+            buffer_print(to, "%u", pick_below(4));
+        } else if (*pattern == '?') {
+            buffer_print(to, "%c", 'a' + pick_below(CLUSTER_NODES));
+        } else {
+            buffer_print(to, "%c", *pattern);
+        }
+    }
+}
+
+static const char *pick_vip_attribute(void)
+{
+    return PICK("nodes: [?]", "nodes: [?, ?]", "nodes: []", "prefer: {?: 1#}", "prefer: {}", "dev: eth0",
+                "dev: \"\"", "group: g#", "group: \"\"", "apart-from: [v#]", "apart-from: []",
+                "enabled: false", "probe: false", "require: [c#]", "require: []", "hooks: {after-take: up}",
+                "failback: never", "track: [uplink]", "route: [default via 10.0.0.25#]", "source: true",
+                "vmac: 1#", "vmac: true", "bgp: true", "every-node: true", "community: [\"65000:#\"]",
+                "attach: hcloud", "unit: [u#.service]", "source-subnet: true", "stateless: true",
+                "stateless: false", "conflict: yield");
+}
+
+/* Makes a random change by a command, without --force. Returns whether the cluster has accepted it. */
+static bool make_random_change(struct bench *bench)
+{
+    /* In a row with three strings, a random attribute of a VIP goes between the last two. */
+    static const char *const COMMANDS[][3] = {
+        {"vip.add", "{vips: [{name: v#, address: 10.0.0.5#/24, ", "}]}"},
+        {"vip.add", "{vips: [{name: v#, address: 10.88.0.5#/24, ", "}]}"},
+        {"vip.add", "{vips: [{name: v#, address: \"2001:db8::5#/64\", ", "}]}"},
+        {"vip.add", "{vips: [{name: v#, address: 192.0.2.5#/32, dev: eth0}]}"},
+        {"vip.add", "{vips: [{address: \"fe80::5#/64\", dev: eth0}]}"},
+        {"vip.set", "{vips: [v#], set: {", "}}"},
+        {"vip.set", "{vips: [v#], set: {", "}}"},
+        {"vip.set", "{vips: [v#], set: {", "}}"},
+        {"vip.set", "{vips: [v#], set: {", "}}"},
+        {"vip.set", "{vips: [v#], set: {name: v#}}"},
+        {"vip.del", "{vips: [v#]}"},
+        {"vip.disable", "{vips: [v#, v#]}"},
+        {"vip.move", "{vips: [v#], to: ?}"},
+        {"group.set", "{name: g#, set: {stateless: true}}"},
+        {"check.add", "{name: c#, check: {file: /ok}}"},
+        {"check.add", "{name: c#, check: {http: \"https://127.0.0.1/\", host: x, insecure: true}}"},
+        {"check.set", "{name: c#, check: {tcp: \"127.0.0.1:8#\"}}"},
+        {"check.set", "{name: c#, check: {every: 1#0ms}}"},
+        {"check.set", "{name: c#, check: {every: 1#s}}"},
+        {"check.set", "{name: c#, check: {role: true}}"},
+        {"check.set", "{name: c#, check: {scope: owner}}"},
+        {"check.set", "{name: c#, check: {weight: #}}"},
+        {"check.del", "{name: c#}"},
+        {"service.add", "{name: s#, set: {vips: [v#], ports: [\"8#\"], to: [\"10.0.0.2#:8#\"]}}"},
+        {"service.add", "{name: s#, set: {vips: [v#], ports: [8#/udp], to: [10.0.0.5#]}}"},
+        {"service.set", "{name: s#, add: [10.0.0.2#=5#]}"},
+        {"service.set", "{name: s#, set: {backup: [10.0.0.3#], http: /up}}"},
+        {"service.set", "{name: s#, set: {mode: direct}}"},
+        {"service.set", "{name: s#, set: {every: 2#0ms}}"},
+        {"service.set", "{name: s#, set: {every: 1#s}}"},
+        {"service.set", "{name: s#, set: {vips: [v#, v#]}}"},
+        {"service.set", "{name: s#, rename: s#}"},
+        {"service.del", "{name: s#}"},
+        {"notify.add", "{name: n#, set: {exec: page, vips: [v#]}}"},
+        {"notify.set", "{name: n#, set: {webhook: \"http://127.0.0.1/#\", groups: [g#]}}"},
+        {"notify.del", "{name: n#}"},
+        {"settings.set", "{hold-down: {max: #s}}"},
+        {"settings.set", "{hold-down: {first: #s}, announce: {count: 1#}}"},
+        {"settings.set", "{bgp: {as: 6510#}, failback: auto}"},
+        {"settings.set", "{arbiter: gateway, voters: {count: 5}}"},
+    };
+    const char *const *command = COMMANDS[pick_below(LENGTH(COMMANDS))];
+    char yaml[YAML_SIZE];
+    struct buffer args = buffer_from_array(yaml, sizeof yaml);
+
+    fill_pattern(command[1], &args);
+    if (command[2] != NULL) {
+        fill_pattern(pick_vip_attribute(), &args);
+        buffer_append(&args, command[2]);
+    }
+    return request(bench, command[0], 0, yaml) == CONTROL_DONE;
+}
+
+static void test_the_export_of_whatever_commands_have_built_applies_to_an_empty_cluster(void **state)
+{
+    unsigned n_seeds = getenv("SEEDS") != NULL ? (unsigned)atoi(getenv("SEEDS")) : 40;
+    unsigned n_accepted = 0;
+
+    for (unsigned seed = 1; seed <= n_seeds; seed++) {
+        struct bench *built = open_bench();
+
+        random_state = UINT64_C(0x9e3779b97f4a7c15) * seed;
+        for (int step = 0; step < 150; step++) {
+            n_accepted += make_random_change(built);
+        }
+        AUTO_FREE char *backup = export_table(built);
+        require(built, "diff", 0, backup);
+        if (value_as_bool(result(built, "differs"), true)) {
+            fail_msg("seed %u: the cluster differs from its own export:\n%s", seed, backup);
+        }
+        struct bench *restored = open_bench();
+        require(restored, "apply", 0, backup);
+        assert_same_configuration(built, restored);
+        close_bench(built);
+        close_bench(restored);
+    }
+    assert_true(n_accepted > 30 * n_seeds);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_attribute_has_the_same_effect_by_command_and_by_document),
+        cmocka_unit_test(test_what_one_way_has_accepted_gets_a_warning),
+        cmocka_unit_test(test_a_filter_with_an_unknown_name),
+        cmocka_unit_test(test_only_what_changes_is_reviewed),
+        cmocka_unit_test(test_an_export_without_idle_preferences_shows_no_difference),
+        cmocka_unit_test(test_many_warnings_are_counted),
+        cmocka_unit_test(test_a_serving_vip_is_protected),
+        cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
+        cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
+        cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
+        cmocka_unit_test(test_the_export_of_whatever_commands_have_built_applies_to_an_empty_cluster),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
