@@ -12,23 +12,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <yaml.h>
 
 #include "base/file.h"
 #include "base/utf16.h"
 #include "base/utf8.h"
 #include "wire/value.h"
-
-/* The limits of document.h apply to events, but libyaml can take quadratic time before it produces one: with many directives, or with many words
- * after a long run of blanks. So once it has read QUIET_BYTES without an event, it gets its input in small pieces, and each byte earns it some
- * processor time. In a valid document only comments and blanks are that long, and they take less than a tenth of what they earn. */
-#define QUIET_BYTES 32768
-#define QUIET_PIECE_BYTES 512
-#define QUIET_CPU_PER_BYTE_NS 250
-#define QUIET_CPU_SAVED_MAX_NS 300000000
-
-#define DEFAULT_TAG_DIRECTIVES_N 2 /* libyaml defines "!" and "!!" by itself. */
+#include "yaml_stream/stream.h"
 
 struct document_storage
 {
@@ -460,103 +449,47 @@ static int not_yaml(struct reader *reader, const yaml_parser_t *parser, const ch
 #define BOM "\xef\xbb\xbf"
 #define BOM_SIZE (sizeof(BOM) - 1)
 
-/* The text that libyaml reads. */
-struct input
+static int report_fault(struct reader *reader, const struct yaml_stream *stream, enum yaml_fault fault, const char *bytes, size_t size)
 {
-    struct reader *reader;
-    const yaml_parser_t *parser;
-    const char *rest;
-    size_t rest_bytes;
-    yaml_mark_t last_event_end;
-    size_t quiet_bytes;         /* bytes that were read since the last event */
-    uint64_t quiet_deadline_ns; /* in the thread's processor time */
-    int err;                    /* the reason why the input was ended early, or 0 */
-};
-
-static uint64_t get_thread_cpu_ns(void)
-{
-    struct timespec used = {0};
-
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
-}
-
-static int yield_to_caller(struct reader *reader)
-{
-    if (reader->may_go_on != NULL && !reader->may_go_on(reader->ud)) {
+    switch (fault) {
+    case YAML_FAULT_NONE:
+        break;
+    case YAML_FAULT_SYNTAX:
+        return not_yaml(reader, &stream->parser, bytes, size);
+    case YAML_FAULT_TOO_MANY_TAGS:
+        return refuse_tag_directive(reader, &stream->last_event_end);
+    case YAML_FAULT_TOO_SLOW:
+        return fault_at(reader, -EFBIG, &stream->last_event_end, "the text that follows takes too long to parse: a key or value may have at most %d bytes",
+                        DOCUMENT_TEXT_MAX);
+    case YAML_FAULT_CANCELLED:
         return fault_at(reader, -ECANCELED, &(yaml_mark_t){0}, "the parsing was cancelled");
     }
     return 0;
 }
 
-/* Returns 0 if libyaml may have more input. */
-static int check_parser_progress(struct input *input)
-{
-    if (input->parser->tag_directives.top - input->parser->tag_directives.start > DEFAULT_TAG_DIRECTIVES_N) {
-        return refuse_tag_directive(input->reader, &input->last_event_end);
-    }
-    uint64_t used_ns = get_thread_cpu_ns();
-    if (input->quiet_bytes < QUIET_BYTES || input->quiet_deadline_ns > used_ns + QUIET_CPU_SAVED_MAX_NS) {
-        input->quiet_deadline_ns = used_ns + QUIET_CPU_SAVED_MAX_NS;
-    } else if (used_ns > input->quiet_deadline_ns) {
-        return fault_at(input->reader, -EFBIG, &input->last_event_end, "the text that follows takes too long to parse: a key or value may have at most %d bytes",
-                        DOCUMENT_TEXT_MAX);
-    }
-    return yield_to_caller(input->reader);
-}
-
-/* This is libyaml's read handler. It returns 1, or 0 to make the parser fail. */
-static int read_input(void *ud, unsigned char *ret, size_t capacity, size_t *ret_len)
-{
-    struct input *input = ud;
-    size_t len = MIN(capacity, input->rest_bytes);
-
-    input->err = check_parser_progress(input);
-    if (input->err != 0) {
-        return 0;
-    }
-    if (input->quiet_bytes >= QUIET_BYTES) {
-        len = MIN(len, QUIET_PIECE_BYTES);
-    }
-    memcpy(ret, input->rest, len);
-    input->rest += len;
-    input->rest_bytes -= len;
-    input->quiet_bytes += len;
-    input->quiet_deadline_ns += (uint64_t)len * QUIET_CPU_PER_BYTE_NS;
-    *ret_len = len;
-    return 1;
-}
-
 static int read_events(struct reader *reader, const char *bytes, size_t size)
 {
-    yaml_parser_t parser;
-    yaml_event_t event;
-    struct input input = {.reader = reader, .parser = &parser, .rest = bytes, .rest_bytes = size};
-    int rv = 0;
+    struct yaml_stream stream;
+    int err = 0;
 
-    if (!yaml_parser_initialize(&parser)) {
+    if (!yaml_stream_open(&stream, bytes, size)) {
         return no_memory(reader);
     }
-    yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
-    yaml_parser_set_input(&parser, read_input, &input);
-    while (rv == 0 && !reader->end) {
-        if (!yaml_parser_parse(&parser, &event)) {
-            rv = input.err;
-            if (rv == 0) {
-                rv = not_yaml(reader, &parser, bytes, size);
-            }
+    stream.may_go_on = reader->may_go_on;
+    stream.ud = reader->ud;
+    while (err == 0 && !reader->end) {
+        yaml_event_t event;
+        enum yaml_fault fault = yaml_stream_read(&stream, &event);
+
+        if (fault != YAML_FAULT_NONE) {
+            err = report_fault(reader, &stream, fault, bytes, size);
             break;
         }
-        input.quiet_bytes = 0;
-        input.last_event_end = event.end_mark;
-        rv = take_event(reader, &event);
+        err = take_event(reader, &event);
         yaml_event_delete(&event);
-        if (rv == 0) {
-            rv = yield_to_caller(reader);
-        }
     }
-    yaml_parser_delete(&parser);
-    return rv;
+    yaml_stream_close(&stream);
+    return err;
 }
 
 /* Behind its byte-order mark, if it has one. */

@@ -41,15 +41,12 @@ struct bgp_peer
 static const struct manifest_variable *find_env_variable(const struct manifest *manifest, const char *name,
                                                          const char *old_name)
 {
-    const struct manifest_variable *found = NULL;
+    const struct manifest_variable *found = manifest_find_variable(manifest, name);
+    const struct manifest_variable *old =
+        old_name != NULL ? manifest_find_variable(manifest, old_name) : NULL;
 
-    FOR_FIRST(variable, manifest->variables, manifest->n_variables) {
-        if (variable->value[0] == '\0') {
-            continue;
-        }
-        if (streq(variable->name, name) || (old_name != NULL && streq(variable->name, old_name))) {
-            found = variable;
-        }
+    if (old != NULL && (found == NULL || old > found)) {
+        return old;
     }
     return found;
 }

@@ -5,9 +5,9 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <yaml.h>
 
 #include "base/utf8.h"
+#include "yaml_stream/stream.h"
 
 #define NESTING_DEPTH_MAX 64
 
@@ -115,6 +115,10 @@ static void end_collection(struct manifest_reader *reader)
         return;
     }
     if (ended->variable.value != NULL) {
+        if (ended->variable.value[0] != '\0') {
+            name_index_set(&manifest->import->arena, &manifest->positions, "", ended->variable.name,
+                           manifest->n_variables);
+        }
         APPEND(manifest->import, manifest->variables, manifest->n_variables, ended->variable);
     } else if (ended->has_unknown_value) {
         import_add_note(manifest->import, IMPORT_WARNING, ended->variable.at, ended->variable.name,
@@ -153,31 +157,62 @@ static bool read_event(struct manifest_reader *reader, const yaml_event_t *event
     return true;
 }
 
+static void report_fault(struct manifest_reader *reader, const struct yaml_stream *stream,
+                         enum yaml_fault fault)
+{
+    struct import *import = reader->manifest->import;
+
+    reader->at.line = (int)stream->last_event_end.line + 1;
+    switch (fault) {
+    case YAML_FAULT_SYNTAX:
+        reader->at.line = (int)stream->parser.problem_mark.line + 1;
+        import_add_note(
+            import, IMPORT_ERROR, reader->at, "",
+            "this file is not valid YAML or JSON: %s. If it is a template, import the rendered manifest",
+            stream->parser.problem != NULL ? stream->parser.problem : "out of memory");
+        break;
+    case YAML_FAULT_TOO_MANY_TAGS:
+        import_add_note(import, IMPORT_ERROR, reader->at, "", "this file has more than %d %%TAG directives",
+                        YAML_TAG_DIRECTIVES_MAX);
+        break;
+    case YAML_FAULT_TOO_SLOW:
+        import_add_note(import, IMPORT_ERROR, reader->at, "",
+                        "the text that follows takes too long to parse");
+        break;
+    case YAML_FAULT_NONE:
+    case YAML_FAULT_CANCELLED:
+        abort(); /* The import cancels nothing. */
+    }
+}
+
 bool manifest_read_variables(struct manifest *manifest, const struct import_source *source)
 {
     struct import *import = manifest->import;
     struct manifest_reader reader = {.manifest = manifest, .at = {source->path, 0}};
-    yaml_parser_t parser;
+    struct yaml_stream stream;
     bool has_more = true;
 
-    if (yaml_parser_initialize(&parser) == 0) {
+    if (!yaml_stream_open(&stream, source->bytes, source->size)) {
         abort();
     }
-    yaml_parser_set_input_string(&parser, (const unsigned char *)source->bytes, source->size);
     while (has_more && !import->failed) {
         yaml_event_t event;
+        enum yaml_fault fault = yaml_stream_read(&stream, &event);
 
-        if (yaml_parser_parse(&parser, &event) == 0) {
-            reader.at.line = (int)parser.problem_mark.line + 1;
-            import_add_note(
-                import, IMPORT_ERROR, reader.at, "",
-                "this file is not valid YAML or JSON: %s. If it is a template, import the rendered manifest",
-                parser.problem != NULL ? parser.problem : "out of memory");
+        if (fault != YAML_FAULT_NONE) {
+            report_fault(&reader, &stream, fault);
             break;
         }
         has_more = read_event(&reader, &event);
         yaml_event_delete(&event);
     }
-    yaml_parser_delete(&parser);
+    yaml_stream_close(&stream);
     return !import->failed;
+}
+
+const struct manifest_variable *manifest_find_variable(const struct manifest *manifest, const char *name)
+{
+    size_t position = name_index_find(&manifest->positions, "", name);
+
+    return position < manifest->n_variables ? &manifest->variables[position] : NULL;
 }

@@ -7,7 +7,8 @@ if(VIPD_LIBFUZZER)
   set(sanitizers address,undefined)
   file(GLOB_RECURSE fuzz_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
     ${PROJECT_SOURCE_DIR}/src/placement/*.c ${PROJECT_SOURCE_DIR}/src/ownership/*.c ${PROJECT_SOURCE_DIR}/src/wire/*.c
-    ${PROJECT_SOURCE_DIR}/src/base/*.c ${PROJECT_SOURCE_DIR}/src/document/*.c ${PROJECT_SOURCE_DIR}/src/import/*.c)
+    ${PROJECT_SOURCE_DIR}/src/base/*.c ${PROJECT_SOURCE_DIR}/src/document/*.c ${PROJECT_SOURCE_DIR}/src/import/*.c
+    ${PROJECT_SOURCE_DIR}/src/yaml_stream/*.c)
   list(FILTER fuzz_product EXCLUDE REGEX base/log.c) # the journal's library has no part in reading
   list(APPEND fuzz_product ${PROJECT_SOURCE_DIR}/src/notify/delivery_request.c ${PROJECT_SOURCE_DIR}/src/io/check/http_status.c ${PROJECT_SOURCE_DIR}/src/io/bgp/bird_session.c
     ${PROJECT_SOURCE_DIR}/src/io/bgp/bird_include.c

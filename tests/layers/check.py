@@ -35,7 +35,8 @@ MAY_INCLUDE = {
     "ownership": {"base", "table", "placement"},
     "wire": {"base", "table", "placement", "ownership"},
     "client": {"base", "table", "wire"},
-    "import": {"base", "table"},
+    "yaml_stream": {"base"},
+    "import": {"base", "table", "yaml_stream"},
     "notify": {"base"},
     "https": {"base", "io/check"},
     "units": {"base"},
@@ -53,7 +54,7 @@ for folder, others in {
     "io/check": ("io/net", "io/process"),
     "io/control": ("io/process",),
     "io/bgp": ("io/net", "io/process"),
-    "document": (),
+    "document": ("yaml_stream",),
     "api": ("document",),
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
@@ -93,7 +94,7 @@ THIRD_PARTY = {
     r"raft\.h|raft/.*": ("libraft", re.compile(r"^(io/raft/[a-z_]+|wire/raft_message)\.[ch]$")),
     r"msgpack.*": ("msgpack-c", re.compile(r"^wire/")),
     r"sqlite3\.h": ("SQLite", None),
-    r"yaml\.h": ("libyaml", re.compile(r"^(document/document|import/manifest)\.c$")),
+    r"yaml\.h": ("libyaml", re.compile(r"^yaml_stream/stream\.h$")),
     r"expat\.h": ("expat", None),
     r"zlib\.h": ("zlib", None),
     r"cap-ng\.h": ("libcap-ng", None),

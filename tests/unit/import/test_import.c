@@ -413,6 +413,25 @@ static void assert_imports_as_minimal_config(const char *bytes, size_t size, siz
     import_free(import);
 }
 
+static void test_a_manifest_with_many_tag_directives_is_refused(void **state)
+{
+    static char text[64 * 1024];
+    struct buffer manifest = buffer_from_array(text, sizeof text);
+    size_t n_notes;
+
+    for (int i = 0; i < 2000; i++) {
+        buffer_print(&manifest, "%%TAG !t%d! tag:x\n", i);
+    }
+    buffer_append(
+        &manifest,
+        "---\napiVersion: v1\nkind: Pod\nspec:\n  containers:\n  - image: ghcr.io/kube-vip/kube-vip\n"
+        "    env:\n    - name: vip_interface\n      value: eth0\n");
+    struct import *import = start_import_of_bytes(text, manifest.used);
+    assert_false(import_convert_sources(import));
+    assert_non_null(strstr(import_get_notes(import, &n_notes)->text, "%TAG"));
+    import_free(import);
+}
+
 static void test_other_encodings_and_line_endings_are_accepted(void **state)
 {
     char text[2048];
@@ -580,6 +599,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_examples_produce_expected_output),
         cmocka_unit_test(test_other_encodings_and_line_endings_are_accepted),
+        cmocka_unit_test(test_a_manifest_with_many_tag_directives_is_refused),
         cmocka_unit_test(test_empty_binary_and_oversized_files_are_rejected),
         cmocka_unit_test(test_import_fails_only_above_vip_limit),
         cmocka_unit_test(test_mail_relay_and_script_user_are_imported),
