@@ -241,7 +241,8 @@ const char *vipd_version(void);
  *   metrics (own) -> {families: [{name, type, help, samples: [{value, labels}]}]}; a histogram's samples have le_us, the last one
  *       sum_us
  *   wait: index, and result.wait of a change -> {settled, why?, vips?, node?, kept_connections?, drain_timeout_ms?, reset_connections?}
- *   vip.add: vips: [{address, attributes}], as vip show has them (name, dev, nodes ...), when_free?: all or none -> {changed, vips, wait}
+ *   vip.add: vips: [{address, attributes}], as vip show has them (name, dev, nodes ...), when_free?: all or none -> {changed, vips, wait};
+ *       total?: it is refused unless the cluster has room for so many VIPs
  *   vip.set: vips: [one], set: {attributes}, when_free?; an empty list, map or text takes one away -> the same
  *   vip.del: vips: [..] -> the same
  *   vip.move: vips: [one], to?, from?: refused with 7 when the VIP is on another node -> the same

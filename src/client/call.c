@@ -128,12 +128,13 @@ static int call(struct vipd_client *client, const char *op, const struct vipd_ar
     if (r < 0) {
         return r;
     }
-    /* What the daemon may take: less than we wait, so that its answer, which tells why, still comes in time. */
+    /* What the daemon may take: less than we wait, so that its answer, which tells why, still comes in time. A dry run gets
+     * as long as its change. */
     if (patient && asking.changes) {
         /* A last try that the deadline cuts short would turn a certain refusal into an unknown outcome. */
         asking.retry_ms -= MIN(timeout_ms / 4, LAST_TRY_RESERVE_MS);
     }
-    request.timeout_ms = patient || asking.changes ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
+    request.timeout_ms = patient || !only_reads(op) ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
     r = ask(&asking, &request);
     if (r == 0 && options->wait && !options->dry_run && reply->reply.code == CONTROL_DONE) {
         r = wait_until_real(&asking, timeout_ms, options->timeout_ms == 0);

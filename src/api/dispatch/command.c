@@ -98,7 +98,8 @@ bool api_add_vips(const struct api_call *call, struct command *command)
         }
         n++;
     }
-    if ((uint32_t)call->table->n_vips + n > VIPS_MAX) {
+    uint64_t total = value_as_uint(api_get_arg(call, "total"), 0); /* of all requests of the client's command */
+    if (MAX(n, total) > (uint64_t)(VIPS_MAX - call->table->n_vips)) {
         api_reject(call, ERROR_LIMIT_REACHED, "see docs/reference/limits.md for the limits", "a cluster can have at most %d VIPs", VIPS_MAX);
         return false;
     }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/addr.h"
+#include "base/heap.h"
 #include "cli/cli.h"
 #include "cli/parse/ambiguity.h"
 
@@ -94,16 +96,36 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, const
     return r;
 }
 
+typedef struct vipd_args *make_args_fn(struct cli *cli, const char *const *names, int n);
+
+/* Makes a dry run of each request of a change that needs several, so that a mistake in a later one changes nothing. Returns 0, or an
+ * exit code after the complaint. */
+static int try_all_requests(struct cli *cli, const char *op, make_args_fn *make_args)
+{
+    int err = 0;
+
+    cli->options.dry_run = true;
+    for (int at = 0; at < cli->n_args && err == 0; at += VIPD_VIPS_MAX) {
+        AUTO_REPLY struct vipd_reply *reply = NULL;
+
+        err = cli_call(cli, op, make_args(cli, cli->args + at, MIN(cli->n_args - at, VIPD_VIPS_MAX)), &reply);
+    }
+    cli->options.dry_run = false;
+    return err;
+}
+
 /* Sends a change of any number of VIPs in as many requests as it takes, each all or nothing, and shows what became of it.
  * Where a later one is refused, the refusal is the answer in JSON, and names what was done. `fill` makes the arguments for n of them. */
-static int change_many(struct cli *cli, const char *op, const char *done,
-                       struct vipd_args *(*fill)(struct cli *cli, const char *const *names, int n))
+static int change_many(struct cli *cli, const char *op, const char *done, make_args_fn *fill)
 {
     int parts = (cli->n_args + VIPD_VIPS_MAX - 1) / VIPD_VIPS_MAX, n = 0, r = 0;
     struct vipd_reply **replies = calloc((size_t)parts + 1, sizeof *replies);
 
     if (replies == NULL) {
         return complain(cli, ERROR_OUT_OF_MEMORY, NULL, "out of memory");
+    }
+    if (parts > 1 && !cli->options.dry_run) {
+        r = try_all_requests(cli, op, fill);
     }
     for (int at = 0; at < cli->n_args && r == 0; at += VIPD_VIPS_MAX) {
         int some = MIN(cli->n_args - at, VIPD_VIPS_MAX);
@@ -148,14 +170,53 @@ static struct vipd_args *args_to_add(struct cli *cli, const char *const *address
         vipd_push(args, vips, vip);
     }
     args_put(args, "vips", vips);
+    if (cli->options.dry_run && n < cli->n_args) {
+        args_put(args, "total", vipd_new_int(args, cli->n_args));
+    }
     put_when_free(cli, args);
     return args;
+}
+
+static int compare_addresses(const void *a, const void *b)
+{
+    return addr_compare(a, b);
+}
+
+/* The daemon finds a repeated address only within one request. Returns 0, or an exit code after the complaint. */
+static int reject_repeated_address(struct cli *cli)
+{
+    AUTO_FREE struct addr *addresses = HEAP_NEW(struct addr, (size_t)cli->n_args);
+    size_t n = 0;
+
+    if (addresses == NULL) {
+        return complain(cli, ERROR_OUT_OF_MEMORY, NULL, "out of memory");
+    }
+    FOR_FIRST(arg, cli->args, cli->n_args) {
+        struct prefix prefix;
+
+        if (prefix_parse(*arg, &prefix, NULL) == 0) { /* The daemon explains an invalid address. */
+            addresses[n++] = prefix.addr;
+        }
+    }
+    qsort(addresses, n, sizeof addresses[0], compare_addresses);
+    for (size_t i = 1; i < n; i++) {
+        if (addr_equal(&addresses[i - 1], &addresses[i])) {
+            return complain(cli, ERROR_ADDRESS_IN_USE, "omit one of them", "the address %s is given twice", ADDR_TEXT(&addresses[i]));
+        }
+    }
+    return 0;
 }
 
 int run_vip_add(struct cli *cli)
 {
     if (cli->n_args > 1 && has_option(cli, "name")) {
         return complain(cli, ERROR_INVALID_ARGUMENT, "add them one by one", "--name can be used with only one VIP");
+    }
+    if (cli->n_args > VIPD_VIPS_MAX) {
+        int err = reject_repeated_address(cli);
+        if (err != 0) {
+            return err;
+        }
     }
     return change_many(cli, "vip.add", "added", args_to_add);
 }

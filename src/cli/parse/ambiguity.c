@@ -350,6 +350,20 @@ static int check_probe_options_agree(struct cli *cli)
     return 0;
 }
 
+/* These values clear an option of an HTTP check. Released versions accepted them, so they get only a warning.
+ */
+static void warn_if_http_option_is_cleared(const struct cli *cli, const struct given *given)
+{
+    const char *name = given->option->name;
+    bool is_cleared = given->value[0] == '\0' || is_keyword(given->value, "none");
+    bool is_http_option = streq(name, "expect") || streq(name, "host");
+
+    if (is_http_option && is_cleared && !streq(given->value, "none") && !cli->quiet) {
+        fprintf(stderr, "vipctl: warning: --%s '%s' clears the option, like --%s none\n", name, given->value,
+                name);
+    }
+}
+
 int ambiguity_check_options(struct cli *cli)
 {
     FOR_FIRST(given, cli->given, cli->n_given) {
@@ -360,6 +374,7 @@ int ambiguity_check_options(struct cli *cli)
         if (err != 0) {
             return err;
         }
+        warn_if_http_option_is_cleared(cli, given);
     }
     return check_probe_options_agree(cli);
 }

@@ -9,6 +9,8 @@
 #include "cli/cli.h"
 #include "cli/parse/ambiguity.h"
 
+#define ARGUMENT_BYTES_MAX 65536 /* No string of a request can be longer. */
+
 /* ---------------------------------------------------------------------------------------------- commands and options */
 
 const struct command *commands;
@@ -279,6 +281,9 @@ static int check_words(struct cli *cli, int argc, char **argv)
     if (cli->help) {
         return 0;
     }
+    if (cli->n_args > CLI_WORDS_MAX) {
+        return complain(cli, ERROR_INVALID_ARGUMENT, "split the list", "vipctl accepts at most %d arguments", CLI_WORDS_MAX);
+    }
     if (cli->n_args > command->args_max) {
         return refuse(cli, argc, argv, "unexpected argument \"%s\" for vipctl %s", cli->args[command->args_max], command->words);
     }
@@ -355,6 +360,11 @@ int arguments_read(struct cli *cli, int argc, char **argv)
     argc = arguments_merge_wrapped_invitation(argc, argv);
     secret_hide_arguments(argc, argv);
     find_format(cli, argc, argv);
+    for (int i = 1; i < argc; i++) {
+        if (strlen(argv[i]) > ARGUMENT_BYTES_MAX) {
+            return complain(cli, ERROR_INVALID_ARGUMENT, NULL, "the argument \"%.20s...\" is longer than %d bytes", argv[i], ARGUMENT_BYTES_MAX);
+        }
+    }
     const char *first = arguments_word(argc, argv, &at);
     const char *second = NULL;
     cli->command = NULL;

@@ -249,9 +249,16 @@ static int parse_preferences(struct config_reader *reader, const struct document
     const struct attribute *row = reader->key->attribute;
     struct prefer prefers[PREFERS_MAX] = {{0}};
     uint8_t n_prefers = 0;
+    uint64_t named = 0;
 
     if (value->n > PREFERS_MAX) {
         return config_refuse(reader, value, "%d preferred nodes: expected at most %d", value->n, PREFERS_MAX);
+    }
+    FOR_VALUES(item, value) {
+        int node = table_node_find(cluster_of(reader)->table, item->key->text);
+        if (node != SLOT_NONE) {
+            named |= 1ull << node;
+        }
     }
     FOR_VALUES(item, value) {
         uint32_t weight = 0;
@@ -268,6 +275,9 @@ static int parse_preferences(struct config_reader *reader, const struct document
         err = cluster_read_number(reader, item, &WEIGHT_RANGE, &weight);
         if (err != 0) {
             return err;
+        }
+        if (streq(item->key->text, "*")) {
+            nodes &= ~named;
         }
         FOR_FIRST(prefer, prefers, n_prefers) {
             if (has_bit(nodes, prefer->node)) {

@@ -133,6 +133,8 @@ def test_the_documents_name_nothing_that_is_not_there():
         (("explain", "vpi", "web"), "vpi"),
         (("settings", "set", "announce.cuont=5"), "announce.count"),
         (("--frobnicate",), "--frobnicate"),
+        (("check", "add", "x", "--expect", "x" * 66000), "longer than 65536 bytes"),
+        (("vip", "add", *["10.0.0.1"] * 20100), "at most 20000 arguments"),
     ],
 )
 def test_misuse(args, word):

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 import kernel
-from cluster import CALM, DONE, FAILED, NOT_FOUND, UNSAFE, VIPCTL, Cluster, wait_until
+from cluster import CALM, CONFLICT, DONE, FAILED, NOT_FOUND, UNSAFE, VIPCTL, Cluster, wait_until
 
 VIPS = 16384
 ETH_P_ARP = 0x0806
@@ -80,12 +80,18 @@ def test_partly_rejected_command_lists_the_changed_vips(cluster):
     assert (told["cause"], told["done"]) == ("partly-done", ["free"]) and "bound" in told["error"]
     # The first VIP is already on c, so nothing changes.
     assert "done" not in a.vipctl("vip", "move", "free", "bound", "--to", "c", code=UNSAFE)
-    many = [f"10.77.{10 + i // 250}.{1 + i % 250}" for i in range(1100)]  # These are more VIPs than fit into one request.
-    a.vipctl("vip", "add", many[-1], "--disabled")
-    told = a.vipctl("vip", "add", *many, "--disabled", code=FAILED)
-    assert told["done"] == many[: len(told["done"])] and len(a.rows("vip", "list")) >= len(told["done"]) > 1000
-    done = a.vipctl_raw("vip", "del", *many)
-    assert done.returncode == FAILED and f"{many[2]} and {len(told['done']) - 3} more" in done.stderr
+
+
+def test_a_list_that_needs_several_requests_is_validated_first(cluster):
+    a = cluster["a"]
+    many = [f"10.77.{10 + i // 250}.{1 + i % 250}" for i in range(17000)]
+    a.vipctl("vip", "add", many[1099], "--disabled")
+    before = a.vipctl("export")
+    for flags in ((), ("--dry-run",)):
+        assert a.vipctl("vip", "add", *many[:1100], *flags, code=CONFLICT)["cause"] == "address-in-use"
+        assert "given twice" in a.vipctl("vip", "add", *many[:1050], many[0], *flags, code=CONFLICT)["error"]
+        assert a.vipctl("vip", "add", *many, *flags, code=FAILED)["cause"] == "limit-reached"
+    assert a.vipctl("export") == before
 
 
 def open_arp_socket():

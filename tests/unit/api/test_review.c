@@ -433,6 +433,16 @@ static void test_an_export_without_idle_preferences_shows_no_difference(void **s
     close_bench(bench);
 }
 
+static void test_a_named_node_overrides_the_star(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "vip.add", 0, "{vips: [{name: x, " AT "prefer: {\"*\": 100, a: 200}}]}");
+    AUTO_FREE char *exported = export_table(bench);
+    assert_contains(exported, "prefer: {a: 200, b: 100, c: 100}");
+    close_bench(bench);
+}
+
 static void test_many_warnings_are_counted(void **state)
 {
     struct bench *bench = open_bench();
@@ -666,6 +676,7 @@ int main(void)
         cmocka_unit_test(test_a_filter_with_an_unknown_name),
         cmocka_unit_test(test_only_what_changes_is_reviewed),
         cmocka_unit_test(test_an_export_without_idle_preferences_shows_no_difference),
+        cmocka_unit_test(test_a_named_node_overrides_the_star),
         cmocka_unit_test(test_many_warnings_are_counted),
         cmocka_unit_test(test_a_serving_vip_is_protected),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),

@@ -231,6 +231,9 @@ static void test_a_change_may_take_as_long_as_its_client_waits(void **state)
     assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(2, 1), &minute, &reply), VIPD_DONE);
     vipd_reply_free(reply);
     assert_in_range(get_daemon_counters(bench).timeout_ms, 30000, 59999);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(3, 1), &(struct vipd_options){ .dry_run = true }, &reply), VIPD_DONE);
+    vipd_reply_free(reply);
+    assert_in_range(get_daemon_counters(bench).timeout_ms, VIPD_TIMEOUT_MS / 2, VIPD_TIMEOUT_MS - 1);
     vipd_client_close(client);
 }
 
