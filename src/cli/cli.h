@@ -189,8 +189,13 @@ const struct command *words_find_command(const char *first, const char *second, 
 const char *words_find_output_format(const char *option);
 /* Whether it begins with a dash that a word processor or web page has put in the place of - or --. */
 bool words_has_unicode_dash(const char *word);
-/* One or two lines, in full, that are nearest to a line that is none; the caller frees them. */
-char *words_suggest_command_lines(int argc, char **argv);
+/* Returns whether the word is the name of a program whose commands the manual translates, such as pcs. */
+bool words_is_other_tool(const char *word);
+#define WORDS_NAME_SIZE 32
+/* Returns the name of the command, or group of commands, that is most similar to the words, in `ret`, or NULL. `second` may be NULL. */
+const char *words_find_similar_command(const char *first, const char *second, char ret[WORDS_NAME_SIZE]);
+/* Returns the name of the global option, or of one of `command`, that is most similar to `name`, or NULL. `command` may be NULL. */
+const char *words_find_similar_option(const struct command *command, const char *name);
 
 /* options.c: the options that were given, as words for another program, which live as long as vipctl; behind the `n` that there are. */
 void options_pass_on(struct cli *cli, const char *words[], int n);

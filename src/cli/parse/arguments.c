@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/near.h"
 #include "cli/cli.h"
 #include "cli/parse/ambiguity.h"
 
@@ -102,23 +103,55 @@ bool arguments_is_group(const char *word)
     return false;
 }
 
-/* A line that is none: why, and the nearest that are. */
-static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...) PRINTF(4, 5);
-static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...)
+/* Rejects the command line, and refers to the help on `topic`, which is a command, a group of commands or NULL. */
+static PRINTF(3, 4) int refuse(struct cli *cli, const char *topic, const char *format, ...)
 {
     char why[TEXT_SIZE];
-    char *lines = NULL;
+    char hint[TEXT_SIZE] = "vipctl --help lists the commands";
     va_list args;
 
-    if (!cli->quiet) {
-        lines = words_suggest_command_lines(argc, argv);
+    if (topic != NULL) {
+        TEXT_PRINT(hint, "vipctl %s --help shows how to use it", topic);
     }
     va_start(args, format);
     vsnprintf(why, sizeof why, format, args);
     va_end(args);
-    int r = complain(cli, ERROR_INVALID_ARGUMENT, lines, "%s", why);
-    free(lines);
-    return r;
+    return complain(cli, ERROR_INVALID_ARGUMENT, hint, "%s", why);
+}
+
+static const char *get_command_name(const struct cli *cli)
+{
+    return cli->command != NULL ? cli->command->words : NULL;
+}
+
+static int refuse_unknown_command(struct cli *cli, const char *first, const char *second)
+{
+    char name[WORDS_NAME_SIZE], suggestion[NEAR_HINT_SIZE];
+
+    if (words_is_other_tool(first)) {
+        return complain(cli, ERROR_INVALID_ARGUMENT, "vipctl --help lists the commands, and docs/recipes/commands-of-other-tools.md has the equivalents",
+                        "there is no command \"%s\"", first);
+    }
+    const char *similar = words_find_similar_command(first, second, name);
+    if (!arguments_is_group(first)) {
+        return refuse(cli, similar, "there is no command \"%.100s\"%s", first, near_hint(similar, '"', suggestion));
+    }
+    bool has_verb = similar != NULL && !streq(similar, first);
+    return refuse(cli, similar, "there is no command \"%s %.100s\"%s", first, second, near_hint(has_verb ? similar : NULL, '"', suggestion));
+}
+
+static int refuse_unknown_option(struct cli *cli, const char *word)
+{
+    int len = (int)MIN(strcspn(word, "="), 100);
+    const char *typed = FORMAT_TEMP("%.*s", len, word);
+    const char *similar = words_find_similar_option(cli->command, typed + strspn(typed, "-"));
+    const char *command = get_command_name(cli);
+    char suggestion[NEAR_HINT_SIZE] = "";
+
+    if (similar != NULL) {
+        near_hint(FORMAT_TEMP("--%s", similar), '"', suggestion);
+    }
+    return refuse(cli, command, "vipctl%s%s has no option %s%s", command != NULL ? " " : "", command != NULL ? command : "", typed, suggestion);
 }
 
 /* --------------------------------------------------------------------------------------------------------- options */
@@ -233,11 +266,10 @@ static int read_option(struct cli *cli, int argc, char **argv, int *at)
         return set_format(cli, words_find_output_format(word));
     }
     if (option == NULL) {
-        return refuse(cli, argc, argv, "%s%s has no option %.*s", cli->command != NULL ? "vipctl " : "vipctl", cli->command != NULL ? cli->command->words : "",
-                      (int)strcspn(word, "="), word);
+        return refuse_unknown_option(cli, word);
     }
     if (option->value == NULL && value != NULL) {
-        return refuse(cli, argc, argv, is_long ? "--%s takes no value" : "-%.1s takes no value", name);
+        return refuse(cli, get_command_name(cli), is_long ? "--%s takes no value" : "-%.1s takes no value", name);
     }
     if (option->value != NULL && value == NULL && means_yes(option, *at < argc ? argv[*at] : NULL)) {
         value = "yes";
@@ -271,7 +303,7 @@ static bool is_choice(const char *args, const char *word)
     }
 }
 
-static int check_words(struct cli *cli, int argc, char **argv)
+static int check_words(struct cli *cli)
 {
     const struct command *command = cli->command;
 
@@ -285,13 +317,13 @@ static int check_words(struct cli *cli, int argc, char **argv)
         return complain(cli, ERROR_INVALID_ARGUMENT, "split the list", "vipctl accepts at most %d arguments", CLI_WORDS_MAX);
     }
     if (cli->n_args > command->args_max) {
-        return refuse(cli, argc, argv, "unexpected argument \"%s\" for vipctl %s", cli->args[command->args_max], command->words);
+        return refuse(cli, get_command_name(cli), "unexpected argument \"%s\" for vipctl %s", cli->args[command->args_max], command->words);
     }
     if (cli->n_args < command->args_min) {
-        return refuse(cli, argc, argv, "vipctl %s needs %s", command->words, command->args);
+        return refuse(cli, get_command_name(cli), "vipctl %s needs %s", command->words, command->args);
     }
     if (strstr(command->args, " | ") != NULL && !is_choice(command->args, cli->args[0])) {
-        return refuse(cli, argc, argv, "vipctl %s needs %s, not \"%s\"", command->words, command->args, cli->args[0]);
+        return refuse(cli, get_command_name(cli), "vipctl %s needs %s, not \"%s\"", command->words, command->args, cli->args[0]);
     }
     return ambiguity_check_options(cli);
 }
@@ -342,7 +374,7 @@ static int read_all(struct cli *cli, int argc, char **argv, int skip)
                 return r;
             }
         } else if (!ended && words_has_unicode_dash(argv[at])) {
-            return refuse(cli, argc, argv, "%s begins with a character that only looks like a hyphen (-)", argv[at]);
+            return refuse(cli, get_command_name(cli), "%s begins with a character that only looks like a hyphen (-)", argv[at]);
         } else if (skip > 0) {
             skip--;
             at++;
@@ -373,8 +405,7 @@ int arguments_read(struct cli *cli, int argc, char **argv)
         cli->command = words_find_command(first, second, &own);
     }
     if (cli->command == NULL && first != NULL && (second != NULL || !arguments_is_group(first))) {
-        bool group = second != NULL && arguments_is_group(first);
-        return refuse(cli, argc, argv, "there is no command \"%s%s%s\"", first, group ? " " : "", group ? second : "");
+        return refuse_unknown_command(cli, first, second);
     }
     cli->args = calloc((size_t)argc + 1, sizeof cli->args[0]);
     if (cli->args == NULL) {
@@ -385,10 +416,10 @@ int arguments_read(struct cli *cli, int argc, char **argv)
         return err;
     }
     if (cli->command != NULL) {
-        return check_words(cli, argc, argv);
+        return check_words(cli);
     }
     if (first != NULL && !cli->help) {
-        return refuse(cli, argc, argv, "vipctl %s needs a subcommand", first);
+        return refuse(cli, first, "vipctl %s needs a subcommand", first);
     }
     return 0;
 }

@@ -94,24 +94,6 @@ CLEAR_LINES = [
     "vip list -o wide -o json --timeout 50s --timeout 60s",
 ]
 
-# Each row has a line that is not valid, and the first line that is suggested for it.
-SUGGESTIONS = [
-    ("vip del web -n", "vip del --help"),
-    ("vip del web --except db", "vip del --help"),
-    ("vip move web --to b -n", "vip move --help"),
-    ("service rm who --to 10.77.5.1", "service del --help"),
-    ("service del", "service del SERVICE"),
-    ("remove service who 10.77.5.1", "service del --help"),
-    ("drain b dry-run", "drain --help"),
-    ("do not delete web", "vip del --help"),
-    ("node remove c --source", "node remove --help"),
-    ("vip del web --dry-run=client", "vip del web --dry-run"),
-    ("node remove c --force=false", "node remove c"),
-    ("node remove c --force=true", "node remove c --force"),
-    ("vip dell web --dryrun --json", "vip del web --dry-run --json"),
-    ("vip list --frobnicate", "vip list"),
-]
-
 # Each row has a line that would change something, and one that would not.
 DRY_RUNS = [
     ("vip del web", None),
@@ -177,12 +159,6 @@ def test_last_value_of_a_repeated_option_counts(cluster):
     ):
         assert a.vipctl(*line.format(current, other).split(), "--dry-run")["would_change"], line
         assert not a.vipctl(*line.format(other, current).split(), "--dry-run")["would_change"], line
-
-
-@pytest.mark.parametrize("line, suggestion", SUGGESTIONS)
-def test_suggestion_changes_no_more_than_the_typed_line(line, suggestion):
-    done = run(VIPCTL, *line.split(), check=False)
-    assert done.returncode == USAGE and done.stderr.splitlines()[1].strip() == f"vipctl {suggestion}", done
 
 
 @pytest.mark.parametrize("changing, idle", DRY_RUNS)

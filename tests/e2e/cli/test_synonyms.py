@@ -35,62 +35,6 @@ FOREIGN_COMMANDS = [
 ]  # fmt: skip
 
 
-# Each key is the command that vipctl should suggest, or several alternatives separated by "|". Its value
-# lists command lines that users of other tools might type. The lines were written without regard to vipctl's
-# suggestions: add new ones, but do not change existing ones.
-LINES_BY_INTENDED_COMMAND = {
-    "status": [
-        "pcs status", "crm status", "crm_mon -1", "kubectl cluster-info", "ctdb uptime", "stauts", "is the cluster ok", "ceph status",
-    ],
-    "status|doctor": ["is everything healthy", "etcdctl endpoint health", "ceph health detail", "what is wrong", "check the cluster"],
-    "vip list": [
-        "pcs resource", "ctdb ip", "ip a", "ip -br addr", "virsh list", "show me the vips", "vips", "list vip",
-        "kubectl get pods -o wide", "vip list --onde a",
-    ],
-    "vip show|explain vip": [
-        "who holds web", "where is db", "which node has web", "systemctl status web", "nomad job status web",
-        "crm_resource --locate --resource web", "pcs resource show web",
-    ],
-    "vip add": [
-        "how do I add a vip", "ctdb addip 10.77.1.9/16 eth0", "new vip 10.77.1.9/16", "create vip 10.77.1.9/16",
-        "ip address add 10.77.1.9/16 dev eth0",
-    ],
-    "vip del": ["free 10.77.1.1", "docker rm web", "kubectl delete svc web", "pcs resource remove web", "drop vip web"],
-    "vip move": [
-        "put web on b", "crm resource migrate web b", "pcs resource move web b", "vip mvoe web --to b", "move vip web to b",
-        "ctdb moveip 10.77.1.1 1",
-    ],
-    "vip disable": ["turn off db", "crm resource stop web", "pcs resource disable db", "systemctl stop web"],
-    "vip enable": ["pcs resource enable db", "start db", "systemctl start web"],
-    "vip set": ["rename web to www", "pcs constraint location web prefers a=50", "edit vip web"],
-    "vip announce": ["arping -U 10.77.1.1"],
-    "node list": [
-        "nodes", "how many nodes are there", "consul members", "etcdctl member list", "docker node ls", "patronictl list",
-        "nomad server members", "ctdb listnodes",
-    ],
-    "node add|invite|join": ["add another node", "kubeadm token create --print-join-command", "docker swarm join-token worker"],
-    "drain": [
-        "move everything off a", "kubectl cordon a", "pcs node maintenance a", "docker node update --availability drain b", "take b out",
-        "ctdb stop",
-    ],
-    "undrain": ["bring b back", "crm node online b", "pcs node unstandby b", "kubectl uncordon a"],
-    "leader": ["who is the leader", "ctdb recmaster", "which node leads"],
-    "leader transfer": ["patronictl switchover", "change leader to b"],
-    "service list": ["ipvsadm -Ln", "docker service ls", "kubectl get svc"],
-    "service drain": ["stop using backend 10.0.0.11 of shop"],
-    "events|history": ["what happened last night", "journalctl -f", "kubectl get events", "when did web move", "show the log"],
-    "explain vip": ["why is db not on a", "can b hold web"],
-    "plan": ["what happens if c dies", "what if b fails"],
-    "export": ["make a backup", "etcdctl snapshot save x.db"],
-    "apply": ["restore backup.yaml", "kubectl create -f web.yaml"],
-    "rollback": ["kubectl rollout undo"],
-    "rebalance": ["balance the vips"],
-    "settings|export": ["show config", "pcs config"],
-    "settings set": ["pcs property set timing=fast"],
-    "maintenance run": ["upgrade the nodes"],
-}  # fmt: skip
-
-
 @pytest.fixture(scope="module")
 def cluster():
     with Cluster(3, profile=CALM) as running:
@@ -107,29 +51,6 @@ def test_command_synonyms_are_executed(cluster):
 
 def get_revision_and_history_length(node):
     return node.vipctl("export", "--state")["revision"], len(node.rows("history", "--limit", "0"))
-
-
-def suggests_expected_command(shown, commands):
-    return any(f"{line} ".startswith(f"vipctl {command} ") for line in shown for command in commands.split("|"))
-
-
-def test_most_suggestions_name_the_intended_command(cluster, capsys):
-    a = cluster["a"]
-    a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")
-    a.vipctl_raw("vip", "add", "10.77.1.2/16", "--name", "db")
-    was, right, others = get_revision_and_history_length(a), 0, []
-    lines = [(line, commands) for commands, of in LINES_BY_INTENDED_COMMAND.items() for line in of]
-    assert len(lines) >= 100
-    for line, commands in lines:
-        done = a.vipctl_raw(*line.split())
-        shown = [text.strip() for text in done.stderr.splitlines() if text.startswith("        vipctl ")]
-        assert done.returncode == USAGE and shown and not done.stdout, (line, done)
-        right += suggests_expected_command(shown, commands)
-        others += [] if suggests_expected_command(shown, commands) else [f"{line}: {shown[0]}, not {commands}"]
-    assert get_revision_and_history_length(a) == was
-    with capsys.disabled():
-        print(f"\n    {right} of {len(lines)} answers name the right command")
-    assert right >= 0.6 * len(lines), "\n".join(others)
 
 
 def test_foreign_and_mistyped_commands_change_nothing(cluster, tmp_path):

@@ -1,6 +1,6 @@
 /*
  * Tests the parsing of command lines. Every example in vipctl's help must be accepted. If one mistake is put
- * into an example, vipctl must reject it and suggest the correct line.
+ * into an example, vipctl must reject it and name the correct word.
  */
 
 #include <setjmp.h>
@@ -14,6 +14,8 @@
 #include "cli/cli.h"
 
 #define WORDS_MAX 32
+
+static char message[TEXT_SIZE]; /* the last error of the parser */
 
 struct line
 {
@@ -61,7 +63,7 @@ static int parse_command_line(const struct line *line, struct cli *ret)
         own[i] = strdup(line->argv[i]);
         argv[i] = own[i];
     }
-    *ret = (struct cli){.quiet = true};
+    *ret = (struct cli){.quiet = true, .said = message};
     int r = arguments_read(ret, line->argc, argv);
     assert_null(ret->client);
     free((void *)ret->args);
@@ -81,37 +83,6 @@ static void join_line_words(const struct line *line, char *ret, size_t size)
     for (int i = 0; i < line->argc && n < size; i++) {
         n += (size_t)snprintf(ret + n, size - n, "%s%s", i > 0 ? " " : "", line->argv[i]);
     }
-}
-
-/*
- * Asserts that the line `typed` is rejected, and that `wanted` is one of the suggestions. `why` is printed
- * if the assertion fails.
- */
-static void assert_rejected_with_suggestion(struct line *typed, const struct line *wanted, const char *why)
-{
-    struct cli cli;
-    char text[512], whole[512];
-
-    join_line_words(typed, text, sizeof text);
-    join_line_words(wanted, whole, sizeof whole);
-    if (parse_command_line(typed, &cli) != VIPD_USAGE) {
-        fail_msg("%s: \"%s\" is read, as \"%s\"", why, text, cli.command != NULL ? cli.command->words : "");
-    }
-    char *shown = words_suggest_command_lines(typed->argc, typed->argv);
-    char *plain = shown;
-    /* The suggestions contain shell quotes, which are removed for the comparison. */
-    for (char *at = shown; *at != '\0'; at++) {
-        if (*at != '\'') {
-            *plain++ = *at;
-        }
-    }
-    *plain = '\0';
-    size_t len = strlen(whole);
-    const char *at = strstr(shown, whole);
-    if (at == NULL || (at[len] != '\0' && at[len] != '\n')) {
-        fail_msg("%s: \"%s\" is answered with\n%s\nand not with\n%s", why, text, shown, whole);
-    }
-    free(shown);
 }
 
 typedef void (*example_check)(const struct command *command, const struct line *line);
@@ -176,9 +147,9 @@ static void edit_line_word(const struct line *line, int at, bool insert, char *t
     }
 }
 
-/* Makes a typing error at each letter of the command's name and of its long options, and expects the original
- * line as a suggestion. */
-static void assert_typos_suggest_example(const struct command *command, const struct line *line)
+/* Makes a typing error at each letter of the command's name and of its long options, and expects a
+ * suggestion. It may be another name that is as similar. */
+static void assert_typos_get_suggestions(const struct command *command, const struct line *line)
 {
     int own = count_command_name_words(line);
 
@@ -202,99 +173,34 @@ static void assert_typos_suggest_example(const struct command *command, const st
                 TEXT_PRINT(misspelled, "%.*sx%s", (int)at, word, word + at); /* A letter is inserted. */
             }
             edit_line_word(line, i, false, misspelled, &typed);
-            if (parse_command_line(&typed, &cli) != 0) { /* A typing error can produce another valid line. */
-                assert_rejected_with_suggestion(&typed, line, "a slip");
+            /* A typing error can produce another valid line. --force is never suggested. */
+            if (parse_command_line(&typed, &cli) != 0 && !streq(word, "--force") &&
+                strstr(message, "did you mean") == NULL && strstr(message, "unexpected argument") == NULL) {
+                fail_msg("%s is answered with: %s", misspelled, message);
             }
         }
     }
 }
 
-static void test_typo_is_rejected_with_correct_suggestion(void **state)
+static void test_typo_is_rejected_with_a_suggestion(void **state)
 {
     (void)state;
-    check_each_help_example(assert_typos_suggest_example);
+    check_each_help_example(assert_typos_get_suggestions);
 }
 
-/* Returns whether the command deletes or interrupts something. The list is separate from that of words.c, so
- * that a command which is missing there fails the test. */
-static bool is_destructive_command(const struct command *command)
-{
-    static const char *const names[] = {
-        "vip del",    "vip disable", "service del", "service drain",   "check del",
-        "notify del", "node remove", "node demote", "drain",           "takeover",
-        "reset",      "apply",       "rollback",    "maintenance run", "maintenance abort",
-    };
-
-    FOR_ALL(name, names) {
-        if (streq(*name, command->words)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void assert_rejected_with_help(struct line *typed, const struct command *command, const char *why)
-{
-    struct line help;
-    char text[64];
-
-    TEXT_PRINT(text, "vipctl %s --help", command->words);
-    split_shell_words(&help, text);
-    assert_rejected_with_suggestion(typed, &help, why);
-}
-
-/* Asserts that an example with an added unknown option is rejected, and that the example itself is suggested.
- * For a command that changes something, --help is suggested instead, because the option may have been meant
- * to restrict the change. */
-static void assert_unknown_option_suggests_example(const struct command *command, const struct line *line)
+static void assert_unknown_option_is_rejected(const struct command *command, const struct line *line)
 {
     struct line typed;
-    int n_name_words = 0;
+    struct cli cli;
 
-    (void)command; /* The example may be of a command other than `command`. */
-    const struct command *shown =
-        words_find_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n_name_words);
-    edit_line_word(line, n_name_words + 1, true, (char *)"--quux", &typed);
-    if (shown->changes || is_destructive_command(shown)) {
-        assert_rejected_with_help(&typed, shown, "an unknown option");
-        return;
-    }
-    assert_rejected_with_suggestion(&typed, line, "an unknown option");
+    edit_line_word(line, count_command_name_words(line) + 1, true, (char *)"--quux", &typed);
+    assert_int_equal(parse_command_line(&typed, &cli), VIPD_USAGE);
 }
 
 static void test_unknown_option_is_rejected(void **state)
 {
     (void)state;
-    check_each_help_example(assert_unknown_option_suggests_example);
-}
-
-static void assert_extra_argument_suggests_example(const struct command *command, const struct line *line)
-{
-    struct line typed;
-    int at = 1;
-
-    if (command->args_max >= 16) {
-        return; /* The command accepts a list, so an extra argument is valid. */
-    }
-    while (at < line->argc && (line->argv[at][0] != '-' || line->argv[at][1] == '\0')) {
-        at++;
-    }
-    edit_line_word(line, at, true, (char *)"quux", &typed);
-    struct cli cli;
-    if (parse_command_line(&typed, &cli) == 0) {
-        return; /* The command accepts an optional argument. */
-    }
-    if (is_destructive_command(command)) {
-        assert_rejected_with_help(&typed, command, "a word more");
-        return;
-    }
-    assert_rejected_with_suggestion(&typed, line, "a word more");
-}
-
-static void test_extra_argument_is_rejected(void **state)
-{
-    (void)state;
-    check_each_help_example(assert_extra_argument_suggests_example);
+    check_each_help_example(assert_unknown_option_is_rejected);
 }
 
 /* Each case has a typed line and the command that it must resolve to, or NULL if the line must be rejected.
@@ -333,82 +239,38 @@ static void test_only_exact_synonyms_are_accepted(void **state)
     }
 }
 
-/* Questions and command lines of other tools are rejected, and the complete equivalent vipctl line is
- * suggested. */
-static void test_commands_of_other_tools_get_suggestions(void **state)
+static void test_the_most_similar_name_is_suggested(void **state)
 {
     static const char *const lines[][2] = {
-        {"vipctl web down", "vipctl vip disable web"},
-        {"vipctl kubectl delete pod web", "vipctl vip del web"},
-        {"vipctl apply -f part.yaml --validate", "vipctl apply -f part.yaml --dry-run"},
-        {"vipctl pcs resource move web b", "vipctl vip move web --to b"},
-        {"vipctl why is web on b", "vipctl explain vip web"},
-        {"vipctl ip addr add 10.0.0.61/24 dev eth0", "vipctl vip add 10.0.0.61/24 --dev eth0"},
-        {"vipctl vip add 10.0.0.61/24 \xe2\x80\x94name www", "vipctl vip add 10.0.0.61/24 --name www"},
-        {"vipctl explain web", "vipctl explain vip web"},
-        {"vipctl drain", "vipctl drain NODE"},
-        {"vipctl xyzzy", "vipctl --help"},
-        {"vipctl explain vpi web", "vipctl explain vip web"},
-        {"vipctl explain vip 'a b' c", "vipctl explain vip a b"},
-        {"vipctl vip set web --no-bgp", "vipctl vip set web --bgp no"},
-        {"vipctl vip add 10.0.0.61 --no-failback", "vipctl vip add 10.0.0.61 --failback never"},
-        {"vipctl vip set web --failbck", "vipctl vip set web --failback never"},
-        {"vipctl vip move web --tto", "vipctl vip move web --to NODE"},
-        {"vipctl maintenance run ls -l", "vipctl maintenance run -- COMMAND"},
+        {"vipctl stauts", "there is no command \"stauts\"; did you mean \"status\"?"},
+        {"vipctl vip lst", "there is no command \"vip lst\"; did you mean \"vip list\"?"},
+        {"vipctl vpi list", "there is no command \"vpi\"; did you mean \"vip list\"?"},
+        {"vipctl vip xyzzy", "there is no command \"vip xyzzy\""},
+        {"vipctl xyzzy", "there is no command \"xyzzy\""},
+        {"vipctl ip addr", "there is no command \"ip\""},
+        {"vipctl vip set web --prefr=a", "vipctl vip set has no option --prefr; did you mean \"--prefer\"?"},
+        {"vipctl node remove c --source", "vipctl node remove has no option --source"},
     };
 
     (void)state;
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        struct line typed, wanted;
-        split_shell_words(&typed, lines[i][0]);
-        split_shell_words(&wanted, lines[i][1]);
-        assert_rejected_with_suggestion(&typed, &wanted, "another line");
-    }
-}
-
-/* Adds --no-X for each option X of the command, and asserts that the first suggestion is a valid command
- * line. */
-static void assert_negated_options_get_valid_suggestions(const struct command *command,
-                                                         const struct line *line)
-{
-    const struct option_spec *option = command->options;
-
-    for (; option != NULL && option->name != NULL; option++) {
-        char name[64], text[512];
-        struct line typed, again;
+    for (size_t i = 0; i < LENGTH(lines); i++) {
+        struct line typed;
         struct cli cli;
-        snprintf(name, sizeof name, "--no-%s", option->name);
-        edit_line_word(line, count_command_name_words(line) + 1, true, name, &typed);
-        /* Some negations, such as --no-probe, are real options. */
-        if (parse_command_line(&typed, &cli) == 0) {
-            continue;
-        }
-        char *shown = words_suggest_command_lines(typed.argc, typed.argv);
-        split_shell_words(&again, shown);
-        join_line_words(&typed, text, sizeof text);
-        if (parse_command_line(&again, &cli) != 0) {
-            fail_msg("\"%s\" is answered with\n%s", text, shown);
-        }
-        free(shown);
-    }
-}
 
-static void test_suggestion_for_negated_option_is_valid(void **state)
-{
-    (void)state;
-    check_each_help_example(assert_negated_options_get_valid_suggestions);
+        split_shell_words(&typed, lines[i][0]);
+        assert_int_equal(parse_command_line(&typed, &cli), VIPD_USAGE);
+        assert_string_equal(message, lines[i][1]);
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_help_example_is_accepted),
-        cmocka_unit_test(test_typo_is_rejected_with_correct_suggestion),
+        cmocka_unit_test(test_typo_is_rejected_with_a_suggestion),
         cmocka_unit_test(test_unknown_option_is_rejected),
-        cmocka_unit_test(test_extra_argument_is_rejected),
         cmocka_unit_test(test_only_exact_synonyms_are_accepted),
-        cmocka_unit_test(test_commands_of_other_tools_get_suggestions),
-        cmocka_unit_test(test_suggestion_for_negated_option_is_valid),
+        cmocka_unit_test(test_the_most_similar_name_is_suggested),
     };
 
     commands_prepare();
