@@ -5,8 +5,8 @@
  * says, written from it. The keys are the rows of table/attribute/attribute.c. What a request gives is read by the same functions.
  *
  * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes;
- * cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about
- * services. */
+ * cluster_write.c the document as text; cluster_value.c single values; cluster_objects.c the sections of plain objects; cluster_services.c what
+ * is special about services. */
 
 #include "base/buffer.h"
 #include "document/config_schema.h"
@@ -25,51 +25,41 @@ struct wanted_group
     const struct document_node *at;
 };
 
-struct wanted_check
+struct wanted_object
 {
-    struct check_spec spec;
-    const struct document_node *at; /* its map; NULL: the slot has none in the document */
-};
-
-struct wanted_service
-{
-    struct service service; /* its VIPs by cluster_judge() */
+    union object_spec spec;
+    uint8_t slot; /* of a check: the one that it has or gets */
     const struct document_node *at;
 };
 
-struct wanted_receiver
+/* The section of one plain kind of object. */
+struct wanted_section
 {
-    struct receiver receiver;
-    const struct document_node *at;
+    bool is_given;
+    int n;
+    struct wanted_object objects[OBJECT_PLAIN_SLOTS_MAX];
+    struct object_item changes[2 * OBJECT_PLAIN_SLOTS_MAX]; /* All objects may get other names. */
 };
 
 /* What a document says. Sections that it does not have stay as they are. Large: the caller allocates it once. */
 struct cluster_document
 {
-    bool has_settings, has_voters, has_nodes, has_checks, has_groups, has_vips, has_services;
+    bool has_settings, has_voters, has_nodes, has_groups, has_vips;
     uint16_t capacities[NODES_MAX]; /* by slot, 0 = the default */
     struct settings settings;
     struct voting voting;
-    struct wanted_check checks[CHECKS_MAX]; /* by the slot that the check has or gets */
     int n_groups;
     struct wanted_group groups[GROUPS_MAX];
     uint32_t n_vips;
     struct wanted_vip vips[VIPS_MAX]; /* in the order of their names once read */
     uint16_t by_slot[VIPS_MAX]; /* index into vips of the VIP that has or gets the slot */
-    int n_services;
-    struct wanted_service services[SERVICES_MAX];
-    bool has_receivers; /* notifications */
-    int n_receivers;
-    struct wanted_receiver receivers[RECEIVERS_MAX];
+    struct wanted_section sections[OBJECT_PLAIN_KINDS_N];
     /* by cluster_judge(): what is to be changed */
     struct apply_command changes; /* its lists are these: */
     struct vip_item items[VIPS_MAX];
     struct move deletes[VIPS_MAX];
     struct group changed_groups[GROUPS_MAX];
     struct node_item changed_nodes[NODES_MAX];
-    struct check_item changed_checks[CHECKS_MAX];
-    struct service_item changed_services[2 * SERVICES_MAX]; /* all of them may have other names */
-    struct receiver_item changed_receivers[2 * RECEIVERS_MAX];
 };
 
 /* These: 0, or a negative errno with the message in config.error, its cause and hint. */
@@ -84,13 +74,13 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
 int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into);
 int cluster_read_receiver(struct cluster_reader *reader, const struct document_node *map, void *into);
 int cluster_read_settings(struct cluster_reader *reader, const struct document_node *map, void *into);
+/* Returns the function that reads an object of a plain kind into its union object_spec. */
+cluster_reads *cluster_get_object_reader(enum object_kind kind);
 struct cluster_settings
 {
     struct settings settings;
     struct voting voting; /* `voters`, in a request */
 };
-
-int cluster_judge_services(struct cluster_reader *reader); /* a part of it, once the VIPs have their slots */
 
 /* Whether it changes anything. */
 bool cluster_changes(const struct apply_command *apply);

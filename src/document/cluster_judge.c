@@ -167,7 +167,7 @@ static int reject_deletion_of_check(struct cluster_reader *reader, int check, co
 }
 
 /* Refuses to delete a check that something requires which the document does not settle; 0: nothing does. */
-static int refuse_required(struct cluster_reader *reader, int check)
+int cluster_refuse_required_check(struct cluster_reader *reader, int check)
 {
     const struct table *table = reader->table;
 
@@ -189,33 +189,6 @@ static int refuse_required(struct cluster_reader *reader, int check)
                 return cluster_hint(reader, ERROR_STILL_IN_USE, err, "to change the checks that group %s requires, use the document's 'groups' section", group->name);
             }
         }
-    }
-    return 0;
-}
-
-static int changed_checks(struct cluster_reader *reader)
-{
-    struct cluster_document *into = reader->into;
-
-    if (!into->has_checks) {
-        return 0;
-    }
-    for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        const struct check_spec *now = &reader->table->checks[slot].spec;
-        const struct wanted_check *wanted = &into->checks[slot];
-        bool is_there = now->name[0] != '\0';
-
-        if (wanted->at != NULL && !(is_there && check_spec_equal(now, &wanted->spec))) {
-            into->changed_checks[into->changes.n_checks++] = (struct check_item){.slot = (uint8_t)slot, .spec = wanted->spec};
-        }
-        if (wanted->at != NULL || !is_there) {
-            continue;
-        }
-        int err = refuse_required(reader, slot);
-        if (err != 0) {
-            return err;
-        }
-        into->changed_checks[into->changes.n_checks++] = (struct check_item){.slot = (uint8_t)slot, .gone = true, .spec = *now};
     }
     return 0;
 }
@@ -302,7 +275,7 @@ static int deleted_vips(struct cluster_reader *reader)
         bitset_assign(stays, vip->item.slot, true);
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
-        if (!vip_is_there(&table->vips[slot])) {
+        if (!object_is_configuration(table, OBJECT_VIP, slot)) {
             continue;
         }
         all++;
@@ -323,9 +296,9 @@ static int deleted_vips(struct cluster_reader *reader)
 /* ------------------------------------------------------------------ notifications */
 
 /* An export for who may only look has no secrets: where that is applied, the cluster's own URL stays. */
-static int settle_url(struct cluster_reader *reader, int i)
+int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *wanted)
 {
-    struct receiver *receiver = &reader->into->receivers[i].receiver;
+    struct receiver *receiver = &wanted->spec.receiver;
     int slot = table_receiver_by_name(reader->table, receiver->name);
     char shown[RECEIVER_TARGET_SIZE];
 
@@ -336,50 +309,9 @@ static int settle_url(struct cluster_reader *reader, int i)
         memcpy(receiver->target, reader->table->receivers[slot].target, sizeof receiver->target);
         return 0;
     }
-    return config_refuse(&reader->config, cluster_place(reader->into->receivers[i].at, "webhook"),
+    return config_refuse(&reader->config, cluster_place(wanted->at, "webhook"),
                          "'%.60s' is a URL whose secret part is hidden: expected the full URL, which vipctl export shows to administrators",
                          receiver->target);
-}
-
-static int compare_receivers(const void *a, const void *b)
-{
-    return strcmp(((const struct receiver_item *)a)->spec.name, ((const struct receiver_item *)b)->spec.name);
-}
-
-static void delete_unlisted_receivers(struct cluster_document *into, const struct table *table)
-{
-    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        bool listed = table->receivers[slot].name[0] == '\0';
-
-        for (int i = 0; i < into->n_receivers && !listed; i++) {
-            listed = streq(into->receivers[i].receiver.name, table->receivers[slot].name);
-        }
-        if (!listed) {
-            into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
-        }
-    }
-}
-
-static int judge_notifications(struct cluster_reader *reader)
-{
-    struct cluster_document *into = reader->into;
-    const struct table *table = reader->table;
-
-    for (int i = 0; i < into->n_receivers; i++) {
-        int slot = table_receiver_by_name(table, into->receivers[i].receiver.name), rv = settle_url(reader, i);
-
-        if (rv != 0) {
-            return rv;
-        }
-        if (slot == SLOT_NONE || !receiver_equal(&table->receivers[slot], &into->receivers[i].receiver)) {
-            into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.spec = into->receivers[i].receiver};
-        }
-    }
-    if (into->has_receivers) {
-        delete_unlisted_receivers(into, table);
-    }
-    qsort(into->changed_receivers, into->changes.n_receivers, sizeof into->changed_receivers[0], compare_receivers);
-    return 0;
 }
 
 /* Validates the document's VIPs against each other, gives each its slot, and resolves the names that they refer to. */
@@ -419,19 +351,16 @@ int cluster_judge(struct cluster_reader *reader)
                                            .settings = into->settings,
                                            .has_voting = into->has_voters && !voting_equal(&into->voting, &reader->table->voting),
                                            .voting = into->voting,
-                                           .checks = into->changed_checks,
                                            .vips = into->items,
                                            .deletes = into->deletes,
                                            .groups = into->changed_groups,
-                                           .nodes = into->changed_nodes,
-                                           .services = into->changed_services,
-                                           .receivers = into->changed_receivers};
+                                           .nodes = into->changed_nodes};
     int err = resolve_vips(reader);
     if (err != 0) {
         return err;
     }
     changed_nodes(reader);
-    err = changed_checks(reader);
+    err = cluster_compare_section(reader, OBJECT_CHECK);
     if (err != 0) {
         return err;
     }
@@ -446,17 +375,23 @@ int cluster_judge(struct cluster_reader *reader)
             return err;
         }
     }
-    err = cluster_judge_services(reader);
-    if (err != 0) {
-        return err;
+    err = cluster_refuse_deletion_of_service_vips(reader);
+    FOR_PLAIN_KINDS(kind) {
+        if (err == 0 && kind != OBJECT_CHECK) {
+            err = cluster_compare_section(reader, kind);
+        }
     }
-    return judge_notifications(reader);
+    return err;
 }
 
 bool cluster_changes(const struct apply_command *apply)
 {
-    return apply->has_settings || apply->has_voting ||
-           apply->n_nodes + apply->n_checks + apply->n_groups + apply->n_vips + apply->n_deletes + apply->n_services + apply->n_receivers > 0;
+    FOR_ALL(list, apply->objects) {
+        if (list->n > 0) {
+            return true;
+        }
+    }
+    return apply->has_settings || apply->has_voting || apply->n_nodes + apply->n_groups + apply->n_vips + apply->n_deletes > 0;
 }
 
 /* ------------------------------------------------------------------ a VIP of the table as a document has it */
@@ -509,7 +444,7 @@ uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b)
 {
     struct vip_settings x = sorted(&a->settings), y = sorted(&b->settings);
 
-    return (vip_settings_find_differences(&x, &y) & ~(uint32_t)VIP_SET_PINNED) | /* that is no configuration */
+    return vip_set_select_configuration(vip_settings_find_differences(&x, &y)) |
            vip_texts_find_differences(&a->texts, &b->texts) |
            (!streq(a->name, b->name) ? (uint32_t)VIP_SET_NAME : 0) |
            (!streq(a->group, b->group) ? (uint32_t)VIP_SET_GROUP : 0) |

@@ -224,54 +224,6 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
     return config_refuse(config, is_interval_wrong ? every : timeout, "%s", wrong);
 }
 
-/* The slot that the check of that name has, or gets: one that no check of the table is in. SLOT_NONE: there is none left. */
-static int slot_for(const struct cluster_reader *reader, const char *name)
-{
-    int slot = table_check_by_name(reader->table, name);
-
-    if (slot != SLOT_NONE) {
-        return slot;
-    }
-    for (int i = 0; i < CHECKS_MAX; i++) {
-        if (reader->table->checks[i].spec.name[0] == '\0' && reader->into->checks[i].at == NULL) {
-            return i;
-        }
-    }
-    return SLOT_NONE;
-}
-
-static int parse_checks(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    struct cluster_document *into = field;
-
-    if (into->has_checks) {
-        return 0; /* read before the others */
-    }
-    into->has_checks = true;
-    memset(into->checks, 0, sizeof into->checks);
-    FOR_VALUES(item, value) {
-        struct check_spec spec = check_spec_default();
-
-        int err = cluster_read_item(reader, item, "check", "{tcp: \"127.0.0.1:5432\"},", spec.name);
-        if (err != 0) {
-            return err;
-        }
-        err = cluster_read_check(cluster_of(reader), item, &spec);
-        if (err != 0) {
-            return err;
-        }
-        int slot = slot_for(cluster_of(reader), spec.name);
-        if (slot == SLOT_NONE) {
-            return config_refuse(reader, item->key, "cannot add check '%s': expected at most %d checks, counting those that this document deletes; delete those first", item->key->text, CHECKS_MAX);
-        }
-        into->checks[slot] = (struct wanted_check){.spec = spec, .at = item};
-    }
-    for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        cluster_of(reader)->check_names[slot] = into->checks[slot].spec.name;
-    }
-    return 0;
-}
-
 /* ------------------------------------------------------------------ groups */
 
 static int parse_groups(struct config_reader *reader, const struct document_node *value, void *field)
@@ -469,70 +421,18 @@ static int parse_vips(struct config_reader *reader, const struct document_node *
 
 /* ------------------------------------------------------------------ the whole */
 
-static int parse_services(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    struct cluster_document *into = field;
-
-    into->has_services = true;
-    if (value->n > SERVICES_MAX) {
-        return config_refuse(reader, value, "%d services: expected at most %d", value->n, SERVICES_MAX);
-    }
-    FOR_VALUES(item, value) {
-        struct wanted_service *wanted = &into->services[into->n_services];
-
-        memset(wanted, 0, sizeof *wanted);
-        service_init_defaults(&wanted->service);
-        wanted->at = item;
-        int err = cluster_read_item(reader, item, "service", "{vips: [web], ports: [443], to: [10.0.0.11]},", wanted->service.name);
-        if (err != 0) {
-            return err;
-        }
-        err = cluster_read_service(cluster_of(reader), item, &wanted->service);
-        if (err != 0) {
-            return err;
-        }
-        into->n_services++;
-    }
-    return 0;
-}
-
-static int parse_notifications(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    struct cluster_document *into = field;
-
-    into->has_receivers = true;
-    if (value->n > RECEIVERS_MAX) {
-        return config_refuse(reader, value, "%d notifications: expected at most %d", value->n, RECEIVERS_MAX);
-    }
-    FOR_VALUES(item, value) {
-        struct wanted_receiver *wanted = &into->receivers[into->n_receivers];
-
-        memset(wanted, 0, sizeof *wanted);
-        receiver_init_defaults(&wanted->receiver);
-        wanted->at = item;
-        int err = cluster_read_item(reader, item, "notification", "{mail: ops@example.com},", wanted->receiver.name);
-        if (err != 0) {
-            return err;
-        }
-        err = cluster_read_receiver(cluster_of(reader), item, &wanted->receiver);
-        if (err != 0) {
-            return err;
-        }
-        into->n_receivers++;
-    }
-    return 0;
-}
+#define SECTION(kind) cluster_parse_section, offsetof(struct cluster_document, sections[kind])
 
 static const struct config_key KEYS[] = {
     {"settings", CONFIG_MAP, false, parse_settings, 0, "a map of settings", "the cluster's settings", NULL},
     {"voters", CONFIG_MAP, false, parse_voters, 0, "a map with the keys count and replace", "how many nodes vote", NULL},
     {"nodes", CONFIG_MAP, false, parse_nodes, 0, "a map of nodes, or {} for none", "the capacity of each node", NULL},
-    {"checks", CONFIG_MAP, false, parse_checks, 0, "a map of checks, or {} for none", "all health checks of the cluster", NULL},
+    {"checks", CONFIG_MAP, false, SECTION(OBJECT_CHECK), "a map of checks, or {} for none", "all health checks of the cluster", NULL},
     {"groups", CONFIG_MAP, false, parse_groups, 0, "a map of groups, or {} for none", "VIPs that move together", NULL},
     {"vips", CONFIG_MAP, false, parse_vips, 0, "a map of VIPs, like {web: {address: 10.0.0.50/24}}, or {} for none",
      "all VIPs of the cluster", NULL},
-    {"services", CONFIG_MAP, false, parse_services, 0, "a map of services, or {} for none", "all services of the cluster", NULL},
-    {"notifications", CONFIG_MAP, false, parse_notifications, 0, "a map of notifications, or {} for none", "where the cluster reports events", NULL},
+    {"services", CONFIG_MAP, false, SECTION(OBJECT_SERVICE), "a map of services, or {} for none", "all services of the cluster", NULL},
+    {"notifications", CONFIG_MAP, false, SECTION(OBJECT_NOTIFICATION), "a map of notifications, or {} for none", "where the cluster reports events", NULL},
 };
 
 int cluster_read(struct cluster_reader *reader)
@@ -542,9 +442,12 @@ int cluster_read(struct cluster_reader *reader)
     struct cluster_document *into = reader->into;
 
     memset(reader->check_names, 0, sizeof reader->check_names);
-    into->has_settings = into->has_voters = into->has_nodes = into->has_checks = false;
-    into->has_groups = into->has_vips = into->has_services = into->has_receivers = false;
-    into->n_services = into->n_receivers = into->n_groups = 0;
+    into->has_settings = into->has_voters = into->has_nodes = into->has_groups = into->has_vips = false;
+    FOR_ALL(section, into->sections) {
+        section->is_given = false;
+        section->n = 0;
+    }
+    into->n_groups = 0;
     into->n_vips = 0;
     reader->cause = ERROR_INVALID_DOCUMENT;
     if (config_check_root(config, "vips: {web: {address: 10.0.0.50/24}}") != 0) {
@@ -553,7 +456,7 @@ int cluster_read(struct cluster_reader *reader)
     /* groups and VIPs refer to checks, wherever in the document these stand */
     const struct document_node *checks = cluster_place(root, "checks");
     if (checks != root && checks->kind == DOCUMENT_MAP) {
-        int err = parse_checks(config, checks, into);
+        int err = cluster_parse_section(config, checks, &into->sections[OBJECT_CHECK]);
         if (err != 0) {
             return err;
         }

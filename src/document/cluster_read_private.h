@@ -33,4 +33,18 @@ NODISCARD int cluster_read_vip_name(struct cluster_reader *reader, const struct 
 /* `apart-from` of a VIP's map, once all VIPs are known; `self` is its own slot, or SLOT_NONE. */
 NODISCARD int cluster_settle_apart(struct cluster_reader *reader, const struct document_node *map, struct vip_spec *spec, int self);
 
+/* Parses a section of plain objects into the struct wanted_section at `field`. */
+int cluster_parse_section(struct config_reader *config, const struct document_node *value, void *field);
+
+/* Lists what that section changes, once the VIPs have their slots. */
+NODISCARD int cluster_compare_section(struct cluster_reader *reader, enum object_kind kind);
+
+/* The functions of the rows in cluster_objects.c. */
+int cluster_refuse_required_check(struct cluster_reader *reader, int check);
+int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *wanted);
+int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *wanted);
+
+/* Refuses a document that deletes a VIP of a service, and has no section `services`. */
+NODISCARD int cluster_refuse_deletion_of_service_vips(struct cluster_reader *reader);
+
 #endif

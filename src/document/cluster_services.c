@@ -1,5 +1,5 @@
-/* Reads and validates the services of a cluster document or a request, and works out which services a
- * document changes. The attributes are defined in table/service_text.c. In a document, those of the health
+/* Reads and validates the services of a cluster document or a request.
+ * The attributes are defined in table/service_text.c. In a document, those of the health
  * check are in the nested map `check`; in a request they are next to the others. */
 
 #include <stdlib.h>
@@ -160,7 +160,7 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
     service_adjust_health_check_defaults(service, map_has_value_for_key(check, "every"),
                                          map_has_value_for_key(check, "timeout"));
 
-    /* The VIPs of a document's service are resolved by cluster_judge_services(), when they have their slots.
+    /* The VIPs of a document's service are resolved by cluster_settle_service(), when they have their slots.
      */
     if (config_is_request(config) && cluster_place(map, "vips") != map) {
         struct service_vip vips[SERVICE_VIPS_MAX];
@@ -202,44 +202,42 @@ static int reject_service(struct cluster_reader *reader, const struct document_n
     return config_refuse(&reader->config, map, "service '%.63s': %s", map->key->text, outcome->detail);
 }
 
-/* Resolves the VIPs of the document's service `index`, and validates the service by itself and for port
+/* Resolves the VIPs of one of the document's services, and validates the service by itself and for port
  * conflicts with the services before it. */
-static int validate_document_service(struct cluster_reader *reader, int index)
+int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *wanted)
 {
-    struct wanted_service *wanted = &reader->into->services[index];
+    const struct wanted_object *first = reader->into->sections[OBJECT_SERVICE].objects;
     struct service_vip vips[SERVICE_VIPS_MAX];
     struct outcome outcome = {.code = OUTCOME_DONE};
 
-    int err = resolve_service_vips(reader, wanted->at, &wanted->service, vips);
+    int err = resolve_service_vips(reader, wanted->at, &wanted->spec.service, vips);
     if (err != 0) {
         return err;
     }
-    if (!service_validate(&wanted->service, vips, &outcome)) {
+    if (!service_validate(&wanted->spec.service, vips, &outcome)) {
         return reject_service(reader, wanted->at, &outcome);
     }
-    FOR_FIRST(earlier, reader->into->services, index) {
+    FOR_FIRST(earlier, first, wanted - first) {
         int vip = 0;
-        uint16_t port = service_find_port_conflict(&wanted->service, &earlier->service, &vip);
+        uint16_t port = service_find_port_conflict(&wanted->spec.service, &earlier->spec.service, &vip);
 
         if (port != 0) {
-            service_report_port_conflict(&outcome, &earlier->service, port, vips[vip].name);
+            service_report_port_conflict(&outcome, &earlier->spec.service, port, vips[vip].name);
             return reject_service(reader, wanted->at, &outcome);
         }
     }
     return 0;
 }
 
-static int compare_services_by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct service_item *)a)->spec.name, ((const struct service_item *)b)->spec.name);
-}
-
 /* A document without the section `services` leaves all services as they are, so it must not delete their
  * VIPs. */
-static int reject_deletion_of_service_vips(struct cluster_reader *reader)
+int cluster_refuse_deletion_of_service_vips(struct cluster_reader *reader)
 {
     const struct cluster_document *document = reader->into;
 
+    if (document->sections[OBJECT_SERVICE].is_given) {
+        return 0;
+    }
     FOR_FIRST(deletion, document->deletes, document->changes.n_deletes) {
         const struct service *service = table_service_of_vip(reader->table, deletion->vip);
 
@@ -254,47 +252,5 @@ static int reject_deletion_of_service_vips(struct cluster_reader *reader)
                                 "to change or delete the service too, use the document's 'services' section");
         }
     }
-    return 0;
-}
-
-static bool document_lists_service(const struct cluster_document *document, const char *name)
-{
-    FOR_FIRST(wanted, document->services, document->n_services) {
-        if (streq(wanted->service.name, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int cluster_judge_services(struct cluster_reader *reader)
-{
-    struct cluster_document *document = reader->into;
-    const struct table *table = reader->table;
-
-    if (!document->has_services) {
-        return reject_deletion_of_service_vips(reader);
-    }
-    for (int i = 0; i < document->n_services; i++) {
-        const struct service *service = &document->services[i].service;
-        int slot = table_service_by_name(table, service->name);
-
-        int err = validate_document_service(reader, i);
-        if (err != 0) {
-            return err;
-        }
-        if (slot == SLOT_NONE || !service_equal(&table->services[slot], service)) {
-            document->changed_services[document->changes.n_services++] =
-                (struct service_item){.spec = *service};
-        }
-    }
-    FOR_FIRST(service, table->services, table->services_end) {
-        if (service->name[0] != '\0' && !document_lists_service(document, service->name)) {
-            document->changed_services[document->changes.n_services++] =
-                (struct service_item){.gone = true, .spec = *service};
-        }
-    }
-    qsort(document->changed_services, document->changes.n_services, sizeof document->changed_services[0],
-          compare_services_by_name);
     return 0;
 }

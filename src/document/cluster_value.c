@@ -31,7 +31,14 @@ const char *cluster_vip_name(const struct table *table, const struct cluster_doc
 
 const char *cluster_check_name(const struct table *table, const struct cluster_document *document, int slot)
 {
-    return document != NULL && document->has_checks ? document->checks[slot].spec.name : table->checks[slot].spec.name;
+    if (document != NULL) {
+        FOR_FIRST(check, document->sections[OBJECT_CHECK].objects, document->sections[OBJECT_CHECK].n) {
+            if (check->slot == slot) {
+                return check->spec.name;
+            }
+        }
+    }
+    return table->checks[slot].spec.name;
 }
 
 #define NAMES_MAX 64 /* No attribute lists more VIPs or checks. */

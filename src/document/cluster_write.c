@@ -6,13 +6,9 @@
 
 #include "table/arbiter.h"
 #include "table/attribute/type.h"
-#include "table/service_text.h"
 
 /* Nodes of earlier data formats refuse a document that prefers a node outside a VIP's `nodes`. */
 #define IDLE_PREFERENCES_FORMAT 8
-
-#define NAMES_MAX MAX(SERVICES_MAX, CHECKS_MAX)
-_Static_assert(RECEIVERS_MAX <= NAMES_MAX, "put_all() has room for all names");
 
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)
@@ -62,31 +58,28 @@ static void put_capacities(const struct table *table, struct cluster_text *text)
 }
 
 /* `names` become the section: each is where its object begins. */
-static void put_section(struct cluster_text *text, const char *section, const char *names[], size_t n, const struct attribute rows[],
-                        int n_rows)
+static void put_section(struct cluster_text *text, enum object_kind kind, const char *names[], size_t n)
 {
+    const struct object_type *type = object_get_type(kind);
+
     cluster_sort_names(names, n);
-    put_head(text, section, n > 0);
+    put_head(text, type->section, n > 0);
     FOR_FIRST(name, names, n) {
-        put_object(text, *name, rows, n_rows, *name);
+        put_object(text, *name, type->rows, *type->n_rows, *name);
     }
 }
 
-/* Those of `max` objects of that size that have a name. */
-static void put_all(struct cluster_text *text, const char *section, const void *first, size_t size, int max, const struct attribute rows[],
-                    int n_rows)
+static void put_plain_objects(const struct table *table, struct cluster_text *text, enum object_kind kind)
 {
-    const char *names[NAMES_MAX];
+    const char *names[OBJECT_PLAIN_SLOTS_MAX];
     size_t n = 0;
 
-    for (int i = 0; i < max; i++) {
-        const char *name = (const char *)first + (size_t)i * size;
-
-        if (name[0] != '\0') {
-            names[n++] = name;
+    for (int slot = 0; slot < object_get_slots_end(table, kind); slot++) {
+        if (object_is_configuration(table, kind, slot)) {
+            names[n++] = object_get_name(table, kind, slot);
         }
     }
-    put_section(text, section, names, n, rows, n_rows);
+    put_section(text, kind, names, n);
 }
 
 /* A group that only deleted VIPs are in is there for what they run when they are released, and goes with them. */
@@ -106,7 +99,7 @@ static void put_groups(const struct table *table, struct cluster_text *text)
             names[n++] = table->groups[i].name;
         }
     }
-    put_section(text, "groups", names, n, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N);
+    put_section(text, OBJECT_GROUP, names, n);
 }
 
 static int compare_names(const void *a, const void *b, void *table)
@@ -122,8 +115,10 @@ static void put_vips(const struct table *table, struct cluster_text *text)
     struct vip_spec spec;
     size_t n = 0;
 
-    FOR_VIPS(slot, vip, table) {
-        order[n++] = (uint16_t)slot;
+    for (int slot = 0; slot < table->vips_end; slot++) {
+        if (object_is_configuration(table, OBJECT_VIP, slot)) {
+            order[n++] = (uint16_t)slot;
+        }
     }
     qsort_r(order, n, sizeof order[0], compare_names, (void *)table);
     put_head(text, "vips", n > 0);
@@ -142,11 +137,12 @@ void cluster_write(const struct table *table, struct cluster_text *text)
     text->is_file = true;
     put_settings(table, text);
     put_capacities(table, text);
-    put_all(text, "checks", table->checks, sizeof table->checks[0], CHECKS_MAX, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N);
+    put_plain_objects(table, text, OBJECT_CHECK);
     put_groups(table, text);
     put_vips(table, text);
-    put_all(text, "services", table->services, sizeof table->services[0], table->services_end, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N);
-    if (table->format >= 2) {
-        put_all(text, "notifications", table->receivers, sizeof table->receivers[0], RECEIVERS_MAX, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N);
+    FOR_PLAIN_KINDS(kind) {
+        if (kind != OBJECT_CHECK && table->format >= object_get_type(kind)->since) {
+            put_plain_objects(table, text, kind);
+        }
     }
 }

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "table/limits.h"
+#include "table/object.h"
 #include "table/table.h"
 
 #define ADD_OWNERS_MAX 64 /* of new VIPs that one entry names */
@@ -165,6 +166,12 @@ enum vip_set
 };
 #define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 
+/* Returns those of the attributes that are configuration. A pin is not: it is neither exported nor compared, and makes no new revision. */
+static inline uint32_t vip_set_select_configuration(uint32_t set)
+{
+    return set & ~(uint32_t)VIP_SET_PINNED;
+}
+
 /* One VIP of a COMMAND_APPLY. */
 struct vip_item
 {
@@ -181,28 +188,6 @@ struct node_item
     uint16_t capacity;
 };
 
-/* One health check of a COMMAND_APPLY. */
-struct check_item
-{
-    uint8_t slot; /* free: the check is made; else the check of that name is there, and is changed or deleted */
-    bool gone;    /* deleted; then only the name counts */
-    struct check_spec spec;
-};
-
-/* One service of a COMMAND_APPLY. */
-struct service_item
-{
-    bool gone; /* deleted; then only the name counts */
-    struct service spec;
-};
-
-/* One receiver of notifications of a COMMAND_APPLY. */
-struct receiver_item
-{
-    bool gone; /* deleted; then only the name counts */
-    struct receiver spec;
-};
-
 /* What a cluster document changes. Void as a whole. */
 struct apply_command
 {
@@ -212,8 +197,7 @@ struct apply_command
     struct settings settings;
     bool has_voting;
     struct voting voting;
-    uint32_t n_checks;
-    const struct check_item *checks; /* in the order of their slots, so that none is given twice */
+    struct object_list objects[OBJECT_PLAIN_KINDS_N];
     uint32_t n_vips;
     const struct vip_item *vips; /* in the order of their names, so that none is given twice */
     uint32_t n_deletes;
@@ -222,10 +206,6 @@ struct apply_command
     const struct group *groups; /* made or replaced; one without preferences and VIPs is forgotten */
     uint32_t n_nodes;
     const struct node_item *nodes;
-    uint32_t n_services;
-    const struct service_item *services; /* in the order of their names, so that none is given twice */
-    uint32_t n_receivers;
-    const struct receiver_item *receivers; /* likewise */
     uint32_t kept_size;
     const char *kept; /* the document of the revision before, to go back to; size 0 = too long to be kept */
 };

@@ -39,24 +39,6 @@ static bool validate_stored_groups(const struct apply *apply)
     return true;
 }
 
-static bool validate_stored_health_checks(const struct apply *apply)
-{
-    FOR_FIRST(check, apply->table->checks, CHECKS_MAX) {
-        const struct check_spec *spec = &check->spec;
-
-        if (spec->name[0] == '\0') {
-            continue;
-        }
-        if (!check_name(apply, "check", spec->name)) {
-            return false;
-        }
-        if (!apply_check_may(apply, spec)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool validate_stored_vip(const struct apply *apply, int slot)
 {
     const struct vip *vip = &apply->table->vips[slot];
@@ -102,21 +84,15 @@ static bool validate_stored_vips(const struct apply *apply)
     return true;
 }
 
-static bool validate_stored_services(const struct apply *apply)
+static bool validate_plain_objects(const struct apply *apply)
 {
-    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
-        if (service->name[0] != '\0' && !apply_validate_service(apply, service)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool validate_stored_receivers(const struct apply *apply)
-{
-    FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
-        if (receiver->name[0] != '\0' && !apply_validate_receiver(apply, receiver)) {
-            return false;
+    FOR_PLAIN_KINDS(kind)
+    {
+        for (int slot = 0; slot < object_get_slots_end(apply->table, kind); slot++) {
+            if (object_exists(apply->table, kind, slot) &&
+                !object_get_type(kind)->validate(apply, object_get_name(apply->table, kind, slot))) {
+                return false;
+            }
         }
     }
     return true;
@@ -155,16 +131,10 @@ static bool validate_table_contents(const struct apply *apply)
     if (!validate_stored_groups(apply)) {
         return false;
     }
-    if (!validate_stored_health_checks(apply)) {
-        return false;
-    }
     if (!validate_stored_vips(apply)) {
         return false;
     }
-    if (!validate_stored_services(apply)) {
-        return false;
-    }
-    return validate_stored_receivers(apply);
+    return validate_plain_objects(apply);
 }
 
 bool table_validate(const struct table *table, char ret_why[TABLE_ERROR_SIZE])

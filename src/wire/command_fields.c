@@ -290,9 +290,9 @@ static FIELDS(MAINTENANCE, PART(command, maintenance, MAINTENANCE_FIELDS));
 static FIELDS(APPLY_SETTINGS, ITEM_STRUCT(SETTINGS_FIELDS));
 
 static FIELDS(APPLY_CHECK,
-    UINT_UPTO(check_item, slot, CHECKS_MAX - 1),
-    BOOL(check_item, gone),
-    STRUCT(check_item, spec, CHECK_FIELDS));
+    UINT_UPTO(object_item, slot, CHECKS_MAX - 1),
+    BOOL(object_item, gone),
+    STRUCT(object_item, spec.check, CHECK_FIELDS));
 
 static FIELDS(APPLY_VIP,
     VIP(vip_item, slot),
@@ -305,12 +305,12 @@ static FIELDS(APPLY_NODE,
     UINT_UPTO(node_item, capacity, CAPACITY_MAX));
 
 static FIELDS(APPLY_SERVICE,
-    BOOL(service_item, gone),
-    STRUCT(service_item, spec, SERVICE_FIELDS));
+    BOOL(object_item, gone),
+    STRUCT(object_item, spec.service, SERVICE_FIELDS));
 
 static FIELDS(APPLY_RECEIVER,
-    BOOL(receiver_item, gone),
-    STRUCT(receiver_item, spec, RECEIVER_FIELDS));
+    BOOL(object_item, gone),
+    STRUCT(object_item, spec.receiver, RECEIVER_FIELDS));
 /* clang-format on */
 
 static void pack_previous_revision_document(struct packer *packer, const void *from)
@@ -334,19 +334,21 @@ static void unpack_previous_revision_document(struct unpacker *unpacker, void *r
 }
 
 /* clang-format off */
+#define OBJECTS(kind, ...) POINTER(apply_command, objects[kind].items, objects[kind].n, __VA_ARGS__)
+
 static FIELDS(APPLY_FIELDS,
     UINT(apply_command, revision),
     TEXT(apply_command, source),
     OPTIONAL(apply_command, settings, has_settings, APPLY_SETTINGS),
     OPTIONAL(apply_command, voting, has_voting, VOTING_FIELDS),
-    POINTER(apply_command, checks, n_checks, CHECKS_MAX, APPLY_CHECK),
+    OBJECTS(OBJECT_CHECK, CHECKS_MAX, APPLY_CHECK),
     POINTER(apply_command, vips, n_vips, VIPS_MAX, APPLY_VIP),
     POINTER(apply_command, deletes, n_deletes, VIPS_MAX, MOVE),
     POINTER(apply_command, groups, n_groups, GROUPS_MAX, GROUP_FIELDS),
     POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE),
     ITEM_OTHER(previous_revision_document),
-    POINTER(apply_command, services, n_services, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
-    POINTER(apply_command, receivers, n_receivers, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
+    OBJECTS(OBJECT_SERVICE, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
+    OBJECTS(OBJECT_NOTIFICATION, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
 
 static FIELDS(APPLY,
     PART(command, apply, APPLY_FIELDS),

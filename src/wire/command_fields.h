@@ -22,9 +22,7 @@ union command_item
     struct vip_item vip;
     struct group group;
     struct node_item node_item;
-    struct check_item check;
-    struct service_item service;
-    struct receiver_item receiver;
+    struct object_item object;
 };
 
 #endif

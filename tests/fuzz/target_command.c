@@ -128,14 +128,21 @@ static void check_same_document(struct apply_command *a, struct apply_command *b
     FUZZ_CHECK(a->n_vips == b->n_vips && memcmp(a->vips, b->vips, a->n_vips * sizeof a->vips[0]) == 0);
     FUZZ_CHECK(a->n_deletes == b->n_deletes && memcmp(a->deletes, b->deletes, a->n_deletes * sizeof a->deletes[0]) == 0);
     FUZZ_CHECK(a->n_groups == b->n_groups && memcmp(a->groups, b->groups, a->n_groups * sizeof a->groups[0]) == 0);
-    FUZZ_CHECK(a->n_checks == b->n_checks);
-    for (uint32_t i = 0; i < a->n_checks; i++) {
-        FUZZ_CHECK(a->checks[i].slot == b->checks[i].slot && a->checks[i].gone == b->checks[i].gone &&
-                   strcmp(a->checks[i].spec.name, b->checks[i].spec.name) == 0 &&
-                   check_spec_equal(&a->checks[i].spec, &b->checks[i].spec));
+    FOR_PLAIN_KINDS(kind) {
+        FUZZ_CHECK(a->objects[kind].n == b->objects[kind].n);
+        for (uint32_t i = 0; i < a->objects[kind].n; i++) {
+            struct object_item x = a->objects[kind].items[i], y = b->objects[kind].items[i];
+
+            FUZZ_CHECK(x.slot == y.slot && x.gone == y.gone && strcmp(x.spec.name, y.spec.name) == 0);
+            if (kind == OBJECT_SERVICE) {
+                check_same_service(&x.spec.service, &y.spec.service);
+            } else {
+                FUZZ_CHECK(object_get_type(kind)->is_equal(&x.spec, &y.spec));
+            }
+        }
+        a->objects[kind].items = b->objects[kind].items = NULL;
     }
     FUZZ_CHECK(a->kept_size == b->kept_size && memcmp(a->kept, b->kept, a->kept_size) == 0);
-    a->checks = b->checks = NULL;
     a->vips = b->vips = NULL;
     a->deletes = b->deletes = NULL;
     FUZZ_CHECK(a->n_nodes == b->n_nodes);
@@ -145,17 +152,6 @@ static void check_same_document(struct apply_command *a, struct apply_command *b
     }
     a->nodes = b->nodes = NULL;
     a->groups = b->groups = NULL;
-    FUZZ_CHECK(a->n_services == b->n_services);
-    for (uint32_t i = 0; i < a->n_services; i++) {
-        struct service x = a->services[i].spec, y = b->services[i].spec;
-
-        FUZZ_CHECK(a->services[i].gone == b->services[i].gone);
-        check_same_service(&x, &y);
-    }
-    a->services = b->services = NULL;
-    FUZZ_CHECK(a->n_receivers == b->n_receivers &&
-               (a->n_receivers == 0 || memcmp(a->receivers, b->receivers, a->n_receivers * sizeof a->receivers[0]) == 0));
-    a->receivers = b->receivers = NULL;
     a->kept = b->kept = NULL;
 }
 

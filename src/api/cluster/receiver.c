@@ -82,9 +82,9 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
     return row;
 }
 
-bool api_validate_receiver_command(const struct api_call *call, struct command *command)
+bool api_validate_receiver(const struct api_call *call, union object_spec *spec)
 {
-    const struct receiver *receiver = &command->notify.spec;
+    const struct receiver *receiver = &spec->receiver;
     const char *error = receiver_validate(receiver);
 
     if (error != NULL) {
@@ -105,19 +105,6 @@ bool api_make_test_notification_command(const struct api_call *call, struct comm
     command->type = COMMAND_NOTIFY_TEST;
     memcpy(command->notify.name, call->table->receivers[slot].name, sizeof command->notify.name);
     return true;
-}
-
-bool api_is_noop_receiver_command(const struct table *table, const struct command *command)
-{
-    if (command->notify.name[0] == '\0') {
-        return false; /* The command adds a new receiver. */
-    }
-    int slot = table_receiver_by_name(table, command->notify.name);
-    if (slot == SLOT_NONE) {
-        return false;
-    }
-    return streq(command->notify.spec.name, command->notify.name) &&
-           receiver_equal(&command->notify.spec, &table->receivers[slot]);
 }
 
 void api_put_test_event_number(const struct api_call *call, const struct outcome *outcome,

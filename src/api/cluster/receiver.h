@@ -26,14 +26,11 @@ struct api_notices
 /* Returns the row that describes the receiver in `slot`, with the state of its deliveries. */
 struct value *api_make_receiver_row(const struct api_call *call, int slot);
 
-/* Validates the receiver of a parsed COMMAND_NOTIFY_SET. Returns false after rejecting the request. */
-bool api_validate_receiver_command(const struct api_call *call, struct command *command);
+/* Validates a parsed receiver. Returns false after rejecting the request. */
+bool api_validate_receiver(const struct api_call *call, union object_spec *spec);
 
 /* Translates "notify.test" into `command`. Returns false after rejecting the request. */
 bool api_make_test_notification_command(const struct api_call *call, struct command *command);
-
-/* Returns whether the COMMAND_NOTIFY_SET `command` would leave the cluster's configuration unchanged. */
-bool api_is_noop_receiver_command(const struct table *table, const struct command *command);
 
 /* Puts into `result` the number of the history entry that a "notify.test" request created, if there is
  * one. */

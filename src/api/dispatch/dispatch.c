@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "api/api.h"
-#include "api/cluster/receiver.h"
 #include "api/dispatch/operation.h"
 #include "api/document/document.h"
 #include "api/request/call.h"
@@ -15,6 +14,7 @@
 #include "api/service/service_change.h"
 #include "document/cluster_document.h"
 #include "table/first_probe.h"
+#include "table/object_command.h"
 #include "wire/value.h"
 
 /* Marks a reply that was made without a leader, and each of its rows, as `local`: the data may be stale. */
@@ -100,66 +100,31 @@ static bool reply_if_repeated_request(const struct api_call *call)
 /* Returns whether `command` would change nothing, so that it needs no entry in the log. */
 static bool is_noop_command(const struct table *table, const struct command *command)
 {
-    switch (command->type) {
-    case COMMAND_APPLY:
-        if (command->probe_rule == PROBE_RULE_WHEN_FREE && first_probe_conflict_blocks_any_vip(table)) {
-            return false;
-        }
-        return !cluster_changes(&command->apply);
-    case COMMAND_DRAIN:
-        return table->nodes[command->drain.node].draining == command->drain.on;
-    case COMMAND_VIP_SET:
-        return command->vip_set.set == VIP_SET_ENABLED && command->probe_rule != PROBE_RULE_WHEN_FREE &&
+    bool waits_for_address = command->probe_rule == PROBE_RULE_WHEN_FREE;
+    struct object_change change;
+
+    if (object_command_read(command, &change)) {
+        return object_change_is_noop(table, &change);
+    }
+    if (command->type == COMMAND_APPLY) {
+        return !cluster_changes(&command->apply) &&
+               !(waits_for_address && first_probe_conflict_blocks_any_vip(table));
+    }
+    if (command->type == COMMAND_VIP_SET) {
+        return command->vip_set.set == VIP_SET_ENABLED && !waits_for_address &&
                table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
-    case COMMAND_SERVICE_SET:
-    case COMMAND_SERVICE_DRAIN:
-        return api_is_noop_service_command(table, command);
-    case COMMAND_NOTIFY_SET:
-        return api_is_noop_receiver_command(table, command);
-    case COMMAND_NODE_REMOVE:
+    }
+    if (command->type == COMMAND_DRAIN) {
+        return table->nodes[command->drain.node].draining == command->drain.on;
+    }
+    if (command->type == COMMAND_SERVICE_DRAIN) {
+        return api_is_backend_drained_as_wanted(table, command);
+    }
+    if (command->type == COMMAND_NODE_REMOVE) {
         return table->nodes[command->node_remove.node].removing;
-    case COMMAND_NODE_SET:
+    }
+    if (command->type == COMMAND_NODE_SET) {
         return command_node_is_so(&table->nodes[command->node_set.node], command);
-    case COMMAND_FOUND:
-    case COMMAND_FENCE:
-    case COMMAND_CLEAR:
-    case COMMAND_ADMIT:
-    case COMMAND_MOVE:
-    case COMMAND_VIP_ADD:
-    case COMMAND_VIP_DELETE:
-    case COMMAND_VIP_PURGE:
-    case COMMAND_NODE_REPORT:
-    case COMMAND_LEAVE:
-    case COMMAND_SETTINGS:
-    case COMMAND_GROUP_SET:
-    case COMMAND_CONFLICT:
-    case COMMAND_NODE_ADD:
-    case COMMAND_NODE_DELETE:
-    case COMMAND_VOTERS:
-    case COMMAND_VOTING:
-    case COMMAND_CHECK_SET:
-    case COMMAND_CHECK_DELETE:
-    case COMMAND_HEALTH:
-    case COMMAND_MAINTENANCE:
-    case COMMAND_FORMAT:
-    case COMMAND_REBALANCE:
-    case COMMAND_SERVICE_DELETE:
-    case COMMAND_REACHED:
-    case COMMAND_TIMING_DONE:
-    case COMMAND_NOTIFY_DELETE:
-    case COMMAND_NOTIFY_TEST:
-    case COMMAND_DELIVERY:
-    case COMMAND_TUNE:
-    case COMMAND_OUTAGE:
-    case COMMAND_RESTART:
-    case COMMAND_PAIR:
-    case COMMAND_ALARM:
-    case COMMAND_LONG_LEASE:
-    case COMMAND_SERVING:
-#if VIPD_PRETEND_FORMAT
-    case COMMAND_MARK:
-#endif
-        break;
     }
     return false;
 }

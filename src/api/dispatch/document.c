@@ -216,9 +216,12 @@ bool api_apply_document(const struct api_call *call, struct command *command)
         api_reject(call, ERROR_NO_ROLLBACK, NOT_KEPT_HINT, NOT_KEPT);
         return false;
     }
-    if (document->changes.n_services + document->changes.n_receivers > 0 &&
-        !api_require_format(call, 2, document->changes.n_services > 0 ? "services" : "notifications")) {
-        return false;
+    FOR_PLAIN_KINDS(kind) {
+        const struct object_type *type = object_get_type(kind);
+
+        if (document->changes.objects[kind].n > 0 && !api_require_format(call, type->since, type->section)) {
+            return false;
+        }
     }
     command->format = call->table->format;
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {

@@ -11,71 +11,30 @@
 #include "api/service/service_rows.h"
 #include "api/vip/check.h"
 #include "document/cluster_document.h"
-#include "table/service_text.h"
+#include "table/object_command.h"
 #include "wire/value.h"
 
-/* Describes how requests change the objects of one type. The structs of these objects begin with the name,
- * which is empty in an unused slot. */
+/* Describes how requests show and change the objects of one plain kind. */
 struct object_operations
 {
-    const char *name_with_article;
     const char *attributes_arg; /* the request's argument that has the object's attributes */
-    enum command_type set_command;
-    enum command_type delete_command;
-    size_t spec_offset; /* offset of the object's specification in struct command */
-    size_t spec_size;
-    size_t changed_offset; /* offset of the member `changed` in the object's struct */
-    cluster_reads *parse;
 
-    /* This optional function completes and validates a parsed command. Returns false after rejecting the
+    /* This optional function completes and validates a parsed definition. Returns false after rejecting the
      * request. */
-    bool (*complete)(const struct api_call *call, struct command *command);
+    bool (*complete)(const struct api_call *call, union object_spec *spec);
     struct value *(*make_row)(const struct api_call *call, int slot);
 };
 
-/* clang-format off */
 static const struct object_operations OPERATIONS[] = {
-    [OBJECT_CHECK] = {
-        .name_with_article = "a check",
-        .attributes_arg = "check",
-        .set_command = COMMAND_CHECK_SET,
-        .delete_command = COMMAND_CHECK_DELETE,
-        .spec_offset = offsetof(struct command, check.spec),
-        .spec_size = sizeof(struct check_spec),
-        .changed_offset = offsetof(struct check, changed),
-        .parse = cluster_read_check,
-        .make_row = api_make_check_row,
-    },
-    [OBJECT_SERVICE] = {
-        .name_with_article = "a service",
-        .attributes_arg = "set",
-        .set_command = COMMAND_SERVICE_SET,
-        .delete_command = COMMAND_SERVICE_DELETE,
-        .spec_offset = offsetof(struct command, service.spec),
-        .spec_size = sizeof(struct service),
-        .changed_offset = offsetof(struct service, changed),
-        .parse = cluster_read_service,
-        .complete = api_complete_service_command,
-        .make_row = api_make_service_row,
-    },
-    [OBJECT_NOTIFICATION] = {
-        .name_with_article = "a notification",
-        .attributes_arg = "set",
-        .set_command = COMMAND_NOTIFY_SET,
-        .delete_command = COMMAND_NOTIFY_DELETE,
-        .spec_offset = offsetof(struct command, notify.spec),
-        .spec_size = sizeof(struct receiver),
-        .changed_offset = offsetof(struct receiver, changed),
-        .parse = cluster_read_receiver,
-        .complete = api_validate_receiver_command,
-        .make_row = api_make_receiver_row,
-    },
+    [OBJECT_CHECK] = {"check", NULL, api_make_check_row},
+    [OBJECT_SERVICE] = {"set", api_complete_service, api_make_service_row},
+    [OBJECT_NOTIFICATION] = {"set", api_validate_receiver, api_make_receiver_row},
 };
-/* clang-format on */
+_Static_assert(LENGTH(OPERATIONS) == OBJECT_PLAIN_KINDS_N, "each plain kind has a row");
 
-static enum api_object_type get_requested_object_type(const struct api_call *call)
+static enum object_kind get_requested_object_type(const struct api_call *call)
 {
-    enum api_object_type type = OBJECT_CHECK;
+    enum object_kind type = OBJECT_CHECK;
 
     /* This cannot fail: operation.c sends only operations on checks, services and notifications here. */
     (void)api_get_object_type_of_op(call->request->op, &type);
@@ -91,14 +50,13 @@ static int compare_service_names(const void *a, const void *b, void *table)
 
 struct value *api_list_objects(const struct api_call *call)
 {
-    enum api_object_type type = get_requested_object_type(call);
+    enum object_kind type = get_requested_object_type(call);
     struct value *rows = value_array(call->arena);
-    int slots[SERVICES_MAX];
+    int slots[OBJECT_PLAIN_SLOTS_MAX];
     size_t n_objects = 0;
 
-    _Static_assert(CHECKS_MAX <= SERVICES_MAX && RECEIVERS_MAX <= SERVICES_MAX, "slots[] fits each type");
-    for (int slot = 0; slot < api_get_object_type(type)->n_slots; slot++) {
-        if (api_object_exists_at_index(call->table, type, slot)) {
+    for (int slot = 0; slot < object_get_type(type)->n_slots; slot++) {
+        if (object_exists(call->table, type, slot)) {
             slots[n_objects++] = slot;
         }
     }
@@ -113,7 +71,7 @@ struct value *api_list_objects(const struct api_call *call)
 
 struct value *api_show_object(const struct api_call *call)
 {
-    enum api_object_type type = get_requested_object_type(call);
+    enum object_kind type = get_requested_object_type(call);
     int slot = api_resolve_name(call, type, api_get_string_arg(call, "name"));
 
     if (slot == SLOT_NONE) {
@@ -122,146 +80,123 @@ struct value *api_show_object(const struct api_call *call)
     return OPERATIONS[type].make_row(call, slot);
 }
 
-void api_put_changed_object(const struct api_call *call, struct value *result, enum api_object_type type)
+void api_put_changed_object(const struct api_call *call, struct value *result, enum object_kind type)
 {
     const struct object_operations *info = &OPERATIONS[type];
     const struct value *args = call->request->args;
     const char *name = value_get_string(args, "rename", value_get_string(args, "name", ""));
-    int slot = api_find_object_index_by_name(call->table, type, name);
+    int slot = object_find_slot(call->table, type, name);
 
     if (slot != SLOT_NONE) {
-        value_put(call->arena, result, api_get_object_type(type)->name, info->make_row(call, slot));
+        value_put(call->arena, result, object_get_type(type)->name, info->make_row(call, slot));
     } else if (type != OBJECT_CHECK) {
-        value_put(call->arena, result, api_get_object_type(type)->name, value_nil(call->arena));
+        value_put(call->arena, result, object_get_type(type)->name, value_nil(call->arena));
     }
 }
 
-/*
- * Returns a pointer to the definition of the check, service or notification within `command`. The definition
- * begins with the name.
- */
-static char *get_object_spec_in_command(struct command *command, enum api_object_type type)
+/* Parses the request's attributes into `spec`. Attributes that the request omits keep their values. Returns
+ * false after rejecting the request. */
+static bool parse_object_attributes(const struct api_call *call, enum object_kind kind,
+                                    union object_spec *spec)
 {
-    return (char *)command + OPERATIONS[type].spec_offset;
-}
+    const struct object_operations *info = &OPERATIONS[kind];
 
-/*
- * Parses the request's attributes into the definition in `command`. Attributes that the request omits keep
- * their values. Returns false after rejecting the request.
- */
-static bool parse_object_attributes(const struct api_call *call, enum api_object_type type,
-                                    struct command *command)
-{
-    const struct object_operations *info = &OPERATIONS[type];
-    char *spec = get_object_spec_in_command(command, type);
-
-    command->type = info->set_command;
-    if (!api_parse_attributes(call, spec, api_get_arg(call, info->attributes_arg), info->parse, spec)) {
+    if (!api_parse_attributes(call, spec->name, api_get_arg(call, info->attributes_arg),
+                              cluster_get_object_reader(kind), spec)) {
         return false;
     }
-    if (info->complete == NULL) {
-        return true;
-    }
-    return info->complete(call, command);
+    return info->complete == NULL || info->complete(call, spec);
 }
 
-static void set_default_object_spec(struct command *command, enum api_object_type type)
+static bool parse_object_name(const struct api_call *call, enum object_kind kind, const char *name,
+                              union object_spec *spec)
 {
-    switch (type) {
-    case OBJECT_CHECK:
-        command->check.spec = check_spec_default();
-        break;
-    case OBJECT_SERVICE:
-        service_init_defaults(&command->service.spec);
-        break;
-    case OBJECT_NOTIFICATION:
-        receiver_init_defaults(&command->notify.spec);
-        break;
-    case OBJECT_VIP:
-    case OBJECT_NODE:
-    case OBJECT_GROUP:
-        break; /* Other files create the objects of these types. */
-    }
+    return api_parse_new_name(call, name, FORMAT_TEMP("a %s", object_get_type(kind)->name), spec->name);
 }
 
 bool api_add_object(const struct api_call *call, struct command *command)
 {
-    enum api_object_type type = get_requested_object_type(call);
-    const struct object_operations *info = &OPERATIONS[type];
-    char *name = get_object_spec_in_command(command, type);
+    enum object_kind kind = get_requested_object_type(call);
+    const struct object_type *type = object_get_type(kind);
+    union object_spec spec;
 
-    set_default_object_spec(command, type);
-    if (!api_parse_new_name(call, api_get_string_arg(call, "name"), info->name_with_article, name)) {
+    memset(&spec, 0, sizeof spec);
+    type->init(&spec);
+    if (!parse_object_name(call, kind, api_get_string_arg(call, "name"), &spec)) {
         return false;
     }
-    if (api_find_object_index_by_name(call->table, type, name) != SLOT_NONE) {
-        api_reject(
-            call, ERROR_NAME_IN_USE,
-            api_format(call, "to change it, use vipctl %s set %s", api_get_object_type(type)->command, name),
-            "there is already %s %s", info->name_with_article, name);
+    if (object_find(call->table, kind, spec.name) != NULL) {
+        api_reject(call, ERROR_NAME_IN_USE,
+                   api_format(call, "to change it, use vipctl %s set %s", type->command, spec.name),
+                   "there is already a %s %s", type->name, spec.name);
         return false;
     }
-    return parse_object_attributes(call, type, command);
+    if (!parse_object_attributes(call, kind, &spec)) {
+        return false;
+    }
+    object_command_write(command, &(struct object_change){.kind = kind, .name = "", .spec = &spec});
+    return true;
 }
 
-/* Copies the current state of the object that the request names into `command`. Returns false after rejecting
- * the request. */
-static bool copy_object_to_command(const struct api_call *call, enum api_object_type type,
-                                   struct command *command)
+/* Stores a change in *ret that leaves the request's object as it is. Returns false after rejecting the
+ * request. */
+static bool begin_change(const struct api_call *call, struct object_change *ret)
 {
-    const struct object_operations *info = &OPERATIONS[type];
-    int slot = api_resolve_name(call, type, api_get_string_arg(call, "name"));
+    enum object_kind kind = get_requested_object_type(call);
+    int slot = api_resolve_name(call, kind, api_get_string_arg(call, "name"));
 
     if (slot == SLOT_NONE) {
         return false;
     }
-
-    _Static_assert(offsetof(struct command, check.changed) == offsetof(struct command, service.changed) &&
-                       offsetof(struct command, notify.name) == offsetof(struct command, service.name),
-                   "the commands of checks and notifications can be filled through `service`");
-    const char *object = api_get_object_name(call->table, type, slot);
-    memcpy(&command->service.changed, object + info->changed_offset, sizeof command->service.changed);
-    if (type != OBJECT_CHECK) {
-        memcpy(command->service.name, object, sizeof command->service.name);
-    }
-    memcpy(get_object_spec_in_command(command, type), object, info->spec_size);
+    const char *name = object_get_name(call->table, kind, slot);
+    *ret = (struct object_change){.kind = kind,
+                                  .name = name,
+                                  .changed = object_get_changed_index(call->table, kind, slot),
+                                  .spec = name};
     return true;
 }
 
 bool api_change_object(const struct api_call *call, struct command *command)
 {
-    enum api_object_type type = get_requested_object_type(call);
-    const struct object_operations *info = &OPERATIONS[type];
-    const char *new_name = type == OBJECT_CHECK ? NULL : api_get_string_arg(call, "rename");
+    struct object_change change;
+    union object_spec spec;
 
-    if (!copy_object_to_command(call, type, command)) {
+    if (!begin_change(call, &change)) {
         return false;
     }
-    if (value_first(api_get_arg(call, info->attributes_arg)) == NULL && new_name == NULL &&
+    const struct object_type *type = object_get_type(change.kind);
+    const char *new_name = change.kind == OBJECT_CHECK ? NULL : api_get_string_arg(call, "rename");
+    if (value_first(api_get_arg(call, OPERATIONS[change.kind].attributes_arg)) == NULL && new_name == NULL &&
         api_get_arg(call, "add") == NULL && api_get_arg(call, "remove") == NULL) {
-        api_reject(call, ERROR_NOTHING_TO_CHANGE,
-                   api_format(call, "vipctl %s set --help lists the attributes that you can change",
-                              api_get_object_type(type)->command),
-                   "no attribute to change was given");
+        api_reject(
+            call, ERROR_NOTHING_TO_CHANGE,
+            api_format(call, "vipctl %s set --help lists the attributes that you can change", type->command),
+            "no attribute to change was given");
         return false;
     }
-    if (new_name != NULL && !api_parse_new_name(call, new_name, info->name_with_article,
-                                                get_object_spec_in_command(command, type))) {
+    memcpy(&spec, change.spec, type->spec_size);
+    if (new_name != NULL && !parse_object_name(call, change.kind, new_name, &spec)) {
         return false;
     }
-    return parse_object_attributes(call, type, command);
+    if (!parse_object_attributes(call, change.kind, &spec)) {
+        return false;
+    }
+    change.spec = &spec;
+    object_command_write(command, &change);
+    return true;
 }
 
 bool api_delete_object(const struct api_call *call, struct command *command)
 {
-    enum api_object_type type = get_requested_object_type(call);
+    struct object_change change;
 
-    command->type = OPERATIONS[type].delete_command;
-    if (!copy_object_to_command(call, type, command)) {
+    if (!begin_change(call, &change)) {
         return false;
     }
-    if (type == OBJECT_CHECK) {
-        return api_require_unused_check(call, command->check.spec.name);
+    if (change.kind == OBJECT_CHECK && !api_require_unused_check(call, change.name)) {
+        return false;
     }
+    change.is_deletion = true;
+    object_command_write(command, &change);
     return true;
 }

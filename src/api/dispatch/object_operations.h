@@ -27,6 +27,6 @@ bool api_delete_object(const struct api_call *call, struct command *command);
 
 /* Puts the row of the object that the request has changed into `result`. A deleted service or notification
  * appears as nil, and a deleted check is left out. */
-void api_put_changed_object(const struct api_call *call, struct value *result, enum api_object_type type);
+void api_put_changed_object(const struct api_call *call, struct value *result, enum object_kind type);
 
 #endif

@@ -83,7 +83,7 @@ static struct value *collect_warnings(const struct api_call *call, const struct 
     const struct api_note *note = call->view->note;
     const char *op = call->request->op;
     struct value *warnings = value_array(call->arena);
-    enum api_object_type type;
+    enum object_kind type;
 
     if (note != NULL) {
         api_append_warnings(call->arena, warnings, value_get(note->changes, "warnings"));
@@ -124,7 +124,7 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
     struct value *result = value_row(arena, "changed %d", !request->dry_run && outcome->index > 0);
     struct value *vips = outcome_vips(&call);
     struct value *warnings = collect_warnings(&call, outcome, vips);
-    enum api_object_type noun;
+    enum object_kind noun;
     bool of_object = api_get_object_type_of_op(request->op, &noun);
     if (of_object) {
         api_put_changed_object(&call, result, noun);

@@ -9,7 +9,6 @@
 #include "api/request/object.h"
 #include "document/cluster_document.h"
 #include "table/attribute/attribute.h"
-#include "table/service_text.h"
 #include "wire/value.h"
 
 #define CHANGES_MAX 1000 /* rows of a diff */
@@ -65,6 +64,16 @@ static void push_vip(const struct api_call *call, struct value *list, const stru
     value_fill(call->arena, row, "address %s", PREFIX_TEXT(&wanted.address));
 }
 
+static void push_plain_objects(const struct api_call *call, struct value *list, const struct cluster_document *document, enum object_kind kind)
+{
+    const struct object_type *type = object_get_type(kind);
+
+    FOR_FIRST(item, document->changes.objects[kind].items, document->changes.objects[kind].n) {
+        push(call, list, document, type->name, item->spec.name, type->rows, *type->n_rows, object_find(call->table, kind, item->spec.name),
+             item->gone ? NULL : &item->spec);
+    }
+}
+
 void api_put_document_changes(const struct api_call *call, const struct cluster_document *document, struct value *result)
 {
     const struct table *table = call->table;
@@ -77,11 +86,7 @@ void api_put_document_changes(const struct api_call *call, const struct cluster_
     if (document->changes.has_voting) {
         push(call, rows, NULL, "voters", "voters", VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting, &document->voting);
     }
-    FOR_FIRST(item, document->changed_checks, document->changes.n_checks) {
-        const struct check_spec *now = &table->checks[item->slot].spec;
-        push(call, rows, NULL, "check", item->spec.name, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, now->name[0] != '\0' ? now : NULL,
-             item->gone ? NULL : &item->spec);
-    }
+    push_plain_objects(call, rows, document, OBJECT_CHECK);
     FOR_FIRST(changed_node, document->changed_nodes, document->changes.n_nodes) {
         const struct node *node = &table->nodes[changed_node->node];
         uint16_t now = node->capacity, wanted = changed_node->capacity;
@@ -90,7 +95,7 @@ void api_put_document_changes(const struct api_call *call, const struct cluster_
         push(call, rows, NULL, "node", node->name, &NODE_CAPACITY, 1, &now, &wanted);
     }
     FOR_FIRST(wanted, document->changed_groups, document->changes.n_groups) {
-        push(call, rows, document, "group", wanted->name, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, api_find_object(table, OBJECT_GROUP, wanted->name),
+        push(call, rows, document, "group", wanted->name, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, object_find(table, OBJECT_GROUP, wanted->name),
              wanted);
     }
     for (uint32_t i = 0; i < document->changes.n_vips; i++) {
@@ -104,13 +109,10 @@ void api_put_document_changes(const struct api_call *call, const struct cluster_
         const struct vip *vip = &table->vips[document->deletes[i].vip];
         value_fill(call->arena, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", PREFIX_TEXT(&vip->address));
     }
-    FOR_FIRST(item, document->changed_services, document->changes.n_services) {
-        push(call, rows, document, "service", item->spec.name, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N,
-             api_find_object(table, OBJECT_SERVICE, item->spec.name), item->gone ? NULL : &item->spec);
-    }
-    FOR_FIRST(item, document->changed_receivers, document->changes.n_receivers) {
-        push(call, rows, document, "notification", item->spec.name, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N,
-             api_find_object(table, OBJECT_NOTIFICATION, item->spec.name), item->gone ? NULL : &item->spec);
+    FOR_PLAIN_KINDS(kind) {
+        if (kind != OBJECT_CHECK) {
+            push_plain_objects(call, rows, document, kind);
+        }
     }
     value_fill(call->arena, result, "changes %p, add %u, change %u, delete %u", rows, added, document->changes.n_vips - added, document->changes.n_deletes);
 }

@@ -15,59 +15,6 @@
 /* Comparing names is slow, so the search for a similar name stops after this many objects. */
 #define SIMILAR_NAMES_MAX 512
 
-/* clang-format off */
-static const struct object_type_info OBJECT_TYPES[] = {
-    [OBJECT_VIP] = {
-        .name = "VIP",
-        .command = "vip",
-        .first_name_offset = offsetof(struct table, vips),
-        .object_size = sizeof(struct vip),
-        .n_slots = VIPS_MAX,
-    },
-    [OBJECT_NODE] = {
-        .name = "node",
-        .command = "node",
-        .first_name_offset = offsetof(struct table, nodes) + offsetof(struct node, name),
-        .object_size = sizeof(struct node),
-        .n_slots = NODES_MAX,
-    },
-    [OBJECT_CHECK] = {
-        .name = "check",
-        .command = "check",
-        .first_name_offset = offsetof(struct table, checks),
-        .object_size = sizeof(struct check),
-        .n_slots = CHECKS_MAX,
-    },
-    [OBJECT_SERVICE] = {
-        .name = "service",
-        .command = "service",
-        .first_name_offset = offsetof(struct table, services),
-        .object_size = sizeof(struct service),
-        .n_slots = SERVICES_MAX,
-    },
-    [OBJECT_NOTIFICATION] = {
-        .name = "notification",
-        .command = "notify",
-        .first_name_offset = offsetof(struct table, receivers),
-        .object_size = sizeof(struct receiver),
-        .n_slots = RECEIVERS_MAX,
-    },
-    [OBJECT_GROUP] = {
-        .name = "group",
-        .command = "group",
-        .first_name_offset = offsetof(struct table, groups),
-        .object_size = sizeof(struct group),
-        .n_slots = GROUPS_MAX,
-    },
-};
-/* clang-format on */
-_Static_assert(LENGTH(OBJECT_TYPES) == OBJECT_GROUP + 1, "each type of object has a row");
-
-const struct object_type_info *api_get_object_type(enum api_object_type type)
-{
-    return &OBJECT_TYPES[type];
-}
-
 int api_find_vip_slot(const struct table *table, const char *name)
 {
     struct prefix prefix;
@@ -86,80 +33,38 @@ int api_find_vip_slot(const struct table *table, const char *name)
     return slot;
 }
 
-const char *api_get_object_name(const struct table *table, enum api_object_type type, int slot)
-{
-    const struct object_type_info *info = &OBJECT_TYPES[type];
-
-    return (const char *)table + info->first_name_offset + (size_t)slot * info->object_size;
-}
-
-bool api_object_exists_at_index(const struct table *table, enum api_object_type type, int slot)
-{
-    switch (type) {
-    case OBJECT_VIP:
-        return vip_is_there(&table->vips[slot]);
-    case OBJECT_NODE:
-        return table->nodes[slot].used;
-    case OBJECT_CHECK:
-    case OBJECT_SERVICE:
-    case OBJECT_NOTIFICATION:
-    case OBJECT_GROUP:
-        break;
-    }
-    return api_get_object_name(table, type, slot)[0] != '\0';
-}
-
-int api_find_object_index_by_name(const struct table *table, enum api_object_type type, const char *name)
-{
-    if (name[0] == '\0') {
-        return SLOT_NONE;
-    }
-    for (int slot = 0; slot < OBJECT_TYPES[type].n_slots; slot++) {
-        if (streq(api_get_object_name(table, type, slot), name)) {
-            return slot;
-        }
-    }
-    return SLOT_NONE;
-}
-
-static int find_object_index_by_name_or_address(const struct table *table, enum api_object_type type,
+static int find_object_index_by_name_or_address(const struct table *table, enum object_kind type,
                                                 const char *name)
 {
-    switch (type) {
-    case OBJECT_VIP:
+    if (type == OBJECT_VIP) {
         return api_find_vip_slot(table, name);
-    case OBJECT_NODE:
-        return table_node_find(table, name);
-    case OBJECT_CHECK:
-    case OBJECT_SERVICE:
-    case OBJECT_NOTIFICATION:
-    case OBJECT_GROUP:
-        break;
     }
-    return api_find_object_index_by_name(table, type, name);
+    if (type == OBJECT_NODE) {
+        return table_node_find(table, name);
+    }
+    return object_find_slot(table, type, name);
 }
 
 /* Returns the existing name that the user most likely meant by `name`, or NULL if no name is similar. */
-static const char *find_similar_object_name(const struct table *table, enum api_object_type type,
+static const char *find_similar_object_name(const struct table *table, enum object_kind type,
                                             const char *name)
 {
     const char *names[SIMILAR_NAMES_MAX];
     size_t n_names = 0;
 
-    for (int slot = 0; slot < OBJECT_TYPES[type].n_slots && n_names < SIMILAR_NAMES_MAX; slot++) {
-        if (api_object_exists_at_index(table, type, slot)) {
-            names[n_names++] = api_get_object_name(table, type, slot);
+    for (int slot = 0; slot < object_get_type(type)->n_slots && n_names < SIMILAR_NAMES_MAX; slot++) {
+        if (object_exists(table, type, slot)) {
+            names[n_names++] = object_get_name(table, type, slot);
         }
     }
     return near_name(name, names, n_names);
 }
 
 /* Rejects a request that names no existing object of `type`, with the most helpful message available. */
-static void reject_unknown_object_name(const struct api_call *call, enum api_object_type type,
-                                       const char *name)
+static void reject_unknown_object_name(const struct api_call *call, enum object_kind type, const char *name)
 {
     const struct table *table = call->table;
-    const struct object_type_info *info = &OBJECT_TYPES[type];
+    const struct object_type *info = object_get_type(type);
     bool is_ambiguous = false;
 
     if (type == OBJECT_VIP && zone_find_vip(table, name, &is_ambiguous) == SLOT_NONE && is_ambiguous) {
@@ -169,16 +74,18 @@ static void reject_unknown_object_name(const struct api_call *call, enum api_obj
         return;
     }
 
-    for (enum api_object_type other = 0; other < LENGTH(OBJECT_TYPES); other++) {
+    for (int i = 0; i < OBJECT_KINDS_N; i++) {
+        enum object_kind other = (OBJECT_VIP + i) % OBJECT_KINDS_N; /* A VIP or a node is the likeliest. */
+
         if (find_object_index_by_name_or_address(table, other, name) == SLOT_NONE) {
             continue;
         }
         bool is_node_for_vip = type == OBJECT_VIP && other == OBJECT_NODE;
         const char *hint =
-            api_format(call, "vipctl %s show %s shows it%s", OBJECT_TYPES[other].command, name,
+            api_format(call, "vipctl %s show %s shows it%s", object_get_type(other)->command, name,
                        is_node_for_vip ? "; to move a VIP to a node, name the node after --to" : "");
         api_reject(call, ERROR_NOT_FOUND, hint, "there is no %s \"%.100s\": that is a %s", info->name, name,
-                   OBJECT_TYPES[other].name);
+                   object_get_type(other)->name);
         return;
     }
 
@@ -189,11 +96,11 @@ static void reject_unknown_object_name(const struct api_call *call, enum api_obj
                "there is no %s \"%.100s\"%s", info->name, name, near_hint(similar, '"', suggestion));
 }
 
-int api_resolve_name(const struct api_call *call, enum api_object_type type, const char *name)
+int api_resolve_name(const struct api_call *call, enum object_kind type, const char *name)
 {
     if (name == NULL) {
         api_reject(call, ERROR_INVALID_ARGUMENT, NULL, "the request does not name a %s",
-                   OBJECT_TYPES[type].name);
+                   object_get_type(type)->name);
         return SLOT_NONE;
     }
 
@@ -239,27 +146,18 @@ int api_resolve_owner_node(const struct api_call *call, const char *name)
     return node;
 }
 
-const void *api_find_object(const struct table *table, enum api_object_type type, const char *name)
-{
-    int slot = api_find_object_index_by_name(table, type, name);
-
-    if (slot == SLOT_NONE) {
-        return NULL;
-    }
-    return api_get_object_name(table, type, slot);
-}
-
 const char *api_get_node_name(const struct table *table, int node)
 {
     return node >= 0 && node < NODES_MAX && table->nodes[node].used ? table->nodes[node].name : NULL;
 }
 
-bool api_get_object_type_of_op(const char *op, enum api_object_type *ret)
+bool api_get_object_type_of_op(const char *op, enum object_kind *ret)
 {
     size_t prefix_len = strcspn(op, ".");
 
-    for (enum api_object_type type = OBJECT_CHECK; type <= OBJECT_NOTIFICATION; type++) {
-        const char *command = OBJECT_TYPES[type].command;
+    FOR_PLAIN_KINDS(type)
+    {
+        const char *command = object_get_type(type)->command;
 
         if (strlen(command) == prefix_len && memcmp(command, op, prefix_len) == 0) {
             *ret = type;

@@ -7,46 +7,14 @@
  */
 
 #include "api/request/call.h"
-
-enum api_object_type
-{
-    OBJECT_VIP = 0,
-    OBJECT_NODE,
-    OBJECT_CHECK,
-    OBJECT_SERVICE,
-    OBJECT_NOTIFICATION,
-    OBJECT_GROUP,
-};
-
-/* Describes where the objects of one type are stored. */
-struct object_type_info
-{
-    const char *name;         /* the type's name in messages and replies */
-    const char *command;      /* the type's command in vipctl, and the prefix of its operations */
-    size_t first_name_offset; /* offset in struct table of the name of the type's first object */
-    size_t object_size;
-    int n_slots;
-};
-
-const struct object_type_info *api_get_object_type(enum api_object_type type);
-
-/*
- * Returns the name of the object with the index `slot`. For every type except nodes, the name is the first
- * member, so the result also points to the object's struct.
- */
-const char *api_get_object_name(const struct table *table, enum api_object_type type, int slot);
-
-bool api_object_exists_at_index(const struct table *table, enum api_object_type type, int slot);
-
-/* Returns the slot of the object with exactly this name, or SLOT_NONE. */
-int api_find_object_index_by_name(const struct table *table, enum api_object_type type, const char *name);
+#include "table/object.h"
 
 /* Looks up the object that a request names. A VIP may be given by its name, its address, or its address with
  * a prefix length; a node by its name, its address, or as "self".
  *
  * Returns the object's slot. If `name` is NULL or unknown, rejects the request, with a similar name as a
  * suggestion, and returns SLOT_NONE. */
-int api_resolve_name(const struct api_call *call, enum api_object_type type, const char *name);
+int api_resolve_name(const struct api_call *call, enum object_kind type, const char *name);
 
 /* Returns the slot of the VIP `name`, or SLOT_NONE after rejecting the request. */
 int api_resolve_vip(const struct api_call *call, const char *name);
@@ -66,14 +34,11 @@ int api_resolve_owner_node(const struct api_call *call, const char *name);
 /* Returns the slot of the VIP with this name or address, or SLOT_NONE if the VIP is unknown or deleted. */
 int api_find_vip_slot(const struct table *table, const char *name);
 
-/* Returns the struct of the check, service, notification or group `name`, or NULL if the table has none. */
-const void *api_find_object(const struct table *table, enum api_object_type type, const char *name);
-
 /* Returns the name of the node in slot `node`, or NULL for SLOT_NONE or an unused slot. */
 const char *api_get_node_name(const struct table *table, int node);
 
 /* Returns whether the operation `op` is about a check, a service or a notification. If so, stores the
  * object's type in `*ret`. */
-bool api_get_object_type_of_op(const char *op, enum api_object_type *ret);
+bool api_get_object_type_of_op(const char *op, enum object_kind *ret);
 
 #endif

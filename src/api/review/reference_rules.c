@@ -64,8 +64,8 @@ bool review_apart_rules(struct review *review)
     return true;
 }
 
-static bool review_name_in_filter(struct review *review, struct objection *objection,
-                                  enum api_object_type type, const char *name)
+static bool review_name_in_filter(struct review *review, struct objection *objection, enum object_kind type,
+                                  const char *name)
 {
     struct control_reply reply = {0};
     struct api_call lookup = *review->call;
@@ -83,7 +83,7 @@ static bool review_name_in_filter(struct review *review, struct objection *objec
 
 bool review_notification(struct review *review, const struct receiver *before, const struct receiver *after)
 {
-    static const enum api_object_type FILTERED_TYPES[] = {OBJECT_VIP, OBJECT_GROUP, OBJECT_NODE};
+    static const enum object_kind FILTERED_TYPES[] = {OBJECT_VIP, OBJECT_GROUP, OBJECT_NODE};
     _Static_assert(RECEIVER_KEYS_N - RECEIVER_KEY_VIPS == LENGTH(FILTERED_TYPES), "each filter has a type");
 
     for (size_t i = 0; i < LENGTH(FILTERED_TYPES); i++) {

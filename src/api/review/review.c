@@ -182,27 +182,23 @@ static bool review_vips(struct review *review, struct vip_pass *pass)
     return command->apply.n_groups == 0 || review_members_of_changed_groups(review, pass);
 }
 
-static const struct receiver *find_notification(const struct table *table, const char *name)
-{
-    int slot = table_receiver_by_name(table, name);
-
-    return slot != SLOT_NONE ? &table->receivers[slot] : NULL;
-}
-
 static bool review_notifications(struct review *review)
 {
     const struct command *command = review->command;
 
     if (command->type == COMMAND_NOTIFY_SET) {
-        return review_notification(review, find_notification(review->table, command->notify.name),
+        return review_notification(review,
+                                   object_find(review->table, OBJECT_NOTIFICATION, command->notify.name),
                                    &command->notify.spec);
     }
     if (command->type != COMMAND_APPLY) {
         return true;
     }
-    FOR_FIRST(item, command->apply.receivers, command->apply.n_receivers) {
+    const struct object_list *list = &command->apply.objects[OBJECT_NOTIFICATION];
+    FOR_FIRST(item, list->items, list->n) {
         if (!item->gone &&
-            !review_notification(review, find_notification(review->table, item->spec.name), &item->spec)) {
+            !review_notification(review, object_find(review->table, OBJECT_NOTIFICATION, item->spec.name),
+                                 &item->spec.receiver)) {
             return false;
         }
     }

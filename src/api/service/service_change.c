@@ -160,9 +160,9 @@ static const char *find_missing_service_option(const struct api_call *call, cons
     return NULL;
 }
 
-bool api_complete_service_command(const struct api_call *call, struct command *command)
+bool api_complete_service(const struct api_call *call, union object_spec *spec)
 {
-    struct service *service = &command->service.spec;
+    struct service *service = &spec->service;
 
     if (!apply_change_to_each_listed_backend(call, service, "remove", remove_backend)) {
         return false;
@@ -278,20 +278,13 @@ bool api_set_backend_draining(const struct api_call *call, struct command *comma
     return true;
 }
 
-bool api_is_noop_service_command(const struct table *table, const struct command *command)
+bool api_is_backend_drained_as_wanted(const struct table *table, const struct command *command)
 {
-    const char *name =
-        command->type == COMMAND_SERVICE_DRAIN ? command->service_drain.name : command->service.name;
-    int slot = name[0] == '\0' ? SLOT_NONE : table_service_by_name(table, name);
+    const struct service *service = object_find(table, OBJECT_SERVICE, command->service_drain.name);
 
-    if (slot == SLOT_NONE) {
+    if (service == NULL) {
         return false;
     }
-    const struct service *current = &table->services[slot];
-    if (command->type == COMMAND_SERVICE_DRAIN) {
-        int backend = service_find_backend(current, &command->service_drain.at);
-        return backend >= 0 && current->backends[backend].draining == command->service_drain.on;
-    }
-    return command->type == COMMAND_SERVICE_SET && streq(command->service.spec.name, current->name) &&
-           service_equal(&command->service.spec, current);
+    int backend = service_find_backend(service, &command->service_drain.at);
+    return backend >= 0 && service->backends[backend].draining == command->service_drain.on;
 }

@@ -71,20 +71,12 @@ static void apply_body(const struct apply *apply)
         return apply_voters(apply);
     case COMMAND_VOTING:
         return apply_voting(apply);
-    case COMMAND_CHECK_SET:
-        return apply_check_set(apply);
-    case COMMAND_CHECK_DELETE:
-        return apply_check_delete(apply);
     case COMMAND_HEALTH:
         return apply_health(apply);
     case COMMAND_MAINTENANCE:
         return apply_maintenance(apply);
     case COMMAND_FORMAT:
         return apply_format(apply);
-    case COMMAND_SERVICE_SET:
-        return apply_service_set(apply);
-    case COMMAND_SERVICE_DELETE:
-        return apply_service_delete(apply);
     case COMMAND_SERVICE_DRAIN:
         return apply_service_drain(apply);
     case COMMAND_REACHED:
@@ -105,10 +97,13 @@ static void apply_body(const struct apply *apply)
         return apply_serving(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
+    case COMMAND_CHECK_SET:
+    case COMMAND_CHECK_DELETE:
+    case COMMAND_SERVICE_SET:
+    case COMMAND_SERVICE_DELETE:
     case COMMAND_NOTIFY_SET:
-        return apply_notify_set(apply);
     case COMMAND_NOTIFY_DELETE:
-        return apply_notify_delete(apply);
+        return apply_object_command(apply);
     case COMMAND_NOTIFY_TEST:
         return apply_notify_test(apply);
     case COMMAND_DELIVERY:

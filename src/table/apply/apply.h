@@ -120,26 +120,34 @@ void apply_conflict(const struct apply *apply);
 void apply_forget_refusal(struct vip *vip, uint64_t nodes);
 void apply_forget_refusals(const struct apply *apply, int node);
 
+/* apply_object.c */
+void apply_object_command(const struct apply *apply);
+/* Validates a document's objects of one plain kind, once its new VIPs are in the table. Returns false after setting the outcome. */
+bool apply_validate_document_objects(const struct apply *apply, enum object_kind kind);
+void apply_store_document_objects(const struct apply *apply, enum object_kind kind);
+
+/* The functions of the rows in table/object.c; see struct object_type. */
+bool apply_validate_check(const struct apply *apply, const void *spec);
+const char *apply_find_user_of_check(const struct table *table, int check);
+bool apply_store_check(const struct apply *apply, int slot, const void *spec);
+void apply_remove_check(const struct apply *apply, int slot);
+bool apply_validate_service(const struct apply *apply, const void *spec);
+bool apply_validate_service_pair(const struct apply *apply, const void *spec, const void *other_spec);
+bool apply_validate_service_keeps_vips(const struct apply *apply, const void *spec);
+bool apply_store_service(const struct apply *apply, int slot, const void *spec);
+void apply_remove_service(const struct apply *apply, int slot);
+bool apply_validate_receiver(const struct apply *apply, const void *spec);
+bool apply_store_receiver(const struct apply *apply, int slot, const void *spec);
+void apply_remove_receiver(const struct apply *apply, int slot);
+
 /* apply_health.c */
-/* ... the parts that apply_document.c shares: whether a check may be so, its name aside; making it so; deleting it. */
-bool apply_check_may(const struct apply *apply, const struct check_spec *spec);
-void apply_check_put(const struct apply *apply, int slot, const struct check_spec *spec);
-void apply_check_remove(const struct apply *apply, int slot);
-void apply_check_set(const struct apply *apply);
-void apply_check_delete(const struct apply *apply);
 void apply_health(const struct apply *apply);
 
 /* apply_service.c */
-void apply_service_set(const struct apply *apply);
-void apply_service_delete(const struct apply *apply);
 void apply_service_drain(const struct apply *apply);
 void apply_alarm(const struct apply *apply);
-bool apply_validate_service(const struct apply *apply, const struct service *service); /* by itself; false: the outcome says why */
 /* Whether no service needs the VIP, which is to be deleted. */
 bool apply_validate_vip_has_no_service(const struct apply *apply, int vip);
-/* ... the parts that apply_document.c shares: whether the document's services may be, once its VIPs are there; making them so. */
-bool apply_validate_document_services(const struct apply *apply);
-void apply_store_document_services(const struct apply *apply);
 
 /* apply_reachability_report.c */
 void apply_outage(const struct apply *apply);
@@ -148,14 +156,8 @@ void apply_serving(const struct apply *apply);
 void apply_record_unserved_time_before_outage(const struct apply *apply);
 
 /* apply_receiver.c */
-void apply_notify_set(const struct apply *apply);
-void apply_notify_delete(const struct apply *apply);
 void apply_notify_test(const struct apply *apply);
 void apply_delivery_progress(const struct apply *apply);
-bool apply_validate_receiver(const struct apply *apply, const struct receiver *receiver); /* false: the outcome says why */
-/* ... the parts that apply_document.c shares. */
-bool apply_validate_document_receivers(const struct apply *apply);
-void apply_store_document_receivers(const struct apply *apply);
 
 /* apply_maintenance.c */
 void apply_maintenance(const struct apply *apply);

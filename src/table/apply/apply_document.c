@@ -77,22 +77,22 @@ static bool names_are_free(const struct apply *apply, const uint64_t *free_names
 /* Whether the checks of the document can be made, changed and deleted, what requires them aside. */
 static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t *ret_going)
 {
-    const struct apply_command *wanted = &apply->command->apply;
+    const struct object_list *checks = &apply->command->apply.objects[OBJECT_CHECK];
 
-    for (uint32_t i = 0; i < wanted->n_checks; i++) {
-        const struct check_item *item = &wanted->checks[i];
+    for (uint32_t i = 0; i < checks->n; i++) {
+        const struct object_item *item = &checks->items[i];
         int holder = table_check_by_name(apply->table, item->spec.name);
         bool is_new = item->slot < CHECKS_MAX && apply->table->checks[item->slot].spec.name[0] == '\0';
 
-        if (item->slot >= CHECKS_MAX || (i > 0 && wanted->checks[i - 1].slot >= item->slot) ||
+        if (item->slot >= CHECKS_MAX || (i > 0 && checks->items[i - 1].slot >= item->slot) ||
             (is_new ? item->gone : holder != item->slot)) {
             return stale(apply);
         }
-        if (!item->gone && (!check_name(apply, "check", item->spec.name) || !apply_check_may(apply, &item->spec))) {
+        if (!item->gone && !apply_validate_check(apply, &item->spec)) {
             return false;
         }
         if (is_new) {
-            FOR_FIRST(earlier, wanted->checks, i) {
+            FOR_FIRST(earlier, checks->items, i) {
                 if (streq(earlier->spec.name, item->spec.name)) {
                     holder = earlier->slot;
                 }
@@ -236,9 +236,9 @@ static void keep(const struct apply *apply)
 
 static void put_checks(const struct apply *apply)
 {
-    FOR_FIRST(item, apply->command->apply.checks, apply->command->apply.n_checks) {
+    FOR_FIRST(item, apply->command->apply.objects[OBJECT_CHECK].items, apply->command->apply.objects[OBJECT_CHECK].n) {
         if (!item->gone) {
-            apply_check_put(apply, item->slot, &item->spec);
+            (void)apply_store_check(apply, item->slot, &item->spec);
         }
     }
 }
@@ -268,7 +268,8 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
     }
 }
 
-/* Creates the document's groups and VIPs, and validates the services and receivers, which may refer to them.
+/* Creates the document's groups and VIPs, and validates the objects that may refer to them. Checks come earlier, because
+ * VIPs refer to those.
  * Returns false on an error; the caller must then undo the additions with apply_vip_take_back(). */
 static bool add_tentatively(const struct apply *apply, uint64_t *ret_added)
 {
@@ -278,10 +279,18 @@ static bool add_tentatively(const struct apply *apply, uint64_t *ret_added)
     if (!add_vips(apply, ret_added)) {
         return false;
     }
-    if (!apply_validate_document_services(apply)) {
-        return false;
+    FOR_PLAIN_KINDS(kind) {
+        if (kind != OBJECT_CHECK && !apply_validate_document_objects(apply, kind)) {
+            return false;
+        }
     }
-    return apply_validate_document_receivers(apply);
+    return true;
+}
+
+/* A command for many VIPs gives all of them the same attributes, and a document gives only configuration. */
+static bool changes_configuration(const struct apply_command *wanted)
+{
+    return wanted->n_vips == 0 || wanted->vips[0].set == 0 || vip_set_select_configuration(wanted->vips[0].set) != 0;
 }
 
 /* `apply` knows the checks that come and go. */
@@ -325,19 +334,22 @@ static void apply_with_checks(const struct apply *apply)
     FOR_FIRST(vip, table->vips, table->vips_end) {
         (void)first_probe_release(vip, apply->command); /* The table is marked as changed below. */
     }
-    apply_store_document_services(apply);
-    apply_store_document_receivers(apply);
+    FOR_PLAIN_KINDS(kind) {
+        if (kind != OBJECT_CHECK) {
+            apply_store_document_objects(apply, kind);
+        }
+    }
     for (uint32_t i = 0; i < wanted->n_deletes; i++) {
         apply_vip_remove(apply, wanted->deletes[i].vip);
     }
     FOR_BITS(check, apply->checks_going) {
-        apply_check_remove(apply, check);
+        apply_remove_check(apply, check);
     }
     apply_groups_forget(apply);
-    if (wanted->n_vips > 0 && wanted->vips[0].set == VIP_SET_PINNED) {
-        apply_mark_table_changed(apply); /* many were moved by hand, which is no configuration */
-    } else {
+    if (changes_configuration(wanted)) {
         apply_mark_new_revision(apply);
+    } else {
+        apply_mark_table_changed(apply);
     }
 }
 

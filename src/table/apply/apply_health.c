@@ -8,19 +8,6 @@
 #include "table/lookup.h"
 #include "table/target.h"
 
-/* Slot of the check of that name, SLOT_NONE, or the outcome set: it is another one than was decided on (L0). */
-static int find(const struct apply *apply)
-{
-    const char *name = apply->command->check.spec.name;
-    int slot = table_check_by_name(apply->table, name);
-    uint64_t changed = slot == SLOT_NONE ? 0 : apply->table->checks[slot].changed;
-
-    if (RULE(L0) && changed != apply->command->check.changed) {
-        refuse(apply, OUTCOME_STALE, "check %s was changed in the meantime", name);
-    }
-    return slot;
-}
-
 /* What nodes that read format 1 only let a check look at: every node has to apply the same. */
 static bool is_ascii(const char *text)
 {
@@ -30,23 +17,27 @@ static bool is_ascii(const char *text)
     return *text == '\0';
 }
 
-bool apply_check_may(const struct apply *apply, const struct check_spec *spec)
+bool apply_validate_check(const struct apply *apply, const void *spec)
 {
+    const struct check_spec *wanted = spec;
     struct target target;
-    const char *wrong = check_spec_validate_options(spec);
 
+    if (!check_name(apply, "check", wanted->name)) {
+        return false;
+    }
+    const char *wrong = check_spec_validate_options(wanted);
     if (wrong != NULL) {
         return refuse(apply, OUTCOME_INVALID, "check: %s", wrong);
     }
-    if (strnlen(spec->target, CHECK_TARGET_SIZE) == CHECK_TARGET_SIZE ||
-        target_parse(spec->kind, spec->target, &target) != NULL) {
+    if (strnlen(wanted->target, CHECK_TARGET_SIZE) == CHECK_TARGET_SIZE ||
+        target_parse(wanted->kind, wanted->target, &target) != NULL) {
         return refuse(apply, OUTCOME_INVALID, "check: the target to test is missing");
     }
-    if (apply->table->format < 2 && !is_ascii(spec->target)) {
+    if (apply->table->format < 2 && !is_ascii(wanted->target)) {
         return refuse(apply, OUTCOME_INVALID, "check: non-ASCII characters need data format 2: upgrade every node first");
     }
-    if (apply->table->format < check_spec_get_min_format(spec)) {
-        return refuse(apply, OUTCOME_INVALID, "check: this setting needs data format %u: upgrade every node first", check_spec_get_min_format(spec));
+    if (apply->table->format < check_spec_get_min_format(wanted)) {
+        return refuse(apply, OUTCOME_INVALID, "check: this setting needs data format %u: upgrade every node first", check_spec_get_min_format(wanted));
     }
     return true;
 }
@@ -56,51 +47,30 @@ static void changed(const struct apply *apply, enum history_kind kind, const cha
     lookup_checks(apply->table);
     apply->table->checks_index = apply->index;
     apply_add_simple_history_event(apply, kind, name);
-    apply_mark_new_revision(apply);
 }
 
-void apply_check_put(const struct apply *apply, int slot, const struct check_spec *spec)
+bool apply_store_check(const struct apply *apply, int slot, const void *spec)
 {
+    const struct check_spec *wanted = spec;
     struct check *check = &apply->table->checks[slot];
 
-    if (check->changed != 0 && check_spec_equal(&check->spec, spec)) {
-        return;
+    if (check->changed != 0 && check_spec_equal(&check->spec, wanted)) {
+        return false;
     }
-    bool known = check->changed != 0 && check_spec_runs_same(&check->spec, spec);
+    bool known = check->changed != 0 && check_spec_runs_same(&check->spec, wanted);
     uint64_t passing = known ? check->passing : 0, failing = known ? check->failing : 0;
-    enum alarm alarm = spec->role ? check->alarm : ALARM_OFF;
+    enum alarm alarm = wanted->role ? check->alarm : ALARM_OFF;
     memset(check, 0, sizeof *check);
     check->alarm = alarm;
     check->passing = passing;
     check->failing = failing;
-    check_spec_assign(&check->spec, spec);
+    check_spec_assign(&check->spec, wanted);
     check->changed = apply->index;
     changed(apply, HISTORY_CHECK_SET, check->spec.name);
+    return true;
 }
 
-void apply_check_set(const struct apply *apply)
-{
-    const struct check_spec *spec = &apply->command->check.spec;
-
-    if (!check_name(apply, "check", spec->name) || !apply_check_may(apply, spec)) {
-        return;
-    }
-    int slot = find(apply);
-    if (apply->outcome->code != OUTCOME_DONE) {
-        return;
-    }
-    if (slot == SLOT_NONE) {
-        slot = SLOT_FREE(apply->table->checks);
-    }
-    if (slot == SLOT_NONE) {
-        refuse(apply, OUTCOME_LIMIT, "cannot add check %s: a cluster can have at most 64 checks", spec->name);
-        return;
-    }
-    apply_check_put(apply, slot, spec);
-}
-
-/* What requires the check, or NULL. */
-static const char *user_of(const struct table *table, int check)
+const char *apply_find_user_of_check(const struct table *table, int check)
 {
     FOR_FIRST(vip, table->vips, table->vips_end) {
         if (vip_is_there(vip) && has_bit(vip->settings.checks, check)) {
@@ -115,7 +85,7 @@ static const char *user_of(const struct table *table, int check)
     return NULL;
 }
 
-void apply_check_remove(const struct apply *apply, int slot)
+void apply_remove_check(const struct apply *apply, int slot)
 {
     char name[NAME_SIZE];
 
@@ -125,26 +95,6 @@ void apply_check_remove(const struct apply *apply, int slot)
     }
     memset(&apply->table->checks[slot], 0, sizeof apply->table->checks[slot]);
     changed(apply, HISTORY_CHECK_DELETE, name);
-}
-
-void apply_check_delete(const struct apply *apply)
-{
-    const char *name = apply->command->check.spec.name, *user;
-    int slot = find(apply);
-
-    if (apply->outcome->code != OUTCOME_DONE) {
-        return;
-    }
-    if (slot == SLOT_NONE) {
-        refuse(apply, OUTCOME_NOT_FOUND, "there is no check %s", name);
-        return;
-    }
-    user = user_of(apply->table, slot);
-    if (user != NULL) {
-        detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE, "the check is required by %s", user);
-        return;
-    }
-    apply_check_remove(apply, slot);
 }
 
 /* Brings one node's verdict on one check into the table; whether that changed anything. */

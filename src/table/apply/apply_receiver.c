@@ -6,10 +6,10 @@
 #include "table/apply/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"
-#include "table/upgrade.h"
 
-bool apply_validate_receiver(const struct apply *apply, const struct receiver *receiver)
+bool apply_validate_receiver(const struct apply *apply, const void *spec)
 {
+    const struct receiver *receiver = spec;
     const char *err = receiver_validate(receiver);
 
     if (!check_name(apply, "notification", receiver->name)) {
@@ -23,14 +23,15 @@ bool apply_validate_receiver(const struct apply *apply, const struct receiver *r
 
 /* Creates or reconfigures the receiver in `slot`, and keeps its delivery state. A new receiver is not
  * notified of earlier events. A notification that is being sent still goes to the old target. */
-static void store_receiver(const struct apply *apply, int slot, const struct receiver *wanted)
+bool apply_store_receiver(const struct apply *apply, int slot, const void *spec)
 {
+    const struct receiver *wanted = spec;
     struct receiver *stored = &apply->table->receivers[slot];
     struct receiver receiver = *wanted;
     bool is_new = stored->name[0] == '\0';
 
     if (!is_new && streq(stored->name, wanted->name) && receiver_equal(stored, wanted)) {
-        return;
+        return false;
     }
     apply_add_simple_history_event(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);
     receiver.created = is_new ? apply->index : stored->created;
@@ -46,70 +47,13 @@ static void store_receiver(const struct apply *apply, int slot, const struct rec
     receiver.lost_ms = stored->lost_ms;
     memcpy(receiver.why, stored->why, sizeof receiver.why);
     *stored = receiver;
-    apply_mark_new_revision(apply);
+    return true;
 }
 
-static void delete_receiver(const struct apply *apply, int slot)
+void apply_remove_receiver(const struct apply *apply, int slot)
 {
     apply_add_simple_history_event(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
     memset(&apply->table->receivers[slot], 0, sizeof apply->table->receivers[slot]);
-    apply_mark_new_revision(apply);
-}
-
-/* Returns the slot of the receiver that the command names, or SLOT_NONE. Sets the outcome to OUTCOME_STALE
- * if the receiver has changed since the command was proposed (rule L0 in docs/reference/safety.md). */
-static int find_receiver_and_check_unchanged(const struct apply *apply)
-{
-    int slot = table_receiver_by_name(apply->table, apply->command->notify.name);
-    uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->receivers[slot].changed;
-
-    if (RULE(L0) && changed_index != apply->command->notify.changed) {
-        refuse(apply, OUTCOME_STALE, "notification %s was changed in the meantime",
-               apply->command->notify.name);
-    }
-    return slot;
-}
-
-void apply_notify_set(const struct apply *apply)
-{
-    const struct receiver *wanted = &apply->command->notify.spec;
-    int slot = find_receiver_and_check_unchanged(apply);
-
-    if (apply->outcome->code != OUTCOME_DONE) {
-        return;
-    }
-    if (!apply_validate_receiver(apply, wanted)) {
-        return;
-    }
-    int slot_with_name = table_receiver_by_name(apply->table, wanted->name);
-    if (slot_with_name != SLOT_NONE && slot_with_name != slot) {
-        detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_NAME_IN_USE,
-                         "notification %s already exists", wanted->name);
-        return;
-    }
-    if (slot == SLOT_NONE) {
-        slot = SLOT_FREE(apply->table->receivers);
-    }
-    if (slot == SLOT_NONE) {
-        refuse(apply, OUTCOME_LIMIT,
-               "cannot add notification %s: a cluster can have at most 16 notifications", wanted->name);
-        return;
-    }
-    store_receiver(apply, slot, wanted);
-}
-
-void apply_notify_delete(const struct apply *apply)
-{
-    int slot = find_receiver_and_check_unchanged(apply);
-
-    if (apply->outcome->code != OUTCOME_DONE) {
-        return;
-    }
-    if (slot == SLOT_NONE) {
-        refuse(apply, OUTCOME_NOT_FOUND, "there is no notification %s", apply->command->notify.name);
-        return;
-    }
-    delete_receiver(apply, slot);
 }
 
 /* Adds a test event for one receiver to the history. The event is then delivered like any other. */
@@ -209,69 +153,5 @@ void apply_delivery_progress(const struct apply *apply)
         if (slot != SLOT_NONE && apply->table->receivers[slot].created == item->created) {
             update_delivery_state(apply, &apply->table->receivers[slot], item);
         }
-    }
-}
-
-/* Validates the receivers that a cluster document adds, changes or deletes. Returns false after setting
- * the outcome. */
-bool apply_validate_document_receivers(const struct apply *apply)
-{
-    const struct apply_command *wanted = &apply->command->apply;
-    int n_after = 0;
-
-    if (wanted->n_receivers > 0 && format_since(COMMAND_NOTIFY_SET) > apply->table->format) {
-        return refuse(apply, OUTCOME_INVALID,
-                      "the cluster's data format does not support notifications: upgrade every node first");
-    }
-    FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
-        if (receiver->name[0] != '\0') {
-            n_after++;
-        }
-    }
-    for (uint32_t i = 0; i < wanted->n_receivers; i++) {
-        const struct receiver_item *item = &wanted->receivers[i];
-        int slot = table_receiver_by_name(apply->table, item->spec.name);
-        bool is_in_order = i == 0 || strcmp(wanted->receivers[i - 1].spec.name, item->spec.name) < 0;
-
-        if (!is_in_order || (item->gone && slot == SLOT_NONE)) {
-            return refuse(apply, OUTCOME_STALE, "the notifications were changed in the meantime");
-        }
-        if (item->gone) {
-            n_after--;
-            continue;
-        }
-        if (!apply_validate_receiver(apply, &item->spec)) {
-            return false;
-        }
-        if (slot == SLOT_NONE) {
-            n_after++;
-        }
-    }
-    if (n_after > RECEIVERS_MAX) {
-        return refuse(apply, OUTCOME_LIMIT, "a cluster can have at most 16 notifications");
-    }
-    return true;
-}
-
-/* Stores the validated receivers of a cluster document. Deletions come first, to free slots for new
- * receivers. */
-void apply_store_document_receivers(const struct apply *apply)
-{
-    const struct apply_command *wanted = &apply->command->apply;
-
-    FOR_FIRST(receiver, wanted->receivers, wanted->n_receivers) {
-        if (receiver->gone) {
-            delete_receiver(apply, table_receiver_by_name(apply->table, receiver->spec.name));
-        }
-    }
-    FOR_FIRST(item, wanted->receivers, wanted->n_receivers) {
-        if (item->gone) {
-            continue;
-        }
-        int slot = table_receiver_by_name(apply->table, item->spec.name);
-        if (slot == SLOT_NONE) {
-            slot = SLOT_FREE(apply->table->receivers);
-        }
-        store_receiver(apply, slot, &item->spec);
     }
 }

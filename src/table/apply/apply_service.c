@@ -12,7 +12,6 @@
 #include "table/service_judge.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
-#include "table/upgrade.h"
 
 #define POSITION_UNASSIGNED BACKENDS_MAX
 
@@ -33,8 +32,9 @@ static bool look_up_service_vips(const struct apply *apply, const struct service
     return true;
 }
 
-bool apply_validate_service(const struct apply *apply, const struct service *service)
+bool apply_validate_service(const struct apply *apply, const void *spec)
 {
+    const struct service *service = spec;
     struct service_vip vips[SERVICE_VIPS_MAX];
 
     if (!check_name(apply, "service", service->name)) {
@@ -78,9 +78,10 @@ static bool validate_no_backend_is_service(const struct apply *apply, const stru
 }
 
 /* Returns false, and sets the outcome, if two services use the same port or one forwards to the other. */
-static bool validate_services_do_not_conflict(const struct apply *apply, const struct service *service,
-                                              const struct service *other)
+bool apply_validate_service_pair(const struct apply *apply, const void *spec, const void *other_spec)
 {
+    const struct service *service = spec;
+    const struct service *other = other_spec;
     int vip = 0;
     uint16_t port = service_find_port_conflict(service, other, &vip);
 
@@ -93,22 +94,6 @@ static bool validate_services_do_not_conflict(const struct apply *apply, const s
         return false;
     }
     return validate_no_backend_is_service(apply, other, service);
-}
-
-static int find_free_service_slot(const struct table *table)
-{
-    int slot = 0;
-
-    while (slot < SERVICES_MAX && slot < table->services_end && table->services[slot].name[0] != '\0') {
-        slot++;
-    }
-    return slot < SERVICES_MAX ? slot : SLOT_NONE;
-}
-
-static bool reject_too_many_services(const struct apply *apply, const char *name)
-{
-    return refuse(apply, OUTCOME_LIMIT, "cannot add service %s: a cluster can have at most 256 services",
-                  name);
 }
 
 static void record_service_change(const struct apply *apply, enum history_kind kind, const char *name)
@@ -248,15 +233,16 @@ static void record_changed_attributes_in_history(const struct apply *apply, cons
 
 /* Creates a service in a free slot, or reconfigures the service in `slot`. Does nothing if the
  * configuration is unchanged. */
-static void store_service(const struct apply *apply, int slot, const struct service *wanted)
+bool apply_store_service(const struct apply *apply, int slot, const void *spec)
 {
+    const struct service *wanted = spec;
     struct table *table = apply->table;
     struct service service = *wanted;
     const struct service old = table->services[slot];
     bool is_new = slot >= table->services_end || old.name[0] == '\0';
 
     if (!is_new && streq(old.name, wanted->name) && service_equal(&old, wanted)) {
-        return;
+        return false;
     }
     service.created = is_new ? apply->index : old.created;
     service.seed = is_new ? apply->index : old.seed;
@@ -270,9 +256,10 @@ static void store_service(const struct apply *apply, int slot, const struct serv
     if (!is_new) {
         record_changed_attributes_in_history(apply, &old, wanted);
     }
+    return true;
 }
 
-static void delete_service(const struct apply *apply, int slot)
+void apply_remove_service(const struct apply *apply, int slot)
 {
     struct table *table = apply->table;
     char name[NAME_SIZE];
@@ -283,78 +270,6 @@ static void delete_service(const struct apply *apply, int slot)
         table->services_end--;
     }
     record_service_change(apply, HISTORY_SERVICE_DELETE, name);
-}
-
-/* Returns the slot of the service `name`, or SLOT_NONE. Sets the outcome to OUTCOME_STALE unless the
- * service was last changed at the log index that the command expects (rule L0 in docs/reference/safety.md).
- */
-static int find_service_and_check_unchanged(const struct apply *apply, const char *name,
-                                            uint64_t expected_index)
-{
-    int slot = table_service_by_name(apply->table, name);
-    uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
-
-    if (RULE(L0) && changed_index != expected_index) {
-        refuse(apply, OUTCOME_STALE, "service %s was changed in the meantime", name);
-    }
-    return slot;
-}
-
-void apply_service_set(const struct apply *apply)
-{
-    const struct service *wanted = &apply->command->service.spec;
-    int slot = find_service_and_check_unchanged(apply, apply->command->service.name,
-                                                apply->command->service.changed);
-
-    if (apply->outcome->code != OUTCOME_DONE) {
-        return;
-    }
-    if (!apply_validate_service(apply, wanted)) {
-        return;
-    }
-    int slot_with_name = table_service_by_name(apply->table, wanted->name);
-    if (slot_with_name != SLOT_NONE && slot_with_name != slot) {
-        detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_NAME_IN_USE, "service %s already exists",
-                         wanted->name);
-        return;
-    }
-    for (int i = 0; i < apply->table->services_end; i++) {
-        const struct service *other = &apply->table->services[i];
-
-        if (i == slot || other->name[0] == '\0') {
-            continue;
-        }
-        if (!validate_services_do_not_conflict(apply, wanted, other)) {
-            return;
-        }
-    }
-    if (slot == SLOT_NONE) {
-        slot = find_free_service_slot(apply->table);
-    }
-    if (slot == SLOT_NONE) {
-        reject_too_many_services(apply, wanted->name);
-        return;
-    }
-    store_service(apply, slot, wanted);
-    if (apply->table->services_index == apply->index) {
-        apply_mark_new_revision(apply);
-    }
-}
-
-void apply_service_delete(const struct apply *apply)
-{
-    int slot = find_service_and_check_unchanged(apply, apply->command->service.name,
-                                                apply->command->service.changed);
-
-    if (apply->outcome->code != OUTCOME_DONE) {
-        return;
-    }
-    if (slot == SLOT_NONE) {
-        refuse(apply, OUTCOME_NOT_FOUND, "there is no service %s", apply->command->service.name);
-        return;
-    }
-    delete_service(apply, slot);
-    apply_mark_new_revision(apply);
 }
 
 /*
@@ -408,21 +323,6 @@ bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)
     return true;
 }
 
-/* Returns whether the table has this service and the document neither changes nor deletes it. */
-static bool is_service_unaffected_by_document(const struct apply_command *wanted,
-                                              const struct service *service)
-{
-    if (service->name[0] == '\0') {
-        return false;
-    }
-    FOR_FIRST(item, wanted->services, wanted->n_services) {
-        if (streq(item->spec.name, service->name)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool document_deletes_vip(const struct apply_command *wanted, uint16_t vip)
 {
     FOR_FIRST(deletion, wanted->deletes, wanted->n_deletes) {
@@ -434,8 +334,10 @@ static bool document_deletes_vip(const struct apply_command *wanted, uint16_t vi
 }
 
 /* Returns false, and sets the outcome, if the document deletes a VIP that the service uses. */
-static bool validate_vips_not_deleted(const struct apply *apply, const struct service *service)
+bool apply_validate_service_keeps_vips(const struct apply *apply, const void *spec)
 {
+    const struct service *service = spec;
+
     FOR_FIRST(vip, service->vips, service->n_vips) {
         if (document_deletes_vip(&apply->command->apply, *vip)) {
             return detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE,
@@ -444,96 +346,4 @@ static bool validate_vips_not_deleted(const struct apply *apply, const struct se
         }
     }
     return true;
-}
-
-/* Validates the i-th service of a document: by itself, against the document's earlier services, and
- * against the table's unaffected services. Returns false after setting the outcome. */
-static bool validate_document_service(const struct apply *apply, uint32_t i)
-{
-    const struct apply_command *wanted = &apply->command->apply;
-    const struct service *service = &wanted->services[i].spec;
-    int slot = table_service_by_name(apply->table, service->name);
-    bool is_in_order = i == 0 || strcmp(wanted->services[i - 1].spec.name, service->name) < 0;
-
-    if (!is_in_order || (wanted->services[i].gone && slot == SLOT_NONE)) {
-        return refuse(apply, OUTCOME_STALE, "the services were changed in the meantime");
-    }
-    if (wanted->services[i].gone) {
-        return true;
-    }
-    if (!apply_validate_service(apply, service)) {
-        return false;
-    }
-    if (!validate_vips_not_deleted(apply, service)) {
-        return false;
-    }
-    for (uint32_t k = 0; k < i; k++) {
-        if (!wanted->services[k].gone &&
-            !validate_services_do_not_conflict(apply, service, &wanted->services[k].spec)) {
-            return false;
-        }
-    }
-    FOR_FIRST(other, apply->table->services, apply->table->services_end) {
-        if (is_service_unaffected_by_document(wanted, other) &&
-            !validate_services_do_not_conflict(apply, service, other)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Validates the services that a cluster document adds, changes or deletes. The document's new VIPs must
- * already be in the table. Returns false after setting the outcome. */
-bool apply_validate_document_services(const struct apply *apply)
-{
-    const struct apply_command *wanted = &apply->command->apply;
-    int n = 0;
-
-    if (wanted->n_services > 0 && format_since(COMMAND_SERVICE_SET) > apply->table->format) {
-        return refuse(apply, OUTCOME_INVALID,
-                      "the cluster's data format does not support services: upgrade every node first");
-    }
-    for (uint32_t i = 0; i < wanted->n_services; i++) {
-        if (!validate_document_service(apply, i)) {
-            return false;
-        }
-        if (!wanted->services[i].gone) {
-            n++;
-        }
-    }
-    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
-        if (is_service_unaffected_by_document(wanted, service)) {
-            n++;
-            if (!validate_vips_not_deleted(apply, service)) {
-                return false;
-            }
-        }
-    }
-    if (n > SERVICES_MAX) {
-        return reject_too_many_services(apply, wanted->services[0].spec.name);
-    }
-    return true;
-}
-
-/* Stores the validated services of a cluster document. Deletions come first, to free slots for new
- * services. */
-void apply_store_document_services(const struct apply *apply)
-{
-    const struct apply_command *wanted = &apply->command->apply;
-
-    FOR_FIRST(service, wanted->services, wanted->n_services) {
-        if (service->gone) {
-            delete_service(apply, table_service_by_name(apply->table, service->spec.name));
-        }
-    }
-    FOR_FIRST(item, wanted->services, wanted->n_services) {
-        if (item->gone) {
-            continue;
-        }
-        int slot = table_service_by_name(apply->table, item->spec.name);
-        if (slot == SLOT_NONE) {
-            slot = find_free_service_slot(apply->table);
-        }
-        store_service(apply, slot, &item->spec);
-    }
 }

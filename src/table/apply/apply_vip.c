@@ -298,10 +298,10 @@ void apply_vip_set(const struct apply *apply)
         entry->from = pinned;
         entry->to = vip.settings.pinned;
     }
-    if ((command->vip_set.set & ~(uint32_t)VIP_SET_PINNED) != 0) {
+    if (vip_set_select_configuration(command->vip_set.set) != 0) {
         apply_mark_new_revision(apply);
     } else {
-        apply_mark_table_changed(apply); /* where a VIP is pinned is no configuration */
+        apply_mark_table_changed(apply);
     }
 }
 

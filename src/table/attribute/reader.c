@@ -13,9 +13,12 @@
 
 static bool table_has_object_named(const struct table *table, const char *name)
 {
-    return table_vip_by_name(table, name) != SLOT_NONE || table_group_by_name(table, name) != SLOT_NONE ||
-           table_check_by_name(table, name) != SLOT_NONE || table_service_by_name(table, name) != SLOT_NONE ||
-           table_receiver_by_name(table, name) != SLOT_NONE;
+    for (enum object_kind kind = 0; kind < OBJECT_KINDS_N; kind++) {
+        if (kind != OBJECT_NODE && object_find_slot(table, kind, name) != SLOT_NONE) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_valid_object_name(const char *name)

@@ -130,7 +130,7 @@ static void services_arrive_whole(void **state)
     /* a drained backend stays so, and one that stays is no new one */
     table.services[table_service_by_name(&table, "dns")].backends[1].draining = true;
     assert_int_equal(validate_document("services: {dns: {vips: [db], ports: [53/udp], to: [10.0.0.20, 10.0.0.22]}}", false), CONTROL_DONE);
-    assert_true(wanted.changes.n_services == 2 && wanted.changed_services[1].gone);
+    assert_true(wanted.changes.objects[OBJECT_SERVICE].n == 2 && wanted.changes.objects[OBJECT_SERVICE].items[1].gone);
     apply_validated_document();
     dns = &table.services[table_service_by_name(&table, "dns")];
     assert_true(dns->backends[1].draining && !dns->backends[0].draining && dns->backends[0].added > dns->backends[1].added);
@@ -208,12 +208,12 @@ static void checks_come_and_go_with_what_requires_them(void **state)
     /* what passes stays known when the document changes something else */
     table.checks[check].passing = 3;
     assert_int_equal(validate_document("checks: {new: {tcp: \"127.0.0.1:80\"}, more: {ping: gateway}}", false), CONTROL_DONE);
-    assert_int_equal(wanted.changes.n_checks, 1);
+    assert_int_equal(wanted.changes.objects[OBJECT_CHECK].n, 1);
     apply_validated_document();
     assert_true(table.checks[check].passing == 3 && table_check_by_name(&table, "more") != SLOT_NONE);
     /* changed: what was known of it is no longer */
     assert_int_equal(validate_document("checks: {new: {tcp: \"127.0.0.1:81\"}}", false), CONTROL_DONE);
-    assert_int_equal(wanted.changes.n_checks, 2);
+    assert_int_equal(wanted.changes.objects[OBJECT_CHECK].n, 2);
     apply_validated_document();
     assert_true(table.checks[check].passing == 0 && table_check_by_name(&table, "more") == SLOT_NONE);
     /* required by what the document does not speak of: refused, with the place and the remedy */
@@ -425,7 +425,7 @@ static void some_hooks(struct hook ret[HOOK_POINTS_N])
 }
 
 static struct vip_item some_items[40];
-static struct check_item some_checks[8];
+static struct object_item some_checks[8];
 static struct group some_groups[5];
 static struct node_item some_nodes[3];
 
@@ -455,7 +455,7 @@ static void some_vips(struct apply_command *ret)
         spec->settings.no_reset = below(4) == 0;
         some_hooks(spec->hooks);
         spec->settings.nodes = below(3) ? 0 : 7;
-        spec->settings.checks = below(1u << ret->n_checks);
+        spec->settings.checks = below(1u << ret->objects[OBJECT_CHECK].n);
         spec->settings.failback = some_failback();
         spec->settings.n_prefers = some_prefers(spec->settings.prefers);
         if (ret->n_groups > 0 && below(2) == 0) {
@@ -482,8 +482,8 @@ static void some_table(void)
     struct outcome outcome;
 
     set_up_four_node_table(NULL);
-    *ret = (struct apply_command){.revision = table.revision, .vips = some_items, .checks = some_checks, .groups = some_groups,
-                                  .nodes = some_nodes, .n_vips = below(41), .n_checks = below(9), .n_groups = below(6)};
+    *ret = (struct apply_command){.revision = table.revision, .vips = some_items, .objects[OBJECT_CHECK].items = some_checks, .groups = some_groups,
+                                  .nodes = some_nodes, .n_vips = below(41), .objects[OBJECT_CHECK].n = below(9), .n_groups = below(6)};
     ret->has_settings = below(4) != 0;
     settings->announce_count = (uint16_t)(1 + below(100));
     settings->announce_interval_ms = some_ms(10, 60000);
@@ -495,12 +495,12 @@ static void some_table(void)
     settings->hold_first_ms = below(settings->hold_max_ms + 1);
     ret->has_voting = true;
     ret->voting = (struct voting){.count = (uint8_t)(3 + 2 * below(3)), .replace_ms = some_ms(1000, 86400000)};
-    for (uint32_t i = 0; i < ret->n_checks; i++) {
-        some_checks[i] = (struct check_item){.slot = (uint8_t)i};
-        some_check(&some_checks[i].spec, (int)i);
+    for (uint32_t i = 0; i < ret->objects[OBJECT_CHECK].n; i++) {
+        some_checks[i] = (struct object_item){.slot = (uint8_t)i};
+        some_check(&some_checks[i].spec.check, (int)i);
     }
     for (uint32_t i = 0; i < ret->n_groups; i++) {
-        some_groups[i] = (struct group){.checks = below(1u << ret->n_checks), .failback = some_failback()};
+        some_groups[i] = (struct group){.checks = below(1u << ret->objects[OBJECT_CHECK].n), .failback = some_failback()};
         some_name(some_groups[i].name, 'g', (int)i);
         some_groups[i].n_prefers = some_prefers(some_groups[i].prefers);
         some_hooks(some_groups[i].hooks);

@@ -39,7 +39,7 @@ static void test_allow_none_admits_every_client_with_a_warning(void **state)
 
     FOR_ALL(spelling, SPELLINGS) {
         assert_int_equal(count_warnings(FORMAT_TEMP(SERVICE_WITH, *spelling)), 1);
-        assert_int_equal(wanted.services[0].service.n_allow, 0);
+        assert_int_equal(wanted.sections[OBJECT_SERVICE].objects[0].spec.service.n_allow, 0);
         assert_non_null(strstr(last_warning, "c.yaml:2:"));
         assert_non_null(strstr(last_warning, "'allow: all'"));
     }

@@ -111,15 +111,15 @@ static void a_document_is_void_as_a_whole(void **state)
     assert_int_equal(table.n_vips, 4);
 }
 
-static struct check_item doc_checks[3];
+static struct object_item doc_checks[3];
 
-static struct check_item check_of(int slot, const char *name)
+static struct object_item check_of(int slot, const char *name)
 {
-    struct check_item item = {.slot = (uint8_t)slot, .spec = check_spec_default()};
+    struct object_item item = {.slot = (uint8_t)slot, .spec.check = check_spec_default()};
 
     strcpy(item.spec.name, name);
-    item.spec.kind = CHECK_FILE;
-    strcpy(item.spec.target, "/run/ok");
+    item.spec.check.kind = CHECK_FILE;
+    strcpy(item.spec.check.target, "/run/ok");
     return item;
 }
 
@@ -134,10 +134,10 @@ static void checks_of_a_document(void **state)
     doc_item(0, 0, "", "10.0.0.50/24", VIP_SET_CHECKS);
     doc_items[0].spec.settings.checks = 1ull << 3;
     command = document_of(1, 0);
-    command.apply.checks = doc_checks;
-    command.apply.n_checks = 1;
+    command.apply.objects[OBJECT_CHECK].items = doc_checks;
+    command.apply.objects[OBJECT_CHECK].n = 1;
     assert_void(apply(&command), OUTCOME_NOT_FOUND); /* without b */
-    command.apply.n_checks = 2;
+    command.apply.objects[OBJECT_CHECK].n = 2;
     doc_checks[1].slot = 0;
     assert_void(apply(&command), OUTCOME_STALE); /* one slot twice */
     doc_checks[1] = check_of(3, "a");
@@ -145,7 +145,7 @@ static void checks_of_a_document(void **state)
     doc_checks[1] = check_of(3, "-");
     assert_void(apply(&command), OUTCOME_INVALID);
     doc_checks[1] = check_of(3, "b");
-    doc_checks[1].spec.timeout_ms = 0;
+    doc_checks[1].spec.check.timeout_ms = 0;
     assert_void(apply(&command), OUTCOME_INVALID);
     doc_checks[1] = check_of(3, "b");
     doc_checks[1].gone = true;
@@ -163,8 +163,8 @@ static void checks_of_a_document(void **state)
     doc_checks[0] = check_of(3, "b");
     doc_checks[0].gone = true;
     command = document_of(0, 0);
-    command.apply.checks = doc_checks;
-    command.apply.n_checks = 1;
+    command.apply.objects[OBJECT_CHECK].items = doc_checks;
+    command.apply.objects[OBJECT_CHECK].n = 1;
     assert_void(apply(&command), OUTCOME_CONFLICT);
     doc_item(0, 7, "new", "10.0.0.60/24", VIP_SET_ALL);
     doc_items[0].spec.settings.checks = 1ull << 3;

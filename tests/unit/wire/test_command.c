@@ -38,7 +38,7 @@ static void fill(char *text, size_t size, char with)
 }
 
 static struct vip_item vip_items[2];
-static struct check_item check_items[2];
+static struct object_item check_items[2];
 static struct group groups[1];
 
 static struct prefix prefix_of(const char *text)
@@ -246,11 +246,11 @@ static struct command sample(enum command_type type)
         command.apply.settings = (struct settings){.announce_count = 7, .announce_interval_ms = 300, .announce_refresh_ms = 4000};
         command.apply.has_voting = true;
         command.apply.voting = (struct voting){.count = 5, .replace_ms = 90000};
-        command.apply.n_checks = 2;
-        command.apply.checks = check_items;
-        check_items[0] = (struct check_item){.slot = 2, .gone = true, .spec.name = "old"};
-        check_items[1] = (struct check_item){.slot = CHECKS_MAX - 1,
-                                             .spec = {.name = "disk", .kind = CHECK_PING, .target = "gateway", .every_ms = 3600000,
+        command.apply.objects[OBJECT_CHECK].n = 2;
+        command.apply.objects[OBJECT_CHECK].items = check_items;
+        check_items[0] = (struct object_item){.slot = 2, .gone = true, .spec.name = "old"};
+        check_items[1] = (struct object_item){.slot = CHECKS_MAX - 1,
+                                             .spec.check = {.name = "disk", .kind = CHECK_PING, .target = "gateway", .every_ms = 3600000,
                                                       .timeout_ms = 10, .fall = 100, .rise = 1, .weight = 65535, .scope = CHECK_SCOPE_NODE}};
         command.apply.n_vips = 2;
         command.apply.vips = vip_items;
@@ -558,7 +558,7 @@ static void fields_of_plain_types(void **state)
 static void receivers_are_whole(void **state)
 {
     struct command got, command = sample(COMMAND_NOTIFY_SET);
-    const struct receiver_item items[] = {{.gone = true, .spec = largest_receiver()}, {.spec = largest_receiver()}};
+    const struct object_item items[] = {{.gone = true, .spec.receiver = largest_receiver()}, {.spec.receiver = largest_receiver()}};
 
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
     assert_memory_equal(&got.notify, &command.notify, sizeof got.notify);
@@ -566,12 +566,12 @@ static void receivers_are_whole(void **state)
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
     assert_memory_equal(&got.delivery, &command.delivery, sizeof got.delivery);
     command = sample(COMMAND_APPLY);
-    command.apply.n_receivers = 2;
-    command.apply.receivers = items;
+    command.apply.objects[OBJECT_NOTIFICATION].n = 2;
+    command.apply.objects[OBJECT_NOTIFICATION].items = items;
     command.format = 2;
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
-    assert_true(got.apply.n_receivers == 2 && got.apply.receivers[0].gone && !got.apply.receivers[1].gone);
-    assert_true(receiver_equal(&got.apply.receivers[1].spec, &items[1].spec));
+    assert_true(got.apply.objects[OBJECT_NOTIFICATION].n == 2 && got.apply.objects[OBJECT_NOTIFICATION].items[0].gone && !got.apply.objects[OBJECT_NOTIFICATION].items[1].gone);
+    assert_true(receiver_equal(&got.apply.objects[OBJECT_NOTIFICATION].items[1].spec.receiver, &items[1].spec.receiver));
     command = sample(COMMAND_DELIVERY);
     command.delivery.n_items = RECEIVERS_MAX + 1;
     assert_int_equal(command_encode(&command, mem.bytes, sizeof mem.bytes, &(size_t){0}), -EINVAL);
@@ -580,7 +580,7 @@ static void receivers_are_whole(void **state)
 static void services_are_whole(void **state)
 {
     struct command got, command = sample(COMMAND_SERVICE_SET);
-    const struct service_item items[] = {{.gone = true, .spec = largest_service()}, {.spec = largest_service()}};
+    const struct object_item items[] = {{.gone = true, .spec.service = largest_service()}, {.spec.service = largest_service()}};
 
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
     assert_true(service_equal(&got.service.spec, &command.service.spec) && got.service.spec.seed == UINT64_MAX);
@@ -596,16 +596,16 @@ static void services_are_whole(void **state)
     assert_true(got.service_drain.on && got.service_drain.at.port == 8443 && got.service_drain.at.addr.bytes[3] == 11);
     /* they came with format 2: a document of format 1 has none */
     command = sample(COMMAND_APPLY);
-    command.apply.n_services = 2;
-    command.apply.services = items;
+    command.apply.objects[OBJECT_SERVICE].n = 2;
+    command.apply.objects[OBJECT_SERVICE].items = items;
     command.format = 2;
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
-    assert_true(got.apply.n_services == 2 && got.apply.services[0].gone && !got.apply.services[1].gone);
-    assert_true(service_equal(&got.apply.services[1].spec, &items[1].spec));
+    assert_true(got.apply.objects[OBJECT_SERVICE].n == 2 && got.apply.objects[OBJECT_SERVICE].items[0].gone && !got.apply.objects[OBJECT_SERVICE].items[1].gone);
+    assert_true(service_equal(&got.apply.objects[OBJECT_SERVICE].items[1].spec.service, &items[1].spec.service));
     assert_int_equal(got.apply.kept_size, 9);
     command.format = 1;
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
-    assert_int_equal(got.apply.n_services, 0);
+    assert_int_equal(got.apply.objects[OBJECT_SERVICE].n, 0);
     command = sample(COMMAND_SERVICE_SET);
     command.format = 1;
     assert_int_equal(command_encode(&command, mem.bytes, sizeof mem.bytes, &(size_t){0}), -EPROTONOSUPPORT);
@@ -619,10 +619,10 @@ static void all_parts_of_a_document(void **state)
     assert_true(got.apply.revision == UINT64_MAX && got.apply.has_settings && got.apply.settings.announce_count == 7);
     assert_true(got.apply.n_vips == 2 && got.apply.n_deletes == 3 && got.apply.n_groups == 1);
     assert_true(got.apply.has_voting && got.apply.voting.count == 5 && got.apply.voting.replace_ms == 90000);
-    assert_true(got.apply.n_checks == 2 && got.apply.checks[0].slot == 2 && got.apply.checks[0].gone);
-    assert_string_equal(got.apply.checks[0].spec.name, "old");
-    assert_true(got.apply.checks[1].slot == CHECKS_MAX - 1 && !got.apply.checks[1].gone);
-    assert_memory_equal(&got.apply.checks[1].spec, &check_items[1].spec, sizeof check_items[1].spec);
+    assert_true(got.apply.objects[OBJECT_CHECK].n == 2 && got.apply.objects[OBJECT_CHECK].items[0].slot == 2 && got.apply.objects[OBJECT_CHECK].items[0].gone);
+    assert_string_equal(got.apply.objects[OBJECT_CHECK].items[0].spec.name, "old");
+    assert_true(got.apply.objects[OBJECT_CHECK].items[1].slot == CHECKS_MAX - 1 && !got.apply.objects[OBJECT_CHECK].items[1].gone);
+    assert_memory_equal(&got.apply.objects[OBJECT_CHECK].items[1].spec, &check_items[1].spec, sizeof check_items[1].spec);
     assert_true(got.apply.vips[1].slot == VIPS_MAX - 1 && got.apply.vips[1].set == VIP_SET_LEN);
     assert_memory_equal(got.apply.vips[0].spec.settings.apart, mem.specs[0].settings.apart, sizeof mem.specs[0].settings.apart);
     assert_true(got.apply.deletes[2].vip == VIPS_MAX - 3 && got.apply.deletes[2].to == 1);
