@@ -5,8 +5,10 @@ import itertools
 
 import pytest
 
-from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, wait_until
+from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, run, wait_until
 from desk import vipctl
+from pairs import Pair
+from stories import cut_power
 
 
 def warnings(node):
@@ -77,6 +79,68 @@ def test_a_disk_that_hangs_costs_no_vip_its_only_place():
             witness.assert_single()
 
 
+def hang_disk(cluster, node, other):
+    """Freezes the node's file system, and gives it an entry to write."""
+    cluster.freeze(node.data)
+    other.vipctl_raw("settings", "set", "voters.replace=61s", "--timeout", "1s")
+
+
+@pytest.mark.parametrize(
+    ("arbiter", "leads"),
+    [("gateway", True), pytest.param("none", False, marks=pytest.mark.release), pytest.param("shared-folder", False, marks=pytest.mark.release)],
+)
+def test_a_pair_leaves_an_owner_whose_disk_hangs(arbiter, leads):
+    with Pair(arbiter) as pair:
+        owner, other = pair
+        if pair.own_disk(owner) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        pair.form()
+        vip = pair.vip4(0)
+        pair.add_vip(vip)
+        pair.move(vip, owner)
+        owner.vipctl("leader", "transfer", owner.name if leads else other.name, "--wait")
+        with pair.witness(vip) as witness:
+            hang_disk(pair, owner, other)
+            wait_until(lambda: other.has(vip) and not owner.has(vip), "the VIP has moved", every=0.1)
+            other.vipctl("vip", "add", pair.vip4(1), "--wait")
+            pair.thaw(owner.data)
+            pair.wait_paired()
+            witness.assert_single()
+
+
+@pytest.mark.parametrize("n_nodes", [3, pytest.param(2, marks=pytest.mark.release)])
+def test_status_names_the_way_out_if_the_quorum_needs_a_hanging_disk(n_nodes):
+    """Of three nodes one is off. In the pair, the node does not resign, because only it can hold one of its VIPs."""
+
+    def find_command():
+        commands = [problem.get("command", "").split("  #")[0] for problem in b.vipctl("status")["problems"]]
+        return next((command for command in commands if command.startswith("vipctl takeover a")), None)
+
+    with Cluster(n_nodes, profile=CALM) as made:
+        a, b, *others = made
+        if made.own_disk(a) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        made.start().wait_formed()
+        vip = made.vip4(0)
+        made.add_vip(vip)
+        made.move(vip, a)
+        made.add_vip(made.vip4(1), "--nodes", "a")
+        for node in others:
+            cut_power([node])
+            made.wait_fenced(node, b)
+        with made.witness(vip) as witness:
+            hang_disk(made, a, b)
+            command = wait_until(find_command, "status advises a takeover", every=0.2)
+            assert "if its disk hangs, switch it off" in b.vipctl_raw(*command.split()[1:], "--force").stderr
+            a.link("down")
+            a.process.kill()  # It ends only when its write does.
+            made.thaw(a.data)
+            cut_power([a])
+            b.vipctl(*command.split()[1:])
+            wait_until(lambda: b.has(vip), "b holds the VIP")
+            witness.assert_single()
+
+
 def test_the_leadership_goes_to_a_node_once_its_disk_answers():
     """Raft gives a transfer up after its election timeout. Changes are made between two attempts."""
     with Cluster(3, profile=CALM) as made:
@@ -139,6 +203,24 @@ def test_a_node_restarts_on_a_full_disk():
         (node.data / "filler").unlink()
         made.start().wait_formed()
         assert len(node.rows("vip", "list")) == 2
+
+
+def test_a_node_on_a_full_btrfs_makes_changes_and_restarts():
+    with Cluster(1, profile=CALM) as made:
+        (node,) = made
+        if made.own_disk(node, 128, "btrfs") is None:
+            pytest.skip("this kernel has no btrfs or no loop devices")
+        made.start().wait_formed()
+        for size in (1 << 20, 1 << 12):  # btrfs gives reserved space back when it syncs.
+            with open(node.data / f"filler{size}", "wb", buffering=0) as file, contextlib.suppress(OSError):
+                while True:
+                    file.write(bytes(size))
+            run("sync", "-f", node.data)
+        for number in range(20):
+            node.vipctl("vip", "add", made.vip4(number))
+        node.kill()
+        made.start().wait_formed()
+        assert len(node.rows("vip", "list")) == 20
 
 
 def test_a_full_disk_is_named():
