@@ -684,7 +684,7 @@ static void random_configuration(void)
  * are equal all the way, and what commands leave behind can always be decoded again. */
 static void random_logs(void **state)
 {
-    _Alignas(max_align_t) static uint8_t scratch[4 * sizeof(struct vip_spec)];
+    _Alignas(max_align_t) static uint8_t scratch[COMMAND_SCRATCH_BYTES];
     unsigned done = 0, refused = 0, gone = 0;
 
     for (unsigned log = 0; log < 12; log++) {
