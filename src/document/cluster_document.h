@@ -4,9 +4,9 @@
 /* The cluster's document (docs/reference/cluster-document.md): read from YAML into what the table shall say, compared with what it
  * says, written from it. The keys are the rows of table/attribute/attribute.c. What a request gives is read by the same functions.
  *
- * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can
- * honour; cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about
- * services. */
+ * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes;
+ * cluster_write.c the document as text; cluster_value.c single values; cluster_objects.c the sections of plain objects; cluster_services.c what
+ * is special about services. */
 
 #include "base/buffer.h"
 #include "document/config_schema.h"
@@ -25,51 +25,41 @@ struct wanted_group
     const struct document_node *at;
 };
 
-struct wanted_check
+struct wanted_object
 {
-    struct check_spec spec;
-    const struct document_node *at; /* its map; NULL: the slot has none in the document */
-};
-
-struct wanted_service
-{
-    struct service service; /* its VIPs by cluster_judge() */
+    union object_spec spec;
+    uint8_t slot; /* of a check: the one that it has or gets */
     const struct document_node *at;
 };
 
-struct wanted_receiver
+/* The section of one plain kind of object. */
+struct wanted_section
 {
-    struct receiver receiver;
-    const struct document_node *at;
+    bool is_given;
+    int n;
+    struct wanted_object objects[OBJECT_PLAIN_SLOTS_MAX];
+    struct object_item changes[2 * OBJECT_PLAIN_SLOTS_MAX]; /* All objects may get other names. */
 };
 
 /* What a document says. Sections that it does not have stay as they are. Large: the caller allocates it once. */
 struct cluster_document
 {
-    bool has_settings, has_voters, has_nodes, has_checks, has_groups, has_vips, has_services;
+    bool has_settings, has_voters, has_nodes, has_groups, has_vips;
     uint16_t capacities[NODES_MAX]; /* by slot, 0 = the default */
     struct settings settings;
     struct voting voting;
-    struct wanted_check checks[CHECKS_MAX]; /* by the slot that the check has or gets */
     int n_groups;
     struct wanted_group groups[GROUPS_MAX];
     uint32_t n_vips;
     struct wanted_vip vips[VIPS_MAX]; /* in the order of their names once read */
     uint16_t by_slot[VIPS_MAX]; /* index into vips of the VIP that has or gets the slot */
-    int n_services;
-    struct wanted_service services[SERVICES_MAX];
-    bool has_receivers; /* notifications */
-    int n_receivers;
-    struct wanted_receiver receivers[RECEIVERS_MAX];
+    struct wanted_section sections[OBJECT_PLAIN_KINDS_N];
     /* by cluster_judge(): what is to be changed */
     struct apply_command changes; /* its lists are these: */
     struct vip_item items[VIPS_MAX];
     struct move deletes[VIPS_MAX];
     struct group changed_groups[GROUPS_MAX];
     struct node_item changed_nodes[NODES_MAX];
-    struct check_item changed_checks[CHECKS_MAX];
-    struct service_item changed_services[2 * SERVICES_MAX]; /* all of them may have other names */
-    struct receiver_item changed_receivers[2 * RECEIVERS_MAX];
 };
 
 /* These: 0, or a negative errno with the message in config.error, its cause and hint. */
@@ -84,43 +74,13 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
 int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into);
 int cluster_read_receiver(struct cluster_reader *reader, const struct document_node *map, void *into);
 int cluster_read_settings(struct cluster_reader *reader, const struct document_node *map, void *into);
+/* Returns the function that reads an object of a plain kind into its union object_spec. */
+cluster_reads *cluster_get_object_reader(enum object_kind kind);
 struct cluster_settings
 {
     struct settings settings;
     struct voting voting; /* `voters`, in a request */
 };
-
-/* Nodes, a set, that a VIP may be on by what is said of it; whether one has an interface for it; for a refusal: the interface that none of these nodes has,
- * "interface 'etho' for 10.0.0.50/24; did you mean 'eth0'?". */
-uint64_t cluster_may_hold(const struct table *table, const struct vip_spec *spec);
-bool cluster_has_link(const struct table *table, int node, const struct vip_spec *spec);
-#define CLUSTER_DEV_SIZE 256
-const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE]);
-
-/* Tests whether a new VIP could take the address of a real router. Nodes may use a VIP as their gateway. But if all nodes
- * that may hold it do, none of them would have a route onwards, and if the VIP skips its probe, nothing would detect a
- * router. In those cases, returns a node whose gateway the address is, and sets *ret_dev to the node's interface.
- * Otherwise returns SLOT_NONE. */
-int cluster_find_foreign_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev);
-
-#define CLUSTER_LINK_LIMIT_ADVICE \
-    "delete unused interfaces, or list the ones for VIPs under interfaces: in the node configuration file; " \
-    "if all need VIPs, divide them between two clusters on separate hosts"
-#define CLUSTER_OLD_LINK_LIMIT_ADVICE "upgrade all nodes to vipd 0.6 or later, which raises the limit; vipctl version shows them"
-
-struct cluster_link_limit
-{
-    char reason[CLUSTER_DEV_SIZE];
-    const char *advice;
-};
-
-/* Tests whether the limit of interfaces may be why none of `nodes` has an interface for the VIP. Returns true
- * and fills *ret if one of the nodes is at that limit. */
-bool cluster_find_link_limit(const struct table *table, uint64_t nodes, const struct vip_spec *spec,
-                             struct cluster_link_limit *ret);
-
-int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *vip); /* a part of it; a VIP that changes */
-int cluster_judge_services(struct cluster_reader *reader); /* a part of it, once the VIPs have their slots */
 
 /* Whether it changes anything. */
 bool cluster_changes(const struct apply_command *apply);
@@ -144,6 +104,8 @@ struct cluster_text
 
 /* What the table says of a VIP, as a document would. */
 void cluster_spec(const struct table *table, int slot, struct vip_spec *ret);
+/* Removes the preferences for nodes that the VIP's `nodes` exclude, and that therefore have no effect. */
+void cluster_drop_idle_preferences(struct vip_settings *settings);
 /* Attributes in which two VIPs differ (enum vip_set); names of groups and sets count, not their order. */
 uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b);
 /* The names that VIPs and checks have in the table, or, where a document with such is given, by that. */

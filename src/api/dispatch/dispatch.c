@@ -6,15 +6,15 @@
 #include <string.h>
 
 #include "api/api.h"
-#include "api/cluster/receiver.h"
 #include "api/dispatch/operation.h"
 #include "api/document/document.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
+#include "api/review/review.h"
 #include "api/service/service_change.h"
-#include "api/vip/stateless_review.h"
 #include "document/cluster_document.h"
 #include "table/first_probe.h"
+#include "table/object_command.h"
 #include "wire/value.h"
 
 /* Marks a reply that was made without a leader, and each of its rows, as `local`: the data may be stale. */
@@ -100,68 +100,59 @@ static bool reply_if_repeated_request(const struct api_call *call)
 /* Returns whether `command` would change nothing, so that it needs no entry in the log. */
 static bool is_noop_command(const struct table *table, const struct command *command)
 {
-    switch (command->type) {
-    case COMMAND_APPLY:
-        if (command->probe_rule == PROBE_RULE_WHEN_FREE && first_probe_conflict_blocks_any_vip(table)) {
-            return false;
-        }
-        return !cluster_changes(&command->apply);
-    case COMMAND_DRAIN:
-        return table->nodes[command->drain.node].draining == command->drain.on;
-    case COMMAND_VIP_SET:
-        return command->vip_set.set == VIP_SET_ENABLED && command->probe_rule != PROBE_RULE_WHEN_FREE &&
+    bool waits_for_address = command->probe_rule == PROBE_RULE_WHEN_FREE;
+    struct object_change change;
+
+    if (object_command_read(command, &change)) {
+        return object_change_is_noop(table, &change);
+    }
+    if (command->type == COMMAND_APPLY) {
+        return !cluster_changes(&command->apply) &&
+               !(waits_for_address && first_probe_conflict_blocks_any_vip(table));
+    }
+    if (command->type == COMMAND_VIP_SET) {
+        return command->vip_set.set == VIP_SET_ENABLED && !waits_for_address &&
                table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
-    case COMMAND_SERVICE_SET:
-    case COMMAND_SERVICE_DRAIN:
-        return api_is_noop_service_command(table, command);
-    case COMMAND_NOTIFY_SET:
-        return api_is_noop_receiver_command(table, command);
-    case COMMAND_NODE_REMOVE:
+    }
+    if (command->type == COMMAND_DRAIN) {
+        return table->nodes[command->drain.node].draining == command->drain.on;
+    }
+    if (command->type == COMMAND_SERVICE_DRAIN) {
+        return api_is_backend_drained_as_wanted(table, command);
+    }
+    if (command->type == COMMAND_NODE_REMOVE) {
         return table->nodes[command->node_remove.node].removing;
-    case COMMAND_NODE_SET:
+    }
+    if (command->type == COMMAND_NODE_SET) {
         return command_node_is_so(&table->nodes[command->node_set.node], command);
-    case COMMAND_FOUND:
-    case COMMAND_FENCE:
-    case COMMAND_CLEAR:
-    case COMMAND_ADMIT:
-    case COMMAND_MOVE:
-    case COMMAND_VIP_ADD:
-    case COMMAND_VIP_DELETE:
-    case COMMAND_VIP_PURGE:
-    case COMMAND_NODE_REPORT:
-    case COMMAND_LEAVE:
-    case COMMAND_SETTINGS:
-    case COMMAND_GROUP_SET:
-    case COMMAND_CONFLICT:
-    case COMMAND_NODE_ADD:
-    case COMMAND_NODE_DELETE:
-    case COMMAND_VOTERS:
-    case COMMAND_VOTING:
-    case COMMAND_CHECK_SET:
-    case COMMAND_CHECK_DELETE:
-    case COMMAND_HEALTH:
-    case COMMAND_MAINTENANCE:
-    case COMMAND_FORMAT:
-    case COMMAND_REBALANCE:
-    case COMMAND_SERVICE_DELETE:
-    case COMMAND_REACHED:
-    case COMMAND_TIMING_DONE:
-    case COMMAND_NOTIFY_DELETE:
-    case COMMAND_NOTIFY_TEST:
-    case COMMAND_DELIVERY:
-    case COMMAND_TUNE:
-    case COMMAND_OUTAGE:
-    case COMMAND_RESTART:
-    case COMMAND_PAIR:
-    case COMMAND_ALARM:
-    case COMMAND_LONG_LEASE:
-    case COMMAND_SERVING:
-#if VIPD_PRETEND_FORMAT
-    case COMMAND_MARK:
-#endif
-        break;
     }
     return false;
+}
+
+/* Reviews the request's command, and saves the warnings for the reply. Returns false after rejecting the
+ * request. */
+static bool review_command(const struct api_call *call, const struct command *command)
+{
+    struct api_note *note = call->view->note;
+    struct value_arena *arena = note != NULL ? note->arena : call->arena;
+    struct value *warnings = value_array(arena);
+    struct change change = {.command = command, .is_forced = call->request->force};
+
+    if (note != NULL) {
+        change.document = note->document;
+    }
+    if (!api_review_change(call, &change, arena, warnings)) {
+        return false;
+    }
+    if (note == NULL || value_first(warnings) == NULL) {
+        return true;
+    }
+    if (note->changes == NULL) {
+        note->changes = value_map(arena);
+        note->wait = value_map(arena);
+    }
+    value_put(arena, note->changes, "warnings", warnings);
+    return true;
 }
 
 /*
@@ -190,7 +181,7 @@ static bool translate_request(const struct api_call *call, struct command *comma
         api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
         return false;
     }
-    return api_review_stateless_vips(call, command);
+    return review_command(call, command);
 }
 
 int api_command(const struct api_view *view, const struct control_request *request, const char *who,

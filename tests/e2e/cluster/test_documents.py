@@ -390,7 +390,6 @@ WRONG = [
     (VIP.format(A + ", nodes: [a, a]"), USAGE, "2:41", ["listed twice"]),
     (VIP.format(A + ", nodes: [d]"), USAGE, "2:38", ["witness"]),
     (VIP.format(A + ", prefer: {z: 1}"), USAGE, "2:39", ["'z' is not a node"]),
-    (VIP.format(A + ", nodes: [a], prefer: {b: 1}"), USAGE, "2:50", ["not among the nodes"]),
     (VIP.format(A + ", apart-from: [w]"), USAGE, "2:43", ["'w' is not a VIP"]),
     (VIP.format(A + ", apart-from: [v]"), USAGE, "2:43", ["apart from itself"]),
     ("groups: {web: {}}\n" + VIP.format(A + ", group: wbe"), USAGE, "3:37", ["did you mean 'web'"]),
@@ -403,10 +402,10 @@ WRONG = [
     ("vips:\n  10.77.1.8: {address: 10.77.1.9/16}\n", USAGE, "2:3", ["not the address of this VIP"]),
     ('vips:\n  "fd77::9": {address: "fd77::9/64"}\n  "FD77::9": {address: "fd77::a/64"}\n', USAGE, "3:3", ["not the address of this VIP"]),
     # what the nodes cannot honour
-    (VIP.format(A + ", dev: eht0"), UNSAFE, "2:35", ["did you mean 'eth0'", "--force"]),
-    (VIP.format(A + ", dev: eth0@if7"), UNSAFE, "2:35", ["did you mean 'eth0'"]),
-    (VIP.format("address: 192.0.2.9/24"), UNSAFE, "2:16", ["no interface whose subnet contains", "--force"]),
-    (VIP.format("address: 192.0.2.9/24, nodes: [b]"), UNSAFE, "2:37", ["node 'b' has no interface", "vipctl node show"]),
+    (VIP.format(A + ", dev: eht0"), UNSAFE, "2:35", ['did you mean "eth0"', "--force"]),
+    (VIP.format(A + ", dev: eth0@if7"), UNSAFE, "2:35", ['did you mean "eth0"']),
+    (VIP.format("address: 192.0.2.9/24"), UNSAFE, "2:16", ["no node has an interface whose subnet contains", "--force"]),
+    (VIP.format("address: 192.0.2.9/24, nodes: [b]"), UNSAFE, "2:37", ["no node in the given list has an interface", "--force"]),
 ]
 
 COMMANDS = [
@@ -415,12 +414,12 @@ COMMANDS = [
     (["apply", "-f", "/"], FAILED, ["Is a directory"]),
     (["apply", "-f", "/dev/null", "--if-rev", "x"], USAGE, ["is not a revision", "vipctl revisions"]),
     (["diff", "-f", "/dev/zero"], USAGE, ["larger than 8388608 bytes"]),
-    (["diff", "--fiel", "c.yaml"], USAGE, [" --file c.yaml"]),
+    (["diff", "--fiel", "c.yaml"], USAGE, ['"--file"']),
     (["export", "prod"], USAGE, ["unexpected argument"]),
-    (["rollback"], USAGE, ["vipctl rollback REV"]),
+    (["rollback"], USAGE, ["needs REV"]),
     (["rollback", "yesterday"], USAGE, ["is not a revision"]),
     (["rollback", "999999999"], NOT_FOUND, ["is not kept", "vipctl revisions"]),
-    (["aplpy", "-f", "c.yaml"], USAGE, ["vipctl apply", " -f c.yaml"]),
+    (["aplpy", "-f", "c.yaml"], USAGE, ['"apply"', "vipctl apply --help"]),
     (["settings", "set", "failback=sometimes"], USAGE, ["never, auto"]),
     (["settings", "set", "hold-down.mx=1s"], USAGE, ["hold-down.max"]),
     (["settings", "set", "hold-down.max=500ms"], USAGE, ["'first' to be at most 'max'"]),
