@@ -219,7 +219,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "SSL", "add `--cert` and `--key` to the curl command in the service's check program"},
     {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "password ca certificate", "see `SSL`"},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "lvs_timeouts",
-     "the idle timeouts of a service are fixed: 7200 s for TCP and 120 s for UDP. Clients that stay idle for longer must send keepalives"},
+     "the idle timeouts of a service are fixed: 10800 s for TCP and 120 s for UDP. Clients that stay idle for longer must send keepalives"},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE,
      "lvs_sync_daemon lvs_flush lvs_flush_on_stop lvs_flush_onstop nftables_ipvs nftables_ipvs_priority "
      "nftables_ipvs_start_fwmark checker_log_all_failures rs_init_notifies lvs_sync_daemon_interface",
@@ -338,7 +338,9 @@ static bool lvs_timeouts_equal_vipd_timeouts(const struct ka_statement *statemen
 {
     for (int i = 1; i < statement->n_words; i += 2) {
         const char *seconds = statement_get_word(statement, i + 1);
-        bool is_same_for_tcp = streq(statement->words[i], "tcp") && streq(seconds, "7200");
+        /* Two hours are TCP's keepalive time, and vipd's three hours serve the same purpose. */
+        bool is_same_for_tcp =
+            streq(statement->words[i], "tcp") && (streq(seconds, "7200") || streq(seconds, "10800"));
         bool is_same_for_udp = streq(statement->words[i], "udp") && streq(seconds, "120");
 
         if (!is_same_for_tcp && !is_same_for_udp) {

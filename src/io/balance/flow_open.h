@@ -6,7 +6,8 @@
 
 #include "io/balance/map.h"
 
-#define IDLE_TCP_S 7200     /* TCP's default keepalive time (tcp_keepalive_time) */
+/* TCP sends its first keepalive after two hours, and a flow must outlast that (RFC 5382, REQ-5). */
+#define IDLE_TCP_S 10800
 #define IDLE_HANDSHAKE_S 60 /* idle timeout for a TCP client that has never acknowledged anything */
 #define PROTOCOL_UDP 17
 
