@@ -196,7 +196,7 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
         return err;
     }
     if (spec->target[0] == '\0') {
-        return config_refuse(config, map, "check '%s' has no target: expected one of the keys http, tcp, exec, process, file, ping or unit", map->key->text);
+        return config_refuse(config, map, "check '%s' has no target: expected one of the keys http, tcp, exec, process, file, ping, unit or dns", map->key->text);
     }
     err = cluster_settle_check_options(config, map, spec);
     if (err != 0) {

@@ -19,13 +19,14 @@ enum check_kind
     CHECK_FILE,
     CHECK_PING,
     CHECK_UNIT,
+    CHECK_DNS,
     /* Only backends have the following kinds. A node's HTTPS check is a CHECK_HTTP with an https:// URL. */
     CHECK_HTTPS,
     /* A TCP backend must accept a connection. A UDP backend must not reject a datagram, and its host must
      * answer an ICMP echo. */
     CHECK_PORT,
 };
-#define NODE_CHECK_KINDS_N 7
+#define NODE_CHECK_KINDS_N 8
 ASSERT_ENUM_COUNT(check_kind, NODE_CHECK_KINDS_N + 2);
 
 /* These values are stored. */

@@ -59,6 +59,8 @@ static bool is_check_target_valid(const struct check_spec *check)
         return check->target[0] == '/';
     case CHECK_EXEC:
         return target_is_program(check->target);
+    case CHECK_DNS:
+        return target_is_dns_name(check->target, strlen(check->target));
     case CHECK_PROCESS:
     case CHECK_FILE:
     case CHECK_PING:

@@ -431,6 +431,13 @@ const char *service_set_check_method(struct check_spec *check, enum check_kind k
         }
         target = text;
         break;
+    case CHECK_DNS:
+        if (strlen(text) >= SERVICE_TARGET_SIZE || !target_is_dns_name(text, strlen(text))) {
+            return "is not a valid domain name: expected a name like example.com, of at most 127 bytes and "
+                   "without a server, because each backend is asked";
+        }
+        target = text;
+        break;
     case CHECK_EXEC:
         if (!target_is_program(text)) {
             return "is not a valid program name: expected a file in the nodes' checks-dir, without a path";

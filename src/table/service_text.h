@@ -35,6 +35,7 @@ enum service_attribute_index
     SERVICE_HTTPS,
     SERVICE_CONNECT,
     SERVICE_EXEC,
+    SERVICE_DNS,
     SERVICE_PROBE_PORT,
     /* clang-format off */
     CHECK_ROWS(SERVICE_CHECK_INDEX, SERVICE_CHECK_INDEX, CHECK_ROW_SKIPPED, 0)

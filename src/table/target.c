@@ -14,6 +14,10 @@
 #define OWN_ADDRESS "{address}"
 #define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS. */
 #define FORMAT_WITH_UNITS 7 /* This format also introduced LOCALHOST. */
+#define FORMAT_WITH_DNS 8
+#define DNS_PORT 53
+#define DNS_LABEL_MAX_LEN 63
+#define DNS_NAME_MAX_LEN 253 /* without a final dot */
 #define LOCALHOST "localhost"
 #define LOOPBACK "127.0.0.1"
 
@@ -56,10 +60,10 @@ static bool parse_host_with_port(const char *text, struct target *target)
 }
 
 /* "ADDRESS", "[v6]" or "{address}" of len bytes, each with or without ":PORT". */
-static bool parse_host(const char *text, size_t len, struct target *target)
+static bool parse_host(const char *text, size_t len, uint16_t default_port, struct target *target)
 {
     char host[ENDPOINT_TEXT_MAX + 1];
-    struct endpoint endpoint = {.port = target->is_https ? HTTPS_PORT : HTTP_PORT};
+    struct endpoint endpoint = {.port = default_port};
 
     if (len < 2) {
         return false;
@@ -106,7 +110,7 @@ static const char *parse_http(const char *text, struct target *target)
     target->host = host;
     target->host_len = (int)strcspn(host, "/");
     target->text = host + target->host_len;
-    if (!parse_host(host, (size_t)target->host_len, target)) {
+    if (!parse_host(host, (size_t)target->host_len, target->is_https ? HTTPS_PORT : HTTP_PORT, target)) {
         return "a URL with an IP address (not a host name) or localhost, like http://127.0.0.1:8080/healthz or https://{address}/; give the name as 'host'";
     }
     return NULL;
@@ -150,6 +154,7 @@ const char *target_meant(enum check_kind kind, const char *text, char ret[CHECK_
     case CHECK_PROCESS:
     case CHECK_FILE:
     case CHECK_PING:
+    case CHECK_DNS:
         break;
     }
     return text;
@@ -160,6 +165,51 @@ bool target_is_program(const char *text)
     size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
 
     return len > 0 && len <= NAME_MAX_LEN && text[len] == '\0' && text[0] != '.' && text[0] != '-';
+}
+
+bool target_is_dns_name(const char *text, size_t len)
+{
+    size_t label_len = 0;
+
+    if (len == 0) {
+        return false;
+    }
+    if (text[len - 1] == '.') {
+        len--;
+    }
+    for (size_t i = 0; i < len; i++) {
+        bool is_dot = text[i] == '.';
+        if (is_dot && label_len == 0) {
+            return false;
+        }
+        if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-", text[i]) == NULL) {
+            return false;
+        }
+        label_len = is_dot ? 0 : label_len + 1;
+        if (label_len > DNS_LABEL_MAX_LEN) {
+            return false;
+        }
+    }
+    return len == 0 || (label_len > 0 && len <= DNS_NAME_MAX_LEN);
+}
+
+static const char *parse_dns(const char *text, struct target *target)
+{
+    const char *at = strchr(text, '@');
+    const char *server = at ? at + 1 : LOOPBACK;
+
+    target->name_len = strcspn(text, "@");
+    if (!target_is_dns_name(text, target->name_len)) {
+        return "a domain name, like example.com or example.com@10.0.0.1:53";
+    }
+    if (addr_parse(server, &target->at.addr) == 0) { /* Without a port, an IPv6 address needs no brackets. */
+        target->at.port = DNS_PORT;
+        return NULL;
+    }
+    if (!parse_host(server, strlen(server), DNS_PORT, target)) {
+        return "the name server's IP address after the '@', like example.com@10.0.0.1, example.com@[::1]:5353 or example.com@{address}";
+    }
+    return NULL;
 }
 
 const char *target_parse(enum check_kind kind, const char *text, struct target *ret)
@@ -197,6 +247,9 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
     case CHECK_UNIT:
         wrong = unit_name_is_valid(text) ? NULL : "the name of one systemd unit, like app.service";
         break;
+    case CHECK_DNS:
+        wrong = parse_dns(text, &target);
+        break;
     case CHECK_HTTPS:
     case CHECK_PORT:
         wrong = "a kind of check for nodes";
@@ -217,6 +270,9 @@ uint32_t target_get_min_format(const struct check_spec *spec)
 {
     struct target target;
 
+    if (spec->kind == CHECK_DNS) {
+        return FORMAT_WITH_DNS;
+    }
     if (spec->kind == CHECK_HTTPS) {
         return FORMAT_WITH_HTTPS;
     }
@@ -241,6 +297,7 @@ static bool kind_runs_program(enum check_kind kind)
     case CHECK_FILE:
     case CHECK_PING:
     case CHECK_UNIT:
+    case CHECK_DNS:
     case CHECK_HTTPS:
     case CHECK_PORT:
         break;

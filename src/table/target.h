@@ -10,6 +10,7 @@
  *     file     /PATH                          it exists
  *     ping     ADDRESS or gateway             an echo is answered; gateway: the node's default router
  *     unit     NAME                           that systemd unit is active
+ *     dns      NAME[@ADDRESS[:PORT]]          that name server replies to a query for the name
  *
  * Addresses and localhost only: a name would make a health check depend on a name server. The ADDRESS of http and tcp may be {address}, which stands
  * for that of the node that runs the check. */
@@ -24,6 +25,7 @@ struct target
 {
     struct endpoint at; /* http, tcp; ping: without a port; family 0 for the gateway */
     const char *text;   /* http: the path, or ""; exec, process, file: all of it. Within the text that was read */
+    size_t name_len;    /* dns: the length of the name at the start of `text` */
     int host_len;       /* http: bytes of the Host header ... */
     const char *host;   /* ... within that text */
     bool is_https;
@@ -45,6 +47,9 @@ const char *target_meant(enum check_kind kind, const char *text, char ret[CHECK_
 
 /* The name of a program in a directory of the node: no path, and nothing that a shell or an `ls` would hide. */
 bool target_is_program(const char *text);
+
+/* Returns whether the first `len` bytes of `text` are a domain name, with or without a final dot. The root is ".". */
+bool target_is_dns_name(const char *text, size_t len);
 
 /* How often a check can run at most, ms. */
 uint32_t target_least_ms(enum check_kind kind);

@@ -120,6 +120,8 @@ const char *check_kind_text(enum check_kind kind)
         return "ping";
     case CHECK_UNIT:
         return "unit";
+    case CHECK_DNS:
+        return "dns";
     case CHECK_HTTPS:
         return "https";
     case CHECK_PORT:

@@ -51,8 +51,8 @@ static void unpack_numeric_attributes(struct unpacker *unpacker, void *ret)
 }
 
 /* A service stores the kind of its health check as an index into this array. */
-static const enum check_kind STORED_CHECK_KINDS[] = {CHECK_PORT, CHECK_TCP, CHECK_HTTP, CHECK_EXEC,
-                                                     CHECK_HTTPS};
+static const enum check_kind STORED_CHECK_KINDS[] = {CHECK_PORT, CHECK_TCP,   CHECK_HTTP,
+                                                     CHECK_EXEC, CHECK_HTTPS, CHECK_DNS};
 
 static void pack_check_kind(struct packer *packer, const void *from)
 {

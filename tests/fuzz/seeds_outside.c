@@ -214,6 +214,8 @@ static void lines(void)
     seed("secret", "each", SECRETS, sizeof SECRETS - 1);
     seed("http_status", "ok", "HTTP/1.1 200 OK", 15);
     seed("http_status", "short", "HTTP/1.0 404", 12);
+    seed("dns_reply", "nxdomain", "\x12\x34\x81\x83\0\1\0\0\0\0\0\0\1a\4test\0\0\1\0\1", 24);
+    seed("dns_reply", "refused", "\x12\x34\x81\x05\0\0\0\0\0\0\0\0", 12);
     seed_unit_message();
     seed("bird", "up", BIRD_UP, sizeof BIRD_UP - 1);
     seed("bird", "refused", BIRD_REFUSED, sizeof BIRD_REFUSED - 1);

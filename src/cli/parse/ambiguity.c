@@ -59,9 +59,9 @@ static const struct restriction
 /* These options name the file or the target of a change. A user who gives two may expect both to be used, so
  * that is rejected. Of any other option with one value, the last counts: wrappers give defaults in this way.
  */
-static const char *const TARGET_OPTIONS[] = {"file", "config", "data",   "to",     "from",
-                                             "http", "https",  "tcp",    "exec",   "process",
-                                             "ping", "unit",   "expect", "webhook"};
+static const char *const TARGET_OPTIONS[] = {"file", "config", "data", "to",     "from",
+                                             "http", "https",  "tcp",  "exec",   "process",
+                                             "ping", "unit",   "dns",  "expect", "webhook"};
 
 static bool is_target_option(const struct option_spec *option)
 {

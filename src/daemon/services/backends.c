@@ -299,8 +299,8 @@ static void prepare_check_job(void *ud, struct check_job *job)
     const struct service *service = get_service(backend);
     const struct addr *own = find_source_for_vip_test(backend);
 
-    bool makes_connection =
-        service->check.kind != CHECK_EXEC && !is_udp_port_check(backend) && !is_only_pinged(backend);
+    bool makes_connection = service->check.kind != CHECK_EXEC && service->check.kind != CHECK_DNS &&
+                            !is_udp_port_check(backend) && !is_only_pinged(backend);
     backend->checks_at_vip = own && makes_connection;
     if (!own) {
         backend->lacks_vip = false;

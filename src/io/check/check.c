@@ -16,6 +16,7 @@
 #include <sys/random.h>
 
 #include "base/file.h"
+#include "io/check/dns.h"
 #include "io/check/unit.h"
 #include "io/net/echo.h"
 #include "io/process/child.h"
@@ -39,6 +40,8 @@ struct check_run
 
     struct http_query query;
     struct http_response response;
+
+    struct dns_query dns_query;
 
     struct echo echo; /* ping */
     struct echo_tag tag;
@@ -215,6 +218,7 @@ static void on_connected(uv_poll_t *poll, int status, int events)
     case CHECK_FILE:
     case CHECK_PROCESS:
     case CHECK_UNIT:
+    case CHECK_DNS:
         abort(); /* These kinds open no connection. */
     }
 }
@@ -280,13 +284,6 @@ static void make_http_query(const struct check_spec *spec, const struct target *
 
 static void start_connection(struct check_run *run, const struct check_job *job)
 {
-    if (run->target.is_own_address && !job->address) {
-        REPORT(run, CHECK_NOT_RUN, "this node does not know its address yet");
-        return;
-    }
-    if (run->target.is_own_address) {
-        run->target.at.addr = *job->address;
-    }
     make_http_query(job->spec, &run->target, &run->query);
     run->https.client = job->https;
     run->https.dir = job->dir;
@@ -295,6 +292,40 @@ static void start_connection(struct check_run *run, const struct check_job *job)
 
     int err = connect_to_target(run, job);
     if (err) {
+        REPORT(run, check_classify_error(err), "%s", uv_strerror(err));
+    }
+}
+
+/* ------------------------------------------------------------------
+ * dns: The check sends one query by UDP, and waits for its reply (dns.h). */
+
+static void on_dns_reply(uv_poll_t *poll, int status, int events)
+{
+    struct check_run *run = poll->data;
+    uint8_t bytes[DNS_MESSAGE_SIZE];
+    struct check_result result;
+
+    ssize_t n = recv(run->handles.fd, bytes, sizeof bytes, 0);
+    if (n < 0 && errno != EAGAIN) {
+        REPORT(run, CHECK_FAILED, "%s", errno == ECONNREFUSED ? "nothing is listening on the port" : uv_strerror(-errno));
+    } else if (n >= 0 && dns_parse_reply(&run->dns_query, bytes, (size_t)n, &result)) {
+        report(run, result);
+    }
+}
+
+static void start_dns_query(struct check_run *run)
+{
+    uint16_t id;
+
+    if (getrandom(&id, sizeof id, 0) != sizeof id) {
+        abort();
+    }
+    dns_build_query(run->target.text, run->target.name_len, id, &run->dns_query);
+    int err = handles_add_lasting_poll(run, &run->poll, socket_to(NULL, &run->target.at, SOCK_DGRAM), on_dns_reply);
+    if (err == 0 && send(run->handles.fd, run->dns_query.bytes, run->dns_query.len, 0) < 0) {
+        err = -errno;
+    }
+    if (err < 0) {
         REPORT(run, check_classify_error(err), "%s", uv_strerror(err));
     }
 }
@@ -503,6 +534,7 @@ static void on_ended(void *ud, const struct child_result *result)
     case CHECK_PING:
     case CHECK_HTTPS:
     case CHECK_PORT:
+    case CHECK_DNS:
         abort(); /* These kinds start no child. */
     }
 }
@@ -576,6 +608,9 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
     case CHECK_PING:
         start_ping(run, job);
         break;
+    case CHECK_DNS:
+        start_dns_query(run);
+        break;
     case CHECK_EXEC:
         start_exec_check(run, job);
         break;
@@ -594,7 +629,7 @@ static const char *resolve_target(struct check_run *run, const struct check_job 
     if (job->backend.addr.family == 0) {
         return target_parse(run->kind, run->text, &run->target);
     }
-    run->target = (struct target){.at = job->backend, .text = run->text, .is_https = target_is_https(job->spec)};
+    run->target = (struct target){.at = job->backend, .text = run->text, .name_len = strlen(run->text), .is_https = target_is_https(job->spec)};
     if (job->spec->port != 0) {
         run->target.at.port = job->spec->port;
     }
@@ -621,7 +656,12 @@ int check_start(struct check_run **place, uv_loop_t *loop, const struct check_jo
     const char *wrong = resolve_target(run, job);
     if (wrong) {
         REPORT(run, CHECK_FAILED, "expected %s", wrong);
+    } else if (run->target.is_own_address && !job->address) {
+        REPORT(run, CHECK_NOT_RUN, "this node does not know its address yet");
     } else {
+        if (run->target.is_own_address) {
+            run->target.at.addr = *job->address;
+        }
         start_check_by_kind(run, job);
     }
     run->is_starting = false;

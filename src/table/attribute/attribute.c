@@ -94,6 +94,8 @@ const struct attribute CHECK_ATTRIBUTES[] = {
                     .help = "passes if this address, or the node's gateway, replies to a ping"},
     [CHECK_UNIT] = {"unit", .type = &ATTRIBUTE_TARGET, .value = "UNIT", .expected = "the name of a systemd unit",
                     .help = "passes while this systemd unit is active"},
+    [CHECK_DNS] = {"dns", .type = &ATTRIBUTE_TARGET, .value = "NAME[@ADDRESS]", .expected = "a domain name, like example.com or example.com@10.0.0.1:53",
+                   .help = "passes if the name server at ADDRESS[:PORT] (default: 127.0.0.1) answers a query for NAME with NOERROR or NXDOMAIN"},
     CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)
 };
 const int CHECK_ATTRIBUTES_N = LENGTH(CHECK_ATTRIBUTES);

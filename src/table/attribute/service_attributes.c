@@ -316,10 +316,8 @@ static const struct attribute_type NETWORK_LIST = {
 static enum check_kind get_selected_kind(const struct attribute *row)
 {
     static const enum check_kind KINDS[SERVICE_ATTRIBUTES_N] = {
-        [SERVICE_HTTP] = CHECK_HTTP,
-        [SERVICE_HTTPS] = CHECK_HTTPS,
-        [SERVICE_CONNECT] = CHECK_TCP,
-        [SERVICE_EXEC] = CHECK_EXEC,
+        [SERVICE_HTTP] = CHECK_HTTP, [SERVICE_HTTPS] = CHECK_HTTPS, [SERVICE_CONNECT] = CHECK_TCP,
+        [SERVICE_EXEC] = CHECK_EXEC, [SERVICE_DNS] = CHECK_DNS,
     };
 
     return KINDS[row - SERVICE_ATTRIBUTES];
@@ -404,6 +402,8 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
              "with only wide port ranges)"},
     [SERVICE_EXEC] = {"exec", .type = &CHECK_METHOD, .expected = "the name of a program in the nodes' checks-dir", .is_lenient = true,
         .value = "NAME", .help = "health check: this program in the node's checks-dir exits with 0; the variable VIPD_BACKEND names the backend"},
+    [SERVICE_DNS] = {"dns", .type = &CHECK_METHOD, .since = 8, .expected = "a domain name, like example.com",
+        .value = "NAME", .help = "health check: the backend answers a DNS query for NAME by UDP, with NOERROR or NXDOMAIN"},
     [SERVICE_PROBE_PORT] = {"port", 0, &ATTRIBUTE_NUMBER, FIELD(check.port), .max = 65535, .expected = "a port from 1 to 65535, or 0 for the backend's port", .is_lenient = true,
         .option = "check-port", .value = "PORT", .help = "the port that the health check tests (default: the backend's port)"},
     CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW_SKIPPED, 1)

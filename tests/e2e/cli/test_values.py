@@ -63,6 +63,7 @@ INVALID_VALUES = [
     ("check", "host", "host", "host", HOSTS),
     ("check", "expect", "expect", "expect", ["a\tb", "x" * 256]),
     ("check", "unit", "unit", "unit", ["../a.service", "a b", "a\tb", LONG]),
+    ("check", "dns", "dns", "dns", ["a..b", "a b", "a@b.test", "a\tb", LONG]),
     ("check", "file", "file", "file", ["relative", "/a b", "/a\tb", LONG]),
     ("service", "vips", "vip", "vips", ["nosuch", "other,other"]),
     ("service", "ports", "port", "ports", ["0", "70000", "8003-8000", "80/icmp", "http", "80,80", "\u0663", "a\tb"]),
@@ -74,6 +75,7 @@ INVALID_VALUES = [
     ("service", "on-fail", "on-fail", "on-fail", WORDS[1:]),
     ("service", "allow", "allow", "allow", ["10.77.0.0/33", "nowhere", "10.77.0.0/16,10.77.0.0/16", "a\tb"]),
     ("service", "http", "http", "http", ["healthz", "/a b", "/a\tb", LONG]),
+    ("service", "dns", "dns", "dns", ["a..b", "a b", "a@10.0.0.1", "a\tb", LONG]),
     ("service", "https", "https", "https", ["healthz", "/a b", "/a\tb", LONG]),
     ("service", "ca", "ca", "ca", FILE_NAMES),
     ("service", "insecure", "insecure", "insecure", WORDS[1:]),
@@ -135,7 +137,7 @@ VALID_VALUES = [
 ]
 OPTIONS = {"timeout": "time"}
 # These attributes of a service are keys within its `check`.
-SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role",
+SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "dns", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role",
                       "host", "expect")  # fmt: skip
 
 

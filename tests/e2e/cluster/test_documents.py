@@ -364,7 +364,7 @@ WRONG = [
     ("voters: {count: 4}\n", USAGE, "1:17", ["expected 3, 5 or 7"]),
     ("voters: {count: 3, replace: 10ms}\n", USAGE, "1:29", ["expected a time from 1s to 1d"]),
     ("checks: {-c: {file: /ok}}\n", USAGE, "1:10", ["is not a valid name for a check"]),
-    (CHECK.format(""), USAGE, "2:6", ["check 'c' has no target", "http, tcp, exec, process, file, ping or unit"]),
+    (CHECK.format(""), USAGE, "2:6", ["check 'c' has no target", "http, tcp, exec, process, file, ping, unit or dns"]),
     (CHECK.format('file: /ok, tcp: "127.0.0.1:80"'), USAGE, "2:18", ["'file' and 'tcp' are both given: expected only one"]),
     (CHECK.format("http: \"http://www.example.org/\""), USAGE, "2:13", ["an IP address (not a host name)"]),
     (CHECK.format("tcp: 127.0.0.1"), USAGE, "2:12", ["expected ADDRESS:PORT"]),

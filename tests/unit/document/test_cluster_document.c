@@ -402,8 +402,10 @@ static void some_check(struct check_spec *ret, int i)
         [CHECK_FILE] = {"/run/ok", "/a#b", "/\"quoted\\\""},
         [CHECK_PING] = {"gateway", "10.0.0.1", "fd00::1"},
         [CHECK_UNIT] = {"app.service", "getty@tty1.service", "srv-data.mount"},
+        [CHECK_DNS] = {".", "example.com@[::1]:5353", "a.test.@{address}"},
     };
-    uint32_t kind = below(table.format >= 7 ? NODE_CHECK_KINDS_N : CHECK_UNIT);
+    uint32_t n_kinds = table.format >= 8 ? NODE_CHECK_KINDS_N : CHECK_DNS;
+    uint32_t kind = below(table.format >= 7 ? n_kinds : CHECK_UNIT);
 
     *ret = check_spec_default();
     some_name(ret->name, 'k', i);

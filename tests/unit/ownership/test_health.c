@@ -131,6 +131,15 @@ static void targets(void **state)
         {CHECK_PING, "gateway", "none", "gateway"},
         {CHECK_PING, "10.0.0.1", "10.0.0.1", "10.0.0.1"},
         {CHECK_PING, "router", NULL, NULL},
+        {CHECK_DNS, "example.com", "127.0.0.1:53", "example.com"},
+        {CHECK_DNS, ".@::1", "[::1]:53", ".@::1"},
+        {CHECK_DNS, "_a.b.@10.0.0.1:5353", "10.0.0.1:5353", "_a.b.@10.0.0.1:5353"},
+        {CHECK_DNS, "a..b", NULL, NULL},
+        {CHECK_DNS, "..", NULL, NULL},
+        {CHECK_DNS, "@10.0.0.1", NULL, NULL},
+        {CHECK_DNS, "a@", NULL, NULL},
+        {CHECK_DNS, "a@ns.example.com", NULL, NULL},
+        {CHECK_DNS, "a234567890123456789012345678901234567890123456789012345678901234", NULL, NULL},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

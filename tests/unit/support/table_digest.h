@@ -266,7 +266,7 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
     FOR_FIRST(service_attribute, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N) {
         hash = service_attribute->size > 0 ? digest_attribute(hash, service_attribute, service) : hash;
     }
-    static const unsigned STORED_KINDS[] = {[CHECK_PORT] = 0, [CHECK_TCP] = 1, [CHECK_HTTP] = 2, [CHECK_EXEC] = 3, [CHECK_HTTPS] = 4};
+    static const unsigned STORED_KINDS[] = {[CHECK_PORT] = 0, [CHECK_TCP] = 1, [CHECK_HTTP] = 2, [CHECK_EXEC] = 3, [CHECK_HTTPS] = 4, [CHECK_DNS] = 5};
     hash = digest_text(digest_number(hash, STORED_KINDS[service->check.kind]), service->check.target);
     FOR_FIRST(vip, service->vips, service->n_vips) {
         hash = digest_number(hash, *vip);
