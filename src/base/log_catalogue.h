@@ -80,6 +80,7 @@ X(CONFIG_OPEN, LOG_WARN, "other users can write the node configuration file, and
 X(FENCE_WEAK, LOG_WARN, "the packet fence is off ('fence: addresses'): if vipd hangs or is killed, its VIPs stay up until their address lifetime (valid_lft) expires", "")
 X(SERVICES, LOG_WARN, "the load balancer is not working correctly on this node", "packets for service ports may be delivered to this host or dropped; run vipctl doctor")
 X(SERVICES_LOCAL, LOG_NOTE, "this kernel cannot load the eBPF programs for local clients: connections from this node to a service break when its VIP moves away", "")
+X(SERVICES_ROUTES, LOG_NOTE, "this host has too many routes for the load balancer: each reply of a service leaves through the interface on which its request arrived", "give that interface a route to the clients")
 X(FENCE_REFUSED, LOG_WARN, "the kernel rejects the packet fence: this node votes, but holds no VIP", "boot a kernel that supports the packet fence, or run vipctl doctor for other remedies")
 X(FENCE_NFTABLES, LOG_NOTE, "the packet fence uses nftables instead of eBPF, so this node cannot run the load balancer for services", "")
 X(FENCE_WITNESS, LOG_INFO, "this witness runs without a packet fence, which it does not need", "")

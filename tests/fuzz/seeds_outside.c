@@ -216,6 +216,9 @@ static void lines(void)
     seed("http_status", "short", "HTTP/1.0 404", 12);
     seed("dns_reply", "nxdomain", "\x12\x34\x81\x83\0\1\0\0\0\0\0\0\1a\4test\0\0\1\0\1", 24);
     seed("dns_reply", "refused", "\x12\x34\x81\x05\0\0\0\0\0\0\0\0", 12);
+    seed("ip_fragment", "udp", (const uint8_t[201]){69, 0x45, 0, 0, 200, [10] = 17}, 201);
+    seed("ip_fragment", "ipv6", (const uint8_t[201]){81, 0x60, 0, 0, 0, 0, 160, 17}, 201);
+    seed("ip_fragment", "later", (const uint8_t[201]){100, 0x46, 0, 0, 200, 0, 0, 0x20, 9, 0, 17}, 201);
     seed_unit_message();
     seed("bird", "up", BIRD_UP, sizeof BIRD_UP - 1);
     seed("bird", "refused", BIRD_REFUSED, sizeof BIRD_REFUSED - 1);

@@ -29,7 +29,7 @@ struct map_contents
     struct balance_node nodes[NODES_MAX];
     struct subnet subnets[BALANCE_SUBNETS_MAX];
     size_t n_services;
-    bool has_dnat; /* At least one service is in mode dnat. */
+    bool needs_shared_subnets; /* A service is in mode dnat, or has a backend on this node. */
 };
 
 struct service_maps *service_maps_new(const struct context *context, struct datapath *datapath,
@@ -114,7 +114,8 @@ static int write_subnets(const struct service_maps *maps, struct map_contents *c
         }
     }
     FOR_FIRST(subnet, contents->subnets, n_subnets) {
-        subnet->is_shared = contents->has_dnat && is_shared_subnet(maps->context, &subnet->address);
+        subnet->is_shared =
+            contents->needs_shared_subnets && is_shared_subnet(maps->context, &subnet->address);
     }
     return balance_set_subnets(datapath_get_load_balancer(maps->datapath), contents->subnets, n_subnets);
 }
@@ -197,6 +198,16 @@ static bool is_backend_on_node(const struct table *table, const struct addr *add
     return (node != SLOT_NONE && !table->nodes[node].witness) || table_vip_by_addr(table, addr) != SLOT_NONE;
 }
 
+static bool has_backend_on_this_node(const struct context *context, const struct service *service)
+{
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (netlink_has(context->netlink, &backend->at.addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_vip_held_by_link(const struct context *context, const struct service *service)
 {
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -220,6 +231,7 @@ static void avoid_other_nodes(const struct context *context, const struct servic
     backend->node = false;
     if (service->mode == SERVICE_DIRECT) {
         backend->takes = false;
+        backend->is_working = false;
     }
 }
 
@@ -242,6 +254,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
                                              : backend->place,
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
+            .is_working = !has_bit(health.failing, i),
             .node = is_forwarding_node(context->table, &backend->at.addr),
             .own = own ? *own : (struct addr){0},
         };
@@ -265,7 +278,9 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
     for (int i = 0; i < service->n_vips; i++) {
         contents->vips[position][i] = make_vip_map_entry(maps, service->vips[i]);
     }
-    contents->has_dnat = contents->has_dnat || service->mode == SERVICE_DNAT;
+    if (service->mode == SERVICE_DNAT || has_backend_on_this_node(maps->context, service)) {
+        contents->needs_shared_subnets = true;
+    }
     make_backend_map_entries(maps, slot, chooser, contents->backends[position]);
     contents->services[position] = (struct balance_service){
         .id = (uint16_t)slot,

@@ -1,7 +1,10 @@
 #include "daemon/services/services.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "daemon/services/fragmenter.h"
+#include "daemon/services/reply_routes.h"
 #include "daemon/timer.h"
 #include "io/process/manager.h"
 
@@ -45,6 +48,8 @@ struct services
     const struct context *context;
     struct services_deps deps;
     struct timer timer;
+    struct reply_routes *reply_routes;
+    struct fragmenter *fragmenter; /* NULL unless the programs are loaded */
     struct load_job load;
     struct unload_job unload;
     bool is_loading;     /* The load job has been queued, and its result is not in use yet. */
@@ -120,6 +125,7 @@ static void run_periodic_update(void *ud)
     uint64_t interval_ms = ROUND_INTERVAL_MS;
 
     write_maps(services);
+    reply_routes_refresh(services->reply_routes);
     flow_counter_start(services->deps.counter);
     FOR_FIRST(service, table->services, table->services_end) {
         if (service->name[0] != '\0') {
@@ -199,6 +205,8 @@ static struct balance *stop_using_programs(struct services *services)
     struct balance *balance = datapath_get_load_balancer(services->deps.datapath);
 
     timer_stop(&services->timer);
+    fragmenter_close(services->fragmenter);
+    services->fragmenter = NULL;
     flow_sync_stop(services->deps.flow_sync);
     flow_counter_cancel(services->deps.counter);
     worker_cancel(services->context->workers[WORKER_TABLES], &services->load.job);
@@ -329,7 +337,12 @@ static void finish_loading_programs(struct services *services)
         log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
     }
     store_flow_table_fds_in_systemd(balance);
+    int err = fragmenter_open(&services->fragmenter, services->context->loop, balance);
+    if (err < 0) {
+        log_write(LOG_SERVICES, "why=\"cannot fragment packets: %s\"", strerror(-err));
+    }
     write_maps(services);
+    reply_routes_refresh(services->reply_routes);
     timer_start(&services->timer, run_periodic_update, ROUND_INTERVAL_MS);
     flow_sync_schedule_tick_now(services->deps.flow_sync);
 }
@@ -408,12 +421,14 @@ struct services *services_new(const struct context *context, const struct servic
         .work = run_ebpf_load_job, .data = &services->load, .done = on_programs_loaded, .ud = services};
     services->load.inherited = &inherited_tables;
     services->unload.job = (struct job){.work = run_ebpf_unload_job, .data = &services->unload};
+    services->reply_routes = reply_routes_new(context, deps->datapath);
     timer_init(&services->timer, context, services);
     return services;
 }
 
 void services_free(struct services *services)
 {
+    reply_routes_free(services->reply_routes);
     free(services);
 }
 
@@ -430,6 +445,7 @@ void services_begin(struct services *services)
 
 void services_close(struct services *services, bool keeps_programs)
 {
+    reply_routes_cancel(services->reply_routes);
     /* A pending unload job detaches all programs anyway, and cannot be queued a second time. */
     if (are_programs_loaded(services) && !keeps_programs && !job_is_pending(&services->unload.job)) {
         start_unloading_programs(services);

@@ -438,6 +438,26 @@ int vipd_balance_out(struct __sk_buff *skb)
     return drop_packet(COUNT_UNREADABLE);
 }
 
+/* Sends out a packet that the daemon has injected (inject.c). */
+static __always_inline int send_injected_packet(struct __sk_buff *skb, struct work *work)
+{
+    const __u32 from = (__u32)read_mac_address(work, 0);
+    work->next = work->packet;
+    const __u32 to = choose_reply_interface(work, from);
+    skb->tc_index = to == LOOPBACK_IFINDEX ? 0 : FORWARDED_MARK;
+    bpf_skb_change_type(skb, PACKET_HOST);
+    return (int)bpf_redirect_neigh(to, NULL, 0, 0);
+}
+
+/* Returns a fragment that the daemon has made (fragment.c) to the interface on which its packet had arrived.
+ */
+static __always_inline int return_fragment(struct __sk_buff *skb, struct work *work, __u32 ifindex)
+{
+    const bool is_from_this_host = read_mac_address(work, 0) == 0; /* That is the MAC address of `lo`. */
+    skb->tc_index = is_from_this_host ? LOCAL_ORIGIN_MARK : 0;
+    return (int)bpf_redirect(ifindex, BPF_F_INGRESS);
+}
+
 /*
  * The program at the ingress of `lo`. It redirects the packets that this host's processes send to a VIP, as
  * clients or as backends, to the VIP's interface, as if they had come from outside. It also sends out the
@@ -452,11 +472,12 @@ int vipd_balance_lo(struct __sk_buff *skb)
     if (!work || !setting || !read_ip_header(skb, work)) {
         return TC_ACT_UNSPEC;
     }
-    if (read_mac_address(work, ETH_ALEN) == INJECTED_MAC) {
-        __u32 to = (__u32)read_mac_address(work, 0);
-        skb->tc_index = to == LOOPBACK_IFINDEX ? 0 : FORWARDED_MARK;
-        bpf_skb_change_type(skb, PACKET_HOST);
-        return (int)bpf_redirect_neigh(to, NULL, 0, 0);
+    const __u64 source_mac = read_mac_address(work, ETH_ALEN);
+    if (source_mac == INJECTED_MAC) {
+        return send_injected_packet(skb, work);
+    }
+    if (source_mac >> 32 == FRAGMENT_MAC_PREFIX) {
+        return return_fragment(skb, work, (__u32)source_mac);
     }
     work->changes = setting->changes;
     work->vip.family = work->packet.family;
@@ -469,6 +490,8 @@ int vipd_balance_lo(struct __sk_buff *skb)
     if (!lookup_service(work) && !bpf_map_lookup_elem(&replies, &work->packet)) {
         return TC_ACT_UNSPEC;
     }
+    store_fragment_ports(
+        work); /* The next fragment may get here before this one reaches the VIP's interface. */
     /*
      * For a moment while the VIP is added or removed, its packets pass `lo` although `places` does not have
      * the VIP on an interface of this host. Packets of load-balanced connections are then dropped, because

@@ -8,7 +8,7 @@
 
 #include "io/balance/private.h"
 
-#define PROGRAM_MAPS_MAX 32
+#define PROGRAM_MAPS_MAX 64
 
 /* Each CPU may keep this many free entries of an LRU map (Linux, kernel/bpf/bpf_lru_list.c). */
 #define LOCAL_FREE_TARGET 128
@@ -246,6 +246,7 @@ static void create_shadow_maps(struct balance *balance)
     balance->near = shadow_map_create(skeleton->maps.near);
     balance->mtus = shadow_map_create(skeleton->maps.mtus);
     balance->shared_links = shadow_map_create(skeleton->maps.shared_links);
+    balance->routes = shadow_map_create(skeleton->maps.routes);
     balance->greedy = shadow_map_create(skeleton->maps.greedy);
 }
 

@@ -83,6 +83,7 @@ struct balance_backend
     /* The backend keeps its existing flows. Otherwise they go to other backends, which reset TCP connections.
      */
     bool keeps;
+    bool is_working; /* The backend is not known to have failed, although it may be drained or removed. */
     /* For mode direct: this host's address on the link to the backend; 0.0.0.0 if unknown. */
     struct addr own;
     /*
@@ -215,12 +216,48 @@ struct subnet
 {
     struct prefix address;
     unsigned ifindex;
-    bool is_shared; /* Other nodes are in this subnet too. Only mode dnat depends on this. */
+    bool is_shared; /* Other nodes are in this subnet too. Only mode dnat and backends on this host need this.
+                     */
 };
 
 #define BALANCE_SUBNETS_MAX 2048
 /* Sets this host's subnets, and reads the MTUs of their interfaces. Returns 0 or a negative errno. */
 NODISCARD int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
+
+/* One next hop of a route of this host. */
+struct balance_route
+{
+    struct prefix to;
+    /* The route may apply to a VIP's packets, or not. An example is a route in another table than the main
+     * one. */
+    bool is_conditional;
+    unsigned ifindex;
+    uint32_t metric;
+};
+
+#define BALANCE_ROUTES_MAX 4096
+struct balance_routes
+{
+    size_t n;
+    bool has_overflowed;
+    struct balance_route of[BALANCE_ROUTES_MAX];
+};
+
+/* Appends a route to the list. Returns false if the list has overflowed. */
+bool balance_add_route(struct balance_routes *routes, const struct balance_route *route);
+/* Appends the kernel's routes to the list, and sorts it. Returns 0 or a negative errno. It may wait for the
+ * kernel's rtnl lock, so do not call it on the event loop. */
+NODISCARD int balance_read_routes(struct balance_routes *routes);
+/* Makes replies follow the routes that balance_read_routes() has read. Without routes, or after an overflow,
+ * a reply leaves through the interface on which its client's packets arrive. Returns 0 or a negative errno.
+ */
+NODISCARD int balance_set_routes(struct balance *balance, const struct balance_routes *routes);
+
+/* Begins to receive the packets that must be fragmented. Returns a descriptor that is readable while one is
+ * waiting, or a negative errno. `balance` still owns the descriptor. */
+NODISCARD int balance_open_oversized_packets(const struct balance *balance);
+/* Fragments the waiting packets, for about `within_us` at most. Only the event loop may call it. */
+void balance_fragment_oversized_packets(const struct balance *balance, uint32_t within_us);
 
 /*
  * A removed VIP, port or backend stays in the BPF maps for this long. Meanwhile its clients get a TCP

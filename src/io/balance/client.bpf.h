@@ -69,6 +69,13 @@ static __always_inline bool steal_port_from_heavy_client(struct work *work)
     return true;
 }
 
+/* Returns whether the client's port is one by which root proves itself to NFS and rsh servers. */
+static __always_inline bool has_reserved_source_port(const struct work *work)
+{
+    const __u16 port = bpf_ntohs(work->packet.source_port);
+    return port >= PORT_FIRST / 2 && port < PORT_FIRST;
+}
+
 /* Reserves a source port that distinguishes the backend's replies to this flow from those to other clients.
  * It prefers the client's own port, so that the VIP's next owner computes the same one. Ports are never
  * released; a new flow takes over the port of a closed one. Returns false if no port was found, in which case
@@ -104,9 +111,12 @@ static __always_inline bool reserve_source_port(struct work *work)
         /* Mixing in the client's port keeps flows that have collided on one port from trying the same next
          * ones. */
         port += i >= PORT_TRIES - 1 ? (__u32)work->packet.source_port << 16 : 0;
-        port = PORT_FIRST + (__u32)(slot_mix_bits(AS_LITTLE_ENDIAN(work->packet.source[0]) +
-                                                  AS_LITTLE_ENDIAN(work->packet.source[1]) + port) %
-                                    (65536 - PORT_FIRST));
+        const __u64 hash = slot_mix_bits(AS_LITTLE_ENDIAN(work->packet.source[0]) +
+                                         AS_LITTLE_ENDIAN(work->packet.source[1]) + port);
+        port = PORT_FIRST + (__u32)(hash % (65536 - PORT_FIRST));
+        if (i < PORT_TRIES / 2 && has_reserved_source_port(work)) {
+            port = RESERVED_PORT_FIRST + (__u32)(hash % (PORT_FIRST - RESERVED_PORT_FIRST));
+        }
         port = transit ? TRANSIT_PORT(port) : port;
     }
     return false;
@@ -168,6 +178,13 @@ static __always_inline bool can_route_replies_back(struct work *work, const stru
                                     ((work->packet.source[1] ^ backend->addr[1]) & backend->netmask[1]);
     if (!subnet_difference || work->from == LOOPBACK_IFINDEX || is_source_a_node(work)) {
         return false;
+    }
+    if (work->from == backend->ifindex) {
+        work->share.client = work->packet.source[0];
+        work->share.backend = work->flow.backend;
+        if (bpf_map_lookup_elem(&neighbours, &work->share)) {
+            return false;
+        }
     }
     return !work->is_transit || bpf_map_lookup_elem(&shared_links, &work->from);
 }
@@ -387,12 +404,11 @@ static __always_inline int deliver_to_local_backend(struct __sk_buff *skb, struc
 }
 
 /*
- * Replaces the source of a packet from a transit client (a client behind this host, such as a container)
- * with this host's address, so that a backend in mode direct replies to this host. handle_reply_to_host()
- * translates the replies back.
+ * Makes this host's address the new source of a packet from a transit client (a client behind this host, such
+ * as a container), so that a backend in mode direct replies to this host. handle_reply_to_host() translates
+ * the replies back.
  */
-static __always_inline bool masquerade_transit_client(struct __sk_buff *skb, struct work *work,
-                                                      const struct backend_value *backend)
+static __always_inline bool masquerade_transit_client(struct work *work, const struct backend_value *backend)
 {
     /* This entry exists once the daemon has sent the flow to the other nodes; see transit_export_flow(). */
     struct origin *rewrite_entry = bpf_map_lookup_elem(&replies, &work->packet);
@@ -406,10 +422,7 @@ static __always_inline bool masquerade_transit_client(struct __sk_buff *skb, str
         work->next.source[1] = backend->own[1];
     }
     work->next.source_port = work->flow.port;
-    if (work->needs_reply_refresh && !refresh_reply_entry(work)) {
-        return false;
-    }
-    return rewrite_packet(skb, work) == 0;
+    return !work->needs_reply_refresh || refresh_reply_entry(work);
 }
 
 /* Returns whether the VIP has only just moved here, so that the daemon may still be adopting the connections
@@ -508,7 +521,7 @@ static __noinline int refuse_connection(struct __sk_buff *skb, struct work *work
     if (rewrite_packet(skb, work) != 0) {
         return drop_packet(COUNT_UNREADABLE);
     }
-    return redirect_by_route(skb, work->from);
+    return redirect_to_client(skb, work, work->from);
 }
 
 static __always_inline void build_service_key(struct work *work, const __u64 addr[2], __u16 port,
@@ -551,6 +564,50 @@ static __always_inline bool is_reply_at_service_port(struct __sk_buff *skb, stru
     }
     const __u32 state = find_local_socket_state(skb, work, false);
     return state != NO_SOCKET && state != BPF_TCP_LISTEN && state != BPF_TCP_CLOSE;
+}
+
+/*
+ * Returns whether the client runs on or behind this host, and no process listens at the port of a backend on
+ * this host. netfilter then publishes that port for a container, and its replies to such a client would
+ * bypass these programs.
+ */
+static __noinline bool is_published_port_of_local_client(struct __sk_buff *skb, struct work *work,
+                                                         const struct backend_value *backend)
+{
+    if (work->from != LOOPBACK_IFINDEX) {
+        const bool is_container = work->is_transit &&
+                                  find_client_interface(work, work->packet.source) == work->from &&
+                                  !bpf_map_lookup_elem(&shared_links, &work->from);
+        if (!is_container) {
+            return false;
+        }
+    }
+    work->inner = work->packet;
+    work->packet.target[0] = backend->addr[0];
+    work->packet.target[1] = backend->addr[1];
+    if (backend->port) {
+        work->packet.target_port = backend->port;
+    }
+    const __u32 state = find_local_socket_state(skb, work, false);
+    work->packet = work->inner;
+    return state == NO_SOCKET;
+}
+
+/* Returns the backend for a new flow, or NULL. Stores its id in work->flow. */
+static __always_inline struct backend_value *choose_backend(struct __sk_buff *skb, struct work *work,
+                                                            const struct service_value *service)
+{
+    struct backend_value *backend = choose_backend_by_slot(work, service);
+    if (!backend) {
+        return NULL;
+    }
+    COMPILER_BARRIER();
+    if (backend->flags & BACKEND_LOCAL && service->remote &&
+        is_published_port_of_local_client(skb, work, backend)) {
+        work->flow.backend = service->remote;
+        return bpf_map_lookup_elem(&backends, &work->flow.backend);
+    }
+    return backend;
 }
 
 /* Forwards a client's packet to the backend of its flow, which is created if necessary. Returns NOT_HANDLED
@@ -626,7 +683,7 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             }
             return refuse_connection(skb, work);
         }
-        backend = choose_backend_by_slot(work, service);
+        backend = choose_backend(skb, work, service);
         /*
          * A backend that neither accepts new flows nor keeps its flows was removed a moment ago, and the
          * daemon has not yet rewritten the slot table that points to it.
@@ -657,7 +714,7 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         return deliver_to_local_backend(skb, work, backend, true);
     }
     work->next = work->packet;
-    if (work->flow.kind == FLOW_TRANSIT && !masquerade_transit_client(skb, work, backend)) {
+    if (work->flow.kind == FLOW_TRANSIT && !masquerade_transit_client(work, backend)) {
         return drop_packet(COUNT_UNREADABLE);
     }
     return forward_unchanged(skb, work, backend->ifindex, backend->addr, work->flow.backend);

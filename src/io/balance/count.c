@@ -232,6 +232,10 @@ static void test_route_to_client(const struct flow_tally *tally, const struct tu
     }
     backend->n_route_probes++;
     if (flow->answer_flags & FLOW_ROUTE_PROBED_TWICE) {
+        if (neighbours_add_client(tally->keepalive.balance, key, flow)) {
+            delete_flow(tally->keepalive.balance, key, flow);
+            return;
+        }
         backend->count->lacks_route = true;
     }
     if (tally->keepalive.dead_flows) {
@@ -506,6 +510,7 @@ int balance_count_and_probe_flows(struct balance *balance, struct balance_count 
     if (err) {
         return err;
     }
+    neighbours_expire(balance);
     return update_greedy_clients_map(balance, &tally);
 }
 

@@ -10,6 +10,30 @@ static __always_inline bool is_icmp_error_type(const struct work *work, __u8 typ
     return work->packet.family == 4 ? type == 3 || type == 11 || type == 12 : type >= 1 && type <= 4;
 }
 
+/* Skips the option headers and the fragment header of a quoted IPv6 packet. The protocol of a later fragment
+ * remains IPPROTO_FRAGMENT, because it has no ports. */
+static __noinline void skip_quoted_ipv6_extensions(struct __sk_buff *skb, struct work *work)
+{
+    __u8 *header = work->fragment_header;
+#pragma unroll
+    for (int i = 0; i < IPV6_OPTION_HEADERS_MAX; i++) {
+        if ((work->inner.protocol != IPPROTO_HOPOPTS && work->inner.protocol != IPPROTO_DSTOPTS) ||
+            bpf_skb_load_bytes(skb, work->inner_transport, header, 2) != 0) {
+            break;
+        }
+        work->inner.protocol = header[0];
+        work->inner_transport += (header[1] + 1u) * 8;
+    }
+    if (work->inner.protocol != IPPROTO_FRAGMENT ||
+        bpf_skb_load_bytes(skb, work->inner_transport, header, sizeof(work->fragment_header)) != 0) {
+        return;
+    }
+    if (!(header[2] | (header[3] & 0xf8))) {
+        work->inner.protocol = header[0];
+        work->inner_transport += sizeof(work->fragment_header);
+    }
+}
+
 /* Reads the reversed tuple of the packet that an ICMP error quotes into work->inner. work->ports receives the
  * ports in their original order. */
 static __always_inline bool read_quoted_packet(struct __sk_buff *skb, struct work *work, __u32 offset)
@@ -32,6 +56,7 @@ static __always_inline bool read_quoted_packet(struct __sk_buff *skb, struct wor
         __builtin_memcpy(work->inner.source, work->inner_ip6 + 24, 16);
         work->inner.protocol = work->inner_ip6[6];
         work->inner_transport = offset + sizeof(work->inner_ip6);
+        skip_quoted_ipv6_extensions(skb, work);
     }
     work->inner.family = work->packet.family;
     if (work->inner.protocol != IPPROTO_TCP && work->inner.protocol != IPPROTO_UDP) {
@@ -133,7 +158,7 @@ static __always_inline int forward_icmp_error_to_client(struct __sk_buff *skb, s
     if (!decrement_ttl(skb, work) || rewrite_icmp_error(skb, work, offset) != 0) {
         return drop_packet(COUNT_UNREADABLE);
     }
-    return redirect_by_route(skb, ifindex);
+    return redirect_to_client(skb, work, ifindex);
 }
 
 static __always_inline int handle_icmp_packet(struct __sk_buff *skb, struct work *work,

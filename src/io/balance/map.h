@@ -22,6 +22,8 @@
 #define BALANCE_LINKS_MAX 4096
 #define BALANCE_NEAR_MAX 4096 /* this host's own addresses, and their subnets */
 #define BALANCE_GREEDY_MAX 4096
+#define BALANCE_ROUTE_ENTRIES_MAX 12288
+#define BALANCE_NEIGHBOURS_MAX 4096
 /* Each VIP of a service has up to 16 ranges of ports, and a range consists of up to 30 blocks. */
 #define BALANCE_PORT_BLOCKS_MAX (BALANCE_PLACES_MAX * 16 * 30)
 
@@ -104,8 +106,9 @@ enum service_flag
 struct service_value
 {
     __u64 seed;
-    __u64 local; /* id of the first backend on this host; 0 if there is none */
-    __u32 table; /* index of the slot table and of its pool of backends */
+    __u64 local;  /* id of the first backend on this host; 0 if there is none */
+    __u64 remote; /* id of the first backend on another host that accepts new flows; 0 if there is none */
+    __u32 table;  /* index of the slot table and of its pool of backends */
     __u32 flags;
     __u32 until_s; /* when the entry of a removed service is deleted (CLOCK_BOOTTIME); else 0 */
     /* All ports of this range, in host order, have the same value, so one lookup can be cached for them. Both
@@ -123,6 +126,7 @@ enum backend_flag
     BACKEND_LINK = 8,        /* The backend gets the client's packets unchanged. */
     BACKEND_NODE = 16,       /* The backend is a cluster node, so flows from cluster nodes need NAT. */
     BACKEND_DNAT = 32,       /* The backend routes its replies to clients through the VIP's owner. */
+    BACKEND_WORKING = 64,    /* The backend keeps its flows, and is not known to have failed. */
 };
 
 /* The value of the map `backends`. The key is slots_compute_backend_id(), which is the same on every node. */
@@ -158,7 +162,29 @@ struct near_key
 };
 
 /*
- * The key of the map `greedy`, which lists the clients above their fair share: a client of a backend. A
+ * The key of the trie `routes`. With an interface, it finds how well that interface leads to a client. With
+ * the interface 0, it finds the best route of the main table.
+ */
+struct route_key
+{
+    __u32 bits; /* ROUTE_KEY_HEADER_BITS plus the prefix length */
+    __u32 family;
+    __u32 ifindex;
+    __u32 unused;
+    __u64 client[2];
+};
+#define ROUTE_KEY_HEADER_BITS 96u
+
+struct route_value
+{
+    __u32 ifindex;
+    __u32 rank; /* The route with the higher rank is used. It is 0 if the interface has no route. */
+};
+#define ROUTE_RANK_OF_LENGTH(prefix_len) ((prefix_len) + 1u)
+#define ROUTE_RANK_MAX 255
+
+/*
+ * The key of the maps `greedy` and `neighbours`: a client of a backend. A
  * client is an IPv4 address or an IPv6 /64, because one host may use a whole /64.
  */
 struct share_key
@@ -279,6 +305,14 @@ struct flow_news
 /* The daemon injects packets from a VIP through `lo` (inject.c). Their source MAC address is this value, and
  * their destination MAC address contains the outgoing interface. */
 #define INJECTED_MAC 0x027669706400ull
+
+/*
+ * A packet that the daemon must fragment (fragment.c) goes to `lo` with this EtherType, which is reserved for
+ * local use. Its source MAC address has the MTU in two bytes, and the incoming interface in four. In the
+ * fragments, FRAGMENT_MAC_PREFIX replaces the MTU.
+ */
+#define OVERSIZED_ETHERTYPE 0x88b5
+#define FRAGMENT_MAC_PREFIX 0x0277
 
 /* An ICMP echo request or reply that tests a backend's route to the client of a FLOW_DNAT. */
 struct route_probe

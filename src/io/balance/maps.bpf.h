@@ -13,6 +13,8 @@
  */
 #define PORT_ROTATION_S 8
 #define PORT_FIRST 1024
+/* As in netfilter, a reserved source port is replaced with one from here to 1023. */
+#define RESERVED_PORT_FIRST 600
 
 #define TCP_FIN 1
 #define TCP_SYN 2
@@ -139,6 +141,27 @@ struct
     __type(key, struct near_key);
     __type(value, __u32);
 } near SEC(".maps");
+
+/* A copy of the host's routes (reply_routes.c). */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_LPM_TRIE);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, BALANCE_ROUTE_ENTRIES_MAX);
+    __type(key, struct route_key);
+    __type(value, struct route_value);
+} routes SEC(".maps");
+
+/* The clients that a BACKEND_DNAT behind a router reaches without passing this host (neighbours.c). The value
+ * is the time at which the daemon deletes the entry (CLOCK_BOOTTIME). */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, BALANCE_NEIGHBOURS_MAX);
+    __type(key, struct share_key);
+    __type(value, __u32);
+} neighbours SEC(".maps");
 
 /* The set of clients with more than their fair share of a backend's ports or, with backend 0, of the flow
  * map. The value is unused. */
@@ -324,7 +347,8 @@ struct hop
     __u64 source[2];
     __u64 target[2];
     __u64 until_ns;
-    __u32 to; /* outgoing interface */
+    __u32 asked; /* the interface for which the entry was looked up */
+    __u32 to;    /* outgoing interface; for a reply it may differ from `asked` */
     __u32 changes;
     __u16 protocol;
     __u16 family;
@@ -380,6 +404,12 @@ struct work
         __u64 packet[EARLY_WORDS];
     } early;
     struct share_key share;
+    struct
+    {
+        __u16 unused, mtu;
+        __u32 ifindex;
+        __u16 ethertype;
+    } oversized; /* From `mtu` on, this is the end of an Ethernet header; see OVERSIZED_ETHERTYPE. */
     __u64 too_big_reported_ns; /* time of the last report of a packet that was too big */
     struct traffic traffic;
     struct fence_key vip;
@@ -389,6 +419,7 @@ struct work
     struct tuple inner_next; /* `inner` after rewriting */
     struct allow_key allow;
     struct near_key near_client;
+    struct route_key route;
     struct fragment_key fragment;
     __u64 now_ns;
     __u8 unused[2]; /* aligns the IP header */
@@ -420,7 +451,8 @@ struct work
     __u32 from;      /* interface that leads to the packet's sender */
     __u32 now_s;
     __u64 hop_until_ns;
-    __u32 hop_index; /* index in `hops` for the last forwarded packet */
+    __u32 hop_index;   /* index in `hops` for the last forwarded packet */
+    __u32 hop_ifindex; /* outgoing interface of that packet */
     __u32 path_index;
     /* The last lookups in `places` and `services` are cached while balance_settings.changes is the same. */
     struct fence_key cached_place_key;

@@ -51,11 +51,43 @@ static __always_inline bool is_fast_path_valid(const struct path *path, struct w
     return path->to || has_same_source_mac(path, work);
 }
 
-/* Looks up the next hop to `target` on the interface `to`. `source` is the packet's source if the route
- * depends on it, else NULL. On a hit it copies the MAC addresses into work->frame and returns true. On a miss
- * it prepares the entry, which learn_next_hop() completes at the egress. */
+/*
+ * Returns the interface for a reply to work->next.target, whose own packets arrive on the interface `from`.
+ * That is `from` itself if the kernel has a route through it, and otherwise the interface of the best route.
+ */
+static __noinline __u32 choose_reply_interface(struct work *work, __u32 from)
+{
+    work->route.bits = ROUTE_KEY_HEADER_BITS + 128;
+    work->route.family = work->packet.family;
+    work->route.ifindex = from;
+    work->route.client[0] = work->next.target[0];
+    work->route.client[1] = work->next.target[1];
+    const struct route_value *through_from = bpf_map_lookup_elem(&routes, &work->route);
+    if (!through_from) {
+        return from;
+    }
+    COMPILER_BARRIER();
+    const __u32 rank = through_from->rank;
+    if (rank == ROUTE_RANK_MAX) {
+        return from;
+    }
+    work->route.ifindex = 0;
+    const struct route_value *best = bpf_map_lookup_elem(&routes, &work->route);
+    if (!best) {
+        return from;
+    }
+    COMPILER_BARRIER();
+    return best->rank > rank ? best->ifindex : from;
+}
+
+/*
+ * Looks up the next hop to `target` on the interface `to`, and sets work->hop_ifindex. A reply may get
+ * another interface. `source` is the packet's source if the route depends on it, else NULL. On a hit it
+ * copies the MAC addresses into work->frame and returns true. On a miss it prepares the entry, which
+ * learn_next_hop() completes at the egress.
+ */
 static __always_inline bool lookup_next_hop(struct work *work, __u32 to, const __u64 source[2],
-                                            const __u64 target[2])
+                                            const __u64 target[2], bool is_reply)
 {
     __u64 first = source ? source[0] : 0;
     __u64 second = source ? source[1] : 0;
@@ -63,14 +95,16 @@ static __always_inline bool lookup_next_hop(struct work *work, __u32 to, const _
         (__u32)((first ^ second ^ target[0] * 31 ^ target[1] * 31 ^ to) * 0x9e3779b97f4a7c15 >> 32) % HOPS_N;
     struct hop *hop = bpf_map_lookup_elem(&hops, &work->hop_index);
     if (!hop) {
+        work->hop_ifindex = to;
         return false;
     }
     bool same = hop->source[0] == first && hop->source[1] == second && hop->target[0] == target[0] &&
-                hop->target[1] == target[1] && hop->to == to && hop->protocol == work->packet.protocol &&
+                hop->target[1] == target[1] && hop->asked == to && hop->protocol == work->packet.protocol &&
                 hop->family == work->packet.family && hop->changes == work->changes;
     if (same && work->now_ns < hop->until_ns) {
         __builtin_memcpy(work->frame, hop->macs, sizeof(hop->macs));
         work->hop_until_ns = hop->until_ns;
+        work->hop_ifindex = hop->to;
         return true;
     }
     hop->source[0] = first;
@@ -78,10 +112,12 @@ static __always_inline bool lookup_next_hop(struct work *work, __u32 to, const _
     hop->target[0] = target[0];
     hop->target[1] = target[1];
     hop->until_ns = 0;
-    hop->to = to;
+    hop->asked = to;
     hop->changes = work->changes;
     hop->protocol = work->packet.protocol;
     hop->family = work->packet.family;
+    hop->to = is_reply ? choose_reply_interface(work, to) : to;
+    work->hop_ifindex = hop->to;
     return false;
 }
 
@@ -145,6 +181,12 @@ static __always_inline int redirect_by_route(struct __sk_buff *skb, __u32 ifinde
     return (int)bpf_redirect_neigh(ifindex, NULL, 0, 0);
 }
 
+/* Sends a rewritten packet to a client whose own packets arrive on the interface `from`. */
+static __always_inline int redirect_to_client(struct __sk_buff *skb, struct work *work, __u32 from)
+{
+    return redirect_by_route(skb, choose_reply_interface(work, from));
+}
+
 /* Returns the interface that leads to a client according to this host's subnets: LOOPBACK_IFINDEX for an
  * address of this host, 0 if it is unknown. */
 static __always_inline __u32 find_client_interface(struct work *work, const __u64 client[2])
@@ -175,18 +217,62 @@ static __always_inline int deliver_via_loopback(struct __sk_buff *skb, struct wo
     return (int)bpf_redirect_neigh(LOOPBACK_IFINDEX, NULL, 0, 0);
 }
 
-/*
- * Returns whether the packet exceeds the MTU of the interface `to`. The kernel does not fragment redirected
- * packets, so in that case this also requests that the daemon send an ICMP error to the sender.
- */
-static __always_inline bool report_if_exceeds_mtu(struct __sk_buff *skb, struct work *work, __u32 to)
+/* Passes an unchanged packet to the daemon, which sends it again in fragments (fragment.c). */
+static __always_inline int request_fragmentation(struct __sk_buff *skb, struct work *work, __u32 mtu)
 {
-    __u32 *mtu = NULL;
-    if (work->is_large) {
-        mtu = bpf_map_lookup_elem(&mtus, &to);
+    work->oversized.mtu = bpf_htons((__u16)mtu);
+    work->oversized.ifindex = bpf_htonl(skb->ifindex);
+    work->oversized.ethertype = bpf_htons(OVERSIZED_ETHERTYPE);
+    if (bpf_skb_store_bytes(skb, ETH_ALEN, &work->oversized.mtu, ETH_HLEN - ETH_ALEN, 0) != 0) {
+        return drop_packet(COUNT_UNREADABLE);
     }
-    if (!mtu || skb->len <= *mtu + ETH_HLEN) {
+    return (int)bpf_redirect(LOOPBACK_IFINDEX, BPF_F_INGRESS);
+}
+
+#define IPV4_DONT_FRAGMENT 0x4000
+
+/*
+ * Returns whether the kernel would fragment the packet. Besides IPv4 without the DF bit, it fragments the
+ * datagrams of its own processes, and those that netfilter has reassembled on a bridge. The senders of these
+ * cannot use an ICMP error.
+ */
+static __always_inline bool may_be_fragmented(struct __sk_buff *skb, struct work *work)
+{
+    if (work->packet.family == 4 && !(work->ip4.frag_off & bpf_htons(IPV4_DONT_FRAGMENT))) {
+        return true;
+    }
+    if (work->packet.protocol != IPPROTO_UDP || !find_transport_header(work)) {
         return false;
+    }
+    if (skb->tc_index == LOCAL_ORIGIN_MARK) {
+        return true;
+    }
+    work->oversized.ifindex = skb->ifindex;
+    const __u32 *incoming_mtu = bpf_map_lookup_elem(&mtus, &work->oversized.ifindex);
+    if (!incoming_mtu) {
+        return false;
+    }
+    COMPILER_BARRIER();
+    return skb->len > *incoming_mtu + ETH_HLEN;
+}
+
+/*
+ * Handles a packet that exceeds the MTU of the interface work->hop_ifindex, because the kernel does not
+ * fragment redirected packets. As a router would, the daemon either fragments it or sends an ICMP error to
+ * its sender. Returns NOT_HANDLED if the packet fits.
+ */
+static __noinline int handle_large_packet(struct __sk_buff *skb, struct work *work)
+{
+    __u32 *mtu = bpf_map_lookup_elem(&mtus, &work->hop_ifindex);
+    if (!mtu) {
+        return NOT_HANDLED;
+    }
+    COMPILER_BARRIER();
+    if (skb->len <= *mtu + ETH_HLEN) {
+        return NOT_HANDLED;
+    }
+    if (may_be_fragmented(skb, work)) {
+        return request_fragmentation(skb, work, *mtu);
     }
     if (work->has_transport && work->now_ns > work->too_big_reported_ns + TOO_BIG_INTERVAL_NS) {
         work->too_big_reported_ns = work->now_ns;
@@ -197,9 +283,15 @@ static __always_inline bool report_if_exceeds_mtu(struct __sk_buff *skb, struct 
         work->too_big.size = skb->len;
         bpf_ringbuf_output(&news, &work->too_big, sizeof(work->too_big), BPF_RB_NO_WAKEUP);
     }
-    return true;
+    return drop_packet(COUNT_UNREADABLE);
 }
 
+static __always_inline int handle_packet_if_too_big(struct __sk_buff *skb, struct work *work)
+{
+    return work->is_large ? handle_large_packet(skb, work) : NOT_HANDLED;
+}
+
+/* `backend` is the id of the backend to which the packet goes, or 0 for a reply. */
 static __always_inline int rewrite_and_forward(struct __sk_buff *skb, struct work *work, __u32 ifindex,
                                                __u64 backend)
 {
@@ -209,11 +301,15 @@ static __always_inline int rewrite_and_forward(struct __sk_buff *skb, struct wor
     if (work->tcp_flags & TCP_SYN && !clamp_tcp_mss(skb, work)) {
         return drop_packet(COUNT_UNREADABLE);
     }
-    bool known = lookup_next_hop(work, ifindex, work->next.source, work->next.target);
-    if (report_if_exceeds_mtu(skb, work, ifindex) || !decrement_ttl(skb, work) ||
-        rewrite_packet(skb, work) != 0) {
+    bool known = lookup_next_hop(work, ifindex, work->next.source, work->next.target, !backend);
+    int action = handle_packet_if_too_big(skb, work);
+    if (action != NOT_HANDLED) {
+        return action;
+    }
+    if (!decrement_ttl(skb, work) || rewrite_packet(skb, work) != 0) {
         return drop_packet(COUNT_UNREADABLE);
     }
+    ifindex = work->hop_ifindex;
     increment_counter(COUNT_PACKETS);
     if (known) {
         store_fast_path_entry(skb, work, ifindex, backend, work->hop_until_ns);
@@ -247,14 +343,22 @@ static __always_inline int redirect_to_neighbour(struct work *work, __u32 ifinde
 }
 
 /*
- * Forwards the packet with unchanged IP addresses to the neighbour `addr`. If `backend` is 0, the fast-path
- * and next-hop caches are not used.
+ * Forwards the packet to the neighbour `addr`. Its IP addresses stay unchanged, except for the source of a
+ * FLOW_TRANSIT. If `backend` is 0, the fast-path and next-hop caches are not used.
  */
 static __always_inline int forward_unchanged(struct __sk_buff *skb, struct work *work, __u32 ifindex,
                                              const __u64 addr[2], __u64 backend)
 {
-    bool known = backend && lookup_next_hop(work, ifindex, NULL, addr);
-    if (report_if_exceeds_mtu(skb, work, ifindex) || !decrement_ttl_in_packet(skb, work)) {
+    work->hop_ifindex = ifindex;
+    int action = handle_packet_if_too_big(skb, work);
+    if (action != NOT_HANDLED) {
+        return action;
+    }
+    if (backend && work->flow.kind == FLOW_TRANSIT && rewrite_packet(skb, work) != 0) {
+        return drop_packet(COUNT_UNREADABLE);
+    }
+    bool known = backend && lookup_next_hop(work, ifindex, NULL, addr, false);
+    if (!decrement_ttl_in_packet(skb, work)) {
         return drop_packet(COUNT_UNREADABLE);
     }
     increment_counter(COUNT_PACKETS);

@@ -12,7 +12,7 @@
 #include "io/process/clock.h"
 
 #define LOCAL_PROGRAMS_N 4 /* cgroup programs: connect and sendmsg, for IPv4 and IPv6 */
-#define SHADOW_MAPS_N 12
+#define SHADOW_MAPS_N 13
 #define SHADOW_KEY_MAX 32
 #define SHADOW_VALUE_MAX 64
 #define TRIE_KEY_HEADER_BITS 32u /* In a trie's key, one word precedes the address. */
@@ -53,7 +53,7 @@ struct balance
         {
             /* balance_set_services() writes these six maps, in this order. */
             struct shadow_map backends, pools, allowed, sources, services, places;
-            struct shadow_map forwarders, node_addrs, near, mtus, shared_links, greedy;
+            struct shadow_map forwarders, node_addrs, near, mtus, shared_links, routes, greedy;
         };
         struct shadow_map maps[SHADOW_MAPS_N];
     };
@@ -149,6 +149,21 @@ struct route
 
 /* Looks up the kernel's route to an address. Returns 0, even if there is no route, or a negative errno. */
 NODISCARD int route_find(const struct addr *to, struct route *ret);
+
+/* Returns whether one route of this host, other than a default route, leads to both addresses. */
+bool reply_routes_is_same_inner_network(const struct balance *balance, const struct addr *a,
+                                        const struct addr *b);
+
+/*
+ * Makes the client of a FLOW_DNAT, whose replies do not return, use SNAT from now on, if it may be a
+ * neighbour of its backend behind a router. Returns whether it has done so; the caller must then delete the
+ * flow.
+ */
+bool neighbours_add_client(const struct balance *balance, const struct tuple *key,
+                           const struct flow_value *flow);
+
+/* Forgets the clients that neighbours_add_client() has added long ago, or whose backend has failed. */
+void neighbours_expire(const struct balance *balance);
 
 /* Makes open sockets look up their route to an IPv6 address again. */
 void route_invalidate_cached(const struct addr *to, unsigned ifindex);

@@ -98,6 +98,9 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
     if (backend->keeps) {
         flags |= BACKEND_KEEPS_FLOWS;
     }
+    if (backend->keeps && backend->is_working) {
+        flags |= BACKEND_WORKING;
+    }
     if (route->local) {
         flags |= BACKEND_LOCAL;
     } else if (is_node_on_link) {
@@ -154,12 +157,15 @@ static void make_netmask(uint8_t len, __u64 ret[2])
     prefix_to_words(&ones, ret);
 }
 
-/*
- * Adds a backend to the shadow maps `backends` and `sources`. `local_ids` collects, for each address family,
- * the id of the first backend that is on this host.
- */
+/* The ids of a service's first backends of one address family; see struct service_value. */
+struct first_backends
+{
+    __u64 local, remote;
+};
+
+/* Adds a backend to the shadow maps `backends` and `sources`, and to `firsts`, which has both families. */
 static int add_backend_entries(struct balance *balance, const struct balance_service *service,
-                               const struct balance_backend *backend, __u64 local_ids[2])
+                               const struct balance_backend *backend, struct first_backends firsts[2])
 {
     struct route route;
     int err = route_find(&backend->at.addr, &route);
@@ -168,9 +174,12 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
     }
 
     const __u64 id = slots_compute_backend_id(&backend->at, service->seed);
-    __u64 *local_id = &local_ids[get_family_index(backend->at.addr.family)];
-    if (route.local && !*local_id) {
-        *local_id = id;
+    struct first_backends *first = &firsts[get_family_index(backend->at.addr.family)];
+    if (route.local && !first->local) {
+        first->local = id;
+    }
+    if (!route.local && backend->takes && !first->remote) {
+        first->remote = id;
     }
     if (service->direct) {
         balance->has_direct = true;
@@ -226,7 +235,7 @@ static int add_service_ports(struct balance *balance, const struct balance_servi
 }
 
 static int add_vip_entries(struct balance *balance, const struct balance_service *service,
-                           const struct balance_vip *vip, const __u64 local_ids[2])
+                           const struct balance_vip *vip, const struct first_backends firsts[2])
 {
     const struct fence_key key = fence_key_from_addr(&vip->addr);
     const struct place *previous = shadow_map_lookup(&balance->places, &key);
@@ -236,7 +245,8 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
                           .before = (uint32_t)(vip->before + 1),
                           .since_s = vip->since_s};
     struct service_value value = {.seed = service->clients ? service->clients : service->seed,
-                                  .local = local_ids[get_family_index(vip->addr.family)],
+                                  .local = firsts[get_family_index(vip->addr.family)].local,
+                                  .remote = firsts[get_family_index(vip->addr.family)].remote,
                                   .table = get_backend_slot_table_index(service, vip->addr.family)};
 
     if (service->sticky) {
@@ -395,19 +405,19 @@ static bool is_valid_service(const struct balance_service *service)
 
 static int add_service_entries(struct balance *balance, const struct balance_service *service)
 {
-    __u64 local_ids[2] = {0};
+    struct first_backends firsts[2] = {0};
 
     if (!is_valid_service(service)) {
         return fence_set_error(-EINVAL, "invalid service");
     }
     for (unsigned i = 0; i < service->n_backends; i++) {
-        int err = add_backend_entries(balance, service, &service->backends[i], local_ids);
+        int err = add_backend_entries(balance, service, &service->backends[i], firsts);
         if (err) {
             return err;
         }
     }
     for (unsigned i = 0; i < service->n_vips; i++) {
-        int err = add_vip_entries(balance, service, &service->vips[i], local_ids);
+        int err = add_vip_entries(balance, service, &service->vips[i], firsts);
         if (err) {
             return err;
         }

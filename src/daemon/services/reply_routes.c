@@ -1,0 +1,144 @@
+/* Gives the host's routes to the eBPF programs; see reply_routes.h. */
+
+#include "daemon/services/reply_routes.h"
+
+#include <stdlib.h>
+
+#include "table/vip_texts.h"
+
+struct read_routes_job
+{
+    struct job job;
+    struct balance_routes *routes; /* It begins with the routes that VIPs bring, and is NULL between jobs. */
+    int err;
+};
+
+struct reply_routes
+{
+    const struct context *context;
+    struct datapath *datapath;
+    struct read_routes_job read;
+    bool has_overflowed;
+};
+
+static void run_read_routes_job(void *data)
+{
+    struct read_routes_job *job = data;
+
+    job->err = balance_read_routes(job->routes);
+}
+
+static void free_job_routes(struct read_routes_job *job)
+{
+    free(job->routes);
+    job->routes = NULL;
+}
+
+static void on_routes_read(void *ud)
+{
+    struct reply_routes *routes = ud;
+    struct balance *balance = datapath_get_load_balancer(routes->datapath);
+    const struct balance_routes *found = routes->read.routes;
+
+    /* After an error the programs keep the earlier routes until the next refresh. */
+    if (balance && routes->read.err == 0) {
+        if (found->has_overflowed && !routes->has_overflowed) {
+            log_write(LOG_SERVICES_ROUTES, "limit=%d", BALANCE_ROUTES_MAX);
+        }
+        routes->has_overflowed = found->has_overflowed;
+        datapath_record_error_if_failed(routes->datapath, balance_set_routes(balance, found));
+    }
+    free_job_routes(&routes->read);
+}
+
+/*
+ * Adds the route that a VIP brings to its interface. The kernel has it only once the VIP is here, but the
+ * very first reply needs it. The VIP's own routes and rules may lead anywhere.
+ */
+static void add_route_of_vip(const struct context *context, int slot, struct balance_routes *list)
+{
+    const struct vip *vip = &context->table->vips[slot];
+    const struct link *link = core_link_for(context->core, slot);
+
+    if (!vip->used || !link) {
+        return;
+    }
+    const struct vip_texts texts = table_get_vip_strings(context->table, slot);
+    struct balance_route route = {.to = vip->address,
+                                  .ifindex = (unsigned)netlink_index(context->netlink, link->name),
+                                  .is_conditional = true};
+    if (texts.route[0] != '\0' || texts.rule[0] != '\0') {
+        route.to.len = 0;
+    }
+    route.to = prefix_network(route.to);
+    FOR_FIRST(other, list->of, list->n) {
+        if (other->ifindex == route.ifindex && other->to.len == route.to.len &&
+            addr_equal(&other->to.addr, &route.to.addr)) {
+            return;
+        }
+    }
+    if (route.ifindex != 0 && prefix_is_subnet(&route.to)) {
+        (void)balance_add_route(list, &route); /* The list records an overflow. */
+    }
+}
+
+/* Adds the routes of the VIPs that have services, and of the other VIPs in their groups. */
+static void add_routes_of_vips(const struct reply_routes *routes, struct balance_routes *list)
+{
+    const struct table *table = routes->context->table;
+    bool is_served_group[GROUPS_MAX] = {false};
+    int n_vips;
+    const struct served_vip *vips = datapath_get_served_vips(routes->datapath, &n_vips);
+
+    FOR_FIRST(served, vips, n_vips) {
+        if (table->vips[served->slot].group == SLOT_NONE) {
+            add_route_of_vip(routes->context, served->slot, list);
+        } else {
+            is_served_group[table->vips[served->slot].group] = true;
+        }
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->group != SLOT_NONE && is_served_group[vip->group]) {
+            add_route_of_vip(routes->context, slot, list);
+        }
+    }
+}
+
+void reply_routes_refresh(struct reply_routes *routes)
+{
+    if (job_is_pending(&routes->read.job)) {
+        return;
+    }
+    /* The array is not zeroed, so that only its used part is touched. */
+    struct balance_routes *list = malloc(sizeof *list);
+    if (!list) {
+        return; /* The next refresh tries again. */
+    }
+    list->n = 0;
+    list->has_overflowed = false;
+    add_routes_of_vips(routes, list);
+    routes->read.routes = list;
+    worker_queue(routes->context->workers[WORKER_KERNEL], &routes->read.job);
+}
+
+void reply_routes_cancel(struct reply_routes *routes)
+{
+    worker_cancel(routes->context->workers[WORKER_KERNEL], &routes->read.job);
+    free_job_routes(&routes->read);
+}
+
+struct reply_routes *reply_routes_new(const struct context *context, struct datapath *datapath)
+{
+    struct reply_routes *routes = daemon_alloc(sizeof *routes);
+
+    routes->context = context;
+    routes->datapath = datapath;
+    routes->read.job = (struct job){
+        .work = run_read_routes_job, .data = &routes->read, .done = on_routes_read, .ud = routes};
+    return routes;
+}
+
+void reply_routes_free(struct reply_routes *routes)
+{
+    free(routes);
+}
