@@ -16,19 +16,6 @@ static __always_inline void build_flow_key_from_reply(struct work *work, const s
     work->reply.family = work->packet.family;
 }
 
-/* Writes the reverse of the packet's tuple to work->reply. */
-static __always_inline void build_reversed_tuple(struct work *work)
-{
-    work->reply.source[0] = work->packet.target[0];
-    work->reply.source[1] = work->packet.target[1];
-    work->reply.target[0] = work->packet.source[0];
-    work->reply.target[1] = work->packet.source[1];
-    work->reply.source_port = work->packet.target_port;
-    work->reply.target_port = work->packet.source_port;
-    work->reply.protocol = work->packet.protocol;
-    work->reply.family = work->packet.family;
-}
-
 /*
  * Updates a flow's last-seen time and flags for a backend's reply: on FIN or RST, and otherwise once a
  * second. Replies must keep the flow alive, because a backend may send for a long time while its client is

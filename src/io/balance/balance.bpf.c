@@ -43,6 +43,8 @@
 #include "io/balance/packet.bpf.h"
 #include "io/balance/path.bpf.h"
 #include "io/balance/socket.bpf.h"
+#include "io/balance/sticky.bpf.h"
+#include "io/balance/outgoing.bpf.h"
 #include "io/balance/client.bpf.h"
 #include "io/balance/answer.bpf.h"
 #include "io/balance/error.bpf.h"
@@ -400,12 +402,15 @@ int vipd_balance_out(struct __sk_buff *skb)
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     bool ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
     if (!setting || has_fence_yielded_to_tc_filters() ||
-        !(setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) ||
+        !(skb->ingress_ifindex || setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) ||
         !read_ip_header(skb, work) || !read_ports(skb, work)) {
         return TC_ACT_UNSPEC;
     }
     work->changes = setting->changes;
     store_fragment_ports(work);
+    if (skb->ingress_ifindex && setting->service_ports & BALANCE_PORT_BIT(work->packet.source_port)) {
+        record_outgoing_connection(work);
+    }
     if (ipv6 && setting->ports6 & BALANCE_PORT_BIT(work->packet.target_port) && !skb->ingress_ifindex &&
         is_sent_by_stale_route(work)) {
         skb->tc_index = LOCAL_ORIGIN_MARK;

@@ -148,7 +148,8 @@ uint32_t balance_compute_lru_size(uint32_t capacity, int n_cpus)
 
 static int resize_lru_maps(const struct balance_bpf *skeleton)
 {
-    struct bpf_map *const maps[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments};
+    struct bpf_map *const maps[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments,
+                                    skeleton->maps.sticky, skeleton->maps.outgoing};
 
     for (size_t i = 0; i < LENGTH(maps); i++) {
         uint32_t size = balance_compute_lru_size(bpf_map__max_entries(maps[i]), libbpf_num_possible_cpus());

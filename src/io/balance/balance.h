@@ -102,7 +102,7 @@ struct balance_service
     uint16_t id; /* the service's index in the replicated state, below BALANCE_SERVICES_MAX */
     bool udp;    /* false for TCP */
     bool direct; /* The backends have the VIP too, and reply to clients directly. */
-    bool sticky; /* The client's address alone, without its port, selects the backend. */
+    bool sticky; /* A client's open flows select the backend, or else its address without its port. */
     bool refuse; /* A TCP client gets a RST if no backend of its address family accepts new flows. */
     /* Other nodes probe a VIP's reachability at this TCP port. A wide range leaves these probes to the host.
      */

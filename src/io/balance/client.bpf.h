@@ -524,17 +524,6 @@ static __noinline int refuse_connection(struct __sk_buff *skb, struct work *work
     return redirect_to_client(skb, work, work->from);
 }
 
-static __always_inline void build_service_key(struct work *work, const __u64 addr[2], __u16 port,
-                                              __u16 protocol)
-{
-    work->service.bits = SERVICE_KEY_BITS;
-    work->service.protocol = protocol;
-    work->service.family = work->packet.family;
-    work->service.vip[0] = addr[0];
-    work->service.vip[1] = addr[1];
-    work->service.port = port;
-}
-
 /* Returns the SOURCE_* flags of the packet's source, or 0 if that is not the address and port of a backend.
  */
 static __always_inline __u32 lookup_source_flags(struct work *work, __u16 protocol)
@@ -546,14 +535,17 @@ static __always_inline __u32 lookup_source_flags(struct work *work, __u16 protoc
 
 /*
  * Returns whether a packet without a flow is a reply that happens to arrive at a service's port: that of a
- * backend, or one to a process of this host that uses the VIP as its source address. In a wide range even the
- * reply of an unknown flow must not begin a new one, or two backends would reply to each other for ever.
+ * backend, or one to a process or another host that uses the VIP as its source address. In a wide range even
+ * the reply of an unknown flow must not begin a new one, or two backends would reply to each other for ever.
  */
 static __always_inline bool is_reply_at_service_port(struct __sk_buff *skb, struct work *work,
                                                      const struct service_value *service)
 {
     const __u32 source = lookup_source_flags(work, work->packet.protocol);
     if (source && bpf_map_lookup_elem(&replies, &work->packet)) {
+        return true;
+    }
+    if (is_reply_to_outgoing_connection(work)) {
         return true;
     }
     if (!(service->flags & SERVICE_WIDE)) {
@@ -597,6 +589,10 @@ static __noinline bool is_published_port_of_local_client(struct __sk_buff *skb, 
 static __always_inline struct backend_value *choose_backend(struct __sk_buff *skb, struct work *work,
                                                             const struct service_value *service)
 {
+    if (work->sticky_backend) {
+        work->flow.backend = work->sticky_backend;
+        return bpf_map_lookup_elem(&backends, &work->flow.backend);
+    }
     struct backend_value *backend = choose_backend_by_slot(work, service);
     if (!backend) {
         return NULL;
@@ -676,7 +672,11 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         if (!is_client_allowed(work, service)) {
             return drop_packet(COUNT_NOT_ALLOWED);
         }
-        if (service->flags & SERVICE_REFUSING) {
+        work->sticky_backend = 0;
+        if (service->flags & SERVICE_STICKY) {
+            find_sticky_backend(work, service);
+        }
+        if (service->flags & SERVICE_REFUSING && !work->sticky_backend) {
             /* The packet is not counted as dropped, because the service is configured to do this. */
             if ((work->tcp_flags & (TCP_SYN | TCP_ACK | TCP_RST)) != TCP_SYN || work->is_fragment) {
                 return TC_ACT_SHOT;
@@ -696,6 +696,9 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             return drop_packet((__u32)drop_reason);
         }
         count_new_flow(work);
+        if (service->flags & SERVICE_STICKY) {
+            record_sticky_flow(work, service);
+        }
     }
     count_backend_traffic(skb, work);
     if (flow_is_translated(&work->flow)) {

@@ -28,6 +28,7 @@ struct counted_backend
 {
     uint64_t id;
     struct balance_count *count;
+    struct backend_value value; /* zero if the maps do not have the backend */
     bool keeps_flows;
     unsigned n_route_probes;
 };
@@ -252,6 +253,9 @@ static void count_and_probe_open_flow(void *ud, const struct tuple *key, const s
     const uint32_t now_s = tally->keepalive.now_s;
 
     tally->n_open_flows++;
+    if (backend) {
+        sticky_update_flow(balance, key, &backend->value, true);
+    }
     if (port->place.state != PLACE_HERE) {
         return;
     }
@@ -463,12 +467,11 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
                                  struct counted_backend *ret)
 {
     const uint64_t id = slots_compute_backend_id(&count->at, count->seed);
-    struct backend_value backend;
     uint64_t traffic[2] = {0}; /* the two fields of struct traffic */
 
     *ret = (struct counted_backend){.id = id, .count = count};
-    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &id, &backend) == 0) {
-        ret->keeps_flows = backend.flags & BACKEND_KEEPS_FLOWS;
+    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &id, &ret->value) == 0) {
+        ret->keeps_flows = ret->value.flags & BACKEND_KEEPS_FLOWS;
     }
     count->total = 0;
     count->open = 0;

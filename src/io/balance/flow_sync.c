@@ -156,6 +156,10 @@ int balance_import_flows(struct balance *balance, const struct flow_copy *flows,
         const struct backend_value *backend = shadow_map_lookup(&balance->backends, &flows[i].backend);
         struct flow_copy flow = flows[i];
         uint32_t transit_ifindex = transit_import_flow(balance, &flow);
+        if (backend) {
+            const struct tuple key = make_flow_key(&flow);
+            sticky_update_flow(balance, &key, backend, !flow.ended);
+        }
         /*
          * A flow is skipped if its backend is on this host and sees the client's address, because this host
          * has then recorded the flow itself.

@@ -24,6 +24,8 @@
 #define BALANCE_GREEDY_MAX 4096
 #define BALANCE_ROUTE_ENTRIES_MAX 12288
 #define BALANCE_NEIGHBOURS_MAX 4096
+#define BALANCE_STICKY_MAX 65536
+#define BALANCE_OUTGOING_MAX 32768
 /* Each VIP of a service has up to 16 ranges of ports, and a range consists of up to 30 blocks. */
 #define BALANCE_PORT_BLOCKS_MAX (BALANCE_PLACES_MAX * 16 * 30)
 
@@ -127,6 +129,7 @@ enum backend_flag
     BACKEND_NODE = 16,       /* The backend is a cluster node, so flows from cluster nodes need NAT. */
     BACKEND_DNAT = 32,       /* The backend routes its replies to clients through the VIP's owner. */
     BACKEND_WORKING = 64,    /* The backend keeps its flows, and is not known to have failed. */
+    BACKEND_STICKY = 128,    /* The backend's service has SERVICE_STICKY. */
 };
 
 /* The value of the map `backends`. The key is slots_compute_backend_id(), which is the same on every node. */
@@ -139,7 +142,7 @@ struct backend_value
     __u16 port; /* network order; 0 keeps the port to which the client has connected */
     __u16 flags;
     __u32 until_s; /* when the entry of a removed backend is deleted (CLOCK_BOOTTIME); else 0 */
-    __u32 reserved;
+    __u32 table;   /* index of the slot table of its service and address family */
 };
 
 /* The key of the trie `allowed`: a prefix of clients that may use the service with this slot table. */
@@ -292,6 +295,22 @@ struct flow_value
     /* The TCP sequence numbers of a recent packet of the client, in network order; 0 if unknown. */
     __u32 sequence, acknowledged;
     __u32 stamp, echo; /* TSval and TSecr of that packet; 0 if the client sends no timestamps */
+};
+
+/* The two ports of a flow, in network order. `vip` is 0 in an unused position. */
+struct flow_ports
+{
+    __u16 client, vip;
+};
+
+/*
+ * The value of the map `sticky`: some flows of one client of a sticky service. The key is the tuple of these
+ * flows, but with the source port 0, and with the index of the service's slot table as the destination port.
+ */
+#define STICKY_FLOWS_N 4
+struct sticky_flows
+{
+    struct flow_ports of[STICKY_FLOWS_N];
 };
 
 /* An event in the ring buffer `news`. It is sent when a flow begins, when it ends, and periodically while it

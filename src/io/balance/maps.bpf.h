@@ -262,6 +262,24 @@ struct
     __type(value, struct origin);
 } replies SEC(".maps");
 
+struct
+{
+    __uint(type, BPF_MAP_TYPE_LRU_HASH);
+    __uint(max_entries, BALANCE_STICKY_MAX);
+    __type(key, struct tuple);
+    __type(value, struct sticky_flows);
+} sticky SEC(".maps");
+
+/* The connections that leave this host from a service's port (outgoing.bpf.h). The key is the tuple of their
+ * replies, and the value the time of their last packet (CLOCK_BOOTTIME). */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_LRU_HASH);
+    __uint(max_entries, BALANCE_OUTGOING_MAX);
+    __type(key, struct tuple);
+    __type(value, __u32);
+} outgoing SEC(".maps");
+
 /* Events for the daemon, which polls this ring buffer. If it overflows, the lost flows reach other nodes with
  * the next full synchronisation. */
 struct
@@ -404,6 +422,9 @@ struct work
         __u64 packet[EARLY_WORDS];
     } early;
     struct share_key share;
+    struct tuple sticky_key;
+    struct sticky_flows sticky_flows; /* Only the first position is ever written. */
+    __u64 sticky_backend;             /* the result of find_sticky_backend(), or 0 */
     struct
     {
         __u16 unused, mtu;

@@ -193,6 +193,30 @@ static __always_inline void store_fragment_ports(struct work *work)
     }
 }
 
+/* Writes the reverse of the packet's tuple to work->reply. */
+static __always_inline void build_reversed_tuple(struct work *work)
+{
+    work->reply.source[0] = work->packet.target[0];
+    work->reply.source[1] = work->packet.target[1];
+    work->reply.target[0] = work->packet.source[0];
+    work->reply.target[1] = work->packet.source[1];
+    work->reply.source_port = work->packet.target_port;
+    work->reply.target_port = work->packet.source_port;
+    work->reply.protocol = work->packet.protocol;
+    work->reply.family = work->packet.family;
+}
+
+static __always_inline void build_service_key(struct work *work, const __u64 addr[2], __u16 port,
+                                              __u16 protocol)
+{
+    work->service.bits = SERVICE_KEY_BITS;
+    work->service.protocol = protocol;
+    work->service.family = work->packet.family;
+    work->service.vip[0] = addr[0];
+    work->service.vip[1] = addr[1];
+    work->service.port = port;
+}
+
 /* Returns the packet's size according to its IP header. The frame may be longer because of padding. */
 static __always_inline __u32 get_ip_packet_size(const struct work *work)
 {

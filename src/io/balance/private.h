@@ -165,6 +165,11 @@ bool neighbours_add_client(const struct balance *balance, const struct tuple *ke
 /* Forgets the clients that neighbours_add_client() has added long ago, or whose backend has failed. */
 void neighbours_expire(const struct balance *balance);
 
+/* Lists an open flow in the map `sticky`, or removes a closed one, if its backend works and belongs to a
+ * sticky service. */
+void sticky_update_flow(const struct balance *balance, const struct tuple *key,
+                        const struct backend_value *backend, bool is_open);
+
 /* Makes open sockets look up their route to an IPv6 address again. */
 void route_invalidate_cached(const struct addr *to, unsigned ifindex);
 

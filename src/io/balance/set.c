@@ -101,6 +101,9 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
     if (backend->keeps && backend->is_working) {
         flags |= BACKEND_WORKING;
     }
+    if (service->sticky) {
+        flags |= BACKEND_STICKY;
+    }
     if (route->local) {
         flags |= BACKEND_LOCAL;
     } else if (is_node_on_link) {
@@ -191,7 +194,9 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
         }
     }
 
-    struct backend_value value = {.ifindex = route.ifindex, .port = htons(backend->at.port)};
+    struct backend_value value = {.ifindex = route.ifindex,
+                                  .port = htons(backend->at.port),
+                                  .table = get_backend_slot_table_index(service, backend->at.addr.family)};
     value.flags = compute_backend_flags(balance, service, backend, &route);
     copy_addr_to_words(&backend->at.addr, value.addr);
     copy_addr_to_words(&backend->own, value.own);
@@ -508,7 +513,7 @@ static bool retain_removed_port(const struct shadow_map *map, const void *key, v
 static bool retain_removed_backend(const struct shadow_map *map, const void *key, void *value, uint32_t now_s)
 {
     struct backend_value *backend = value;
-    backend->flags &= (uint16_t) ~(BACKEND_ACCEPTS_NEW | BACKEND_KEEPS_FLOWS);
+    backend->flags &= (uint16_t) ~(BACKEND_ACCEPTS_NEW | BACKEND_KEEPS_FLOWS | BACKEND_WORKING);
     return start_or_check_grace_period(&backend->until_s, now_s);
 }
 

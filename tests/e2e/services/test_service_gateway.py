@@ -11,8 +11,9 @@ import socket
 import kernel
 import pytest
 from backend_hosts import BackendHost
-from cluster import CALM, CONFLICT, PATIENCE_S, USAGE, Cluster, ip_batch, wait_until
+from cluster import CALM, CONFLICT, PATIENCE_S, USAGE, Cluster, ip_batch, run, wait_until
 from service_probes import read_metric
+from waits import eventually, wait_listening
 
 VIP, VIP6, GATEWAY, GATEWAY6 = "10.77.1.1", "fd77::1:1", "10.80.0.100", "fd80::100"
 CLIENT, CLIENT6 = "10.77.0.250", "fd77::c"
@@ -29,8 +30,16 @@ pasv_address={vip}
 pasv_min_port=30000
 pasv_max_port=60000
 """
+SNAT_RULES = f"""table ip backends {{
+    chain postrouting {{
+        type nat hook postrouting priority srcnat;
+        ip saddr 10.80.0.0/24 oifname eth0 snat to {VIP};
+    }}
+}}
+"""
 
-pytestmark = pytest.mark.skipif(not all(map(shutil.which, ["nginx", "vsftpd"])), reason="packages are missing: tests/install all")
+SERVERS = ("nginx", "vsftpd", "dnsmasq")
+pytestmark = pytest.mark.skipif(not all(map(shutil.which, SERVERS)), reason="packages are missing: tests/install all")
 
 
 def add_inside_network(cluster):
@@ -128,6 +137,67 @@ def test_nginx_and_vsftpd_keep_their_clients_through_a_power_loss():
         ftp.voidresp()
         assert stack.enter_context(start_download(cluster, ftp)).read() == FILE
         assert {client for server in servers for client in server.read_logged_clients()} == {CLIENT, CLIENT6, VIP}
+
+
+def log_in(cluster):
+    ftp = kernel.inside(cluster.client, lambda: ftplib.FTP(VIP, "ftp", timeout=PATIENCE_S))
+    ftp.voidcmd("TYPE I")
+    return contextlib.closing(ftp)
+
+
+def download_file(cluster, ftp):
+    with start_download(cluster, ftp) as download:
+        content = download.read()
+    ftp.voidresp()
+    return content
+
+
+def test_an_ftp_session_lasts_through_drains_and_a_move():
+    with run_site(3) as (cluster, _):
+        node = cluster["a"]
+        add_service(cluster, "ftp", "21,30000-60000", "--sticky", "client", "--on-fail", "keep", "--wait")
+        wait_backends_up(cluster)
+
+        def find_used_backends():
+            return [backend["address"] for backend in node.vipctl("service", "show", "ftp")["backends"] if backend["connections"]]
+
+        with log_in(cluster) as ftp:
+            [preferred] = eventually(find_used_backends, every=0.2)
+            node.vipctl("service", "drain", "ftp", preferred)
+            eventually(lambda: [row["state"] for row in node.vipctl("service", "show", "ftp")["backends"]], lambda now: "draining" in now)
+            assert download_file(cluster, ftp) == FILE
+        node.vipctl("service", "drain", "ftp", preferred, "--wait")
+        with log_in(cluster) as ftp:
+            node.vipctl("service", "undrain", "ftp", preferred, "--wait")
+            assert download_file(cluster, ftp) == FILE
+            cluster.move("web", next(other for other in cluster if other is not cluster.owner("web")))
+            cluster.wait_held("web", "gateway")
+            assert download_file(cluster, ftp) == FILE
+
+
+def test_backends_send_from_the_vip_beside_a_range_of_ports():
+    """Every port that Linux chooses as a source is in the range of a service."""
+    with run_site(1) as (cluster, servers):
+        kernel.sysctl(cluster["a"].netns, ipv4__ip_forward=1)
+        cluster["a"].exec("nft", "-f", "-", input=SNAT_RULES)
+        for server in servers:
+            kernel.sysctl(server.netns, ipv4__ip_local_port_range="40000 50000")
+            (server.folder / "boot").write_text(2000 * "x")
+            server.start("dnsmasq", "-k", "-C/dev/null", "-p0", "--pid-file=", "-uroot", "--enable-tftp", f"--tftp-root={server.folder}")
+            wait_listening(server.netns, ":69")
+        for name, ports in {"ftp": "21,30000-60000", "tftp": "69/udp", "media": "30000-60000/udp"}.items():
+            add_service(cluster, name, ports, "--mode", "dnat", "--sticky", "client", "--on-fail", "keep", "--wait")
+        wait_backends_up(cluster)
+
+        with kernel.inside(cluster.client, lambda: socket.create_server((CLIENT, 25))) as mail_server:
+            with kernel.inside(servers[0].netns, lambda: socket.create_connection((CLIENT, 25), PATIENCE_S)):
+                accepted, (source, _) = mail_server.accept()
+                accepted.close()
+        assert source == VIP
+        with log_in(cluster) as ftp:
+            ftp.set_pasv(False)
+            assert download_file(cluster, ftp) == FILE
+        assert kernel.inside(cluster.client, lambda: run("curl", "-sS", f"tftp://{VIP}/boot")).stdout == 2000 * "x"
 
 
 def test_status_names_the_missing_route_even_for_one_way_traffic(single):
