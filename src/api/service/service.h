@@ -41,7 +41,8 @@ struct api_service_report
     uint64_t checked; /* log index of the service's definition that the node's health checks use */
     /* true if the node was running when the service was created; see struct service_health */
     bool fresh;
-    uint8_t n; /* number of entries in `backends` */
+    bool is_standby; /* true if another node forwards the service, so that the verdicts affect no client */
+    uint8_t n;       /* number of entries in `backends` */
     struct api_backend_report backends[BACKENDS_MAX];
 };
 

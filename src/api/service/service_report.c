@@ -66,6 +66,9 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
 
     struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju, fresh %d", name,
                                    report->created, report->changed, report->checked, report->fresh);
+    if (report->is_standby) {
+        value_put_bool(arena, args, "standby", true);
+    }
     FOR_FIRST(backend, report->backends, report->n) {
         value_push(arena, rows,
                    value_row(arena,
@@ -116,6 +119,7 @@ int api_parse_service_report(const struct table *table, const struct control_req
     ret->changed = value_get_uint(args, "changed", 0);
     ret->checked = value_get_uint(args, "checked", 0);
     ret->fresh = value_get_bool(args, "fresh", false);
+    ret->is_standby = value_get_bool(args, "standby", false);
     if (slot == SLOT_NONE || table->services[slot].created != ret->created) {
         return SLOT_NONE;
     }

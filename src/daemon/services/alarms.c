@@ -130,8 +130,9 @@ static void poll_service_alarms(struct alarms *alarms, int slot)
     const struct check_spec *check = &service->check;
     const struct api_service_report *report = find_report_of_owner(alarms, slot);
 
-    /* After an undrain, an older report still has the failures from the time of the drain. */
-    if (report == NULL || report->checked < service->changed) {
+    /* After an undrain, an older report still has the failures from the time of the drain. After a move, it
+     * has those that the new owner saw without the VIP. */
+    if (report == NULL || report->checked < service->changed || report->is_standby) {
         return;
     }
     const struct service_health health = api_get_service_health(service, report);

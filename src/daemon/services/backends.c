@@ -22,6 +22,8 @@ struct checked_backend
     bool is_resting;
     bool takes_no_connections; /* The backend is drained or removed. */
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
+    bool is_on_admitted_node;  /* as of the last poll */
+    bool is_fenced;            /* Its node has been fenced, and no run of the check has passed since. */
 
     /*
      * The following fields are for a service in direct mode, whose backends must have the service's VIPs
@@ -125,6 +127,12 @@ static void wake_dispatcher(void *ud)
     POST_EVENT(backends->context, EV_CONTINUE);
 }
 
+static void request_map_rewrite(struct backends *backends)
+{
+    datapath_mark_stale(backends->datapath);
+    timer_start(&backends->wake_timer, wake_dispatcher, NEXT_TURN);
+}
+
 static void record_check_result(struct checked_backend *backend, enum check_outcome outcome,
                                 const char *detail)
 {
@@ -136,14 +144,17 @@ static void record_check_result(struct checked_backend *backend, enum check_outc
     char endpoint[ENDPOINT_TEXT_MAX];
 
     backend->status.n_fresh_passes = outcome == CHECK_PASSED ? backend->status.n_fresh_passes + 1 : 0;
+    if (outcome == CHECK_PASSED && backend->is_fenced) {
+        backend->is_fenced = false;
+        request_map_rewrite(backend->backends);
+    }
     if (result.passes_by_silence) {
         result.n_other_refused_ports = count_other_refused_ports(backend);
     }
     if (!backend_health_add_result(health, &get_service(backend)->check, &result)) {
         return;
     }
-    datapath_mark_stale(backend->backends->datapath);
-    timer_start(&backend->backends->wake_timer, wake_dispatcher, NEXT_TURN);
+    request_map_rewrite(backend->backends);
     backend->status.verdict_since_ms = daemon_wall_ms();
     log_write(health->damping.verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS,
               "service=%s backend=%s why=\"%s\"", get_service(backend)->name,
@@ -518,13 +529,112 @@ static void forget_unconfirmed_failures(struct backends *backends, int slot, con
     }
 }
 
-void backends_poll(struct backends *backends)
+/* Marks the backends whose node has just been fenced. Only a run that begins afterwards can clear the mark.
+ */
+static void mark_fenced_backends(struct backends *backends, int slot)
+{
+    const struct table *table = backends->context->table;
+    const struct checked_service *checked = &backends->services[slot];
+
+    for (int i = 0; i < checked->status.n_backends; i++) {
+        struct checked_backend *backend = checked->backends[i];
+        int node = table_node_by_addr(table, &backend->status.at.addr);
+        bool is_admitted = node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED;
+
+        if (backend->is_on_admitted_node && !is_admitted && node != SLOT_NONE &&
+            node != context_own_slot(backends->context)) {
+            backend->is_fenced = true;
+            scheduled_check_stop(backend->schedule);
+            update_check_timer(backend);
+        }
+        backend->is_on_admitted_node = is_admitted;
+    }
+}
+
+/* ---------------------------------------------------------------- Taking over the previous owner's verdicts
+ */
+
+/* Returns whether this node has no address in the backend's subnet except a VIP, so that only the owner
+ * reaches it. */
+static bool is_reached_only_through_vip(const struct context *context, const struct addr *addr)
+{
+    if (datapath_find_own_address(context, addr)) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, context->table) {
+        if (prefix_contains(&vip->address, addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/*
+ * Returns whether a standby takes a backend for passing because the owner does, whatever its own results are.
+ * Where a failing backend must get no client, as a database's replica, this needs proof that the results mean
+ * nothing.
+ */
+static bool inherits_pass(const struct backends *backends, int slot, const struct backend *in_table,
+                          const struct checked_backend *backend)
+{
+    const struct service *service = get_service(backend);
+
+    if (!backends->services[slot].status.is_standby || in_table->has_failed ||
+        backend->status.health.damping.verdict != DAMPING_FAILS) {
+        return false;
+    }
+    if (service->refuse || service->check.role) {
+        return is_reached_only_through_vip(backends->context, &in_table->at.addr);
+    }
+    return true;
+}
+
+/* Makes the inherited passes this node's own verdicts. Its checks begin anew, because the VIP may change
+ * their path. */
+static void adopt_inherited_passes(struct backends *backends, int slot, const struct service *service)
+{
+    FOR_FIRST(in_table, service->backends, service_count_backends_including_removed(service)) {
+        struct checked_backend *backend = find_backend(&backends->services[slot], &in_table->at);
+        if (!backend || !inherits_pass(backends, slot, in_table, backend)) {
+            continue;
+        }
+        backend->status.health.damping = (struct damping){.verdict = DAMPING_PASSES};
+        backend->status.health.has_last_run_failed = false;
+        backend->status.verdict_since_ms = daemon_wall_ms();
+        TEXT_COPY(backend->status.health.why, "the check passed on the previous owner");
+        scheduled_check_stop(backend->schedule);
+        update_check_timer(backend);
+    }
+}
+
+/* Records whether this node is a standby for the service. It stays one until a VIP's address has arrived. */
+static void update_standby_state(struct backends *backends, int slot)
+{
+    const struct context *context = backends->context;
+    const struct service *service = &context->table->services[slot];
+    struct service_status *status = &backends->services[slot].status;
+    bool has_other_owner = false;
+
+    FOR_FIRST(vip_slot, service->vips, service->n_vips) {
+        const struct vip *vip = &context->table->vips[*vip_slot];
+        if (vip_is_everywhere(vip) || netlink_has(context->netlink, &vip->address.addr)) {
+            if (status->is_standby) {
+                adopt_inherited_passes(backends, slot, service);
+            }
+            status->is_standby = false;
+            return;
+        }
+        has_other_owner |= vip->owner != SLOT_NONE && !context_owns_vip(context, vip);
+    }
+    status->is_standby |= has_other_owner;
+}
+
+/* ---------------------------------------------------------------- Following the table */
+
+static void follow_table(struct backends *backends)
 {
     const struct context *context = backends->context;
 
-    if (backends->table_changed == context->table->changed || !context->caught_up) {
-        return;
-    }
     if (backends->caught_up_index == 0) {
         backends->caught_up_index = context->table->applied;
     }
@@ -538,8 +648,26 @@ void backends_poll(struct backends *backends)
         if (service && has_returned) {
             forget_unconfirmed_failures(backends, slot, service);
         }
+        mark_fenced_backends(backends, slot);
     }
     backends->services_end = context->table->services_end;
+}
+
+void backends_poll(struct backends *backends)
+{
+    const struct context *context = backends->context;
+
+    if (!context->caught_up) {
+        return;
+    }
+    if (backends->table_changed != context->table->changed) {
+        follow_table(backends);
+    }
+    for (int slot = 0; slot < backends->services_end; slot++) {
+        if (backends->services[slot].status.created_index != 0 && context->netlink) {
+            update_standby_state(backends, slot);
+        }
+    }
 }
 
 /* ---------------------------------------------------------------- Storing the flow counts of backends */
@@ -616,6 +744,10 @@ struct service_health backends_get_service_health(const struct backends *backend
         if (!backend) {
             continue;
         }
+        if (inherits_pass(backends, service, &in_table->backends[i], backend)) {
+            health.passing |= UINT32_C(1) << i;
+            continue;
+        }
         switch (backend->status.health.damping.verdict) {
         case DAMPING_UNKNOWN:
             /* A restart must not send clients back to a failed backend. Its first pass ends this state. */
@@ -632,6 +764,21 @@ struct service_health backends_get_service_health(const struct backends *backend
         }
     }
     return health;
+}
+
+uint32_t backends_get_fenced(const struct backends *backends, int service)
+{
+    const struct service *in_table = &backends->context->table->services[service];
+    uint32_t fenced = 0;
+
+    for (int i = 0; i < service_count_backends_including_removed(in_table); i++) {
+        const struct checked_backend *backend =
+            find_backend(&backends->services[service], &in_table->backends[i].at);
+        if (backend && backend->is_fenced) {
+            fenced |= UINT32_C(1) << i;
+        }
+    }
+    return fenced;
 }
 
 const struct service_status *backends_get_service_status(const struct backends *backends, int service)

@@ -34,6 +34,7 @@ struct service_status
     uint64_t changed_index; /* log index of the service's definition that is being checked */
     uint64_t counted_index; /* log index of the definition in force when the flows were last counted */
     bool is_fresh;          /* The service was created while this node was running. */
+    bool is_standby;        /* Another node forwards the service, or did so last. */
     uint8_t n_backends;
 };
 
@@ -53,6 +54,9 @@ bool backends_is_any_service_checked(const struct backends *backends);
 
 /* Returns which backends pass and which fail, by their positions in the table's current service. */
 struct service_health backends_get_service_health(const struct backends *backends, int service);
+
+/* Returns the backends, by their positions, whose node has been fenced since they last passed a check. */
+uint32_t backends_get_fenced(const struct backends *backends, int service);
 
 /* Stores the flow counts of one backend. `index` is the last applied log index when the counting began. */
 void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index);

@@ -235,13 +235,29 @@ static void avoid_other_nodes(const struct context *context, const struct servic
     }
 }
 
+/* Returns the backends in `chosen` without the fenced ones, unless an address family would then have none. */
+static uint32_t avoid_fenced_backends(const struct service *service, uint32_t chosen, uint32_t fenced)
+{
+    static const unsigned FAMILIES[] = {4, 6};
+
+    FOR_ALL(family, FAMILIES) {
+        uint32_t of_family = service_get_backends_of_family(service, *family);
+        if (chosen & of_family & ~fenced) {
+            chosen &= ~(fenced & of_family);
+        }
+    }
+    return chosen;
+}
+
 static void make_backend_map_entries(const struct service_maps *maps, int slot, const struct service *chooser,
                                      struct balance_backend ret[BACKENDS_MAX])
 {
     const struct context *context = maps->context;
     const struct service *service = &context->table->services[slot];
     const struct service_health health = backends_get_service_health(maps->backends, slot);
-    uint32_t taking_new_flows = service_select_backends_for_new_flows(service, &health, NULL);
+    uint32_t fenced = backends_get_fenced(maps->backends, slot);
+    uint32_t taking_new_flows =
+        avoid_fenced_backends(service, service_select_backends_for_new_flows(service, &health, NULL), fenced);
     uint32_t keeping_flows = service_select_backends_keeping_flows(service, &health);
 
     for (int i = 0; i < service_count_backends_including_removed(service); i++) {
@@ -254,7 +270,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
                                              : backend->place,
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
-            .is_working = !has_bit(health.failing, i),
+            .is_working = !has_bit(health.failing | fenced, i),
             .node = is_forwarding_node(context->table, &backend->at.addr),
             .own = own ? *own : (struct addr){0},
         };

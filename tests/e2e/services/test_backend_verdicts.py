@@ -1,0 +1,80 @@
+"""Tests that a node's verdicts on backends use what the cluster knows."""
+
+import contextlib
+import http.client
+import shutil
+import socket
+
+import kernel
+import pytest
+from backend_hosts import BackendHost
+from cluster import CALM, PATIENCE_S, Cluster, ip_batch
+from service_probes import serve_folder
+from waits import eventually, wait_listening
+
+VIP, GATEWAY, BACKEND = "10.77.1.1", "10.80.0.100", "10.80.0.201"
+
+
+def request_page(connection):
+    connection.request("GET", "/")
+    with connection.getresponse() as response:
+        response.read()
+        return response.status
+
+
+def connect(cluster):
+    connection = http.client.HTTPConnection(VIP, 80, timeout=PATIENCE_S)
+    connection.auto_open = False
+    kernel.inside(cluster.client, connection.connect)
+    return contextlib.closing(connection)
+
+
+@pytest.mark.skipif(not shutil.which("nginx"), reason="packages are missing: tests/install all")
+def test_a_new_owner_starts_from_the_verdicts_of_the_old_one():
+    """The nodes have no address in the backend's subnet, so only the owner reaches the backend."""
+    with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
+        a, b = cluster["a"], cluster["b"]
+        ip_batch(["link add inside up type bridge mcast_snooping 0"], cluster.bridge)
+        for node in cluster:
+            node.extra["interfaces"] = "[eth0, eth1]"
+            ip_batch([f"link add i-{node.name} up master inside type veth peer name eth1 netns {node.netns}"], cluster.bridge)
+            node.link("up", "eth1")
+        server = BackendHost(cluster, stack, "server", [f"{BACKEND}/24"], bridge="inside")
+        server.ip(f"route add default via {GATEWAY}")
+        server.start_nginx(80)
+        wait_listening(server.netns, ":80")
+        cluster.start().wait_formed()
+        a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--group", "front", "--wait")
+        a.vipctl("vip", "add", f"{GATEWAY}/24", "--name", "gateway", "--dev", "eth1", "--group", "front", "--wait")
+        cluster.move("web", a)
+        cluster.wait_held("web", "gateway")
+        a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", BACKEND, "--all-failed", "refuse", "--wait")
+        eventually(b.log_text, lambda log: "backend-fails" in log)
+        with connect(cluster) as connection:
+            assert request_page(connection) == 200
+            cluster.move("web", b)
+            assert request_page(connection) == 200
+        with connect(cluster) as connection:
+            assert request_page(connection) == 200
+        eventually(lambda: a.vipctl("service", "show", "web")["backends"][0]["state"], "up", every=0.2)
+        assert not {"backend-fails", "service-down"} & {row["kind"] for row in a.vipctl("history", "--service", "web")}
+
+
+def test_a_fenced_node_gets_no_new_connections(tmp_path):
+    """The check is too slow to notice the failure."""
+    (tmp_path / "index.html").write_text("hello")
+    with Cluster(3, profile=CALM) as cluster:
+        a, b, _ = cluster
+        for node in cluster:
+            serve_folder(node.netns, "8080", tmp_path)
+        cluster.start().wait_formed()
+        a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--wait")
+        cluster.move("web", a)
+        backends = ",".join(f"{node.ip4}:8080" for node in cluster)
+        a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h", "--wait")
+        eventually(b.log_text, lambda log: log.count("backend-passes") == 3)
+        a.carry(False)
+        a.kill()
+        cluster.wait_held("web", but=["a"])
+        for _ in range(30):
+            kernel.inside(cluster.client, lambda: socket.create_connection((VIP, 80), PATIENCE_S)).close()
