@@ -254,11 +254,13 @@ static void read_instance_addresses(struct import *import, struct ka_instance *i
 
 /* ------------------------------------------------------------------ tracking and notify scripts */
 
-/* Parses word `i` of a statement, which must be its last word, as a signed VRRP weight.
+/* Parses word `i` of a statement as a signed VRRP weight. Only the default `noreverse` may follow it.
  * Returns false if the weight is invalid. */
 static bool parse_tracking_weight(const struct ka_statement *statement, int i, int *ret_weight)
 {
-    if (statement->n_words != i + 1 || !streq(statement->words[i - 1], "weight")) {
+    int n_words = streq(statement_get_word(statement, i + 1), "noreverse") ? i + 2 : i + 1;
+
+    if (statement->n_words != n_words || !streq(statement->words[i - 1], "weight")) {
         return false;
     }
     char *end;
@@ -270,6 +272,22 @@ static bool parse_tracking_weight(const struct ka_statement *statement, int i, i
         return false;
     }
     *ret_weight = (int)weight;
+    return true;
+}
+
+/* Returns whether the weight in word `i` of a statement is reversed, and reports that the check is then
+ * omitted. */
+static bool report_if_reversed(struct import *import, const struct ka_statement *statement, int i,
+                               const char *subject)
+{
+    if (!streq(statement_get_word(statement, i + 1), "reverse")) {
+        return false;
+    }
+    import_add_note(
+        import, IMPORT_LOST, statement->at, subject,
+        "`reverse` prefers the nodes on which the test fails, so the check is omitted. To keep it, replace "
+        "the test with a script that exits with the opposite status, remove `reverse`, change the "
+        "weight's sign, and import again");
     return true;
 }
 
@@ -321,6 +339,9 @@ static void read_tracked_definition(struct import *import, const struct ka_state
         weight = statement_find_last(definition, "weight");
         weight_index = 1;
     }
+    if (weight != NULL && report_if_reversed(import, weight, weight_index, tracked.name)) {
+        return;
+    }
     if (weight != NULL && !parse_tracking_weight(weight, weight_index, &tracked.weight)) {
         import_add_note(
             import, IMPORT_LOST, weight->at, tracked.name,
@@ -354,6 +375,9 @@ static void read_tracked_interface(struct import *import, const struct ka_statem
     }
     if (strlen(name) >= DEV_SIZE || strchr(name, '/') != NULL) {
         NOTE_STATEMENT(import, IMPORT_WARNING, line, "this is not a valid interface name, so it is ignored");
+        return;
+    }
+    if (report_if_reversed(import, line, 2, "track_interface")) {
         return;
     }
     if (line->n_words > 1 && !parse_tracking_weight(line, 2, &tracked.weight)) {

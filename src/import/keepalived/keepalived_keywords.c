@@ -202,7 +202,9 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_VS | BLOCK_RS, KEYWORD_LOST, BLOCK_NONE, "quorum hysteresis quorum_up quorum_down notify_up notify_down uthreshold lthreshold", ADVICE_NO_QUORUM},
     {BLOCK_RS, KEYWORD_IMPORTED, BLOCK_CHECKER, "TCP_CHECK HTTP_GET SSL_GET MISC_CHECK",
      "`check` of the service: a TCP connection, `http`, `https` or `exec`. For `exec`, `--nodes DIR` writes a program that calls curl or the script named in keepalived.conf"},
-    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "SMTP_CHECK DNS_CHECK UDP_CHECK PING_CHECK BFD_CHECK FILE_CHECK", ADVICE_CHECK_PROGRAM},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "SMTP_CHECK UDP_CHECK BFD_CHECK FILE_CHECK", ADVICE_CHECK_PROGRAM},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "DNS_CHECK", "set `dns: NAME` in the service's `check`, which asks each backend for that name"},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "PING_CHECK", "the default check pings the backends of a UDP service, but connects to those of a TCP service. To only ping them, use an `exec` check"},
     {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_URL, "url", "`http` of the check. Several URLs become an `exec` check"},
     {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_NONE, "connect_port misc_path", "`port` and `exec` of the service's `check`"},
     {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER | BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "virtualhost", "`host` of the service's `check`"},
@@ -366,6 +368,14 @@ static bool statement_makes_no_difference(const struct ka_statement *statement)
     }
     if (word_list_contains("no_email_faults no_checker_emails", keyword)) {
         return statement_find_global(find_root_statement(statement), "notification_email") == NULL;
+    }
+    if (streq(keyword, "PING_CHECK")) { /* The default check of a UDP service pings the backend. */
+        return strcasecmp(statement_get_value(statement->parent->parent, "protocol"), "UDP") == 0;
+    }
+    if (streq(keyword, "connect_ip")) {
+        const struct ka_statement *real_server = statement->parent->parent;
+        return streq(real_server->words[0], "real_server") &&
+               streq(value, statement_get_word(real_server, 1));
     }
     if (streq(keyword, "lvs_timeouts")) {
         return lvs_timeouts_equal_vipd_timeouts(statement);

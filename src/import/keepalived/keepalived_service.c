@@ -735,6 +735,23 @@ static void report_lost_access_control(struct import *import, const struct draft
     }
 }
 
+#define SIP_PORT 5060
+
+static void warn_of_sip_with_snat(struct import *import, const struct draft_service *service)
+{
+    if (!service->is_udp || service->is_dnat || service->is_direct) {
+        return;
+    }
+    FOR_FIRST(port, service->ports, service->n_ports) {
+        if (*port == SIP_PORT) {
+            import_add_note(
+                import, IMPORT_WARNING, service->at, "virtual_server",
+                "in `mode: nat`, all telephones appear as the VIP, so a SIP server's replies reach the "
+                "wrong one unless they use rport. Set `mode: dnat` if the backends route through a VIP");
+        }
+    }
+}
+
 static void convert_virtual_server_to_services(struct import *import, const struct ka_statement *root,
                                                const struct ka_statement *server)
 {
@@ -766,6 +783,7 @@ static void convert_virtual_server_to_services(struct import *import, const stru
                         "NAT becomes `mode: dnat`, so the backends see the client's address. Their gateway "
                         "must be the VIP in their subnet. If it is not, use `mode: nat`");
     }
+    warn_of_sip_with_snat(import, &service);
     convert_scheduler(import, server, &service);
     backend_checks_merge_into_service(import, real_servers, &service);
     split_frontends_into_services(import, &service);
