@@ -59,6 +59,17 @@ static __noinline void find_sticky_backend(struct work *work, const struct servi
     }
 }
 
+/* If this function were inlined, the compiler would compute the pointer, which Linux 6.1 rejects. */
+static __noinline bool store_ports_if_unused(const struct work *work, struct flow_ports *position)
+{
+    if (position->vip) {
+        return false;
+    }
+    position->client = work->packet.source_port;
+    position->vip = work->packet.target_port;
+    return true;
+}
+
 /* Lists the packet's new flow among those of its client. If there is no room, the daemon does that later
  * (sticky.c). */
 static __noinline void record_sticky_flow(struct work *work, const struct service_value *service)
@@ -72,10 +83,7 @@ static __noinline void record_sticky_flow(struct work *work, const struct servic
     }
 #pragma unroll
     for (int i = 0; i < STICKY_FLOWS_N; i++) {
-        if (!known->of[i].vip) {
-            known->of[i].client = work->packet.source_port;
-            known->of[i].vip = work->packet.target_port;
-            COMPILER_BARRIER(); /* This keeps the compiler from merging the cases into a computed pointer. */
+        if (store_ports_if_unused(work, &known->of[i])) {
             return;
         }
     }

@@ -666,9 +666,9 @@ static void test_mss_is_clamped_to_mtu_of_owner(void **state)
     }
 }
 
-/* Asserts that a large datagram eventually arrives. The first one is dropped with an ICMP error, and the
- * sender fragments the later ones. */
-static void assert_large_datagram_arrives(int client, unsigned family)
+/* Asserts that a large datagram eventually arrives. Either the daemon fragments it, or the first one is
+ * dropped with an ICMP error and the sender fragments the later ones. */
+static void assert_large_datagram_arrives(int client, unsigned family, size_t size)
 {
     static char block[4000];
     const struct sockaddr_in6 to = bed_make_sockaddr(VIPS[family], 443);
@@ -680,7 +680,8 @@ static void assert_large_datagram_arrives(int client, unsigned family)
         if (bed_now() >= deadline) {
             fail_msg("client %d, IPv%d: no datagram arrives", client, family ? 6 : 4);
         }
-        (void)!send(fd, block, sizeof block, 0);
+        (void)!send(fd, block, size, 0);
+        balance_fragment_oversized_packets(balance, 1000000);
     }
     /* This discards the datagrams that are still in flight. */
     while (bed_wait_until_server_receives_client(true, SILENCE_MS).host >= 0) {
@@ -703,9 +704,12 @@ static void test_sender_of_oversized_datagram_gets_icmp_error(void **state)
     backends[2].at.addr = parse_test_address("fd08::2");
     backends[1].takes = backends[3].takes = false;
     apply_services();
+    assert_true(balance_open_oversized_packets(balance) >= 0);
     for (unsigned family = 0; family < 2; family++) {
-        assert_large_datagram_arrives(CLIENT, family);
-        assert_large_datagram_arrives(NODE, family);
+        assert_large_datagram_arrives(CLIENT, family,
+                                      1400); /* It leaves the client whole, with the DF bit. */
+        assert_large_datagram_arrives(CLIENT, family, 4000);
+        assert_large_datagram_arrives(NODE, family, 4000);
     }
 }
 
