@@ -409,7 +409,7 @@ int vipd_balance_out(struct __sk_buff *skb)
     work->changes = setting->changes;
     store_fragment_ports(work);
     if (skb->ingress_ifindex && setting->service_ports & BALANCE_PORT_BIT(work->packet.source_port)) {
-        record_outgoing_connection(work);
+        record_outgoing_connection(work, skb->ingress_ifindex, skb->ifindex);
     }
     if (ipv6 && setting->ports6 & BALANCE_PORT_BIT(work->packet.target_port) && !skb->ingress_ifindex &&
         is_sent_by_stale_route(work)) {

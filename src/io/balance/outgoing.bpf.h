@@ -6,7 +6,7 @@
 
 /* Records the connection of an outgoing packet that the kernel has forwarded, if its source is a VIP on this
  * host. */
-static __noinline void record_outgoing_connection(struct work *work)
+static __noinline void record_outgoing_connection(struct work *work, __u32 from, __u32 to)
 {
     work->vip.family = work->packet.family;
     work->vip.addr[0] = work->packet.source[0];
@@ -17,6 +17,10 @@ static __noinline void record_outgoing_connection(struct work *work)
     }
     COMPILER_BARRIER();
     if (place->state != PLACE_HERE) {
+        return;
+    }
+    /* Such a packet has arrived with the VIP as its source: it is a service's reply to a container. */
+    if (from == LOOPBACK_IFINDEX || (from == place->ifindex && to != from)) {
         return;
     }
     build_reversed_tuple(work);

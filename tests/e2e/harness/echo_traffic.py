@@ -87,7 +87,8 @@ async def exchange_datagrams(client, probe):
     while True:
         try:
             client.send(DATA[: probe.size])
-            return await asyncio.wait_for(asyncio.get_running_loop().sock_recv(client, len(DATA)), RESEND_S)
+            async with asyncio.timeout(RESEND_S):  # wait_for() may swallow the task's cancellation.
+                return await asyncio.get_running_loop().sock_recv(client, len(DATA))
         except TimeoutError:
             continue
         except OSError:
