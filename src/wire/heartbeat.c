@@ -110,6 +110,7 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, awaits_members, .since = 8),
     BOOL(heartbeat, has_changes, .since = 8),
     UINT(heartbeat, link_holdings, .since = 8),
+    UINT(heartbeat, supporting_standbys, .since = 8),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif
@@ -164,7 +165,8 @@ static FIELDS(ANSWER_HEAD,
     PART(answer, partial, RELEASE_SET, .since = 7),
     UINT_UPTO(answer, epoch, EPOCH_MAX, .since = 7),
     UINT(answer, silence_ms, .since = 7),
-    BOOL(answer, is_returning, .since = 8));
+    BOOL(answer, is_returning, .since = 8),
+    UINT(answer, resigned_number, .since = 8));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

@@ -4,6 +4,7 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
+#include "ownership/pair/resignation.h"
 
 /* After its start, a node gives the other one this long to connect before it asks the arbiter. */
 #define START_GRACE_NS (2000 * MS)
@@ -12,6 +13,8 @@
 #define PROBE_ROUND_MAX_NS (PAIR_PROBE_ROUND_MS * MS)
 #define PROBE_ROUNDS_PER_PROMISE 5
 #define ARBITER_RETRY_NS (1000 * MS)
+/* From this data format on, no node relies on the gateway after it has announced a restart. */
+#define FAILED_RESTART_FORMAT 8
 
 /* ---------------------------------------------------------------- What heartbeats say of takeovers */
 
@@ -59,7 +62,7 @@ static bool is_due_or_set_timer(time_ns at, time_ns now, struct actions *actions
 static bool is_fit_to_take_over(const struct core *core, time_ns now)
 {
     if (core->shutdown.has_begun || core->restart_announced != 0 || slew_unfit(core) ||
-        epoch_suspends_leases(core)) {
+        epoch_suspends_leases(core) || pair_has_resigned(core)) {
         return false;
     }
     if (core->slot == SLOT_NONE) {
@@ -126,6 +129,18 @@ static void query_arbiter_if_due(struct core *core, time_ns now, struct actions 
 
 /* ---------------------------------------------------------------- The gateway as the arbiter */
 
+/* Returns whether the last heartbeat that the other node has received may have announced a restart. */
+static bool may_peer_expect_restart(const struct core *core)
+{
+    int peer = pair_get_peer(core);
+
+    if (core->restart_announced != 0) {
+        return true;
+    }
+    return peer != SLOT_NONE && core->restart_cancelled != 0 &&
+           core->lease.acked[peer] <= core->restart_cancelled;
+}
+
 void pair_handle_presence_event(struct core *core, const struct event *event)
 {
     if (core->pair.solicited_at == 0) {
@@ -136,11 +151,24 @@ void pair_handle_presence_event(struct core *core, const struct event *event)
         return;
     }
     core->pair.gateway_replied_to = core->pair.solicited_at;
+    if (may_peer_expect_restart(core)) {
+        return; /* The other node relies on this in has_restart_failed(). */
+    }
     /* If the lease has ended since the round, the other node may have taken over before the request left. */
     if (core_is_leased(core, event->now) || pair_may_continue_alone(core, event->now)) {
         core->pair.gateway_lease_from = core->pair.credited_at;
         core->pair.gateway_lease_length = pair_get_gateway_lease_length(core);
     }
+}
+
+/* Returns whether the other node has announced a restart, and no new process has followed in time. Its host
+ * may then reply to probes, but neither process can get a lease without this node's ack (P1). */
+static bool has_restart_failed(const struct core *core, int peer, time_ns now)
+{
+    const struct hearing *hearing = &core->hearing[peer];
+
+    return core->table->format >= FAILED_RESTART_FORMAT && hearing->last.restarts &&
+           now >= hearing->restart_until;
 }
 
 /* Evaluates the last round of ARP or ND probes to the gateway and to the pair's other node. Returns whether
@@ -149,7 +177,8 @@ static bool evaluate_probe_round(struct core *core, int peer)
 {
     time_ns round = core->pair.solicited_at;
     bool has_gateway = core->pair.gateway_replied_to == round || !RULE(P5_GATEWAY);
-    bool has_peer = core->pair.peer_replied_to == round && RULE(P5_PEER);
+    bool has_peer =
+        core->pair.peer_replied_to == round && !has_restart_failed(core, peer, round) && RULE(P5_PEER);
 
     if (round == 0 || !has_gateway || has_peer || core->hearing[peer].heard > round ||
         core->hearing[peer].since > round) {
@@ -234,6 +263,16 @@ static void reset_state_for_new_takeover_terms(struct core *core)
     }
 }
 
+/* A program must still be queried, because it would grant the number to the other node's next process. */
+static void take_over_from_resigned_peer(struct core *core, int peer, time_ns now, struct actions *actions)
+{
+    if (pair_get_arbiter_kind(&core->table->pair) == ARBITER_PROGRAM) {
+        query_arbiter_if_due(core, now, actions);
+    } else {
+        core_act(actions, ACT_TAKE_OVER, core->table->nodes[peer].id)->number = core->table->pair.number;
+    }
+}
+
 void pair_step(struct core *core, time_ns now, struct actions *actions)
 {
     int peer = pair_get_peer(core);
@@ -255,6 +294,11 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     if (peer == SLOT_NONE) {
+        return;
+    }
+    resignation_offer_if_due(core, peer, now, actions);
+    if (is_fit_to_take_over(core, now) && resignation_accept(core, peer, now)) {
+        take_over_from_resigned_peer(core, peer, now, actions);
         return;
     }
     switch (pair_get_arbiter_kind(&core->table->pair)) {
