@@ -29,7 +29,7 @@ struct map_contents
     struct balance_node nodes[NODES_MAX];
     struct subnet subnets[BALANCE_SUBNETS_MAX];
     size_t n_services;
-    bool has_dnat; /* At least one service is in mode dnat. */
+    bool needs_shared_subnets; /* A service is in mode dnat, or has a backend on this node. */
 };
 
 struct service_maps *service_maps_new(const struct context *context, struct datapath *datapath,
@@ -114,7 +114,8 @@ static int write_subnets(const struct service_maps *maps, struct map_contents *c
         }
     }
     FOR_FIRST(subnet, contents->subnets, n_subnets) {
-        subnet->is_shared = contents->has_dnat && is_shared_subnet(maps->context, &subnet->address);
+        subnet->is_shared =
+            contents->needs_shared_subnets && is_shared_subnet(maps->context, &subnet->address);
     }
     return balance_set_subnets(datapath_get_load_balancer(maps->datapath), contents->subnets, n_subnets);
 }
@@ -197,6 +198,16 @@ static bool is_backend_on_node(const struct table *table, const struct addr *add
     return (node != SLOT_NONE && !table->nodes[node].witness) || table_vip_by_addr(table, addr) != SLOT_NONE;
 }
 
+static bool has_backend_on_this_node(const struct context *context, const struct service *service)
+{
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (netlink_has(context->netlink, &backend->at.addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_vip_held_by_link(const struct context *context, const struct service *service)
 {
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -220,7 +231,22 @@ static void avoid_other_nodes(const struct context *context, const struct servic
     backend->node = false;
     if (service->mode == SERVICE_DIRECT) {
         backend->takes = false;
+        backend->is_working = false;
     }
+}
+
+/* Returns the backends in `chosen` without the fenced ones, unless an address family would then have none. */
+static uint32_t avoid_fenced_backends(const struct service *service, uint32_t chosen, uint32_t fenced)
+{
+    static const unsigned FAMILIES[] = {4, 6};
+
+    FOR_ALL(family, FAMILIES) {
+        uint32_t of_family = service_get_backends_of_family(service, *family);
+        if (chosen & of_family & ~fenced) {
+            chosen &= ~(fenced & of_family);
+        }
+    }
+    return chosen;
 }
 
 static void make_backend_map_entries(const struct service_maps *maps, int slot, const struct service *chooser,
@@ -229,7 +255,9 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
     const struct context *context = maps->context;
     const struct service *service = &context->table->services[slot];
     const struct service_health health = backends_get_service_health(maps->backends, slot);
-    uint32_t taking_new_flows = service_select_backends_for_new_flows(service, &health, NULL);
+    uint32_t fenced = backends_get_fenced(maps->backends, slot);
+    uint32_t taking_new_flows =
+        avoid_fenced_backends(service, service_select_backends_for_new_flows(service, &health, NULL), fenced);
     uint32_t keeping_flows = service_select_backends_keeping_flows(service, &health);
 
     for (int i = 0; i < service_count_backends_including_removed(service); i++) {
@@ -242,6 +270,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
                                              : backend->place,
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
+            .is_working = !has_bit(health.failing | fenced, i),
             .node = is_forwarding_node(context->table, &backend->at.addr),
             .own = own ? *own : (struct addr){0},
         };
@@ -265,7 +294,9 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
     for (int i = 0; i < service->n_vips; i++) {
         contents->vips[position][i] = make_vip_map_entry(maps, service->vips[i]);
     }
-    contents->has_dnat = contents->has_dnat || service->mode == SERVICE_DNAT;
+    if (service->mode == SERVICE_DNAT || has_backend_on_this_node(maps->context, service)) {
+        contents->needs_shared_subnets = true;
+    }
     make_backend_map_entries(maps, slot, chooser, contents->backends[position]);
     contents->services[position] = (struct balance_service){
         .id = (uint16_t)slot,

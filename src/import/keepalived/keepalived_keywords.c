@@ -202,7 +202,9 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_VS | BLOCK_RS, KEYWORD_LOST, BLOCK_NONE, "quorum hysteresis quorum_up quorum_down notify_up notify_down uthreshold lthreshold", ADVICE_NO_QUORUM},
     {BLOCK_RS, KEYWORD_IMPORTED, BLOCK_CHECKER, "TCP_CHECK HTTP_GET SSL_GET MISC_CHECK",
      "`check` of the service: a TCP connection, `http`, `https` or `exec`. For `exec`, `--nodes DIR` writes a program that calls curl or the script named in keepalived.conf"},
-    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "SMTP_CHECK DNS_CHECK UDP_CHECK PING_CHECK BFD_CHECK FILE_CHECK", ADVICE_CHECK_PROGRAM},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "SMTP_CHECK UDP_CHECK BFD_CHECK FILE_CHECK", ADVICE_CHECK_PROGRAM},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "DNS_CHECK", "set `dns: NAME` in the service's `check`, which asks each backend for that name"},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "PING_CHECK", "the default check pings the backends of a UDP service, but connects to those of a TCP service. To only ping them, use an `exec` check"},
     {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_URL, "url", "`http` of the check. Several URLs become an `exec` check"},
     {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_NONE, "connect_port misc_path", "`port` and `exec` of the service's `check`"},
     {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER | BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "virtualhost", "`host` of the service's `check`"},
@@ -219,7 +221,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "SSL", "add `--cert` and `--key` to the curl command in the service's check program"},
     {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "password ca certificate", "see `SSL`"},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "lvs_timeouts",
-     "the idle timeouts of a service are fixed: 7200 s for TCP and 120 s for UDP. Clients that stay idle for longer must send keepalives"},
+     "the idle timeouts of a service are fixed: 10800 s for TCP and 120 s for UDP. Clients that stay idle for longer must send keepalives"},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE,
      "lvs_sync_daemon lvs_flush lvs_flush_on_stop lvs_flush_onstop nftables_ipvs nftables_ipvs_priority "
      "nftables_ipvs_start_fwmark checker_log_all_failures rs_init_notifies lvs_sync_daemon_interface",
@@ -338,7 +340,9 @@ static bool lvs_timeouts_equal_vipd_timeouts(const struct ka_statement *statemen
 {
     for (int i = 1; i < statement->n_words; i += 2) {
         const char *seconds = statement_get_word(statement, i + 1);
-        bool is_same_for_tcp = streq(statement->words[i], "tcp") && streq(seconds, "7200");
+        /* Two hours are TCP's keepalive time, and vipd's three hours serve the same purpose. */
+        bool is_same_for_tcp =
+            streq(statement->words[i], "tcp") && (streq(seconds, "7200") || streq(seconds, "10800"));
         bool is_same_for_udp = streq(statement->words[i], "udp") && streq(seconds, "120");
 
         if (!is_same_for_tcp && !is_same_for_udp) {
@@ -364,6 +368,14 @@ static bool statement_makes_no_difference(const struct ka_statement *statement)
     }
     if (word_list_contains("no_email_faults no_checker_emails", keyword)) {
         return statement_find_global(find_root_statement(statement), "notification_email") == NULL;
+    }
+    if (streq(keyword, "PING_CHECK")) { /* The default check of a UDP service pings the backend. */
+        return strcasecmp(statement_get_value(statement->parent->parent, "protocol"), "UDP") == 0;
+    }
+    if (streq(keyword, "connect_ip")) {
+        const struct ka_statement *real_server = statement->parent->parent;
+        return streq(real_server->words[0], "real_server") &&
+               streq(value, statement_get_word(real_server, 1));
     }
     if (streq(keyword, "lvs_timeouts")) {
         return lvs_timeouts_equal_vipd_timeouts(statement);

@@ -8,7 +8,7 @@
 
 #include "io/balance/private.h"
 
-#define PROGRAM_MAPS_MAX 32
+#define PROGRAM_MAPS_MAX 64
 
 /* Each CPU may keep this many free entries of an LRU map (Linux, kernel/bpf/bpf_lru_list.c). */
 #define LOCAL_FREE_TARGET 128
@@ -148,7 +148,8 @@ uint32_t balance_compute_lru_size(uint32_t capacity, int n_cpus)
 
 static int resize_lru_maps(const struct balance_bpf *skeleton)
 {
-    struct bpf_map *const maps[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments};
+    struct bpf_map *const maps[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments,
+                                    skeleton->maps.sticky, skeleton->maps.outgoing};
 
     for (size_t i = 0; i < LENGTH(maps); i++) {
         uint32_t size = balance_compute_lru_size(bpf_map__max_entries(maps[i]), libbpf_num_possible_cpus());
@@ -246,6 +247,7 @@ static void create_shadow_maps(struct balance *balance)
     balance->near = shadow_map_create(skeleton->maps.near);
     balance->mtus = shadow_map_create(skeleton->maps.mtus);
     balance->shared_links = shadow_map_create(skeleton->maps.shared_links);
+    balance->routes = shadow_map_create(skeleton->maps.routes);
     balance->greedy = shadow_map_create(skeleton->maps.greedy);
 }
 

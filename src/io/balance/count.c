@@ -28,6 +28,7 @@ struct counted_backend
 {
     uint64_t id;
     struct balance_count *count;
+    struct backend_value value; /* zero if the maps do not have the backend */
     bool keeps_flows;
     unsigned n_route_probes;
 };
@@ -232,6 +233,10 @@ static void test_route_to_client(const struct flow_tally *tally, const struct tu
     }
     backend->n_route_probes++;
     if (flow->answer_flags & FLOW_ROUTE_PROBED_TWICE) {
+        if (neighbours_add_client(tally->keepalive.balance, key, flow)) {
+            delete_flow(tally->keepalive.balance, key, flow);
+            return;
+        }
         backend->count->lacks_route = true;
     }
     if (tally->keepalive.dead_flows) {
@@ -248,6 +253,9 @@ static void count_and_probe_open_flow(void *ud, const struct tuple *key, const s
     const uint32_t now_s = tally->keepalive.now_s;
 
     tally->n_open_flows++;
+    if (backend) {
+        sticky_update_flow(balance, key, &backend->value, true);
+    }
     if (port->place.state != PLACE_HERE) {
         return;
     }
@@ -459,12 +467,11 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
                                  struct counted_backend *ret)
 {
     const uint64_t id = slots_compute_backend_id(&count->at, count->seed);
-    struct backend_value backend;
     uint64_t traffic[2] = {0}; /* the two fields of struct traffic */
 
     *ret = (struct counted_backend){.id = id, .count = count};
-    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &id, &backend) == 0) {
-        ret->keeps_flows = backend.flags & BACKEND_KEEPS_FLOWS;
+    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &id, &ret->value) == 0) {
+        ret->keeps_flows = ret->value.flags & BACKEND_KEEPS_FLOWS;
     }
     count->total = 0;
     count->open = 0;
@@ -506,6 +513,7 @@ int balance_count_and_probe_flows(struct balance *balance, struct balance_count 
     if (err) {
         return err;
     }
+    neighbours_expire(balance);
     return update_greedy_clients_map(balance, &tally);
 }
 
