@@ -248,6 +248,7 @@ static const struct attribute_sample SAMPLES[] = {
     {"checks", "process", .valid = "process: nginx"},
     {"checks", "file", .valid = "file: /run/ok", "file: relative"},
     {"checks", "ping", .valid = "ping: gateway", "ping: somebody"},
+    {"checks", "dns", .valid = "dns: example.org", "dns: example..org"},
     {"checks", "unit", .valid = "unit: nginx.service", "unit: ../x"},
     {"checks", "every", .valid = URL "every: 500ms", URL "every: 1ms"},
     {"checks", "timeout", .valid = URL "timeout: 200ms", URL "timeout: 1h"},
