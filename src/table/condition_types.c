@@ -664,7 +664,7 @@ const struct condition_type CONDITION_TYPES[] = {
         .problem = {.command = "vipctl service show {detail}"},
     },
     [CONDITION_BACKENDS_SILENT] = {
-        .code = "no-replies",
+        .code = "backend-route-missing",
         .in[VIEW_SERVING] = {"no backend of service {detail} replies through {node}"},
         .problem = {.command = "vipctl service show {detail}"},
     },
