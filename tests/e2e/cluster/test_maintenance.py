@@ -223,15 +223,15 @@ def test_other_clusters():
 @pytest.mark.parametrize(
     "args,code,says",
     [
-        (["run"], USAGE, " -- COMMAND\n"),
-        (["run", "ls", "-l"], USAGE, " -- COMMAND\n"),
+        (["run"], USAGE, " -- COMMAND"),
+        (["run", "ls", "-l"], USAGE, "has no option -l"),
         (["run", "--nodes", "a,d", "--", "ls"], NOT_FOUND, 'no node "d"'),
         (["run", "--nodes", "a,a", "--", "ls"], USAGE, "listed twice"),
         (["run", "--nodes", "", "--", "ls"], USAGE, "1 to 64 nodes"),
         (["run", "--settle", "soon", "--", "ls"], USAGE, "not a valid duration for --settle"),
         (["run", "--settle", "2m", "--return-timeout", "1m", "--", "ls"], USAGE, "--settle must be shorter"),
         (["run", "--command-timeout", "8d", "--", "ls"], USAGE, "at most 1d"),
-        (["run", "--nodez", "a", "--", "ls"], USAGE, " --nodes a -- ls\n"),
+        (["run", "--nodez", "a", "--", "ls"], USAGE, 'did you mean "--nodes"'),
         (["run", "--", "x" * 1100], USAGE, "longer than 1024 bytes"),
         (["run", "--", ""], USAGE, "no command"),
         (["resume", "--retry", "--done"], USAGE, "cannot be used together"),
