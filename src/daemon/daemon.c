@@ -43,6 +43,8 @@ struct daemon
     struct watchdog *watchdog; /* NULL unless systemd expects its notifications */
     struct successor *successor;
     unsigned hand_over_looks;
+    struct timer fence_timer; /* It runs while a restart waits for the packet fence. */
+    unsigned n_fence_polls;
     bool has_just_joined; /* The event loop was stopped, so that the start can continue. */
     bool has_released_all; /* The daemon has closed, and leaves no VIP to a later process. */
     int exit_status;
@@ -204,6 +206,25 @@ static void begin_restart(struct daemon *d)
     }
 }
 
+#define FENCE_POLL_MS 20
+#define FENCE_POLLS_MAX 500 /* The whole restart must fit into the unit's TimeoutStopSec. */
+
+/* The next process adopts no address if an interface lacks the packet fence (N4), so new interfaces get theirs first. */
+static void restart_when_fenced(void *ud)
+{
+    struct daemon *d = ud;
+
+    if (d->context.phase != PHASE_RUNNING) {
+        return;
+    }
+    if (attachment_is_busy(d->modules.attachment) && d->n_fence_polls < FENCE_POLLS_MAX) {
+        d->n_fence_polls++;
+        timer_start(&d->fence_timer, restart_when_fenced, FENCE_POLL_MS);
+        return;
+    }
+    begin_restart(d);
+}
+
 static void on_successor_tested(void *ud, bool can_take_over)
 {
     struct daemon *d = ud;
@@ -212,7 +233,7 @@ static void on_successor_tested(void *ud, bool can_take_over)
         return;
     }
     if (can_take_over) {
-        begin_restart(d);
+        restart_when_fenced(d);
     } else {
         begin_shutdown(d);
     }
@@ -602,6 +623,7 @@ static void create_modules(struct daemon *d, const struct config *config)
     d->context.core = dispatcher_core(d->dispatcher);
     copy_context(d);
     timer_init(&d->close_timer, &d->context, d);
+    timer_init(&d->fence_timer, &d->context, d);
     timer_init(&d->ready_timer, &d->context, d);
     timer_init(&d->watchdog_timer, &d->context, d);
     d->close_timer.runs_after_close = true;

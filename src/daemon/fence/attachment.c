@@ -353,6 +353,11 @@ bool attachment_is_idle(const struct attachment *attachment)
     return attachment->has_attached_fence && !job_is_pending(&attachment->round.job);
 }
 
+bool attachment_is_busy(const struct attachment *attachment)
+{
+    return attachment->has_attached_fence && job_is_pending(&attachment->round.job);
+}
+
 void attachment_start_round(struct attachment *attachment, bool checks_others)
 {
     const struct context *context = attachment->context;

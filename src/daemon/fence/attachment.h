@@ -62,6 +62,9 @@ void attachment_set_balance(struct attachment *attachment, struct balance *balan
 /* Returns whether the first pass over the interfaces has been made, and no other one is running. */
 bool attachment_is_idle(const struct attachment *attachment);
 
+/* Returns whether a pass other than the first is running. Some interfaces may then lack the packet fence. */
+bool attachment_is_busy(const struct attachment *attachment);
+
 /*
  * Returns whether the last pass found the packet fence in force on the interface.
  *

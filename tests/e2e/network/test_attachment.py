@@ -209,6 +209,22 @@ def test_restart_with_descriptors_examines_no_pod_before_it_holds_its_vips(n_pod
 
 
 @needs_tcx
+@pytest.mark.exclusive
+def test_a_restart_waits_until_new_interfaces_have_the_fence():
+    """Otherwise the next daemon would remove the VIPs."""
+    with serve_vip(lambda node: node.start()) as node:
+        pods = [f"cali{i}" for i in range(40)]
+        netns = add_namespace(node.cluster, "pods")
+        node.stop()
+        ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
+        node.cont()
+        wait_until(lambda: tcx_programs.list_program_ids(node, pods[0], tcx_programs.SIDES[0]), "the daemon has begun to attach")
+        node.signal(signal.SIGUSR2)
+        node.process.wait(PATIENCE_S)
+        assert [pod for pod in pods if not tcx_programs.list_program_ids(node, pod, tcx_programs.SIDES[0])] == []
+
+
+@needs_tcx
 def test_restarts_remove_the_qdiscs_and_programs_of_earlier_daemons_and_of_nobody_else():
     with serve_vip(start_without_tcx) as node:
         ip("-n", node.netns, "link", "add", "side0", "up", "type", "veth", "peer", "name", "side1")
