@@ -135,7 +135,7 @@ struct heartbeat
     struct release_set partial; /* what it has released beyond `released`; the index is 0 if there is nothing */
     uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
     uint16_t awaited_service; /* one more than the slot of a service whose resting backend keeps a maintenance waiting; 0 = none */
-    uint64_t doubted;     /* the passing checks that have failed a moment ago (doubt.c) */
+    uint64_t doubted;     /* the passing checks that have failed a moment ago, and failures that wait for a disk (doubt.c) */
     uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
     uint32_t epoch;       /* the epoch of its table (table/epoch.h) */
     uint32_t timeout_ms;  /* the heartbeat timeout that it requests, or 0 (lease_request.c) */

@@ -1,4 +1,4 @@
-/* Decides which stateless VIPs their owner leaves to a node that is cut off. See ceding.h. */
+/* Decides which stateless VIPs their owner leaves to another node. See ceding.h. */
 
 #include "ownership/holder/ceding.h"
 
@@ -49,10 +49,11 @@ static void scan_vips(struct core *core, time_ns now)
 
 bool ceding_record_bid(struct core *core, unsigned vip, int member, time_ns now)
 {
-    /* The leader itself gives the VIP to an admitted node that can serve it. */
-    if (member == SLOT_NONE || core->table->nodes[member].status == NODE_ADMITTED ||
-        !is_own_governed_vip(core, vip)) {
+    if (member == SLOT_NONE || !is_own_governed_vip(core, vip)) {
         return false;
+    }
+    if (core->table->nodes[member].status == NODE_ADMITTED && !disk_delays_commits(core, now)) {
+        return false; /* The leader gives the VIP to that node if it should have it. */
     }
     core->ceding.bid_until[vip] = now + BID_NS + (time_ns)core->link.n_governed * BID_NS_PER_VIP;
     if (!core->ceding.has_bids || now >= core->ceding.scan_at) {

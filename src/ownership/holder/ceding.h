@@ -1,7 +1,7 @@
 #ifndef VIPD_OWNERSHIP_HOLDER_CEDING_H
 #define VIPD_OWNERSHIP_HOLDER_CEDING_H
 
-/* An owner that cannot serve a stateless VIP cedes it to a node that is cut off from the cluster, and that
+/* An owner that cannot serve a stateless VIP cedes it to a node to which the leader cannot move it, and that
  * probes for the VIP or holds it. Only a node that can serve does either (docs/design/stateless.md). */
 
 #include "ownership/core_state.h"

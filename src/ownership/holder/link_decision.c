@@ -506,7 +506,8 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
 
 static bool has_work(const struct core *core, time_ns now)
 {
-    if (core->link.n_active > 0 || core->link.has_rechecks || !core->caught_up) {
+    if (core->link.n_active > 0 || core->link.has_rechecks || !core->caught_up ||
+        disk_delays_commits(core, now)) {
         return true;
     }
     if (core->link.has_vip_without_owner && !link_has_quorum_lease(core, now)) {

@@ -222,6 +222,28 @@ def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off():
             stage.play("expect_served a; heal; expect_leased")
 
 
+@pytest.mark.parametrize("frozen", [pytest.param("a", marks=pytest.mark.release), "b"])
+def test_an_owner_whose_check_fails_cedes_the_vips_while_a_disk_hangs(frozen):
+    """A node with a hanging disk does not resign here, because each node has a VIP that only it can hold."""
+    with Cluster(2, CALM) as cluster:
+        if cluster.own_disk(cluster[frozen]) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        cluster.start().wait_formed()
+        stage = Outage(cluster)
+        for number, node in enumerate(cluster):
+            ip("-n", node.netns, "address", "add", SERVER, "dev", "lo")
+            cluster.add_vip(f"10.77.1.{20 + number}/16", "--nodes", node.name)
+        cluster["a"].vipctl("check", "add", "ready", "--ping", SERVER, "--every", "100ms")
+        stage.add_vips("--require", "ready")
+
+        with stage.observe():
+            cluster.freeze(cluster[frozen].data)
+            ip("-n", cluster["a"].netns, "address", "delete", f"{SERVER}/32", "dev", "lo")
+            stage.expect_served("b")
+            cluster.thaw(cluster[frozen].data)
+            stage.play("expect_leased; expect_served b")
+
+
 def test_a_survivor_runs_checks_hooks_routes_and_services_from_its_stored_log():
     with with_hooks(CALM) as cluster:
         stage = Outage(cluster)
