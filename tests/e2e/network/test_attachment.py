@@ -210,18 +210,23 @@ def test_restart_with_descriptors_examines_no_pod_before_it_holds_its_vips(n_pod
 
 @needs_tcx
 @pytest.mark.exclusive
+@pytest.mark.release  # The daemon waits only for 10 s.
 def test_a_restart_waits_until_new_interfaces_have_the_fence():
     """Otherwise the next daemon would remove the VIPs."""
+
+    def list_unfenced(names):
+        return [pod for pod in names if not tcx_programs.list_program_ids(node, pod, tcx_programs.SIDES[0])]
+
     with serve_vip(lambda node: node.start()) as node:
-        pods = [f"cali{i}" for i in range(40)]
+        pods = [f"cali{i}" for i in range(120)]
         netns = add_namespace(node.cluster, "pods")
         node.stop()
         ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
         node.cont()
-        wait_until(lambda: tcx_programs.list_program_ids(node, pods[0], tcx_programs.SIDES[0]), "the daemon has begun to attach")
+        wait_until(lambda: len(list_unfenced([pods[0], pods[-1]])) < 2, "the daemon has begun to attach")
         node.signal(signal.SIGUSR2)
         node.process.wait(PATIENCE_S)
-        assert [pod for pod in pods if not tcx_programs.list_program_ids(node, pod, tcx_programs.SIDES[0])] == []
+        assert list_unfenced(pods) == []
 
 
 @needs_tcx
