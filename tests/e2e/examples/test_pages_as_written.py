@@ -90,10 +90,12 @@ def provide_what_the_examples_assume(machines):
     for machine in machines.machines:
         ip_batch(["link add lan0 type veth peer name lan1", "link set lan1 up", "link set lan0 up"], machine.node.netns)
         ip_batch(["route add default via 10.1.0.250"], machine.node.netns)
+        machine.shell("install -D -m 644 /dev/null /etc/vipd/units.d/app.service")
     for name, priority in (("a", 101), ("b", 100)):
         a.path(f"/var/tmp/{name}.conf").write_text(KEEPALIVED_CONF.format(state="BACKUP", priority=priority))
     a.put_program("ssh", SSH)
     wait_until(lambda: all("lan0" in str(a.vipctl(f"node show {name}")["links"]) for name in "abc"), "the nodes report lan0")
+    wait_until(lambda: a.shell("vipctl vip set web --unit app.service --dry-run", code=None).returncode == 0, "the nodes permit the unit")
 
 
 def start_bird_like_its_unit(machine):
