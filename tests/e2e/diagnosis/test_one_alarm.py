@@ -91,8 +91,13 @@ def test_a_pair_that_loses_its_gateway_warns(arbiter, cause):
         with run_inbox(pair) as received:
             a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
             DaemonStage(pair).gateway("off")
-            (alert, *_) = eventually(lambda: [one for each in list_messages(received, "/ops") for one in each["alerts"]], bool)
-            assert (alert["labels"]["cause"], alert["labels"]["severity"]) == (cause, "warning")
+
+            def list_warned_causes():
+                """The VIP may also be paged as unreachable from other subnets, before or after the warning."""
+                labels = [alert["labels"] for message in list_messages(received, "/ops") for alert in message["alerts"]]
+                return {each.get("cause") for each in labels if each["severity"] == "warning"}
+
+            eventually(list_warned_causes, lambda causes: cause in causes)
 
 
 def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages():
