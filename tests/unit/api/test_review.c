@@ -34,7 +34,7 @@ static struct value *convert_node(struct value_arena *arena, const struct docume
             return value_bool(arena, streq(node->text, "true"));
         }
         if (!node->quoted && node->text[strspn(node->text, "0123456789")] == '\0') {
-            return value_int(arena, atoll(node->text));
+            return value_int(arena, strtoll(node->text, NULL, 10));
         }
         return value_string(arena, node->text);
     }
@@ -645,7 +645,8 @@ static bool make_random_change(struct bench *bench)
 
 static void test_the_export_of_whatever_commands_have_built_applies_to_an_empty_cluster(void **state)
 {
-    unsigned n_seeds = getenv("SEEDS") != NULL ? (unsigned)atoi(getenv("SEEDS")) : 40;
+    const char *seeds = getenv("SEEDS");
+    unsigned long n_seeds = seeds != NULL ? strtoul(seeds, NULL, 10) : 40;
     unsigned n_accepted = 0;
 
     for (unsigned seed = 1; seed <= n_seeds; seed++) {

@@ -40,7 +40,7 @@ static int run_while_c_serves(struct bed *bed, int n_beats)
         }
         bed->proposals = 0;
         if (bed->command.type == COMMAND_MOVE) {
-            target = bed->command.move.moves[0].to;
+            target = (int)bed->command.move.moves[0].to;
         }
         (void)bed_apply(bed, &bed->command);
         bed_proposed(bed, bed->table->applied);
