@@ -57,7 +57,8 @@ static bool runs_original_program(const char *path)
     char first_line[16] = "";
 
     snprintf(output_path, sizeof output_path, "%s/said", dir);
-    sh("%s >%s", path, output_path);
+    /* With fs.protected_symlinks, the kernel would refuse to follow some of the links. */
+    sh("$(realpath %s) >%s", path, output_path);
     FILE *file = fopen(output_path, "re");
     assert_non_null(file);
     (void)!fgets(first_line, sizeof first_line, file);
