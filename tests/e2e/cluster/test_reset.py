@@ -3,7 +3,6 @@
 import json
 import os
 import pty
-import signal
 import subprocess
 
 from cluster import CONFLICT, DONE, FAILED, UNSAFE, USAGE, VIPCTL, VIPD, run, wait_until
@@ -24,8 +23,7 @@ def reset(node, *options, code=DONE):
 
 
 def kill_daemon(hosts, node):
-    for pid in hosts.find_daemon_pids(node.folder):
-        os.kill(pid, signal.SIGKILL)
+    hosts.kill_daemons(node.folder)
     wait_until(lambda: reset_is_possible(node), "vipd has ended")
 
 

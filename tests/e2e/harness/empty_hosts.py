@@ -38,9 +38,14 @@ class Hosts(Cluster):
     def find_daemon_pids(folder):
         return [int(pid) for pid in run("pgrep", "-f", f"^vipd -c {folder}/", check=False).stdout.split()]
 
-    def close(self):
-        for pid in self.find_daemon_pids(self.folder):
+    def kill_daemons(self, folder):
+        """Kills the daemons whose configuration is in the folder. A daemon's child has the same command line until it runs its own
+        program, so a process may have ended since it was found."""
+        for pid in self.find_daemon_pids(folder):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-                wait_until(lambda p=pid: has_ended(p), "its end")
+            wait_until(lambda p=pid: has_ended(p), "its end")
+
+    def close(self):
+        self.kill_daemons(self.folder)
         super().close()
