@@ -180,6 +180,8 @@ static const char *const CAUSES[] = {
      * [has dropped them](../configure/firewalls.md#port-forwards). The report ends 15 s after the last one.
      */
     [PROBLEM_VIP_PACKETS_DROPPED] = "vip-packets-dropped",
+    /** A node with `fence: addresses` may hold a VIP that has `--ports`, and cannot close its other ports. */
+    [PROBLEM_PORTS_NOT_CLOSED] = "ports-not-closed",
     /** The host has a routing rule for its own address, and vipd could not add [the same rule for a
      * VIP](configuration.md#routes-and-rules-that-vipd-adds). */
     [PROBLEM_RULE_MISSING] = "rule-missing",

@@ -164,6 +164,7 @@ enum vip_set
     VIP_SET_COMMUNITY = 1 << 24,
     VIP_SET_SOURCE_SUBNET = 1 << 25,
     VIP_SET_STATELESS = 1 << 26,
+    VIP_SET_PORTS = 1 << 28,
 };
 #define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 

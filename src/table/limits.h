@@ -37,6 +37,9 @@
 #define RULES_SIZE 128          /* likewise of its rules of policy routing */
 #define TRACK_SIZE 64           /* bytes of those of one VIP, with commas and the NUL */
 #define UNITS_SIZE 256          /* bytes of the units that follow one VIP, with commas and the NUL */
+#define OPEN_PORTS_MAX 64       /* ports or ranges of ports that one VIP lists */
+#define OPEN_PORTS_TOTAL_MAX 32768 /* likewise all VIPs together */
+#define OPEN_PORTS_SIZE (OPEN_PORTS_MAX * sizeof "65534-65535/sctp") /* bytes of one VIP's list, with commas and the NUL */
 #define VIP_ATTRIBUTES_MAX 32   /* one a bit of enum vip_set */
 #define LINK_HOPS_MAX 4         /* next hops of the host's routes by one interface */
 #define LINK_PREFIXES_MAX 8     /* own addresses of one reported interface, one of each subnet first */

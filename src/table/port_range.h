@@ -32,4 +32,18 @@ static inline bool port_range_is_wide(const struct port_range *range)
     return port_range_count_ports(range) > PORT_RANGE_NARROW_MAX;
 }
 
+#define PORT_RANGE_BITS 16
+
+/* A block of ports has a common prefix, like a subnet. Returns the number of bits after the prefix, for the
+ * largest block that begins at `port` and does not go beyond `last`. */
+static inline unsigned port_block_count_free_bits(unsigned port, unsigned last)
+{
+    unsigned n_bits = 0;
+
+    while (n_bits < PORT_RANGE_BITS && port % (2u << n_bits) == 0 && port + (2u << n_bits) - 1 <= last) {
+        n_bits++;
+    }
+    return n_bits;
+}
+
 #endif

@@ -7,6 +7,7 @@
 #include "table/apply/apply.h"
 #include "table/track.h"
 #include "table/units.h"
+#include "table/open_ports.h"
 #include "table/vip_texts.h"
 
 static bool validate_node_names(const struct apply *apply)
@@ -57,6 +58,9 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
         return false;
     }
     if (!units_list_is_valid(texts.unit)) {
+        return false;
+    }
+    if (open_ports_count(texts.ports) < 0) {
         return false;
     }
     if (!check_routes(apply, texts.route)) {

@@ -1,8 +1,8 @@
 #ifndef VIPD_TABLE_VIP_TEXTS_H
 #define VIPD_TABLE_VIP_TEXTS_H
 
-/* This module stores the string attributes of VIPs: their routes, rules, tracked interfaces, systemd units
- * and BGP communities.
+/* This module stores the string attributes of VIPs: their routes, rules, tracked interfaces, systemd units,
+ * BGP communities and open ports.
  *
  * Few VIPs have any, so the strings are packed into one buffer outside struct vip (docs/design/process.md).
  * They are addressed by offsets, which stay valid in a copy of the whole table. */

@@ -207,6 +207,7 @@ static void lines(void)
                                       "   Source address: 10.1.0.2\n   Neighbor graceful restart active\n   Channel ipv4\n"
                                       "   State: UP\n   Routes: 0 imported, 5 exported\n0000 \n";
     static const char COMMUNITIES[] = "65000:100,4200000000:1:2,no-export,no-advertise";
+    static const char PORTS[] = "80,443/tcp,53/udp,10000-20000/sctp";
     static const char WIDE[] = "\xff\xfe" "0\0" "0\0" "\n\0";
 
     static const char SECRETS[] = "xjoin vipd1:AAAA-_ \"https://user:pass@host:81/a?b#c\" http://host:9093/api/v2/alerts";
@@ -224,6 +225,7 @@ static void lines(void)
     seed("bird", "refused", BIRD_REFUSED, sizeof BIRD_REFUSED - 1);
     seed("bird", "status", BIRD_STATUS, sizeof BIRD_STATUS - 1);
     seed("community", "list", COMMUNITIES, sizeof COMMUNITIES - 1);
+    seed("open_ports", "list", PORTS, sizeof PORTS - 1);
     seed("key_text", "two", KEYS, sizeof KEYS - 1);
     seed("key_text", "wide", WIDE, sizeof WIDE - 1);
 }

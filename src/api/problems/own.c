@@ -14,6 +14,7 @@
 #include "api/request/call.h"
 #include "ownership/core.h"
 #include "table/keeping.h"
+#include "table/vip_texts.h"
 #include "wire/value.h"
 
 /*
@@ -389,6 +390,34 @@ static void diagnose_packet_fence(const struct api_call *call)
     }
 }
 
+/* Adds a problem if this node may hold a VIP whose ports it cannot close. */
+static void diagnose_unclosed_ports(const struct api_call *call)
+{
+    int self = table_node_by_id(call->table, call->daemon->id);
+
+    if (!streq(call->daemon->fence, "addresses") || self == SLOT_NONE || core_report(call->core)->witness) {
+        return;
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        bool is_allowed = vip->settings.nodes == 0 || has_bit(vip->settings.nodes, self);
+
+        if (is_allowed && table_get_vip_string(call->table, vip, VIP_SET_PORTS)[0] != '\0') {
+            api_add_finding(call,
+                            api_format(call,
+                                       "node %s has no packet fence, so it cannot close the ports of VIP %s",
+                                       call->daemon->node, vip->name),
+                            &(struct finding){
+                                .check = "ports",
+                                .cause = PROBLEM_PORTS_NOT_CLOSED,
+                                .effect = "while the node holds a VIP, all of that VIP's ports are open",
+                                .advice = "remove `fence: addresses` from the node configuration file, or "
+                                          "keep the VIP on other nodes with vipctl vip set --nodes",
+                            });
+            return;
+        }
+    }
+}
+
 /*
  * Adds a problem for each interface that the node's configuration names and that is down or missing.
  * Otherwise a mistyped name would be noticed only when the other nodes have failed.
@@ -612,6 +641,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     }
     diagnose_host_network(&call);
     diagnose_packet_fence(&call);
+    diagnose_unclosed_ports(&call);
     diagnose_dropped_vip_packets(&call);
     diagnose_arp_limit(&call);
     diagnose_disk_space(&call);

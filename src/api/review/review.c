@@ -19,6 +19,7 @@ struct vip_pass
     bool keeps_apart; /* A changed VIP is kept apart from others. */
     bool has_stateless;
     bool has_host_needs; /* A VIP gets units or tracked interfaces. */
+    bool closes_ports;
 };
 
 static uint64_t find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
@@ -95,6 +96,7 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->has_stateless |= vip->after.settings.stateless;
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
+    pass->closes_ports |= (vip->changed & VIP_SET_PORTS) != 0 && vip->texts->ports[0] != '\0';
     return pass->rule(review, vip);
 }
 
@@ -236,6 +238,9 @@ static bool apply_rules(struct review *review)
         return false;
     }
     if (may_change_stateless_vips(review, &pass) && !review_stateless_vips(review)) {
+        return false;
+    }
+    if (pass.closes_ports && !review_open_ports(review)) {
         return false;
     }
     /* --force overrides this rule, so it follows the ones that tell the user what cannot be done at all. */

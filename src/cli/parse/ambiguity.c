@@ -39,6 +39,8 @@ static const struct restriction
      "lets nodes hold the VIP without its tracked interfaces"},
     {"vip set", "apart-from", EMPTY_DEPENDS_ON_VIP, "none", "lets the VIP share a node with any other VIP"},
     {"vip set", "group", EMPTY_DEPENDS_ON_VIP, "none", "takes the VIP out of its group"},
+    {"vip add", "ports", EMPTY_IS_REJECTED, "all", "leaves every port open"},
+    {"vip set", "ports", EMPTY_IS_REJECTED, "all", "opens every port"},
     {"service add", "allow", EMPTY_IS_REJECTED, "all", "admits every client"},
     {"service set", "allow", EMPTY_IS_REJECTED, "all",
      "admits every client; vipctl service del deletes the service"},

@@ -46,6 +46,7 @@ struct fence_ops
     int (*set_here)(struct fence_backend *backend, const struct addr *vips, size_t n, enum fence_here here);
     int (*set_vip_links)(struct fence_backend *backend, const struct addr *vips,
                          const struct fence_vip_links *links, size_t n);
+    int (*replace_port_rules)(struct fence_backend *backend, const struct port_rules *rules);
 
     /* These functions copy the host's addresses and interfaces into the fence. They are NULL if the fence
      * needs no such copy. */

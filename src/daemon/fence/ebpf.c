@@ -108,6 +108,13 @@ static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
     return fence_set_vip_links(ebpf->fence, vips, links, n);
 }
 
+static int replace_port_rules(struct fence_backend *backend, const struct port_rules *rules)
+{
+    struct ebpf *ebpf = (struct ebpf *)backend;
+
+    return fence_replace_port_rules(ebpf->fence, rules);
+}
+
 static int set_kernel_state(struct fence_backend *backend, const struct addr *vips, size_t n,
                             enum fence_kernel state)
 {
@@ -151,6 +158,7 @@ static const struct fence_ops EBPF_OPS = {
     .replace_vips = replace_vips,
     .set_here = set_here,
     .set_vip_links = set_vip_links,
+    .replace_port_rules = replace_port_rules,
     .set_kernel_state = set_kernel_state,
     .set_link = set_link,
     .delete_link = delete_link,

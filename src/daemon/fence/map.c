@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "daemon/fence/vip_links.h"
+#include "daemon/fence/vip_ports.h"
 #include "daemon/timer.h"
 #include "io/process/pages.h"
 
@@ -26,6 +27,7 @@ struct fence_map
     uint32_t n_vips6;
     uint32_t n_kept;
     uint64_t addresses_version; /* grows whenever `fenced` changes */
+    uint64_t ports_hash;        /* of what the fence's rules for ports were derived from */
     int fenced_end; /* one past the highest slot that is used in the next four arrays */
 
     /* These arrays mirror the fence's map, by VIP slot. */
@@ -329,6 +331,26 @@ void fence_map_follow_interfaces(struct fence_map *map)
     }
 }
 
+static void update_port_rules(struct fence_map *map)
+{
+    const struct table *table = get_table(map);
+    int self = table_node_by_id(table, map->context->self);
+    uint16_t cluster_port = self != SLOT_NONE ? table->nodes[self].at.port : 0;
+    uint64_t hash = vip_ports_hash_inputs(table, cluster_port);
+    AUTO_PORT_RULES struct port_rules rules = {0};
+
+    if (hash == map->ports_hash) {
+        return;
+    }
+    if (!vip_ports_list_rules(table, cluster_port, &rules)) {
+        context_fail(map->context, "cannot change the packet fence's ports: out of memory");
+        return;
+    }
+    map->ports_hash = hash;
+    struct fence_backend *backend = packet_fence_get_backend(map->fence);
+    check(map, backend->ops->replace_port_rules(backend, &rules));
+}
+
 static bool follow_table(struct fence_map *map)
 {
     bool gone = false;
@@ -341,6 +363,7 @@ static bool follow_table(struct fence_map *map)
     if (gone || added) {
         write_set(map);
     }
+    update_port_rules(map);
     fence_map_update_senders(map);
     if (!map->context->caught_up) { /* without a lease yet, the host may pass on what is for others */
         look_at_kernel(map);

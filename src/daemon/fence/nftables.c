@@ -292,6 +292,13 @@ static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
     return tolerate_suspension(nftables, nft_fence_set_vip_links(nftables->fence, vips, links, n));
 }
 
+static int replace_port_rules(struct fence_backend *backend, const struct port_rules *rules)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+
+    return tolerate_suspension(nftables, nft_fence_replace_port_rules(nftables->fence, rules));
+}
+
 static bool poll_drops(struct fence_backend *backend, uint64_t *ret_digest)
 {
     const struct nftables *nftables = (struct nftables *)backend;
@@ -313,6 +320,7 @@ static const struct fence_ops NFTABLES_OPS = {
     .replace_vips = replace_vips,
     .set_here = set_here,
     .set_vip_links = set_vip_links,
+    .replace_port_rules = replace_port_rules,
     .poll_drops = poll_drops,
 };
 

@@ -63,6 +63,11 @@ static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
     return 0;
 }
 
+static int replace_port_rules(struct fence_backend *backend, const struct port_rules *rules)
+{
+    return 0;
+}
+
 static const struct fence_ops NONE_OPS = {
     .name = "addresses",
     .has_earlier = has_earlier_fence,
@@ -76,6 +81,7 @@ static const struct fence_ops NONE_OPS = {
     .replace_vips = replace_vips,
     .set_here = set_here,
     .set_vip_links = set_vip_links,
+    .replace_port_rules = replace_port_rules,
 };
 
 struct fence_backend *none_backend_new(const struct fence_listener *listener)

@@ -397,8 +397,8 @@ void kernel_table_changed(struct kernel *kernel)
     }
 }
 
-/* The attributes of a VIP that decide what the kernel has for it: its interface, and the objects of vip/objects.h. */
-#define IN_KERNEL (VIP_SET_DEV | VIP_SET_ROUTE | VIP_SET_RULE | VIP_SET_SOURCE | VIP_SET_SOURCE_SUBNET | VIP_SET_VMAC | VIP_SET_BGP)
+/* The attributes of a VIP that decide what the kernel has for it: its interface, its open ports, and the objects of vip/objects.h. */
+#define IN_KERNEL (VIP_SET_DEV | VIP_SET_ROUTE | VIP_SET_RULE | VIP_SET_SOURCE | VIP_SET_SOURCE_SUBNET | VIP_SET_VMAC | VIP_SET_BGP | VIP_SET_PORTS)
 
 /* Whether the command changes nothing that the kernel has of VIPs: only how it is decided where they are. */
 static bool is_of_decisions(const struct command *command)

@@ -27,9 +27,6 @@
 /* The packet was forwarded here, and the egress program caches its MAC addresses. */
 #define NEW_HOP_MARK 0x76a0
 
-/* A process of this host sent the packet, and it was redirected to the ingress. */
-#define LOCAL_ORIGIN_MARK 0x76c0
-
 #define LOOPBACK_IFINDEX 1 /* the index of `lo` in every network namespace */
 
 /* A fragment that arrives before its datagram's first one is kept for this long. */

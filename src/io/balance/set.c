@@ -43,10 +43,7 @@ static int add_port_blocks(struct shadow_map *trie, uint16_t protocol, const str
 
     copy_addr_to_words(addr, key.vip);
     for (uint32_t port = range->first; port <= range->last;) {
-        unsigned free_bits = (unsigned)__builtin_ctz(port | 1u << PORT_BITS);
-        while (port + (1u << free_bits) - 1 > range->last) {
-            free_bits--;
-        }
+        unsigned free_bits = port_block_count_free_bits(port, range->last);
         key.bits = SERVICE_KEY_BITS - free_bits;
         key.port = htons((uint16_t)port);
         int err = shadow_map_add(trie, &key, value);

@@ -18,6 +18,8 @@
  * host forwards packets, the fence routes that packet itself, so that netfilter cannot translate it (relay.bpf.h).
  * The only exception are the kept connections of stateless VIPs (kept.bpf.h).
  *
+ * Before all that, the fence drops what other hosts send to the closed ports of a VIP (ports.bpf.h).
+ *
  * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
 
@@ -37,6 +39,7 @@
 
 #include "io/fence/map.h"
 #include "io/fence/kept_map.h"
+#include "io/fence/ports_map.h"
 #include "io/fence/lease.bpf.h"
 #include "io/fence/relay.bpf.h"
 
@@ -569,11 +572,16 @@ static __always_inline bool is_tag(__be16 proto)
     return proto == bpf_htons(ETH_P_8021Q) || proto == bpf_htons(ETH_P_8021AD);
 }
 
+#include "io/fence/ports.bpf.h"
+
 /* The type is taken from the frame and not from skb->protocol, which whoever sends through a packet socket sets as he
  * likes. */
 static __always_inline int ethernet(struct __sk_buff *skb, enum direction direction, enum hook hook)
 {
     __u32 offset = sizeof(struct ethhdr);
+    if (ports_filter_packet(skb, offset, direction)) {
+        return TC_ACT_SHOT;
+    }
     bool has_lease = leased();
     if (kept_is_in_use()) {
         int action = direction == IN ? kept_filter_incoming(skb, has_lease) : kept_filter_outgoing(skb);
@@ -619,6 +627,9 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 /* Devices without a link-layer header (tun, WireGuard, IP tunnels): the packet begins with its IP version. */
 static __always_inline int bare(struct __sk_buff *skb, enum direction direction, enum hook hook)
 {
+    if (ports_filter_packet(skb, 0, direction)) {
+        return TC_ACT_SHOT;
+    }
     bool has_lease = leased();
     if ((has_lease && direction == OUT) || (hook == TCX && !has_lease && yields(skb, FILTER(1, direction)))) {
         return TC_ACT_UNSPEC;

@@ -117,6 +117,7 @@ static int note_programs(struct fence *fence)
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
     fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
     fence->kept_fd = bpf_map__fd(skeleton->maps.kept);
+    fence->ports_fd = bpf_map__fd(skeleton->maps.ports);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {
@@ -269,6 +270,7 @@ int fence_close(struct fence *fence, bool remove)
         (void)munmap(fence->lifetime, lease_size());
     }
     fence_bpf__destroy(fence->skeleton);
+    port_rules_clear(&fence->port_rules);
     fd_close(&fence->lock_fd);
     free(fence);
     return r;

@@ -22,6 +22,7 @@
 #include "base/addr.h"
 #include "io/fence/hook.h"
 #include "io/fence/map.h"
+#include "io/fence/port_rules.h"
 
 struct fence;
 
@@ -117,6 +118,9 @@ NODISCARD int fence_vips_kernel(struct fence *fence, const struct addr *vips, si
 /* Sets the interfaces of n VIPs of the set, one at least. A packet that arrives there for a VIP that this kernel does not have never reaches
  * the host's stack. A new VIP has no interfaces. Returns 0 or -errno. */
 NODISCARD int fence_set_vip_links(struct fence *fence, const struct addr *vips, const struct fence_vip_links *links, size_t n);
+
+/* Replaces the rules that close the ports of VIPs. The list must be sorted. Returns 0 or -errno. */
+NODISCARD int fence_replace_port_rules(struct fence *fence, const struct port_rules *rules);
 
 /* These functions set and delete the properties of one of at most FENCE_LINKS_MAX interfaces. They return 0 or -errno. */
 NODISCARD int fence_set_link(struct fence *fence, uint32_t ifindex, const struct fence_link *link);

@@ -13,6 +13,7 @@
 #include <sys/random.h>
 
 #include "io/fence/nft_channel.h"
+#include "io/fence/nft_ports.h"
 #include "io/fence/nft_tables.h"
 #include "io/fence/programs.h"
 #include "io/process/clock.h"
@@ -59,6 +60,8 @@ struct nft_fence
     struct slice_record slices[NFT_SLICE_SIZES_N];
     struct fenced_vip *vips; /* sorted by address */
     size_t n_vips;
+    struct port_rules port_rules;
+    struct port_rules written_port_rules; /* The tables may contain these. */
 
     uint64_t sent_lease_end_ns; /* The tables pass no packet after this time. */
     bool is_suspended;
@@ -562,6 +565,53 @@ int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr *vips,
     return write_vip_changes(fence, changes, n);
 }
 
+static int write_port_rules_of_family(const struct nft_fence *fence, const struct port_rules *rules,
+                                      enum nft_operation operation, uint8_t family, bool closing_rules)
+{
+    struct key_writer writer = make_key_writer(fence, operation, nft_ports_get_set(family, closing_rules));
+
+    for (size_t i = 0; i < rules->n; i++) {
+        const struct port_rule *rule = &rules->items[i];
+        if (rule->vip.family == family && (rule->protocol == PORT_RULE_CLOSES_VIP) == closing_rules) {
+            uint8_t key[NFT_PORTS_KEY_BYTES_MAX];
+            nft_ports_make_key(rule, key);
+            write_key(&writer, key);
+        }
+    }
+    return flush_key_writer(&writer);
+}
+
+static int write_port_rules(void *ud, const struct port_rules *rules, bool adds, bool closing_rules)
+{
+    enum nft_operation operation = adds ? NFT_OPERATION_ADD : NFT_OPERATION_DELETE;
+
+    int err = write_port_rules_of_family(ud, rules, operation, 4, closing_rules);
+    if (err < 0) {
+        return err;
+    }
+    return write_port_rules_of_family(ud, rules, operation, 6, closing_rules);
+}
+
+static int send_port_rules(struct nft_fence *fence, bool repeats)
+{
+    return describe_command_error(
+        port_rules_write(&fence->written_port_rules, &fence->port_rules, repeats, write_port_rules, fence));
+}
+
+int nft_fence_replace_port_rules(struct nft_fence *fence, const struct port_rules *rules)
+{
+    port_rules_clear(&fence->port_rules);
+    for (size_t i = 0; i < rules->n; i++) {
+        if (rules->items[i].peer.family == 0 && !port_rules_append(&fence->port_rules, &rules->items[i])) {
+            return describe_command_error(-ENOMEM);
+        }
+    }
+    if (!fence->is_active || fence->is_suspended) {
+        return 0;
+    }
+    return suspend_on_error(fence, send_port_rules(fence, false), NULL, 0);
+}
+
 static int fill_tables(struct nft_fence *fence)
 {
     AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, fence->n_vips);
@@ -582,6 +632,10 @@ static int fill_tables(struct nft_fence *fence)
         return describe_command_error(err);
     }
     err = send_vip_changes(fence, changes, fence->n_vips);
+    if (err < 0) {
+        return err;
+    }
+    err = send_port_rules(fence, true);
     if (err < 0) {
         return err;
     }
@@ -873,6 +927,8 @@ int nft_fence_close(struct nft_fence *fence, bool deletes_tables)
     nft_channel_close(fence->channel);
     nlsock_close(&fence->owner);
     free(fence->leftovers);
+    port_rules_clear(&fence->port_rules);
+    port_rules_clear(&fence->written_port_rules);
     free(fence->vips);
     free(fence);
     return err;

@@ -20,6 +20,7 @@
 
 #include "base/addr.h"
 #include "io/fence/map.h"
+#include "io/fence/port_rules.h"
 
 struct nft_fence;
 
@@ -68,6 +69,10 @@ NODISCARD int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr
 
 /* Returns whether such a packet was dropped in the last two seconds. */
 bool nft_fence_has_dropped_packets(const struct nft_fence *fence);
+
+/* Replaces the rules that close the ports of VIPs. The list must be sorted. Rules with a peer are ignored,
+ * because they serve only the load balancer. */
+NODISCARD int nft_fence_replace_port_rules(struct nft_fence *fence, const struct port_rules *rules);
 
 /* Sets the end of the lease; with 0 the fence drops all traffic of VIPs. If the lease becomes shorter, the
  * function waits until that is in force. It does not wait for a longer lease, because a lost renewal can only

@@ -289,7 +289,8 @@ void nft_delete_table(struct nft_batch *batch)
     begin_message(batch, NFT_MSG_DELTABLE, 0, NFTA_TABLE_NAME);
 }
 
-void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key_type, uint32_t key_size)
+void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key_type, uint32_t key_size,
+                         uint32_t capacity)
 {
     batch->n_sets++;
     begin_message(batch, NFT_MSG_NEWSET, NLM_F_CREATE, NFTA_SET_TABLE);
@@ -299,6 +300,10 @@ void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key
     put_be32(batch, NFTA_SET_KEY_TYPE, key_type);
     put_be32(batch, NFTA_SET_KEY_LEN, key_size);
     put_be32(batch, NFTA_SET_ID, batch->n_sets);
+    if (capacity != 0) {
+        begin_nest(batch, NFTA_SET_DESC);
+        put_be32(batch, NFTA_SET_DESC_SIZE, capacity);
+    }
 }
 
 void nft_add_chain(struct nft_batch *batch, const char *name)
@@ -369,32 +374,56 @@ void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
     put_be32(batch, NFTA_FIB_FLAGS, fib_flags);
 }
 
+void nft_load_extension_header(struct nft_batch *batch, uint8_t type, uint32_t offset, uint32_t size)
+{
+    begin_expression(batch, "exthdr");
+    put_be32(batch, NFTA_EXTHDR_DREG, NFT_REG_1);
+    put_bytes(batch, NFTA_EXTHDR_TYPE, &type, sizeof type);
+    put_be32(batch, NFTA_EXTHDR_OFFSET, offset);
+    put_be32(batch, NFTA_EXTHDR_LEN, size);
+}
+
 static enum nft_registers get_register_after(uint32_t size)
 {
     return NFT_REG32_00 + size / NFT_REG32_SIZE;
 }
 
-void nft_concatenate_meta_to_key(struct nft_batch *batch, uint32_t address_size, enum nft_meta_keys key)
+void nft_concatenate_meta_to_key(struct nft_batch *batch, uint32_t position, enum nft_meta_keys key)
 {
-    put_meta_expression(batch, get_register_after(address_size), key);
+    put_meta_expression(batch, get_register_after(position), key);
 }
 
-void nft_concatenate_payload_to_key(struct nft_batch *batch, uint32_t address_size,
-                                    enum nft_payload_bases base, uint32_t offset)
+void nft_concatenate_payload_to_key(struct nft_batch *batch, uint32_t position, enum nft_payload_bases base,
+                                    uint32_t offset, uint32_t size)
 {
-    put_payload_expression(batch, get_register_after(address_size), base, offset, sizeof(uint32_t));
+    put_payload_expression(batch, get_register_after(position), base, offset, size);
+}
+
+static void put_bitwise_expression(struct nft_batch *batch, enum nft_registers reg, const void *mask,
+                                   const void *flipped, uint32_t size)
+{
+    begin_expression(batch, "bitwise");
+    put_be32(batch, NFTA_BITWISE_SREG, reg);
+    put_be32(batch, NFTA_BITWISE_DREG, reg);
+    put_be32(batch, NFTA_BITWISE_LEN, size);
+    put_value(batch, NFTA_BITWISE_MASK, mask, size);
+    put_value(batch, NFTA_BITWISE_XOR, flipped, size);
+}
+
+void nft_mask_port_in_key(struct nft_batch *batch, uint32_t position, uint16_t mask, uint16_t flipped)
+{
+    const uint16_t big_endian_mask = htobe16(mask);
+    const uint16_t big_endian_flipped = htobe16(flipped);
+
+    put_bitwise_expression(batch, get_register_after(position), &big_endian_mask, &big_endian_flipped,
+                           sizeof mask);
 }
 
 void nft_append_mask_expression(struct nft_batch *batch, const void *mask, uint32_t size)
 {
     static const uint8_t ZEROS[VALUE_BYTES_MAX];
 
-    begin_expression(batch, "bitwise");
-    put_be32(batch, NFTA_BITWISE_SREG, NFT_REG_1);
-    put_be32(batch, NFTA_BITWISE_DREG, NFT_REG_1);
-    put_be32(batch, NFTA_BITWISE_LEN, size);
-    put_value(batch, NFTA_BITWISE_MASK, mask, size);
-    put_value(batch, NFTA_BITWISE_XOR, ZEROS, MIN(size, VALUE_BYTES_MAX));
+    put_bitwise_expression(batch, NFT_REG_1, mask, ZEROS, MIN(size, VALUE_BYTES_MAX));
 }
 
 void nft_append_compare_expression(struct nft_batch *batch, enum nft_cmp_ops op, const void *value,

@@ -47,8 +47,10 @@ NODISCARD int nft_commit_transaction(struct nft_batch *batch, struct nl_sock *so
 void nft_add_table(struct nft_batch *batch, uint32_t flags);
 void nft_delete_table(struct nft_batch *batch);
 
-/* Adds a set that rules can change. `key_type` only tells the program nft how to print the keys. */
-void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key_type, uint32_t key_size);
+/* Adds a set that rules can change. `key_type` only tells the program nft how to print the keys. If
+ * `capacity` is 0, the kernel's default of 65,535 elements applies. */
+void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key_type, uint32_t key_size,
+                         uint32_t capacity);
 
 void nft_add_chain(struct nft_batch *batch, const char *name);
 void nft_add_base_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority);
@@ -60,12 +62,16 @@ void nft_add_rule(struct nft_batch *batch, const char *chain);
 void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key);
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size);
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags);
+void nft_load_extension_header(struct nft_batch *batch, uint8_t type, uint32_t offset, uint32_t size);
 
-/* These expressions load four bytes after an address of `address_size` bytes in the first register, for a
- * concatenated key. */
-void nft_concatenate_meta_to_key(struct nft_batch *batch, uint32_t address_size, enum nft_meta_keys key);
-void nft_concatenate_payload_to_key(struct nft_batch *batch, uint32_t address_size,
-                                    enum nft_payload_bases base, uint32_t offset);
+/* These expressions load a further part of a concatenated key, after its first `position` bytes. Each part
+ * is padded to a multiple of four bytes. */
+void nft_concatenate_meta_to_key(struct nft_batch *batch, uint32_t position, enum nft_meta_keys key);
+void nft_concatenate_payload_to_key(struct nft_batch *batch, uint32_t position, enum nft_payload_bases base,
+                                    uint32_t offset, uint32_t size);
+
+/* Replaces the port at `position` of a key by `(port & mask) ^ flipped`. */
+void nft_mask_port_in_key(struct nft_batch *batch, uint32_t position, uint16_t mask, uint16_t flipped);
 
 void nft_append_mask_expression(struct nft_batch *batch, const void *mask, uint32_t size);
 

@@ -10,12 +10,15 @@
 
 #include <linux/netfilter_arp.h>
 
+#include "io/fence/nft_ports.h"
+#include "io/fence/ports_map.h"
 #include "io/net/mirror.h"
 #include "table/timing.h"
 
 #define LOOPBACK_IFINDEX 1
 #define KEYS_PER_COMMAND_MAX 16
 #define SLICES_PER_COMMAND 8
+#define PORT_BLOCKS_PER_COMMAND 7
 #define ACK_TIMEOUT_MS 2000
 #define NS_PER_MS 1000000u
 
@@ -36,11 +39,17 @@
 /* These are the numbers of nft's data types. A concatenation has six bits for each of its parts. */
 #define TYPE_IPV4 7
 #define TYPE_IPV6 8
+#define TYPE_PROTOCOL 12
+#define TYPE_PORT 13
 #define TYPE_MARK 19
 #define TYPE_IFINDEX 20
 #define TYPE_TIME 43
 #define TYPE_IPV4_AND_IFINDEX (TYPE_IPV4 << 6 | TYPE_IFINDEX)
 #define TYPE_IPV6_AND_IFINDEX (TYPE_IPV6 << 6 | TYPE_IFINDEX)
+#define TYPE_WITH_TWO_PORTS(first, second) ((first) << 18 | (second) << 12 | TYPE_PORT << 6 | TYPE_PORT)
+
+#define PART_SIZE 4 /* A protocol or a port takes this many bytes of a key. */
+#define REPLIES_MAX (1 << 18)
 
 #define IN_INET 1u
 #define IN_ARP 2u
@@ -51,6 +60,7 @@ struct set_definition
     uint32_t key_type;
     uint32_t key_size;
     unsigned families;
+    uint32_t capacity; /* 0 for the kernel's default */
 };
 
 static const struct set_definition SETS[] = {
@@ -62,6 +72,12 @@ static const struct set_definition SETS[] = {
     [NFT_SET_HERE4] = {"here4", TYPE_IPV4, IPV4_SIZE, IN_ARP},
     [NFT_SET_HERE6] = {"here6", TYPE_IPV6, IPV6_SIZE, IN_INET},
     [NFT_SET_HERE_LINK_LOCAL] = {"here_link_local", TYPE_IPV6_AND_IFINDEX, NFT_KEY_BYTES_MAX, IN_INET},
+    [NFT_SET_CLOSED4] = {"closed4", TYPE_IPV4, IPV4_SIZE, IN_INET},
+    [NFT_SET_CLOSED6] = {"closed6", TYPE_IPV6, IPV6_SIZE, IN_INET},
+    [NFT_SET_OPEN4] = {"open4", TYPE_WITH_TWO_PORTS(TYPE_IPV4, TYPE_PROTOCOL), IPV4_SIZE + 3 * PART_SIZE,
+                       IN_INET, FENCE_PORT_RULES_MAX},
+    [NFT_SET_OPEN6] = {"open6", TYPE_WITH_TWO_PORTS(TYPE_IPV6, TYPE_PROTOCOL), IPV6_SIZE + 3 * PART_SIZE,
+                       IN_INET, FENCE_PORT_RULES_MAX},
     [NFT_SET_VMAC4] = {"vmac4", TYPE_IPV4, IPV4_SIZE, IN_ARP},
     [NFT_SET_SLICES] = {"slices_8ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_SMALL] = {"slices_4ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
@@ -71,10 +87,15 @@ static const struct set_definition SETS[] = {
     [NFT_SET_READY] = {"ready", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_ACKS] = {"acks", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_DROPPED] = {"dropped", TYPE_MARK, sizeof(uint32_t), IN_INET},
+    [NFT_SET_REPLIES4] = {"replies4", TYPE_WITH_TWO_PORTS(TYPE_IPV4, TYPE_IPV4), 2 * (IPV4_SIZE + PART_SIZE),
+                          IN_INET, REPLIES_MAX},
+    [NFT_SET_REPLIES6] = {"replies6", TYPE_WITH_TWO_PORTS(TYPE_IPV6, TYPE_IPV6), 2 * (IPV6_SIZE + PART_SIZE),
+                          IN_INET, REPLIES_MAX},
 };
 _Static_assert(LENGTH(SETS) == NFT_SETS_N, "every set has a definition");
 _Static_assert(NFT_SET_TIMER - NFT_SET_SLICES == NFT_SLICE_SIZES_N, "every size of slices has a set");
 _Static_assert(NFT_SLICES_PER_RENEWAL <= SLICES_PER_COMMAND, "a renewal is one command");
+_Static_assert(PORT_BLOCKS_PER_COMMAND *(IPV6_SIZE + 3 * PART_SIZE) <= NFT_COMMAND_KEY_BYTES, "the keys fit");
 _Static_assert(NFT_COMMAND_OFFSET + sizeof(struct nft_command) <= UINT8_MAX, "every key can be loaded");
 
 /* Describes where a packet has the addresses that are looked up in a set of VIPs. */
@@ -115,6 +136,11 @@ static uint32_t get_key_size_without_ifindex(enum nft_set set)
     return has_ifindex ? SETS[set].key_size - (uint32_t)sizeof(uint32_t) : SETS[set].key_size;
 }
 
+static bool is_set_of_open_ports(enum nft_set set)
+{
+    return set == NFT_SET_OPEN4 || set == NFT_SET_OPEN6;
+}
+
 size_t nft_count_keys_per_command(enum nft_set set)
 {
     if (set == NFT_SET_TIMER || set == NFT_SET_READY) {
@@ -122,6 +148,9 @@ size_t nft_count_keys_per_command(enum nft_set set)
     }
     if (set >= NFT_SET_SLICES && set < NFT_SET_SLICES + NFT_SLICE_SIZES_N) {
         return SLICES_PER_COMMAND;
+    }
+    if (is_set_of_open_ports(set)) {
+        return PORT_BLOCKS_PER_COMMAND;
     }
     return MIN(KEYS_PER_COMMAND_MAX, NFT_COMMAND_KEY_BYTES / SETS[set].key_size);
 }
@@ -254,24 +283,43 @@ static void add_timeouts_chain(struct nft_batch *batch)
     }
 }
 
+static void concatenate_command_field(struct nft_batch *batch, uint32_t key_offset, uint32_t position,
+                                      uint32_t size)
+{
+    nft_concatenate_payload_to_key(batch, position, NFT_PAYLOAD_NETWORK_HEADER,
+                                   NFT_COMMAND_OFFSET + key_offset + position, size);
+}
+
+/* Loads the key at `offset` of a command, part by part. */
+static void load_command_key(struct nft_batch *batch, enum nft_set set, uint32_t offset)
+{
+    if (is_set_of_open_ports(set)) {
+        uint32_t address_size = SETS[set].key_size - 3 * PART_SIZE;
+        load_command_field(batch, offset, address_size);
+        concatenate_command_field(batch, offset, address_size, sizeof(uint8_t));
+        concatenate_command_field(batch, offset, address_size + PART_SIZE, sizeof(uint16_t));
+        concatenate_command_field(batch, offset, address_size + 2 * PART_SIZE, sizeof(uint16_t));
+        return;
+    }
+    uint32_t head_size = get_key_size_without_ifindex(set);
+    load_command_field(batch, offset, head_size);
+    if (SETS[set].key_size > head_size) {
+        concatenate_command_field(batch, offset, head_size, sizeof(uint32_t));
+    }
+}
+
 /* command.operation OPERATION command.target SET update @SET { command.keys[0] } ... */
 static void begin_set_command(struct nft_batch *batch, enum nft_operation operation, enum nft_set set,
                               uint64_t timeout_ms)
 {
     size_t key_size = SETS[set].key_size;
-    uint32_t head_size = get_key_size_without_ifindex(set);
     size_t n_keys =
         operation == NFT_OPERATION_RENEW ? NFT_SLICES_PER_RENEWAL : nft_count_keys_per_command(set);
     enum nft_dynset_ops op = operation == NFT_OPERATION_DELETE ? NFT_DYNSET_OP_DELETE : NFT_DYNSET_OP_UPDATE;
 
     begin_command_rule(batch, operation, set);
     for (size_t i = 0; i < n_keys; i++) {
-        size_t offset = offsetof(struct nft_command, keys) + i * key_size;
-        load_command_field(batch, offset, head_size);
-        if (key_size > head_size) {
-            nft_concatenate_payload_to_key(batch, head_size, NFT_PAYLOAD_NETWORK_HEADER,
-                                           (uint32_t)(NFT_COMMAND_OFFSET + offset + head_size));
-        }
+        load_command_key(batch, set, (uint32_t)(offsetof(struct nft_command, keys) + i * key_size));
         nft_append_dynset_expression(batch, SETS[set].name, op, timeout_ms);
     }
 }
@@ -626,6 +674,7 @@ static void add_inet_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 {
     nft_add_base_chain(batch, "prerouting", NF_INET_PRE_ROUTING, get_early_chain_priority(is_last));
     add_rules_for_packets(batch, "prerouting", NFT_META_IIF, true);
+    nft_ports_add_incoming_rules(batch, "prerouting");
     add_rules_for_vmac_interfaces(batch);
     add_rules_against_dnat(batch);
 
@@ -639,6 +688,7 @@ static void add_inet_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 
     nft_add_base_chain(batch, "postrouting", NF_INET_POST_ROUTING, PRIORITY_LATE);
     add_rules_for_packets(batch, "postrouting", NFT_META_OIF, true);
+    nft_ports_add_outgoing_rules(batch, "postrouting");
     add_rules_against_snat(batch);
 }
 
@@ -653,7 +703,8 @@ int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nf
     nft_add_table(batch, flags);
     for (enum nft_set set = 0; set < NFT_SETS_N; set++) {
         if (nft_family_has_set(family, set)) {
-            nft_add_dynamic_set(batch, SETS[set].name, SETS[set].key_type, SETS[set].key_size);
+            nft_add_dynamic_set(batch, SETS[set].name, SETS[set].key_type, SETS[set].key_size,
+                                SETS[set].capacity);
         }
     }
     add_lease_check_chain(batch);

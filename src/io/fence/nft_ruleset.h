@@ -37,6 +37,12 @@ enum nft_set
     NFT_SET_HERE4,
     NFT_SET_HERE6,
     NFT_SET_HERE_LINK_LOCAL,
+    /* These sets have the VIPs with closed ports. */
+    NFT_SET_CLOSED4,
+    NFT_SET_CLOSED6,
+    /* These sets have their open ports, as a VIP, a protocol, and the first and last port of a block. */
+    NFT_SET_OPEN4,
+    NFT_SET_OPEN6,
     NFT_SET_VMAC4,  /* the VIPs for which only a virtual MAC address may answer */
     NFT_SET_SLICES, /* the first of NFT_SLICE_SIZES_N sets with the lease's time slices */
     NFT_SET_SLICES_SMALL,
@@ -47,6 +53,9 @@ enum nft_set
     NFT_SET_ACKS,    /* the sequence numbers of the commands that were executed lately */
     NFT_SET_DROPPED, /* has one element if a translated packet was dropped in the last NFT_DROPPED_TIMEOUT_MS
                       */
+    /* These sets have the UDP flows from closed ports, as a VIP, a peer, and their ports. */
+    NFT_SET_REPLIES4,
+    NFT_SET_REPLIES6,
     NFT_SETS_N,
 };
 

@@ -7,6 +7,9 @@
 #define DEFERRED_MARK 0x7620 /* The packet is misdirected, unless the load balancer handles it. */
 #define RELAYED_MARK 0x7640  /* The packet is being relayed, and skb->hash identifies its previous hop. */
 
+/* A process of this host sent the packet, and the load balancer redirected it to the ingress. */
+#define LOCAL_ORIGIN_MARK 0x76c0
+
 /* A deferred packet has its destination in the first four words of skb->cb. This word says whether the host
  * forwards such packets. */
 #define CB_FORWARDS 4

@@ -82,6 +82,9 @@ static bool set_attributes(const struct apply *apply, struct vip *vip, int slot,
     if (!check_vip_zone(apply, &vip->address.addr, &vip->settings, &spec->settings, set)) {
         return false;
     }
+    if ((set & VIP_SET_PORTS) != 0 && spec->texts.ports[0] != '\0' && addr_zone(&vip->address.addr) != 0) {
+        return refuse(apply, OUTCOME_INVALID, "the ports of a link-local VIP cannot be closed");
+    }
     assign(apply, vip, spec, set);
     return apply->outcome->code == OUTCOME_DONE;
 }

@@ -73,6 +73,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "use the VIP as the source address for the hosts in its own subnet (default: no)"},
     {"stateless", VIP_SET_STATELESS, &ATTRIBUTE_BOOL, SETTING_FIELD(stateless), .since = 8, .value = "yes|no",
      .help = "the servers behind the VIP may run on several nodes at once: open connections then survive a move, and the VIP is served without a quorum (default: no)"},
+    {"ports", VIP_SET_PORTS, &ATTRIBUTE_OPEN_PORTS, STRING_FIELD(ports), .since = 8, .value = "PORT,..",
+     .help = "close all ports to other hosts, except these and those of the VIP's services; an example is 80,443,53/udp,10000-20000/udp (default: all)"},
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);

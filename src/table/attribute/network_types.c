@@ -1,4 +1,4 @@
-/* The types of attributes for addresses, interfaces, routes, rules and BGP communities. */
+/* The types of attributes for addresses, interfaces, routes, rules, BGP communities and open ports. */
 
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "table/attribute/type.h"
 #include "table/community.h"
 #include "table/detail.h"
+#include "table/open_ports.h"
 #include "table/route.h"
 #include "table/track.h"
 #include "table/vmac.h"
@@ -392,4 +393,81 @@ const struct attribute_type ATTRIBUTE_COMMUNITIES = {
     .parse = parse_community_list,
     .format = attribute_format_comma_list,
     .validate = validate_community_list,
+};
+
+/* ------------------------------------------------------------------ open ports */
+
+#define OPEN_PORTS_EXAMPLE "[80, 443, 53/udp, 10000-20000/udp]"
+
+/* Parses a list of ports, and stores it as one comma-separated string. `all` is stored as "". */
+static int parse_open_ports(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    struct buffer list = buffer_from_array(attribute_get_parsed_field(reader, object), OPEN_PORTS_SIZE);
+    int n_ranges = 0;
+
+    memset(list.bytes, 0, list.size);
+    FOR_LISTED(item, value) {
+        int err = cluster_read_scalar(reader, item, "a port");
+        if (err != 0) {
+            return err;
+        }
+        if (strcasecmp(item->text, "all") == 0) {
+            if (value->kind == DOCUMENT_LIST && value->n > 1) {
+                return config_refuse(reader, item, "'all' cannot be combined with other ports");
+            }
+            return 0;
+        }
+        int n_added = open_ports_count(item->text);
+        if (n_added <= 0) {
+            return config_refuse(reader, item,
+                                 "'%.60s' is not a port: expected a number from 1 to 65535 or a range like "
+                                 "8000-8099, optionally followed by /tcp, /udp or /sctp",
+                                 item->text);
+        }
+        n_ranges += n_added;
+        if (n_ranges > OPEN_PORTS_MAX) {
+            return config_refuse(reader, item,
+                                 "'%.60s' exceeds the limit of %d ports or ranges of ports for a VIP",
+                                 item->text, OPEN_PORTS_MAX);
+        }
+        buffer_append(buffer_append_separator(&list, ","), item->text);
+    }
+    if (n_ranges == 0) {
+        return config_refuse(reader, value,
+                             "an empty list of ports is ambiguous: expected 'all', or a list like %s",
+                             OPEN_PORTS_EXAMPLE);
+    }
+    return 0;
+}
+
+static bool validate_open_ports(const struct apply *apply, const struct attribute *row, const void *object)
+{
+    const char *list = attribute_get_field(row, object);
+    int n_ranges = open_ports_count(list);
+
+    if (n_ranges < 0 || n_ranges > OPEN_PORTS_MAX) {
+        return refuse(apply, OUTCOME_INVALID, "%.60s is not a valid list of ports", list);
+    }
+    return true;
+}
+
+static void format_open_ports(struct attribute_writer *writer, const struct attribute *row,
+                              const void *object)
+{
+    const char *list = attribute_get_field(row, object);
+
+    if (list[0] == '\0') {
+        writer->put_keyword(writer, "all");
+        return;
+    }
+    attribute_format_comma_list(writer, row, object);
+}
+
+const struct attribute_type ATTRIBUTE_OPEN_PORTS = {
+    .kinds = CONFIG_SCALAR | CONFIG_LIST,
+    .form = FORM_NAMES,
+    .expects = "'all', or a list of ports like " OPEN_PORTS_EXAMPLE,
+    .parse = parse_open_ports,
+    .format = format_open_ports,
+    .validate = validate_open_ports,
 };

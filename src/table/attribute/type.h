@@ -87,6 +87,7 @@ extern const struct attribute_type ATTRIBUTE_LINKS;       /* a list of tracked i
 extern const struct attribute_type ATTRIBUTE_ROUTES;      /* a list of routes */
 extern const struct attribute_type ATTRIBUTE_RULES;       /* a list of policy routing rules */
 extern const struct attribute_type ATTRIBUTE_COMMUNITIES; /* a list of BGP communities */
+extern const struct attribute_type ATTRIBUTE_OPEN_PORTS;  /* a list of ports with their protocols */
 
 /* program_types.c defines these types. */
 extern const struct attribute_type ATTRIBUTE_PROGRAM;   /* a file name without a path */
