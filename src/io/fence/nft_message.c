@@ -14,7 +14,7 @@
 #include "io/net/nlparse.h"
 
 /* A transaction is one datagram. In a user namespace the send buffer cannot exceed its default of 208 KiB. */
-#define BATCH_BYTES_MAX ((size_t)160 * 1024)
+#define BATCH_BYTES_MAX ((size_t)192 * 1024)
 #define NESTING_MAX 8
 #define VALUE_BYTES_MAX 16
 

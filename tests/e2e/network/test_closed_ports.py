@@ -178,7 +178,9 @@ def test_only_the_listed_ports_are_open(fence):
 
 
 def ping(address):
-    protocol, request, reply = (socket.IPPROTO_ICMPV6, b"\x80\0\0\0", 129) if ":" in address else (socket.IPPROTO_ICMP, b"\x08\0\xf7\xff", 0)
+    protocol, request, reply = socket.IPPROTO_ICMP, b"\x08\0\xf7\xff", 0
+    if ":" in address:
+        protocol, request, reply = socket.IPPROTO_ICMPV6, b"\x80\0\0\0", 129
     with socket.socket(get_family(address), socket.SOCK_RAW, protocol) as sock:
         sock.settimeout(PATIENCE_S)
         sock.sendto(request + bytes(4), (address, 0))
