@@ -24,6 +24,7 @@ struct checked_backend
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
     bool is_on_admitted_node;  /* as of the last poll */
     bool is_fenced;            /* Its node has been fenced, and no run of the check has passed since. */
+    bool pings_by_tcp;         /* See struct check_job. */
 
     /*
      * The following fields are for a service in direct mode, whose backends must have the service's VIPs
@@ -291,6 +292,10 @@ static void on_check_result(void *ud, const struct check_result *result)
     } else {
         record_check_result(backend, result->outcome, result->detail);
     }
+    /* A host may drop pings, or TCP. Until it is up, its runs try both in turn. */
+    if (result->outcome == CHECK_TIMED_OUT && backend->status.health.damping.verdict != DAMPING_PASSES) {
+        backend->pings_by_tcp = !backend->pings_by_tcp;
+    }
 }
 
 static uint32_t choose_interval_ms(const struct checked_backend *backend)
@@ -331,6 +336,7 @@ static void prepare_check_job(void *ud, struct check_job *job)
     job->node = context->name;
     job->backend = make_backend_endpoint(backend, 0);
     job->is_udp = service->protocol == SERVICE_UDP;
+    job->pings_by_tcp = backend->pings_by_tcp && is_udp_port_check(backend);
     job->skips_port = is_only_pinged(backend);
     job->own = backend->checks_at_vip ? own : NULL;
     job->opening = redirect_check_connection_to_vip;

@@ -170,6 +170,27 @@ static void start_https_request(struct check_run *run)
     (void)uv_timer_start(&run->timer, on_https_program_hung, HTTPS_ACCEPT_TIMEOUT_MS, 0);
 }
 
+/* Returns whether the host has answered the UDP datagram with "port unreachable". */
+static bool is_udp_port_closed(const struct check_run *run)
+{
+    char byte;
+
+    if (run->udp < 0) {
+        return false;
+    }
+    return recv(run->udp, &byte, sizeof byte, 0) < 0 && errno == ECONNREFUSED;
+}
+
+/* Ends a run in which the host has shown that it is up. */
+static void report_reply_of_host(struct check_run *run)
+{
+    if (is_udp_port_closed(run)) {
+        REPORT(run, CHECK_FAILED, "nothing is listening on the port");
+    } else {
+        REPORT(run, CHECK_PASSED, "answered");
+    }
+}
+
 static void on_connected(uv_poll_t *poll, int status, int events);
 
 /* Connects to ::1 after 127.0.0.1 has refused. Returns 0 or -errno. */
@@ -193,6 +214,10 @@ static void on_connected(uv_poll_t *poll, int status, int events)
     struct check_run *run = poll->data;
     int err = socket_await(run->handles.fd, 0);
 
+    if (run->udp >= 0 && (err == 0 || err == -ECONNREFUSED)) {
+        report_reply_of_host(run);
+        return;
+    }
     if (err == -ECONNREFUSED && run->target.is_localhost && connect_to_ipv6_loopback(run) == 0) {
         return;
     }
@@ -333,17 +358,6 @@ static void start_dns_query(struct check_run *run)
 /* ------------------------------------------------------------------
  * ping: one echo to an address, or to the default router of this node, and its answer. What is lost is what `fall` is for. */
 
-/* Returns whether the host has answered the UDP datagram with "port unreachable". */
-static bool is_udp_port_closed(const struct check_run *run)
-{
-    char byte;
-
-    if (run->udp < 0) {
-        return false;
-    }
-    return recv(run->udp, &byte, sizeof byte, 0) < 0 && errno == ECONNREFUSED;
-}
-
 static void on_echo(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
 {
     struct check_run *run = ud;
@@ -358,11 +372,7 @@ static void on_echo(void *ud, const struct addr *from, const struct echo_tag *ta
     case ECHO_REPLIED:
     case ECHO_REPLIED_LOCALLY:
     case ECHO_REPLY_BLOCKED: /* This does not occur, because the socket of a check replies to no echoes. */
-        if (is_udp_port_closed(run)) {
-            REPORT(run, CHECK_FAILED, "nothing is listening on the port");
-        } else {
-            REPORT(run, CHECK_PASSED, "answered");
-        }
+        report_reply_of_host(run);
         break;
     }
 }
@@ -587,6 +597,25 @@ static void release(void *self)
     }
 }
 
+static void start_port_check(struct check_run *run, const struct check_job *job)
+{
+    if (!job->is_udp && !job->skips_port) {
+        start_connection(run, job);
+        return;
+    }
+    run->at_timeout = check_make_result(CHECK_TIMED_OUT, "its host does not answer pings");
+    if (!job->pings_by_tcp) {
+        start_ping(run, job);
+        return;
+    }
+    int err = send_empty_datagram(run);
+    if (err < 0) {
+        REPORT(run, check_classify_error(err), "%s", strerror(-err));
+        return;
+    }
+    start_connection(run, job);
+}
+
 static void start_check_by_kind(struct check_run *run, const struct check_job *job)
 {
     switch (run->kind) {
@@ -596,11 +625,7 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
         start_connection(run, job);
         break;
     case CHECK_PORT:
-        if (job->is_udp || job->skips_port) {
-            start_ping(run, job);
-        } else {
-            start_connection(run, job);
-        }
+        start_port_check(run, job);
         break;
     case CHECK_UNIT:
         start_child(run, job, &(struct launcher_program){.path = run->target.text, .instead = unit_check_query});

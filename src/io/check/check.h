@@ -25,6 +25,7 @@ struct check_job
     const struct addr *own; /* ... which it comes from, then */
     const struct next_hop *gateway; /* of a ping to `gateway`; NULL: there is no default route */
     bool is_udp;                   /* The backend serves UDP. */
+    bool pings_by_tcp;             /* For a UDP port, a TCP connection replaces the ping. A refusal is a reply too. */
     bool skips_port;               /* CHECK_PORT only pings the backend. */
 };
 

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 from backend_hosts import BackendHost
-from cluster import USAGE, Cluster
+from cluster import USAGE, Cluster, run
 from waits import eventually
 
 ANSWERS, REFUSES, HAS_NO_SERVER = "10.77.0.201", "10.77.0.202", "10.77.0.203"
@@ -18,6 +18,8 @@ pytestmark = pytest.mark.skipif(not shutil.which("dnsmasq"), reason="packages ar
 def node():
     with Cluster(1) as cluster, contextlib.ExitStack() as stack:
         hosts = [BackendHost(cluster, stack, at[-3:], [f"{at}/16", f"fd77::{at[-3:]}/64"]) for at in (ANSWERS, REFUSES, HAS_NO_SERVER)]
+        for host in hosts:
+            run("ip", "netns", "exec", host.netns, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=1")
         hosts[0].start(*DNSMASQ, "--local=/test/", "--host-record=www.test,192.0.2.1")
         hosts[1].start(*DNSMASQ)
         cluster.start().wait_formed()
@@ -34,6 +36,17 @@ def test_a_backend_must_answer_the_query(node):
     node.vipctl(*add, "--dns", "www.test")
     eventually(read_states, [("up", False), ("down", True), ("down", False)], every=0.2)
     assert "dns: www.test" in node.vipctl_raw("export").stdout
+
+
+def test_a_name_server_that_drops_pings_passes_the_default_check(node):
+    node.vipctl("vip", "add", "10.77.1.3/16", "--name", "quiet", "--wait")
+    node.vipctl("service", "add", "quiet", "--vip", "quiet", "--port", "53/udp", "--to", f"{ANSWERS},{HAS_NO_SERVER}", "--every", "200ms")
+
+    def read_states():
+        return [(backend["state"], backend.get("why")) for backend in node.vipctl("service", "show", "quiet")["backends"]]
+
+    eventually(read_states, lambda states: states[0][0] == "up" and states[1] == ("down", "nothing is listening on the port"), every=0.2)
+    eventually(lambda: node.vipctl("vip", "show", "quiet")["served"], True)
 
 
 def test_a_check_of_a_node_passes_on_noerror_and_nxdomain(node):
