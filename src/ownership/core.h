@@ -244,7 +244,9 @@ bool core_holds_by_link(const struct core *core, int vip);
 bool core_holds_any_by_link(const struct core *core);
 /* Returns the member that serves the VIP with this address while the cluster gives it no holder, or SLOT_NONE. */
 int core_get_link_holder(const struct core *core, const struct addr *addr);
-/* Returns for how long that member is known to have served the VIP. */
+/* Returns the member to which the VIP's owner has ceded it, or SLOT_NONE. */
+int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *addr, time_ns now);
+/* Returns for how long the member that holds a VIP by the link's decision is known to have served the VIP. */
 uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now);
 /* Returns whether the link's decision needs the claims of other hosts for the VIP, and whether its probe is running. */
 bool core_watches_link(const struct core *core, int vip);

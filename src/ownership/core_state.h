@@ -473,6 +473,8 @@ struct core
         time_ns bid_until[VIPS_MAX]; /* until when another node's last probe or claim counts */
         time_ns scan_at;
         bool has_bids;
+        uint64_t summary; /* `ceded`, as in struct heartbeat */
+        uint8_t bidder;   /* one more than the slot of the node that has bid last */
     } ceding;
 
     struct /* hook.c */

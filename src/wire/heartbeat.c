@@ -111,6 +111,8 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, has_changes, .since = 8),
     UINT(heartbeat, link_holdings, .since = 8),
     UINT(heartbeat, supporting_standbys, .since = 8),
+    UINT(heartbeat, ceded_vips, .since = 8),
+    UINT(heartbeat, ceded_to, .since = 8),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

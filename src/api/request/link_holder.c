@@ -10,6 +10,9 @@ int api_get_link_holder(const struct api_view *view, int slot)
         return SLOT_NONE;
     }
     int node = core_get_link_holder(view->daemon->holder, &vip->address.addr);
+    if (node == SLOT_NONE) {
+        node = core_get_holder_of_ceded_vip(view->daemon->holder, &vip->address.addr, view->now);
+    }
     return node != SLOT_NONE && view->table->nodes[node].used ? node : SLOT_NONE;
 }
 

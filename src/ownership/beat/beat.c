@@ -204,6 +204,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .is_returning = core_reports_returning(core),
         .awaits_members = core->roll_call.is_waiting,
         .link_holdings = link_decision_get_holdings(core, core->slot, now),
+        .ceded_vips = core->ceding.summary,
+        .ceded_to = core->ceding.summary != 0 ? core->ceding.bidder : 0,
         .supporting_standbys = acking_standbys_find_supporters(core, now),
     };
     time_ns gap = news_gap(core, &beat);

@@ -624,7 +624,10 @@ uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *add
 {
     int vip = table_vip_by_addr(core->table, addr);
 
-    return vip == SLOT_NONE ? 0 : (now - MIN(now, core->link.watches[vip].holder_since)) / MS;
+    if (vip == SLOT_NONE || core->link.watches[vip].holder == 0) {
+        return 0;
+    }
+    return (now - MIN(now, core->link.watches[vip].holder_since)) / MS;
 }
 
 bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now)

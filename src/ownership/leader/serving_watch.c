@@ -56,6 +56,12 @@ static void add_unreachable_vips(const struct core *core, uint64_t faulty[VIPS_M
     }
 }
 
+/* The faults of its owner do not concern the clients of such a VIP. */
+static bool is_ceded(const struct core *core, int slot, time_ns now)
+{
+    return core_get_holder_of_ceded_vip(core, &core->table->vips[slot].address.addr, now) != SLOT_NONE;
+}
+
 /* Notes since when each VIP has had a fault, or has been waiting for a start that may yet fail. That time
  * outlasts moves to nodes on which the VIP fails too. */
 static void update_fault_times(struct core *core, time_ns now)
@@ -68,7 +74,7 @@ static void update_fault_times(struct core *core, time_ns now)
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         const struct vip *vip = &core->table->vips[slot];
         time_ns *since = &core->serving.faulty_since[slot];
-        bool is_faulty = bitset_test(core->serving.faulty, slot);
+        bool is_faulty = bitset_test(core->serving.faulty, slot) && !is_ceded(core, slot, now);
 
         if (*since == 0) {
             if ((is_faulty || awaits_first_start(core, slot)) && state_held(core, slot, now)) {
@@ -125,7 +131,7 @@ static bool has_outage_ended(const struct core *core, int slot, time_ns now)
         return false; /* A time without a holder is recorded first, so that it can be left out of this outage.
                        */
     }
-    if (!vip->settings.enabled) {
+    if (!vip->settings.enabled || is_ceded(core, slot, now)) {
         return true;
     }
     bool is_long =

@@ -218,6 +218,8 @@ def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off():
             ip("-n", cluster["a"].netns, "address", "delete", f"{SERVER}/32", "dev", "lo")
             stage.expect_served("c")
             stays(lambda: stage.witness.answering(EXCLUSIVE), ["a"], until=after(4))
+            for node in (cluster["a"], cluster["b"]):
+                eventually(lambda at=node: at.vipctl("vip", "show", STATELESS[0]), lambda row: row["served"] and not row["outage"])
             ip("-n", cluster["a"].netns, "address", "add", SERVER, "dev", "lo")
             stage.play("expect_served a; heal; expect_leased")
 
