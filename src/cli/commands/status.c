@@ -222,8 +222,7 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
     }
     if (gateway != NULL) {
         say(cli, "Arbiter: the gateway %s\n", gateway);
-        say(cli, "  This assumes that two nodes that reach it receive each other's ARP packets.\n");
-        return 2;
+        return 1;
     }
     if (get_bool(pair, "trying_gateway")) {
         say(cli, "Arbiter: none yet; the nodes are trying the gateway\n");

@@ -230,7 +230,7 @@ def test_a_restarted_node_goes_on_alone_only_if_its_table_is_current():
 def test_a_node_that_has_lost_the_gateway_waits_for_the_other_one():
     with Pair("gateway", profile=CALM) as pair:
         a, b = pair.form()
-        assert f"the gateway {GATEWAY} This assumes" in get_problem_texts(a)
+        assert f"the gateway {GATEWAY}" in get_problem_texts(a)
         vip = add_vip_on(pair, 0, a)
         with pair.witness(vip) as witness:
             a.carry(False)
