@@ -84,7 +84,7 @@ class Referee:
             if vip in self.down:
                 self._check_notified(vip, self.old_notifications_n)
             if vip in self.down and was_redundant:
-                self._report_lost_redundancy(vip)
+                self._report_lost_redundancy(vip, promise)
             elif vip in self.down and site.plan.is_whole_before_faults and step.is_failure_of_node and holder != step.node:
                 self._report("redundancy", vip, f"{vip} stays down, although its node {holder} would have kept it without an arbiter")
             if vip in self.down and must_recover and not self._has_broken_server(vip):
@@ -178,7 +178,9 @@ class Referee:
         self.clock.wait(knows_who_is_off, FAILOVER_S)
         return self.site.console.read_status()
 
-    def _report_lost_redundancy(self, vip):
+    def _report_lost_redundancy(self, vip, promise):
+        if any(problem["cause"] == "unit-failed-elsewhere" and problem.get("vip") == str(vip) for problem in promise["problems"]):
+            return  # The prediction counts on a node where the unit has failed before, as the planner does, and status names that failure.
         if "unit" in vip.features and set(self.state.list_able_nodes(vip)) <= self.state.partitioned:
             return  # Nobody can know that a unit will fail before it is started.
         self._report("redundancy", vip, f"status said that any one node can fail, but {vip} stays down")
