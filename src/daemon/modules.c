@@ -325,6 +325,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
 
     presence_handle_message(modules->presence, message, dev);
     gateway_trial_handle_message(modules->gateway_trial, message, dev);
+    holder_survey_handle_message(modules->holder_survey, modules->vip_context->table, message);
 }
 
 static void on_gateway_advertised(void *ud, const char *dev)
@@ -615,8 +616,9 @@ static void create_control_modules(struct modules *modules)
                                                      .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
-    modules->notifications =
-        notifications_new(context, modules->raft, modules->members, modules->storage, modules->view);
+    modules->holder_survey = holder_survey_new(context, modules->conflict);
+    modules->notifications = notifications_new(context, modules->raft, modules->members, modules->storage,
+                                               modules->view, modules->holder_survey);
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
     modules->requests =
         requests_new(context, &(struct requests_deps){.credentials = modules->credentials,
@@ -652,6 +654,7 @@ void modules_free(struct modules *modules)
 {
     requests_free(modules->requests);
     notifications_free(modules->notifications);
+    holder_survey_free(modules->holder_survey);
     view_source_free(modules->view);
     services_free(modules->services);
     service_maps_free(modules->service_maps);

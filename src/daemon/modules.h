@@ -132,6 +132,7 @@ struct modules
     struct service_maps *service_maps;
     struct services *services;
     struct view_source *view;
+    struct holder_survey *holder_survey;
     struct notifications *notifications;
     struct requests *requests;
 };

@@ -25,7 +25,7 @@ static void remove_alert(struct alerts *alerts, uint32_t position)
     memset(&alerts->items[alerts->n], 0, sizeof *alert);
 }
 
-static bool is_announced_to_anyone(const struct alert *alert)
+bool alert_is_announced(const struct alert *alert)
 {
     FOR_ALL(number, alert->announced) {
         if (*number != 0) {
@@ -38,7 +38,7 @@ static bool is_announced_to_anyone(const struct alert *alert)
 static void remove_resolved_alerts(struct alerts *alerts)
 {
     for (uint32_t i = alerts->n; i > 0; i--) {
-        if (alerts->items[i - 1].ended_ms != 0 && !is_announced_to_anyone(&alerts->items[i - 1])) {
+        if (alerts->items[i - 1].ended_ms != 0 && !alert_is_announced(&alerts->items[i - 1])) {
             remove_alert(alerts, i - 1);
         }
     }

@@ -62,6 +62,9 @@ struct alert_backlog
 /* Returns the alert with that key, or NULL. */
 const struct alert *alerts_find(const struct alerts *alerts, uint64_t key);
 
+/* Returns whether any receiver has been sent the alert, and awaits its resolution. */
+bool alert_is_announced(const struct alert *alert);
+
 /* Stores what the leader has observed of one alert: its beginning, its end, or further receivers. */
 void alerts_update(struct alerts *alerts, const struct alert *observed);
 

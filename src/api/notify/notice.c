@@ -14,6 +14,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/status/doctor.h"
+#include "api/request/link_holder.h"
 #include "api/vip/served.h"
 #include "base/buffer.h"
 #include "base/utf8.h"
@@ -509,12 +510,56 @@ static struct notice *allocate_notice(const struct api_view *view, const struct 
     return notice;
 }
 
-enum severity notice_get_quorum_severity(const struct api_view *view)
+struct notice *notice_compose_lost_resolution(const struct api_view *view, const struct receiver *receiver,
+                                              const struct alert *const *alerts, unsigned n_alerts)
+{
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice_add_lost_alerts(notice, alerts, n_alerts);
+    count_vips_by_state(notice);
+    notice->severity = alerts[0]->severity;
+    notice->over = true;
+    TEXT_PRINT(notice->id, "%.130s-lost-%ju", notice->incident, view->daemon->id);
+    TEXT_PRINT(notice->title, "[%.60s] resolved: %.180s", view->table->cluster, notice->items[0].text);
+    buffer_print(&notice->text,
+                 "Node %s has rejoined the cluster after a takeover. These earlier alerts no longer apply:\n",
+                 view->daemon->node);
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        buffer_print(&notice->text, "  %s\n", item->alert->summary);
+    }
+    return notice;
+}
+
+/* A member that holds a VIP reports its faults itself, or its leader does. */
+static bool is_held_by_other_member(const struct api_view *view, int slot,
+                                    const struct answered_owners *answered)
+{
+    const struct vip *vip = &view->table->vips[slot];
+    uint64_t owners = vip->settings.stateless ? answered->of_stateless : answered->of_exclusive;
+
+    return api_get_link_holder(view, slot) == SLOT_NONE && vip->owner != SLOT_NONE &&
+           has_bit(owners, vip->owner);
+}
+
+enum severity notice_get_quorum_severity(const struct api_view *view, const struct answered_owners *answered)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(view, &arena);
+    struct served_scan scan;
 
-    return api_are_all_vips_served_without_quorum(&call) ? SEVERITY_WARNING : SEVERITY_CRITICAL;
+    api_begin_served_scan(&call, &scan);
+    FOR_VIPS(slot, vip, view->table) {
+        if (!vip->settings.enabled || is_held_by_other_member(view, slot, answered)) {
+            continue;
+        }
+        if (api_judge_served(&call, &scan, slot).state != SERVED_YES) {
+            return SEVERITY_CRITICAL;
+        }
+    }
+    return SEVERITY_WARNING;
 }
 
 struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,

@@ -2,6 +2,8 @@
 
 #include "api/notify/notice_alerts.h"
 
+#include <assert.h>
+
 #include "api/notify/alert_list.h"
 #include "api/notify/alert_rules.h"
 
@@ -84,9 +86,16 @@ static void collect_alerts_of_severity(struct notice *notice, int slot, enum sev
     }
 }
 
-void notice_collect_alerts(struct notice *notice)
+static void write_incident(struct notice *notice, int slot)
 {
     const struct table *table = notice->view->table;
+    const struct alert *first = notice->alerts[0];
+    TEXT_PRINT(notice->incident, "%.40s-%08jx-%ju-%ju-%s", table->cluster, table->cluster_id & 0xffffffff,
+               notice->receiver->created, first->announced[slot], severity_text(first->severity));
+}
+
+void notice_collect_alerts(struct notice *notice)
+{
     int slot = get_receiver_slot(notice);
 
     if (slot == SLOT_NONE) {
@@ -94,12 +103,21 @@ void notice_collect_alerts(struct notice *notice)
     }
     collect_alerts_of_severity(notice, slot, SEVERITY_CRITICAL);
     collect_alerts_of_severity(notice, slot, SEVERITY_WARNING);
-    if (notice->n_alerts == 0) {
-        return;
+    if (notice->n_alerts > 0) {
+        write_incident(notice, slot);
     }
-    const struct alert *first = notice->alerts[0];
-    TEXT_PRINT(notice->incident, "%.40s-%08jx-%ju-%ju-%s", table->cluster, table->cluster_id & 0xffffffff,
-               notice->receiver->created, first->announced[slot], severity_text(first->severity));
+}
+
+void notice_add_lost_alerts(struct notice *notice, const struct alert *const *alerts, unsigned n_alerts)
+{
+    assert(n_alerts > 0 && n_alerts <= ALERTS_MAX);
+    notice->resolves = true;
+    for (unsigned i = 0; i < n_alerts; i++) {
+        notice->alerts[i] = alerts[i];
+        add_line(notice, alerts[i]);
+    }
+    notice->n_alerts = n_alerts;
+    write_incident(notice, get_receiver_slot(notice));
 }
 
 static bool is_announced_as_down(const struct table *table, const struct node *node)

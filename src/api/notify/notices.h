@@ -90,6 +90,11 @@ void notice_collect_open_problems(struct notice *notice);
  * memory ran out. The caller frees the message. */
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
 
+/* Composes the resolution of one incident whose alerts are no longer in the table. The result is as for
+ * notice_compose_message(), and also points to the alerts. */
+struct notice *notice_compose_lost_resolution(const struct api_view *view, const struct receiver *receiver,
+                                              const struct alert *const *alerts, unsigned n_alerts);
+
 /* What a node without a quorum says to one receiver. */
 struct quorum_message
 {
@@ -99,8 +104,15 @@ struct quorum_message
     bool has_warned; /* A critical message has followed a warning. */
 };
 
+/* The owners, in the table of a node without a quorum, whose VIPs another member answers for. */
+struct answered_owners
+{
+    uint64_t of_exclusive;
+    uint64_t of_stateless;
+};
+
 /* Returns how severe it is that this node has no quorum. */
-enum severity notice_get_quorum_severity(const struct api_view *view);
+enum severity notice_get_quorum_severity(const struct api_view *view, const struct answered_owners *answered);
 
 /* Composes the message that this node has no quorum, or has one again. The result is as for
  * notice_compose_message(). */

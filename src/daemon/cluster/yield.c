@@ -12,6 +12,7 @@
 #include "api/document/document.h"
 #include "base/data_files.h"
 #include "base/file.h"
+#include "daemon/cluster/lost_alerts.h"
 #include "io/raft/replica.h"
 #include "wire/command.h"
 
@@ -56,6 +57,7 @@ static bool save_and_log(const struct context *context, struct storage *storage,
     const char *directory = context->config->data;
     char name[FILE_NAME_SIZE];
 
+    lost_alerts_keep(storage, table);
     TEXT_PRINT(name, yields ? DATA_FILE_SPLIT_BRAIN("%jd") : DATA_FILE_SUPERSEDED("%jd"),
                daemon_wall_ms() / 1000);
     int err = save_document(storage, table, directory, name);

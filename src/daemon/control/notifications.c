@@ -10,6 +10,7 @@
 #include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
 #include "daemon/control/notification_relay.h"
+#include "daemon/control/owed_resolutions.h"
 #include "daemon/control/quorum_alert.h"
 #include "daemon/programs/hooks.h"
 
@@ -96,6 +97,7 @@ struct notifications
     const struct members *members;
     struct view_source *view;
     struct quorum_alert *quorum_alert;
+    struct owed_resolutions *owed_resolutions;
     struct notification_relay *relay;
     uint64_t next_poll_ms;
     /*
@@ -723,6 +725,7 @@ void notifications_poll(struct notifications *notifications)
     uint64_t now_ms = daemon_now_ms();
 
     quorum_alert_poll(notifications->quorum_alert);
+    owed_resolutions_poll(notifications->owed_resolutions);
     if (now_ms < notifications->next_poll_ms || context->table->format < RECEIVERS_FORMAT) {
         return;
     }
@@ -780,8 +783,10 @@ struct api_notices notifications_get_api_callbacks(const struct notifications *n
 
 struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
                                         const struct members *members, struct storage *storage,
-                                        struct view_source *view)
+                                        struct view_source *view, struct holder_survey *survey)
 {
+    const struct quorum_alert_deps deps = {
+        .members = members, .storage = storage, .view = view, .survey = survey};
     struct notifications *notifications = daemon_alloc(sizeof *notifications);
 
     notifications->context = context;
@@ -792,8 +797,9 @@ struct notifications *notifications_new(const struct context *context, struct ra
         state->notifications = notifications;
     }
     notification_program_find(notifications->notify_path);
-    notifications->quorum_alert =
-        quorum_alert_new(context, members, storage, view, notifications->notify_path);
+    notifications->quorum_alert = quorum_alert_new(context, &deps, notifications->notify_path);
+    notifications->owed_resolutions =
+        owed_resolutions_new(context, storage, view, notifications->notify_path);
     notifications->relay = notification_relay_new(context, members, notifications->notify_path,
                                                   on_message_relayed, notifications);
     return notifications;
@@ -802,6 +808,7 @@ struct notifications *notifications_new(const struct context *context, struct ra
 void notifications_free(struct notifications *notifications)
 {
     quorum_alert_free(notifications->quorum_alert);
+    owed_resolutions_free(notifications->owed_resolutions);
     notification_relay_free(notifications->relay);
     free(notifications->watch);
     free(notifications);
@@ -811,6 +818,7 @@ void notifications_close(struct notifications *notifications)
 {
     notification_relay_close(notifications->relay);
     quorum_alert_close(notifications->quorum_alert);
+    owed_resolutions_close(notifications->owed_resolutions);
     FOR_ALL(state, notifications->receivers) {
         child_abandon(state->child);
         state->child = NULL;

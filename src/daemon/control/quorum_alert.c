@@ -10,6 +10,7 @@
 
 #define POLL_INTERVAL_MS 250u
 #define ALERT_DELAY_MS 10000u /* An election or an arbiter's takeover is over by then. */
+#define SURVEY_DELAY_MS 4000u /* The replies of earlier surveys have expired when the alert is due. */
 #define TURN_MS 4000u         /* how long a node waits for the report of another sender */
 #define REPORT_INTERVAL_MS 1000u
 #define REPORT_ARENA_BYTES 8192
@@ -53,6 +54,7 @@ struct quorum_alert
     const struct members *members;
     struct storage *storage;
     struct view_source *view;
+    struct holder_survey *survey;
     const char *notify_path;
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
@@ -65,16 +67,16 @@ struct quorum_alert
     struct alert_report reports[RECEIVERS_MAX];
 };
 
-struct quorum_alert *quorum_alert_new(const struct context *context, const struct members *members,
-                                      struct storage *storage, struct view_source *view,
+struct quorum_alert *quorum_alert_new(const struct context *context, const struct quorum_alert_deps *deps,
                                       const char *notify_path)
 {
     struct quorum_alert *alert = daemon_alloc(sizeof *alert);
 
     alert->context = context;
-    alert->members = members;
-    alert->storage = storage;
-    alert->view = view;
+    alert->members = deps->members;
+    alert->storage = deps->storage;
+    alert->view = deps->view;
+    alert->survey = deps->survey;
     alert->notify_path = notify_path;
     return alert;
 }
@@ -176,10 +178,11 @@ static void on_program_ended(void *ud, const struct child_result *result)
 
 static enum severity get_severity(struct quorum_alert *alert)
 {
+    const struct answered_owners answered = holder_survey_get_answered_owners(alert->survey);
     struct api_view view = view_make(alert->view, true);
 
     view_use_stored_state(alert->view, &view);
-    return notice_get_quorum_severity(&view);
+    return notice_get_quorum_severity(&view, &answered);
 }
 
 static void send_message(struct quorum_alert *alert, int slot, enum severity severity, bool is_over)
@@ -384,6 +387,16 @@ static void announce_loss(struct quorum_alert *alert, uint64_t now_ms)
     }
 }
 
+static bool has_receivers(struct quorum_alert *alert)
+{
+    FOR_ALL(receiver, view_get_stored_table(alert->view)->receivers) {
+        if (receiver->name[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 void quorum_alert_poll(struct quorum_alert *alert)
 {
     const struct context *context = alert->context;
@@ -410,6 +423,9 @@ void quorum_alert_poll(struct quorum_alert *alert)
         alert->n_connected = UINT32_MAX;
     } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
         announce_loss(alert, now_ms);
+    }
+    if (alert->lost_ms != 0 && now_ms >= alert->lost_ms + SURVEY_DELAY_MS && has_receivers(alert)) {
+        holder_survey_poll(alert->survey, view_get_stored_table(alert->view));
     }
     store_open_alerts(alert);
 }

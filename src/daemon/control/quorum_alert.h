@@ -4,13 +4,21 @@
 /* Sends the notification that this node has no quorum, and later that it has one again. No leader can send
  * the first one, and no log can record it, so the node's own store notes which receivers await the second. */
 
+#include "daemon/control/holder_survey.h"
 #include "daemon/control/view.h"
 
 struct quorum_alert;
 
+struct quorum_alert_deps
+{
+    const struct members *members;
+    struct storage *storage;
+    struct view_source *view;
+    struct holder_survey *survey;
+};
+
 /* `notify_path` is the path of vipd-notify, and must outlive the module. */
-struct quorum_alert *quorum_alert_new(const struct context *context, const struct members *members,
-                                      struct storage *storage, struct view_source *view,
+struct quorum_alert *quorum_alert_new(const struct context *context, const struct quorum_alert_deps *deps,
                                       const char *notify_path);
 void quorum_alert_free(struct quorum_alert *alert);
 

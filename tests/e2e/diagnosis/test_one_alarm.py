@@ -9,6 +9,7 @@ import time
 import pytest
 
 import browser as chromium
+import control
 import scenes
 from cluster import CALM, VIPCTL, Cluster, wait_until
 from fault_reports import expect_page
@@ -130,6 +131,55 @@ def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages
         a.terminate()  # The next run of the daemon owes the resolution.
         cluster.start().wait_formed()
         eventually(lambda: list_quorum_states()[-1], "critical resolved")
+
+
+@pytest.mark.parametrize("owner", ["b", pytest.param("c", marks=pytest.mark.release)])
+def test_a_node_that_is_cut_off_from_the_other_nodes_pages_only_when_their_vips_fail(owner):
+    """If c is the owner, the test needs a failover within the ten seconds after which c reports."""
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, b, c = cluster
+        cluster.add_vip(cluster.vip4(0), "--prefer", owner)
+        cluster.add_vip(cluster.vip6(0), "--prefer", "a")
+        a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+        index = a.vipctl("status")["index"]
+        wait_until(lambda: control.ask(c.control, "daemon")["index"] >= index, "c has stored the receiver")
+
+        def list_quorum_states():
+            messages = [message for message in list_messages(received, "/ops") if "node c has no quorum" in message["title"]]
+            return [f"{message['severity']} {message['status']}" for message in messages]
+
+        DaemonStage(cluster).play("partition c")
+        assert eventually(list_quorum_states, bool) == ["warning firing"]
+        a.kill()
+        b.kill()
+        eventually(list_quorum_states, ["warning firing", "critical firing"])
+
+
+def test_a_node_that_loses_its_log_to_a_takeover_resolves_its_pages():
+    with Pair("none", profile=CALM) as pair:
+        a, b = pair.form()
+        stage = DaemonStage(pair)
+        pair.add_vip(pair.vip4(0), "--name", "web")
+        with run_inbox(pair) as received:
+            a.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+            a.terminate()
+            b.vipctl(*DEAD_CHECK)
+            b.vipctl("vip", "set", "web", "--require", "app")
+            page = eventually(lambda: list_messages(received, "/pager"))[0]
+            assert page["alerts"][0]["labels"]["alertname"] == "VipdVipNotServing"
+
+            stage.play("cut_power b")
+            a.start()
+            wait_until(lambda: a.vipctl_raw("takeover", "b").returncode == 0, "a takes over", every=0.5)
+            stage.play("boot b")
+
+            def list_resolved_alerts():
+                if not b.running:  # It has yielded, and systemd would start it again.
+                    b.start()
+                messages = [message for message in list_messages(received, "/pager") if message["groupKey"] == page["groupKey"]]
+                return [alert["fingerprint"] for message in messages for alert in message["alerts"] if alert["status"] == "resolved"]
+
+            eventually(list_resolved_alerts, lambda fingerprints: page["alerts"][0]["fingerprint"] in fingerprints)
 
 
 def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():

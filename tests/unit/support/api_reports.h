@@ -175,7 +175,8 @@ static inline void report_assert_notification(struct story *story, const struct 
         return;
     }
     const struct quorum_message lost = {.since_ms = view.wall_ms,
-                                        .severity = notice_get_quorum_severity(&view)};
+                                        .severity =
+                                            notice_get_quorum_severity(&view, &(struct answered_owners){0})};
     struct notice *notice = view.local ? notice_compose_quorum_message(&view, receiver, &lost)
                                        : notice_compose_message(&view, receiver);
     assert_non_null(notice);
