@@ -78,46 +78,58 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
     return survey->next == NODES_MAX;
 }
 
-/* One node whose loss is not survived. */
-static struct value *loss_row(const struct api_call *call, int node, bool quorum, const struct service *service)
+bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
 {
     const struct api_survey *survey = call->view->survey;
-    struct value *names = value_array(call->arena);
 
-    for (uint32_t i = 0; i < survey->stranded[node] && i < API_SURVEY_NAMED; i++) {
-        value_say(call->arena, names, "%s", call->table->vips[survey->named[node][i]].name);
-    }
-    struct value *row = value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[node].name, quorum, survey->stranded[node], names);
-    if (service != NULL) {
-        value_fill(call->arena, row, "service %s", service->name);
-    }
-    return row;
-}
-
-/* survives: true, false, or null when it is not known; losses: {node, quorum, unheld, vips} of each that is not survived. */
-void api_put_node_loss_analysis(const struct api_call *call, struct value *result)
-{
-    const struct api_survey *survey = call->view->survey;
-    struct value *losses = value_array(call->arena);
-    bool known = survey != NULL && survey->next == NODES_MAX && is_current(call->view, survey) && !call->view->local;
-
-    if (!known || losses == NULL) {
-        value_fill(call->arena, result, "survives %p, losses %p", value_nil(call->arena), losses);
-        return;
+    ret->n = 0;
+    if (survey == NULL || survey->next != NODES_MAX || !is_current(call->view, survey) || call->view->local) {
+        return false;
     }
     for (int node = 0; node < NODES_MAX; node++) {
         if (!is_here(call->view, node)) {
             continue;
         }
-        bool quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node);
-        const struct service *service = resting_find_dependent_service(call->table, node);
-        if (!quorum || survey->stranded[node] > 0 || service != NULL) {
-            value_push(call->arena, losses, loss_row(call, node, quorum, service));
+        const struct node_loss loss = {
+            .node = node,
+            .keeps_quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node),
+            .n_unheld = survey->stranded[node],
+            .named_vips = survey->named[node],
+            .service = resting_find_dependent_service(call->table, node),
+        };
+        if (!loss.keeps_quorum || loss.n_unheld > 0 || loss.service != NULL) {
+            ret->items[ret->n] = loss;
+            ret->n++;
         }
     }
-    if (losses->n == 0 && api_is_first_trial_pending(call)) {
-        value_fill(call->arena, result, "survives %p, losses %p", value_nil(call->arena), losses);
+    return ret->n > 0 || !api_is_first_trial_pending(call);
+}
+
+static struct value *make_loss_row(const struct api_call *call, const struct node_loss *loss)
+{
+    struct value *names = value_array(call->arena);
+
+    FOR_FIRST(slot, loss->named_vips, MIN(loss->n_unheld, API_SURVEY_NAMED)) {
+        value_say(call->arena, names, "%s", call->table->vips[*slot].name);
+    }
+    struct value *row = value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[loss->node].name, loss->keeps_quorum, loss->n_unheld, names);
+    if (loss->service != NULL) {
+        value_fill(call->arena, row, "service %s", loss->service->name);
+    }
+    return row;
+}
+
+void api_put_node_loss_analysis(const struct api_call *call, struct value *result)
+{
+    struct value *rows = value_array(call->arena);
+    struct node_losses losses;
+
+    if (!api_list_node_losses(call, &losses)) {
+        value_fill(call->arena, result, "survives %p, losses %p", value_nil(call->arena), rows);
         return;
     }
-    value_fill(call->arena, result, "survives %d, losses %p", losses->n == 0, losses);
+    FOR_FIRST(loss, losses.items, losses.n) {
+        value_push(call->arena, rows, make_loss_row(call, loss));
+    }
+    value_fill(call->arena, result, "survives %d, losses %p", losses.n == 0, rows);
 }

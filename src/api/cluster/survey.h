@@ -5,6 +5,26 @@
 
 #include "api/request/call.h"
 
+/* A node whose failure the cluster would not survive. */
+struct node_loss
+{
+    int node;
+    bool keeps_quorum;
+    uint32_t n_unheld;             /* the VIPs that would have no node */
+    const uint16_t *named_vips;    /* the slots of the first API_SURVEY_NAMED of these */
+    const struct service *service; /* a service that would have no backend, or NULL */
+};
+
+struct node_losses
+{
+    unsigned n;
+    struct node_loss items[NODES_MAX];
+};
+
+/* Fills `ret`, ordered by slot. Returns false, with an empty list, while the analysis is incomplete or stale.
+ */
+bool api_list_node_losses(const struct api_call *call, struct node_losses *ret);
+
 /*
  * Adds the keys `survives` and `losses` to `result`. `survives` says whether the cluster would survive the
  * failure of any one node, and is nil while the analysis is incomplete or stale. `losses` has a row for each

@@ -14,7 +14,6 @@
 #include "table/arbiter.h"
 #include "table/condition.h"
 #include "table/service_text.h"
-#include "wire/value.h"
 
 /* Warnings leave the rest of the table to critical alerts. */
 #define WARNINGS_MAX 64
@@ -488,13 +487,14 @@ static bool has_node_failed(const struct node *node)
     return node->status != NODE_ADMITTED && node->gen != 0;
 }
 
-static void collect_finding(struct collector *collector, const struct value *row)
+static void collect_finding(struct collector *collector, const struct listed_finding *problem)
 {
+    const struct finding *finding = &problem->details;
     const struct table *table = collector->call->table;
     struct topic topic = {
-        .cause = problem_cause_from_string(value_get_string(row, "cause", "")),
-        .subject = table_vip_by_name(table, value_get_string(row, "vip", "")),
-        .node = table_node_by_name(table, value_get_string(row, "node", "")),
+        .cause = finding->cause,
+        .subject = finding->vip != NULL ? table_vip_by_name(table, finding->vip) : SLOT_NONE,
+        .node = finding->node != NULL ? table_node_by_name(table, finding->node) : SLOT_NONE,
     };
     const struct alert_rule *rule = alert_rules_get(topic.cause);
     bool is_node_down = rule->source == ALERT_SOURCE_FINDING && streq(rule->name, ALERT_NAME_NODE_DOWN);
@@ -506,12 +506,12 @@ static void collect_finding(struct collector *collector, const struct value *row
         return;
     }
     topic.kind = topic.subject != SLOT_NONE ? ALERT_SUBJECT_VIP : ALERT_SUBJECT_NONE;
-    const char *text = rule->begins == NULL ? value_get_string(row, "text", "") : NULL;
+    const char *text = rule->begins == NULL ? problem->message : NULL;
     struct present_alert *item = add_alert(collector, &topic, text);
     if (item == NULL) {
         return;
     }
-    item->alert.since_ms = value_get_int(row, "since_ms", 0);
+    item->alert.since_ms = finding->since_ms;
     if (is_node_down && !has_node_failed(&table->nodes[topic.node])) {
         item->delay_ms = UNFENCED_NODE_DELAY_MS;
     }
@@ -536,8 +536,9 @@ void alert_list_collect(const struct api_call *call, struct alert_list *ret)
     ret->n = 0;
     ret->is_outage_undecided = false;
     collect_outages(&collector);
-    FOR_ITEMS(row, api_list_problems(call, NULL)) {
-        collect_finding(&collector, row);
+    for (const struct listed_finding *problem = api_list_problems(call, NULL); problem != NULL;
+         problem = problem->next) {
+        collect_finding(&collector, problem);
     }
     collect_objects(&collector);
 }

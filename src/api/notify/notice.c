@@ -153,22 +153,21 @@ static void write_vip_owners(const struct notice *notice, struct buffer *text)
 
 static void write_indented_line_if_not_empty(const char *line, struct buffer *text)
 {
-    if (line[0] != '\0') {
+    if (line != NULL) {
         buffer_print(text, "    %s\n", line);
     }
 }
 
-/* Writes one row of the cluster's list of problems: its cause, the command to run, and its effect. */
-static void write_problem(const struct value *row, struct buffer *text)
+/* Writes one of the cluster's problems: its cause, the command to run, and its effect. */
+static void write_problem(const struct listed_finding *problem, struct buffer *text)
 {
-    const char *command = value_get_string(row, "command", "");
-    const char *advice = value_get_string(row, "advice", "");
+    const struct finding *details = &problem->details;
 
-    buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
-    write_indented_line_if_not_empty(command, text);
-    write_indented_line_if_not_empty(value_get_string(row, "effect", ""), text);
-    if (!streq(advice, command)) {
-        write_indented_line_if_not_empty(advice, text);
+    buffer_print(text, "  ! %s\n", problem->message);
+    write_indented_line_if_not_empty(details->command, text);
+    write_indented_line_if_not_empty(details->effect, text);
+    if (details->command == NULL || details->advice == NULL || !streq(details->advice, details->command)) {
+        write_indented_line_if_not_empty(details->advice, text);
     }
 }
 
@@ -179,13 +178,13 @@ static void write_current_problems(const struct notice *notice, struct buffer *t
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
 
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct value *row = value_first(api_list_problems(&call, notice->receiver));
-    if (row == NULL) {
+    const struct listed_finding *problem = api_list_problems(&call, notice->receiver);
+    if (problem == NULL) {
         buffer_append(text, "  No problems\n");
     }
-    for (; row != NULL; row = row->next) {
-        if (!value_get_bool(row, "duplicate", false)) {
-            write_problem(row, text);
+    for (; problem != NULL; problem = problem->next) {
+        if (!problem->is_duplicate) {
+            write_problem(problem, text);
         }
     }
     value_arena_close(&arena);

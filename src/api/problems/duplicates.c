@@ -2,47 +2,28 @@
 
 #include "api/problems/duplicates.h"
 
-#include "base/problem_cause.h"
-#include "wire/value.h"
-
-/* A problem with the cause `later` repeats an earlier one, if both have the same value of `key`. */
-static const struct repetition
+static bool are_texts_equal(const char *a, const char *b)
 {
-    enum problem_cause earlier;
-    enum problem_cause later;
-    const char *key;
-} REPETITIONS[] = {
-    {PROBLEM_VIP_NOT_SERVING, PROBLEM_UNIT_DOWN, "vip"},
-    {PROBLEM_ARBITER_UNUSABLE, PROBLEM_ARBITER_UNUSABLE, "effect"}, /* Both nodes try the same arbiter. */
-    {PROBLEM_GATEWAY_UNSUITABLE, PROBLEM_GATEWAY_UNSUITABLE, "effect"},
-};
-
-static bool has_cause(const struct value *row, enum problem_cause cause)
-{
-    return streq(value_get_string(row, "cause", ""), problem_cause_to_string(cause));
+    return a == NULL || b == NULL ? a == b : streq(a, b);
 }
 
-static bool repeats_earlier_row(const struct value *problems, const struct value *row,
-                                const struct repetition *repetition)
+static bool repeats_problem(const struct finding *later, const struct finding *earlier)
 {
-    const char *own = value_get_string(row, repetition->key, "");
-
-    for (const struct value *earlier = value_first(problems); earlier != row; earlier = earlier->next) {
-        if (has_cause(earlier, repetition->earlier) &&
-            streq(value_get_string(earlier, repetition->key, ""), own)) {
-            return true;
-        }
+    if (later->cause == PROBLEM_UNIT_DOWN) {
+        return earlier->cause == PROBLEM_VIP_NOT_SERVING && are_texts_equal(later->vip, earlier->vip);
+    }
+    /* Both nodes try the same arbiter. */
+    if (later->cause == PROBLEM_ARBITER_UNUSABLE || later->cause == PROBLEM_GATEWAY_UNSUITABLE) {
+        return earlier->cause == later->cause && are_texts_equal(later->effect, earlier->effect);
     }
     return false;
 }
 
-void api_mark_duplicate_problems(const struct api_call *call, struct value *problems)
+void api_mark_duplicate_problems(struct listed_finding *problems)
 {
-    for (struct value *row = (struct value *)value_first(problems); row != NULL; row = row->next) {
-        FOR_ALL(repetition, REPETITIONS) {
-            if (has_cause(row, repetition->later) && repeats_earlier_row(problems, row, repetition)) {
-                value_put_bool(call->arena, row, "duplicate", true);
-            }
+    for (struct listed_finding *later = problems; later != NULL; later = later->next) {
+        for (const struct listed_finding *earlier = problems; earlier != later; earlier = earlier->next) {
+            later->is_duplicate |= repeats_problem(&later->details, &earlier->details);
         }
     }
 }

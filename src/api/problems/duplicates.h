@@ -3,9 +3,9 @@
 
 /* One fault can cause several problems. Programs get them all, but people are shown only the first. */
 
-#include "api/request/call.h"
+#include "api/problems/finding.h"
 
-/* Adds `duplicate` to each row of `problems` whose fault an earlier row reports. */
-void api_mark_duplicate_problems(const struct api_call *call, struct value *problems);
+/* Sets `is_duplicate` in each problem of the list whose fault an earlier one reports. */
+void api_mark_duplicate_problems(struct listed_finding *problems);
 
 #endif

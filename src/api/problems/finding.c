@@ -58,6 +58,28 @@ static size_t find_category_index(const char *check)
     return i;
 }
 
+/* Returns a copy of `text` in the call's arena, or NULL if `text` is NULL or empty. */
+static const char *copy_text(const struct api_call *call, const char *text)
+{
+    if (text == NULL || text[0] == '\0') {
+        return NULL;
+    }
+    return value_as_string(value_string(call->arena, text), "");
+}
+
+static void append_list(struct finding_list *list, struct finding_list more)
+{
+    if (more.first == NULL) {
+        return;
+    }
+    if (list->first == NULL) {
+        list->first = more.first;
+    } else {
+        list->last->next = more.first;
+    }
+    list->last = more.last;
+}
+
 void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding)
 {
     struct findings *findings = call->findings;
@@ -69,18 +91,21 @@ void api_add_finding(const struct api_call *call, const char *message, const str
         }
     }
 
-    struct value **list = &findings->lists[finding->ok][find_category_index(finding->check)];
-    if (*list == NULL) {
-        *list = value_array(call->arena);
+    struct listed_finding *listed = value_arena_take(call->arena, sizeof *listed);
+    if (listed == NULL) {
+        return; /* The arena remembers its failure. */
     }
-    const char *advice = finding->advice != NULL ? finding->advice : finding->command;
-    struct value *row =
-        value_row(call->arena, "check %s, ok %d, text %s, since_ms %jd?, node %s?, vip %s?", finding->check,
-                  finding->ok, message, finding->since_ms, finding->node, finding->vip);
-    value_fill(call->arena, row, "effect %s?, command %s?, advice %s?", finding->effect, finding->command,
-               advice);
-    value_put_string(call->arena, row, "cause", problem_cause_to_string(finding->cause));
-    value_push(call->arena, *list, row);
+    *listed = (struct listed_finding){.details = *finding};
+    listed->message = value_as_string(value_string(call->arena, message), "");
+    listed->details.check = value_as_string(value_string(call->arena, finding->check), "");
+    listed->details.node = copy_text(call, finding->node);
+    listed->details.vip = copy_text(call, finding->vip);
+    listed->details.effect = copy_text(call, finding->effect);
+    listed->details.command = copy_text(call, finding->command);
+    listed->details.advice =
+        finding->advice != NULL ? copy_text(call, finding->advice) : listed->details.command;
+    append_list(&findings->lists[finding->ok][find_category_index(finding->check)],
+                (struct finding_list){.first = listed, .last = listed});
 }
 
 void api_add_problem(const struct api_call *call, const char *check, enum problem_cause cause,
@@ -104,33 +129,48 @@ void api_add_ok_finding(const struct api_call *call, const char *check, const ch
     api_add_finding(call, message, &(struct finding){.check = check, .ok = true});
 }
 
-struct value *api_get_first_problem(const struct api_call *call, const char *check)
+struct listed_finding *api_get_first_problem(const struct api_call *call, const char *check)
 {
-    return (struct value *)value_first(call->findings->lists[false][find_category_index(check)]);
+    return call->findings->lists[false][find_category_index(check)].first;
 }
 
 void api_add_default_ok_findings(const struct api_call *call)
 {
     for (size_t i = 0; i < LENGTH(CATEGORIES); i++) {
-        if (CATEGORIES[i].ok_message != NULL && call->findings->lists[false][i] == NULL &&
-            call->findings->lists[true][i] == NULL) {
+        if (CATEGORIES[i].ok_message != NULL && call->findings->lists[false][i].first == NULL &&
+            call->findings->lists[true][i].first == NULL) {
             api_add_ok_finding(call, CATEGORIES[i].check, "%s", CATEGORIES[i].ok_message);
         }
     }
 }
 
-void api_move_findings_to_rows(const struct api_call *call, bool ok, struct value *rows)
+struct listed_finding *api_take_findings(const struct api_call *call, bool ok)
 {
-    FOR_FIRST(list, call->findings->lists[ok], FINDING_CATEGORIES_N) {
-        struct value *row = (struct value *)value_first(*list);
+    struct finding_list all = {0};
 
-        while (row != NULL) {
-            struct value *next = row->next;
+    FOR_ALL(list, call->findings->lists[ok]) {
+        append_list(&all, *list);
+        *list = (struct finding_list){0};
+    }
+    return all.first;
+}
 
-            row->next = NULL;
-            value_push(call->arena, rows, row);
-            row = next;
+void api_append_finding_rows(const struct api_call *call, const struct listed_finding *list,
+                             struct value *rows)
+{
+    for (const struct listed_finding *listed = list; listed != NULL; listed = listed->next) {
+        const struct finding *finding = &listed->details;
+        struct value *row = value_row(
+            call->arena, "check %s, ok %d, text %s, since_ms %jd?, node %s?, vip %s?", finding->check,
+            finding->ok, listed->message, finding->since_ms, finding->node, finding->vip);
+
+        value_fill(call->arena, row, "effect %s?, command %s?, advice %s?", finding->effect, finding->command,
+                   finding->advice);
+        value_put_string(call->arena, row, "cause", problem_cause_to_string(finding->cause));
+        if (listed->is_duplicate) {
+            value_put_bool(call->arena, row, "duplicate", true);
         }
+        value_push(call->arena, rows, row);
     }
 }
 

@@ -10,14 +10,6 @@
 /* There is one category for each row of CATEGORIES in finding.c, and a last one for all other findings. */
 #define FINDING_CATEGORIES_N 23
 
-/* The findings that have been collected so far. */
-struct findings
-{
-    /* If this is not NULL, findings about VIPs that the receiver's filters exclude are dropped. */
-    const struct receiver *receiver;
-    struct value *lists[2][FINDING_CATEGORIES_N]; /* arrays of rows, by `ok` and category; NULL if empty */
-};
-
 /* The details of one finding. Members that are NULL or 0 are left out of the finding's row. */
 struct finding
 {
@@ -30,6 +22,29 @@ struct finding
     const char *effect;       /* the problem's consequence */
     const char *command;      /* a command line that the user can copy */
     const char *advice;       /* what the user should do; the default is `command` */
+};
+
+/* A finding in a list. Its strings are in the call's arena. */
+struct listed_finding
+{
+    struct finding details;
+    const char *message;
+    bool is_duplicate; /* An earlier problem of the list reports the same fault. */
+    struct listed_finding *next;
+};
+
+struct finding_list
+{
+    struct listed_finding *first;
+    struct listed_finding *last;
+};
+
+/* The findings that have been collected so far. */
+struct findings
+{
+    /* If this is not NULL, findings about VIPs that the receiver's filters exclude are dropped. */
+    const struct receiver *receiver;
+    struct finding_list lists[2][FINDING_CATEGORIES_N]; /* by `ok` and category */
 };
 
 /*
@@ -48,8 +63,8 @@ void api_add_problem(const struct api_call *call, const char *check, enum proble
 /* Adds a finding with a formatted message which confirms that the category `check` is in order. */
 void api_add_ok_finding(const struct api_call *call, const char *check, const char *format, ...) PRINTF(3, 4);
 
-/* Returns the row of the first problem in the category `check`, or NULL if the category has no problem. */
-struct value *api_get_first_problem(const struct api_call *call, const char *check);
+/* Returns the first problem in the category `check`, or NULL if the category has no problem. */
+struct listed_finding *api_get_first_problem(const struct api_call *call, const char *check);
 
 /*
  * Confirms that a category is in order, for each category that has no finding yet and has an `ok_message` in
@@ -57,11 +72,13 @@ struct value *api_get_first_problem(const struct api_call *call, const char *che
  */
 void api_add_default_ok_findings(const struct api_call *call);
 
-/*
- * Moves collected findings to the end of the array `rows`, ordered by category. It moves the confirmations
- * if `ok` is true, and otherwise the problems.
- */
-void api_move_findings_to_rows(const struct api_call *call, bool ok, struct value *rows);
+/* Removes the confirmations from call->findings if `ok` is true, and otherwise the problems. Returns them as
+ * one list, ordered by category, or NULL if there are none. */
+struct listed_finding *api_take_findings(const struct api_call *call, bool ok);
+
+/* Appends a row for each finding of the list to the array `rows`. */
+void api_append_finding_rows(const struct api_call *call, const struct listed_finding *list,
+                             struct value *rows);
 
 /* Returns the names of the nodes in the bit set `nodes` as a string like "a, b and 3 more". The list is cut
  * after `max` names, unless that would leave out only one. */

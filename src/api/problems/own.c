@@ -622,8 +622,8 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     api_add_arbiter_finding(&call);
     diagnose_connection_reset_support(&call);
     diagnose_kept_connection_support(&call);
-    api_move_findings_to_rows(&call, false, rows);
-    api_move_findings_to_rows(&call, true, rows);
+    api_append_finding_rows(&call, api_take_findings(&call, false), rows);
+    api_append_finding_rows(&call, api_take_findings(&call, true), rows);
 
     struct value *report = value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
     api_put_own_arbiter_trial(&call, report);

@@ -10,7 +10,6 @@
 #include "api/cluster/metrics.h"
 #include "api/cluster/receiver.h"
 #include "api/cluster/rows.h"
-#include "api/cluster/survey.h"
 #include "api/cluster/timing.h"
 #include "api/cluster/version.h"
 #include "api/events/event.h"
@@ -30,6 +29,7 @@
 #include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/service/service_status.h"
+#include "api/status/redundancy.h"
 #include "api/vip/bgp.h"
 #include "api/vip/check.h"
 #include "api/vip/check_warnings.h"
@@ -517,132 +517,11 @@ static void find_others(const struct api_call *call)
     }
 }
 
-/* --------------------------------------------------------------------------------------------------------- redundancy */
-
-/* Whether the node would stand in if it were in service: as a voter, where a majority is at stake, else for the VIP. */
-static bool would_help(const struct table *table, int node, bool votes, const char *name)
-{
-    int slot = name != NULL ? table_vip_by_name(table, name) : SLOT_NONE;
-    const struct vip *vip = slot == SLOT_NONE ? NULL : &table->vips[slot];
-
-    if (votes || vip == NULL) {
-        return has_bit(table->voters, node);
-    }
-    return !table->nodes[node].witness && (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node)) &&
-           (api_get_failing_checks(table, vip, node) & table->required & ~table->roles) == 0;
-}
-
-/* Returns whether `problem` is the report of the running node `node` that another node's heartbeats do not reach it. */
-static bool is_about_peer(const struct api_call *call, const struct value *problem, int node)
-{
-    return problem_cause_from_string(value_get_string(problem, "cause", "")) == PROBLEM_UDP_BLOCKED && !has_bit(call->daemon->connected, node);
-}
-
-/* Returns the problem of a drained node without which a cluster with one voter cannot return to three, or NULL. */
-static struct value *find_drain_that_withholds_votes(const struct api_call *call)
-{
-    uint64_t candidates = 0;
-
-    FOR_EACH_NODE(slot, node, call->table) {
-        if (node->status == NODE_ADMITTED && node->wish != WISH_SPARE && !node->removing && !node->leaving) {
-            candidates |= 1ull << slot;
-        }
-    }
-    if (__builtin_popcountll(call->table->voters) != 1 || __builtin_popcountll(candidates) < 3) {
-        return NULL;
-    }
-    for (struct value *drain = api_get_first_problem(call, "drain"); drain != NULL; drain = drain->next) {
-        int node = table_node_by_name(call->table, value_get_string(drain, "node", ""));
-
-        if (node != SLOT_NONE && has_bit(candidates & ~call->table->voters, node)) {
-            return drain;
-        }
-    }
-    return NULL;
-}
-
-/* Returns how the cluster gets three voters: by its own members if it has enough, or else by a new node. */
-static const char *get_advice_for_too_few_voters(const struct table *table)
-{
-    int n_candidates = 0;
-
-    FOR_EACH_NODE(slot, node, table) {
-        n_candidates += node->wish != WISH_SPARE && !node->removing;
-    }
-    if (n_candidates >= 3) {
-        return "the cluster returns to three voters when three nodes are up; see vipctl node list";
-    }
-    return "a cluster needs three voters to survive the loss of one; to add a node, run vipctl invite";
-}
-
-/* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */
-static void find_redundancy(const struct api_call *call)
-{
-    static const char *const CAUSES[] = { "node", "links", "drain" };
-    const struct table *table = call->table;
-    struct value *survey = value_map(call->arena);
-    uint64_t lost = 0, others = holders(table) | (table->voters & api_get_usable_nodes(call->view));
-    bool quorum = true;
-    const char *vip = NULL;
-    const char *service = NULL;
-
-    api_put_node_loss_analysis(call, survey);
-    if (value_get_bool(survey, "survives", true)) {
-        return;
-    }
-    if (__builtin_popcountll(table->voters) == 2 && !value_get_bool(value_first(value_get(survey, "losses")), "quorum", true)) {
-        api_add_two_voters_finding(call);
-        return;
-    }
-    FOR_ITEMS(loss, value_get(survey, "losses")) {
-        lost |= 1ull << table_node_by_name(table, value_get_string(loss, "node", ""));
-        quorum &= value_get_bool(loss, "quorum", true);
-        vip = vip != NULL ? vip : value_as_string(value_first(value_get(loss, "vips")), NULL);
-        service = value_get_string(loss, "service", service);
-    }
-    if (quorum && vip == NULL) {
-        api_add_finding(call, api_format(call, "a failure of %s would leave a service without a working backend", api_join_node_names(call, lost, NAMED)),
-                        &(struct finding){.check = "redundancy", .cause = PROBLEM_NO_REDUNDANCY, .ok = true,
-                                          .advice = api_format(call, "for details, run vipctl service show %s", service)});
-        return;
-    }
-    const char *effect = api_format(call, "%s%s", (others & ~lost) == 0 ? "no other node can fail without an outage" : api_format(call, "a failure of %s%s would cause an outage", __builtin_popcountll(lost) > 1 ? "any one of " : "", api_join_node_names(call, lost, NAMED)),
-                                    quorum && vip != NULL ? api_format(call, ": no other node can hold %s", vip) : "");
-    for (size_t i = 0; i < LENGTH(CAUSES); i++) {
-        if (!quorum && !streq(CAUSES[i], "node")) {
-            continue; /* A node that is drained, or has no interface, still votes. */
-        }
-        for (struct value *cause = api_get_first_problem(call, CAUSES[i]); cause != NULL; cause = cause->next) {
-            int node = table_node_by_name(table, value_get_string(cause, "node", ""));
-
-            if (node != SLOT_NONE && !is_about_peer(call, cause, node) && would_help(table, node, !quorum, vip)) {
-                value_fill(call->arena, cause, "effect %s", api_format(call, "until %s, %s", streq(CAUSES[i], "drain") ? "the node is undrained" : "the node is back", effect));
-                return;
-            }
-        }
-    }
-    struct value *drain = quorum ? NULL : find_drain_that_withholds_votes(call);
-    if (drain != NULL) {
-        value_fill(call->arena, drain, "effect %s", api_format(call, "until the node is undrained, the cluster has only one voter, and %s", effect));
-        return;
-    }
-    api_add_finding(call, effect,
-                    &(struct finding){
-                        .check = "redundancy",
-                        .cause = PROBLEM_NO_REDUNDANCY,
-                        .ok = true,
-                        .advice = quorum ? api_format(call, "for details, run vipctl plan --fail %s", api_join_node_names(call, lost & -lost, 1))
-                                         : get_advice_for_too_few_voters(table),
-                    });
-}
-
 /* ------------------------------------------------------------------------------------------------------------- the list */
 
-/* The problems as rows. asked: the slot of the node that the client is at, or SLOT_NONE where it asks for the cluster alone. */
-static struct value *problems_of(const struct api_call *call, int asked)
+/* Returns the problems. asked: the slot of the node that the client is at, or SLOT_NONE where it asks for the cluster alone. */
+static struct listed_finding *problems_of(const struct api_call *call, int asked)
 {
-    struct value *rows = value_array(call->arena);
-
     if (call->table->cluster_id == 0) {
         api_add_problem(call, "founding", PROBLEM_NOT_STARTED, "start vipd on the missing nodes, and check the network between the nodes; if one node rejects another, its log has the reason", "%s",
                         call->daemon->waits);
@@ -675,23 +554,22 @@ static struct value *problems_of(const struct api_call *call, int asked)
         api_add_timing_finding(call);
         api_add_notification_findings(call);
         api_add_differing_gateways_problem(call);
-        find_redundancy(call);
+        api_add_redundancy_finding(call);
         api_add_heartbeat_network_note(call, asked);
         api_add_earlier_default_findings(call);
         api_add_default_ok_findings(call);
     }
-    api_move_findings_to_rows(call, false, rows);
-    return rows;
+    return api_take_findings(call, false);
 }
 
-struct value *api_list_problems(const struct api_call *call, const struct receiver *receiver)
+struct listed_finding *api_list_problems(const struct api_call *call, const struct receiver *receiver)
 {
     struct api_call looking = *call;
 
     looking.findings = &(struct findings){ .receiver = receiver };
-    struct value *rows = problems_of(&looking, SLOT_NONE);
-    api_mark_duplicate_problems(call, rows);
-    return rows;
+    struct listed_finding *problems = problems_of(&looking, SLOT_NONE);
+    api_mark_duplicate_problems(problems);
+    return problems;
 }
 
 /* {healthy, node, rows}: the problems, then what is well. */
@@ -701,10 +579,12 @@ struct value *api_run_doctor(const struct api_call *call)
     struct api_call looking = *call;
 
     looking.findings = &(struct findings){ .receiver = NULL };
-    struct value *rows = problems_of(&looking, table_node_by_name(call->table, asked));
-    bool healthy = value_first(rows) == NULL;
+    const struct listed_finding *problems = problems_of(&looking, table_node_by_name(call->table, asked));
+    struct value *rows = value_array(call->arena);
+    bool healthy = problems == NULL;
 
-    api_move_findings_to_rows(&looking, true, rows);
+    api_append_finding_rows(call, problems, rows);
+    api_append_finding_rows(call, api_take_findings(&looking, true), rows);
     struct value *result = value_row(call->arena, "healthy %d, node %s, alarms %s", healthy, asked, call->table->settings.has_basic_alarms ? "basic" : "all");
     api_put_outage_summary(call, result);
     return value_fill(call->arena, result, "rows %p", rows);

@@ -3,7 +3,7 @@
 
 /* Builds the cluster's list of problems, which `status`, `doctor`, the web page and notifications share. */
 
-#include "api/request/call.h"
+#include "api/problems/finding.h"
 
 /*
  * Handles "doctor". Returns {healthy, node, alarms, outages, served_without_quorum, rows}. The rows list the
@@ -11,8 +11,8 @@
  */
 struct value *api_run_doctor(const struct api_call *call);
 
-/* Returns an array of all current problems, with causes before their effects. If `receiver` is not NULL,
+/* Returns a list of all current problems, with causes before their effects. If `receiver` is not NULL,
  * problems of VIPs that its filters exclude are left out. */
-struct value *api_list_problems(const struct api_call *call, const struct receiver *receiver);
+struct listed_finding *api_list_problems(const struct api_call *call, const struct receiver *receiver);
 
 #endif

@@ -109,10 +109,12 @@ static void put_vips(const struct api_call *call, struct value *result)
 /* `problems`, and their sentences alone as `warnings`. */
 static void put_problems(const struct api_call *call, struct value *result)
 {
-    struct value *problems = api_list_problems(call, NULL), *warnings = value_array(call->arena);
+    const struct listed_finding *list = api_list_problems(call, NULL);
+    struct value *problems = value_array(call->arena), *warnings = value_array(call->arena);
 
-    FOR_ITEMS(row, problems) {
-        value_say(call->arena, warnings, "%s", value_get_string(row, "text", ""));
+    api_append_finding_rows(call, list, problems);
+    for (const struct listed_finding *problem = list; problem != NULL; problem = problem->next) {
+        value_say(call->arena, warnings, "%s", problem->message);
     }
     value_fill(call->arena, result, "problems %p, warnings %p", problems, warnings);
 }
