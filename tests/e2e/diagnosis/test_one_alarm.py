@@ -4,6 +4,7 @@ The sequences of messages for other faults are in tests/unit/api/test_alerts.c."
 
 import contextlib
 import json
+import re
 import time
 
 import pytest
@@ -16,7 +17,7 @@ from fault_reports import expect_page
 from pairs import Pair
 from receivers import WEB, run_inbox
 from stories import SWITCHED_GATEWAY, DaemonStage
-from waits import eventually
+from waits import after, eventually, stays
 
 DEAD_CHECK = ("check", "add", "app", "--tcp", "127.0.0.1:81", "--every", "200ms", "--time", "200ms")
 
@@ -196,3 +197,18 @@ def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
         wait_until(lambda: time.time() * 1000 > a.vipctl("vip", "show", "db")["state_since_ms"] + 1500, "that is long enough for a record")
         b.start()
         eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])
+
+
+def test_a_stall_that_the_lease_tolerates_is_no_warning():
+    with Cluster(1, CALM) as cluster:
+        cluster["a"].extra["log"] = "info"
+        node = cluster.start().wait_formed()["a"]
+
+        def stall_and_read_log():
+            node.stop()
+            stays(node.state, "T", until=after(0.4))
+            node.cont()
+            return node.log_text()
+
+        log = eventually(stall_and_read_log, lambda text: "info brief-stall:" in text)
+        assert [late for late in map(int, re.findall(r"warn timing:.*late_ms=(\d+)", log)) if late < 2000] == []

@@ -212,7 +212,15 @@ def test_status_names_the_missing_route_even_for_one_way_traffic(single):
         server.ip("route del default")
     with kernel.inside(cluster.client, lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
         problems = wait_until(lambda: sender.sendto(b"line", (VIP, 15000)) and find_problems(), "the problem", every=0.2)
-    assert f"ip route replace default via {GATEWAY}" in json.dumps(problems)
+        assert f"ip route replace default via {GATEWAY}" in json.dumps(problems)
+
+        def has_outage():
+            """The datagrams come from new ports, so that both backends get some."""
+            with kernel.inside(cluster.client, lambda: socket.socket(type=socket.SOCK_DGRAM)) as other:
+                other.sendto(b"line", (VIP, 15000))
+            return cluster["a"].vipctl("vip", "show", "web")["outage"]
+
+        wait_until(has_outage, "the VIP has an outage", every=0.2)
     for server in servers:
         server.ip(f"route replace default via {GATEWAY}")
     wait_until(lambda: not find_problems(), "the problem ends", every=0.2)
