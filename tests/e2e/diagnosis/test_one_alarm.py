@@ -4,18 +4,20 @@ The sequences of messages for other faults are in tests/unit/api/test_alerts.c."
 
 import contextlib
 import json
+import re
 import time
 
 import pytest
 
 import browser as chromium
+import control
 import scenes
 from cluster import CALM, VIPCTL, Cluster, wait_until
 from fault_reports import expect_page
 from pairs import Pair
 from receivers import WEB, run_inbox
 from stories import SWITCHED_GATEWAY, DaemonStage
-from waits import eventually
+from waits import after, eventually, stays
 
 DEAD_CHECK = ("check", "add", "app", "--tcp", "127.0.0.1:81", "--every", "200ms", "--time", "200ms")
 
@@ -132,6 +134,55 @@ def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages
         eventually(lambda: list_quorum_states()[-1], "critical resolved")
 
 
+@pytest.mark.parametrize("owner", ["b", pytest.param("c", marks=pytest.mark.release)])
+def test_a_node_that_is_cut_off_from_the_other_nodes_pages_only_when_their_vips_fail(owner):
+    """If c is the owner, the test needs a failover within the ten seconds after which c reports."""
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, b, c = cluster
+        cluster.add_vip(cluster.vip4(0), "--prefer", owner)
+        cluster.add_vip(cluster.vip6(0), "--prefer", "a")
+        a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+        index = a.vipctl("status")["index"]
+        wait_until(lambda: control.ask(c.control, "daemon")["index"] >= index, "c has stored the receiver")
+
+        def list_quorum_states():
+            messages = [message for message in list_messages(received, "/ops") if "node c has no quorum" in message["title"]]
+            return [f"{message['severity']} {message['status']}" for message in messages]
+
+        DaemonStage(cluster).play("partition c")
+        assert eventually(list_quorum_states, bool) == ["warning firing"]
+        a.kill()
+        b.kill()
+        eventually(list_quorum_states, ["warning firing", "critical firing"])
+
+
+def test_a_node_that_loses_its_log_to_a_takeover_resolves_its_pages():
+    with Pair("none", profile=CALM) as pair:
+        a, b = pair.form()
+        stage = DaemonStage(pair)
+        pair.add_vip(pair.vip4(0), "--name", "web")
+        with run_inbox(pair) as received:
+            a.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+            a.terminate()
+            b.vipctl(*DEAD_CHECK)
+            b.vipctl("vip", "set", "web", "--require", "app")
+            page = eventually(lambda: list_messages(received, "/pager"))[0]
+            assert page["alerts"][0]["labels"]["alertname"] == "VipdVipNotServing"
+
+            stage.play("cut_power b")
+            a.start()
+            wait_until(lambda: a.vipctl_raw("takeover", "b").returncode == 0, "a takes over", every=0.5)
+            stage.play("boot b")
+
+            def list_resolved_alerts():
+                if not b.running:  # It has yielded, and systemd would start it again.
+                    b.start()
+                messages = [message for message in list_messages(received, "/pager") if message["groupKey"] == page["groupKey"]]
+                return [alert["fingerprint"] for message in messages for alert in message["alerts"] if alert["status"] == "resolved"]
+
+            eventually(list_resolved_alerts, lambda fingerprints: page["alerts"][0]["fingerprint"] in fingerprints)
+
+
 def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
     with Cluster(3, CALM) as cluster:
         a, b, c = cluster.start().wait_formed()
@@ -146,3 +197,18 @@ def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
         wait_until(lambda: time.time() * 1000 > a.vipctl("vip", "show", "db")["state_since_ms"] + 1500, "that is long enough for a record")
         b.start()
         eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])
+
+
+def test_a_stall_that_the_lease_tolerates_is_no_warning():
+    with Cluster(1, CALM) as cluster:
+        cluster["a"].extra["log"] = "info"
+        node = cluster.start().wait_formed()["a"]
+
+        def stall_and_read_log():
+            node.stop()
+            stays(node.state, "T", until=after(0.4))
+            node.cont()
+            return node.log_text()
+
+        log = eventually(stall_and_read_log, lambda text: "info brief-stall:" in text)
+        assert [late for late in map(int, re.findall(r"warn timing:.*late_ms=(\d+)", log)) if late < 2000] == []
