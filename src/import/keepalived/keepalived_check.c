@@ -22,6 +22,7 @@ struct merged_test
     const struct ka_statement *definition; /* that node's definition */
     const char *command;                   /* shell code for all nodes */
     bool differs_by_node;
+    bool is_reversed; /* `command` negates the test. */
 };
 
 /* Returns the statement that names the script, process or file, or NULL if a definition has none.
@@ -148,7 +149,8 @@ static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
                                                const struct ka_tracked *tracked, uint64_t tracking_nodes)
 {
     struct import *import = unit->import;
-    struct merged_test merged = {.differs_by_node = tracking_nodes != unit->nodes};
+    struct merged_test merged = {.differs_by_node = tracking_nodes != unit->nodes,
+                                 .is_reversed = tracked->is_reversed};
     struct text cases = {.arena = &import->arena};
     uint64_t unread_nodes = tracking_nodes;
 
@@ -164,6 +166,9 @@ static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
         if (command == NULL) {
             merged.differs_by_node = true;
             continue;
+        }
+        if (tracked->is_reversed) {
+            command = IMPORT_PRINT(import, "! (%s\n)", script_remove_need_for_root(import, command));
         }
         if (merged.config == NULL) {
             merged.config = config;
@@ -300,8 +305,24 @@ static void convert_vrrp_track_process(struct import *import, const struct merge
     check->every_ms = DEFAULT_INTERVAL_MS;
     check->fall = count_runs_in_delay(import, test->definition, "terminate_delay");
     check->rise = count_runs_in_delay(import, test->definition, "fork_delay");
-    if (test->differs_by_node || target_parse(CHECK_PROCESS, check->target, &target) != NULL) {
+    if (test->differs_by_node || test->is_reversed ||
+        target_parse(CHECK_PROCESS, check->target, &target) != NULL) {
         script_add_generated_check_program(import, test->command, process->at, check);
+    }
+}
+
+/* The check of a negated test fails when the test has succeeded `rise` times. */
+static void reverse_counts(struct import *import, const struct ka_tracked *tracked, struct draft_check *check)
+{
+    unsigned rise = check->rise;
+
+    check->rise = check->fall;
+    check->fall = rise;
+    if (tracked->kind == TRACKED_SCRIPT) {
+        import_add_note(
+            import, IMPORT_WARNING, tracked->at, tracked->name,
+            "because of `reverse`, the check passes while the script fails. But a script that times "
+            "out fails the check, whereas keepalived treats it like any other failure");
     }
 }
 
@@ -337,6 +358,9 @@ const char *failover_unit_add_tracked_check(const struct failover_unit *unit,
         check.rise = 1;
         script_add_generated_check_program(import, test.command, check.at, &check);
         break;
+    }
+    if (tracked->is_reversed) {
+        reverse_counts(import, tracked, &check);
     }
     const char *name = draft_add_check(import, &check);
     if (name != NULL) {

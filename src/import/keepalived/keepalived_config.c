@@ -254,13 +254,19 @@ static void read_instance_addresses(struct import *import, struct ka_instance *i
 
 /* ------------------------------------------------------------------ tracking and notify scripts */
 
-/* Parses word `i` of a statement as a signed VRRP weight. Only the default `noreverse` may follow it.
- * Returns false if the weight is invalid. */
-static bool parse_tracking_weight(const struct ka_statement *statement, int i, int *ret_weight)
+/*
+ * Parses word `i` of a statement as a signed VRRP weight, which `reverse` or `noreverse` may follow. Without
+ * either, tracked->is_reversed keeps its value. Returns false if the weight is invalid.
+ *
+ * With `reverse`, keepalived subtracts the weight instead of adding it, and a weight of 0 means a fault while
+ * the test succeeds. That equals the negated test with the opposite weight.
+ */
+static bool parse_tracking_weight(const struct ka_statement *statement, int i, struct ka_tracked *tracked)
 {
-    int n_words = streq(statement_get_word(statement, i + 1), "noreverse") ? i + 2 : i + 1;
+    const char *direction = statement_get_word(statement, i + 1);
+    bool has_direction = streq(direction, "reverse") || streq(direction, "noreverse");
 
-    if (statement->n_words != n_words || !streq(statement->words[i - 1], "weight")) {
+    if (statement->n_words != (has_direction ? i + 2 : i + 1) || !streq(statement->words[i - 1], "weight")) {
         return false;
     }
     char *end;
@@ -271,23 +277,10 @@ static bool parse_tracking_weight(const struct ka_statement *statement, int i, i
     if (labs(weight) > PRIORITY_MAX) {
         return false;
     }
-    *ret_weight = (int)weight;
-    return true;
-}
-
-/* Returns whether the weight in word `i` of a statement is reversed, and reports that the check is then
- * omitted. */
-static bool report_if_reversed(struct import *import, const struct ka_statement *statement, int i,
-                               const char *subject)
-{
-    if (!streq(statement_get_word(statement, i + 1), "reverse")) {
-        return false;
+    if (has_direction) {
+        tracked->is_reversed = streq(direction, "reverse");
     }
-    import_add_note(
-        import, IMPORT_LOST, statement->at, subject,
-        "`reverse` prefers the nodes on which the test fails, so the check is omitted. To keep it, replace "
-        "the test with a script that exits with the opposite status, remove `reverse`, change the "
-        "weight's sign, and import again");
+    tracked->weight = (int)(tracked->is_reversed ? -weight : weight);
     return true;
 }
 
@@ -339,10 +332,8 @@ static void read_tracked_definition(struct import *import, const struct ka_state
         weight = statement_find_last(definition, "weight");
         weight_index = 1;
     }
-    if (weight != NULL && report_if_reversed(import, weight, weight_index, tracked.name)) {
-        return;
-    }
-    if (weight != NULL && !parse_tracking_weight(weight, weight_index, &tracked.weight)) {
+    tracked.is_reversed = streq(statement_get_word(statement_find_last(definition, "weight"), 2), "reverse");
+    if (weight != NULL && !parse_tracking_weight(weight, weight_index, &tracked)) {
         import_add_note(
             import, IMPORT_LOST, weight->at, tracked.name,
             "only `weight` and a number from -253 to 253 can follow the name, so the check is omitted. To "
@@ -377,17 +368,14 @@ static void read_tracked_interface(struct import *import, const struct ka_statem
         NOTE_STATEMENT(import, IMPORT_WARNING, line, "this is not a valid interface name, so it is ignored");
         return;
     }
-    if (report_if_reversed(import, line, 2, "track_interface")) {
-        return;
-    }
-    if (line->n_words > 1 && !parse_tracking_weight(line, 2, &tracked.weight)) {
+    if (line->n_words > 1 && !parse_tracking_weight(line, 2, &tracked)) {
         import_add_note(import, IMPORT_LOST, line->at, "track_interface",
                         "only `weight` and a number can follow the interface name, so this line is ignored. "
                         "To move the VIP when the interface goes down, add `track: [%s]` to the VIP",
                         name);
         return;
     }
-    if (tracked.weight != 0) {
+    if (tracked.weight != 0 || tracked.is_reversed) {
         APPEND(import, tracks->tracked, tracks->n_tracked, tracked);
     } else {
         APPEND(import, tracks->interfaces, tracks->n_interfaces, name);

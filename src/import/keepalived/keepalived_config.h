@@ -26,8 +26,10 @@ struct ka_tracked
     struct place at;
     const char *name;
     const struct ka_statement
-        *definition; /* top-level block of that name; for an interface, the line itself */
-    int weight;      /* change of the priority; with 0, a failure puts the instance into the FAULT state */
+        *definition;  /* top-level block of that name; for an interface, the line itself */
+    int weight;       /* change of the priority; with 0, a failure puts the instance into the FAULT state */
+    bool is_reversed; /* The test's result is negated. `weight` already has the opposite of the configured
+                         sign. */
 };
 
 /* A script that keepalived runs when the state of an instance or sync group changes. */

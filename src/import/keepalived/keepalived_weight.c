@@ -79,7 +79,8 @@ static struct tracked_object *find_or_add_tracked_object(struct unit_priorities 
                                                          const struct ka_tracked *tracked)
 {
     FOR_FIRST(object, priorities->objects, priorities->n_objects) {
-        if (object->tracked.kind == tracked->kind && streq(object->tracked.name, tracked->name)) {
+        if (object->tracked.kind == tracked->kind && streq(object->tracked.name, tracked->name) &&
+            object->tracked.is_reversed == tracked->is_reversed) {
             return object;
         }
     }
