@@ -9,6 +9,11 @@
 #include "cli/cli.h"
 
 #define DRAIN_TIMEOUT_MS 30000u /* default timeout of `service drain --wait` */
+
+#define DRAIN_HINT "the backend stays drained; to wait longer, use --timeout 10m"
+#define STICKY_DRAIN_HINT                                                                                    \
+    DRAIN_HINT                                                                                               \
+        "; but the service is sticky, so a client whose connections overlap stays until you stop the server"
 /* timeout of one "wait" request; the daemon replies within a second */
 #define WAIT_REQUEST_TIMEOUT_MS 3000u
 #define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
@@ -60,7 +65,7 @@ static struct vipd_args *build_wait_args(const char *service, const char *backen
  * Polls until a drained backend has no connections, and prints the number of connections whenever it
  * changes. Returns 0 or an exit code.
  */
-static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t deadline_ms)
+static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t deadline_ms, bool is_sticky)
 {
     const char *backend = cli->args[1];
     char last_status[TEXT_SIZE] = "";
@@ -82,18 +87,18 @@ static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t 
         }
         TEXT_COPY(last_status, status);
     }
-    return complain(cli, ERROR_TIMEOUT, "the backend stays drained; to wait longer, use --timeout 10m",
-                    "%s: %s", backend, last_status[0] != '\0' ? last_status : "no answer in time");
+    return complain(cli, ERROR_TIMEOUT, is_sticky ? STICKY_DRAIN_HINT : DRAIN_HINT, "%s: %s", backend,
+                    last_status[0] != '\0' ? last_status : "no answer in time");
 }
 
-static int wait_for_backend_drain(struct cli *cli, uint64_t index)
+static int wait_for_backend_drain(struct cli *cli, uint64_t index, bool is_sticky)
 {
     const struct vipd_options user_options = cli->options;
     uint64_t deadline_ms =
         now_ms() + (user_options.timeout_ms > 0 ? user_options.timeout_ms : DRAIN_TIMEOUT_MS);
 
     cli->options = (struct vipd_options){.timeout_ms = WAIT_REQUEST_TIMEOUT_MS};
-    int err = poll_until_backend_is_idle(cli, index, deadline_ms);
+    int err = poll_until_backend_is_idle(cli, index, deadline_ms, is_sticky);
     cli->options = user_options;
     return err;
 }
@@ -125,7 +130,14 @@ static const char *describe_drain_result(const struct vipd_value *service, const
     if (!has_active_backend_in_family(service, backend)) {
         return "drained: new connections get no reply, because no other backend is in use";
     }
-    return has_waited ? "drained, no connections remain" : "drained: new connections go to other backends";
+    if (has_waited) {
+        return "drained, no connections remain";
+    }
+    if (has_text(service, "sticky", "client")) {
+        return "drained: new clients go to other backends, and sticky clients stay while they have a "
+               "connection there";
+    }
+    return "drained: new connections go to other backends";
 }
 
 int run_service_drain(struct cli *cli)
@@ -141,8 +153,9 @@ int run_service_drain(struct cli *cli)
     if (err != 0) {
         return err;
     }
+    const struct vipd_value *service = vipd_get(vipd_reply_result(reply), "service");
     if (user_options.wait && !user_options.dry_run) {
-        err = wait_for_backend_drain(cli, vipd_reply_index(reply));
+        err = wait_for_backend_drain(cli, vipd_reply_index(reply), has_text(service, "sticky", "client"));
         if (err != 0) {
             return err;
         }
@@ -150,7 +163,6 @@ int run_service_drain(struct cli *cli)
     if (is_json(cli)) {
         print_answer(cli, reply);
     } else {
-        const struct vipd_value *service = vipd_get(vipd_reply_result(reply), "service");
         cli_changed(cli, reply, backend, describe_drain_result(service, backend, user_options.wait));
     }
     return 0;

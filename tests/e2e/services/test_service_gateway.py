@@ -166,6 +166,9 @@ def test_an_ftp_session_lasts_through_drains_and_a_move():
             node.vipctl("service", "drain", "ftp", preferred)
             eventually(lambda: [row["state"] for row in node.vipctl("service", "show", "ftp")["backends"]], lambda now: "draining" in now)
             assert download_file(cluster, ftp) == FILE
+            waited = node.vipctl_raw("service", "drain", "ftp", preferred, "--wait", "--timeout", "1s")
+            assert waited.returncode == 5
+            assert "sticky" in waited.stderr or "remain" not in waited.stderr  # On a busy machine, the change itself may time out.
         node.vipctl("service", "drain", "ftp", preferred, "--wait")
         with log_in(cluster) as ftp:
             node.vipctl("service", "undrain", "ftp", preferred, "--wait")
