@@ -9,6 +9,8 @@
 #include <cmocka.h>
 
 #include "balance_scene.h"
+#include "io/balance/flow_open.h"
+#include "io/process/clock.h"
 
 struct connection
 {
@@ -101,6 +103,29 @@ static void test_scan_lists_a_connection_that_found_no_room(void **state)
     close_connection(&connections[STICKY_FLOWS_N]);
 }
 
+/* A flow cannot be older than the host's uptime, so only a host that has run for hours tests the expiry. */
+static void test_idle_connection_keeps_its_client_for_three_hours(void **state)
+{
+    const uint32_t minute_s = 60;
+    const uint32_t uptime_s = (uint32_t)(clock_ns(CLOCK_BOOTTIME) / 1000000000);
+
+    send_new_clients_to(FIRST_BACKEND);
+    const struct connection idle = open_connection(VIP4);
+    send_new_clients_to(SECOND_BACKEND);
+    age_all_flows(MIN(IDLE_TCP_S - 10 * minute_s, uptime_s));
+    run_periodic_flow_maintenance();
+    assert_int_equal(find_host_of_new_connection(VIP4), FIRST_BACKEND);
+
+    /* The connections that came later must not have renewed the idle one. */
+    if (uptime_s > IDLE_TCP_S) {
+        age_all_flows(10 * minute_s);
+        run_periodic_flow_maintenance();
+        assert_int_equal(find_host_of_new_connection(VIP4), SECOND_BACKEND);
+    }
+    (void)close(idle.fd);
+    (void)close(idle.peer.fd);
+}
+
 static void test_flow_of_the_previous_owner_counts_at_once(void **state)
 {
     struct flow_copy flow = {.client = {parse_test_address("10.9.0.1"), 1234},
@@ -122,6 +147,7 @@ int main(void)
         WIRE_TEST(test_client_stays_until_its_last_connection_ends),
         WIRE_TEST(test_client_leaves_a_failed_backend_that_keeps_its_connections),
         WIRE_TEST(test_scan_lists_a_connection_that_found_no_room),
+        WIRE_TEST(test_idle_connection_keeps_its_client_for_three_hours),
         WIRE_TEST(test_flow_of_the_previous_owner_counts_at_once),
     };
     return RUN_BALANCE_TESTS(tests);
