@@ -1,11 +1,14 @@
-"""Sends TCP and UDP traffic from every client of a drawn network to its VIP, and finds out which of it is delivered."""
+"""Sends TCP and UDP traffic from every client of a drawn network to its VIP, and finds out which of it is delivered.
 
-import asyncio
+One loop serves all sockets, and only while a test waits. It has no threads and no tasks, so nothing can outlast a deadline."""
+
 import collections
 import contextlib
+import functools
 import random
+import selectors
 import socket
-import threading
+import time
 
 import kernel
 from drawn_networks import FAMILIES, PORT, PORT_WITHOUT_DF, PORTS, VIP
@@ -20,10 +23,9 @@ ROUNDS = [("udp", 3000), ("udp", 1450), ("udp", 100), ("tcp", len(DATA))]
 Probe = collections.namedtuple("Probe", "client family protocol size has_df")
 
 
-def list_probes(network):
+def list_probes(network, protocol, size):
     return [
         Probe(client, family, protocol, size, has_df)
-        for protocol, size in ROUNDS
         for client in network.clients
         for family in FAMILIES
         for has_df in (True, False)
@@ -31,93 +33,140 @@ def list_probes(network):
     ]
 
 
-def open_socket(netns, family, protocol, has_df=True):
+def open_socket(family, protocol, has_df):
     kind = socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM
-    opened = kernel.inside(netns, lambda: socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, kind))
+    opened = socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, kind)
     opened.setblocking(False)
     if family == 4 and not has_df:
         opened.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
     return opened
 
 
-class DatagramEcho(asyncio.DatagramProtocol):
-    def connection_made(self, transport):
-        self.transport = transport
+class End:
+    """One end of a flow. A client sends first. A server's end sends once it has received everything."""
 
-    def datagram_received(self, data, addr):
-        self.transport.sendto(data, addr)
+    def __init__(self, sock, probe=None):
+        self.sock, self.probe = sock, probe
+        self.unsent = memoryview(DATA if probe and probe.protocol == "tcp" else b"")
+        self.received = b""
+
+    def get_awaited_event(self):
+        return selectors.EVENT_WRITE if self.unsent else selectors.EVENT_READ
+
+    def is_delivered(self):
+        return self.received == DATA[: self.probe.size]
 
 
-async def echo_stream(reader, writer):
-    with contextlib.closing(writer), contextlib.suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
-        writer.write(await reader.readexactly(len(DATA)))
-        await reader.read()
+class Traffic:
+    """The echo servers of a network, and the flows of one round."""
 
-
-async def serve(network, has_started, must_stop):
-    with contextlib.ExitStack() as stack:
+    def __init__(self, network):
+        self.network, self.flows = network, []
+        self.selector = selectors.DefaultSelector()
         for netns, addresses in network.servers:
-            for family, port in ((family, port) for family in FAMILIES for port in PORTS):
-                stream, datagrams = (open_socket(netns, family, protocol, port == PORT) for protocol in ("tcp", "udp"))
-                stream.bind((addresses[family], port))
-                datagrams.bind((addresses[family], port))
-                stack.callback((await asyncio.start_server(echo_stream, sock=stream)).close)
-                stack.callback((await asyncio.get_running_loop().create_datagram_endpoint(DatagramEcho, sock=datagrams))[0].close)
-        has_started.set()
-        await asyncio.to_thread(must_stop.wait)
+            kernel.inside(netns, functools.partial(self._open_servers, addresses))
 
+    def __enter__(self):
+        return self
 
-@contextlib.contextmanager
-def run_servers(network):
-    has_started, must_stop = threading.Event(), threading.Event()
-    thread = threading.Thread(target=lambda: asyncio.run(serve(network, has_started, must_stop)))
-    thread.start()
-    try:
-        while not has_started.wait(RESEND_S):
-            assert thread.is_alive(), "the servers have not started"
-        yield
-    finally:
-        must_stop.set()
-        thread.join()
+    def __exit__(self, *_):
+        for key in list(self.selector.get_map().values()):
+            key.fileobj.close()
+        self.selector.close()
 
+    def begin_round(self, probes):
+        for flow in self.flows:
+            self._close(flow)
+        self.flows = []
+        for client, netns in self.network.clients.items():
+            kernel.inside(netns, functools.partial(self._open_flows, [probe for probe in probes if probe.client == client]))
 
-async def exchange_datagrams(client, probe):
-    """Repeats the datagram until it returns. A sender may need a lost one to learn the path's MTU, also behind the kernel's NAT."""
-    client.connect((VIP[probe.family], PORT if probe.has_df else PORT_WITHOUT_DF))
-    while True:
+    def wait_for(self, probes, patience_s):
+        """Returns those of the round's `probes` of which a flow has not been echoed correctly within `patience_s`."""
+        flows = [flow for flow in self.flows if flow.probe in probes]
+        deadline = time.monotonic() + patience_s
+        while self._list_open(flows) and time.monotonic() < deadline:
+            # A sender may need a lost datagram to learn the path's MTU, also behind the kernel's NAT.
+            for flow in self._list_open(flows):
+                if flow.probe.protocol == "udp":
+                    with contextlib.suppress(OSError):
+                        flow.sock.send(DATA[: flow.probe.size])
+                    self._handle_events(0)  # A burst of all datagrams could overflow a server's buffer.
+            resend_at = time.monotonic() + RESEND_S
+            while self._list_open(flows) and time.monotonic() < resend_at:
+                self._handle_events(resend_at - time.monotonic())
+        return {flow.probe for flow in flows if not flow.is_delivered()}
+
+    @staticmethod
+    def _list_open(flows):
+        return [flow for flow in flows if flow.sock.fileno() >= 0]
+
+    def _handle_events(self, timeout_s):
+        for key, _ in self.selector.select(timeout_s):
+            key.data()
+
+    def _open_servers(self, addresses):
+        for family, port in ((family, port) for family in FAMILIES for port in PORTS):
+            stream, datagrams = (open_socket(family, protocol, port == PORT) for protocol in ("tcp", "udp"))
+            self.selector.register(stream, selectors.EVENT_READ, functools.partial(self._accept, stream))
+            self.selector.register(datagrams, selectors.EVENT_READ, functools.partial(self._echo_datagram, datagrams))
+            stream.bind((addresses[family], port))
+            datagrams.bind((addresses[family], port))
+            stream.listen(socket.SOMAXCONN)  # The health checks' connections wait here.
+
+    def _open_flows(self, probes):
+        for probe in probes * FLOWS_PER_PROBE:
+            flow = End(open_socket(probe.family, probe.protocol, probe.has_df), probe)
+            self.flows.append(flow)
+            flow.sock.connect_ex((VIP[probe.family], PORT if probe.has_df else PORT_WITHOUT_DF))  # An error shows at the next call.
+            self._watch(flow, self._continue_stream if probe.protocol == "tcp" else self._receive_datagram)
+
+    def _watch(self, end, handle):
+        self.selector.register(end.sock, end.get_awaited_event(), functools.partial(handle, end))
+
+    def _close(self, end):
+        if end.sock.fileno() >= 0:
+            self.selector.unregister(end.sock)
+            end.sock.close()
+
+    def _accept(self, server):
+        with contextlib.suppress(OSError):
+            accepted = server.accept()[0]
+            accepted.setblocking(False)
+            self._watch(End(accepted), self._continue_stream)
+
+    @staticmethod
+    def _echo_datagram(server):
+        with contextlib.suppress(OSError):
+            server.sendto(*server.recvfrom(len(DATA)))
+
+    def _receive_datagram(self, flow):
+        with contextlib.suppress(OSError):
+            flow.received = flow.sock.recv(len(DATA))
+            self._close(flow)
+
+    def _continue_stream(self, end):
         try:
-            client.send(DATA[: probe.size])
-            async with asyncio.timeout(RESEND_S):  # wait_for() may swallow the task's cancellation.
-                return await asyncio.get_running_loop().sock_recv(client, len(DATA))
-        except TimeoutError:
-            continue
+            is_open = self._transfer(end)
+        except BlockingIOError:
+            return
         except OSError:
-            await asyncio.sleep(RESEND_S)
+            is_open = False
+        if is_open:
+            self.selector.modify(end.sock, end.get_awaited_event(), self.selector.get_key(end.sock).data)
+        else:
+            self._close(end)
 
-
-async def exchange_stream(client, probe):
-    loop, received = asyncio.get_running_loop(), b""
-    with contextlib.suppress(OSError):
-        await loop.sock_connect(client, (VIP[probe.family], PORT))
-        await loop.sock_sendall(client, DATA)
-        while len(received) < len(DATA) and (more := await loop.sock_recv(client, len(DATA))):
-            received += more
-    return received
-
-
-async def is_delivered(network, probe):
-    exchange = exchange_stream if probe.protocol == "tcp" else exchange_datagrams
-    with open_socket(network.clients[probe.client], probe.family, probe.protocol, probe.has_df) as client:
-        return await exchange(client, probe) == DATA[: probe.size]
-
-
-async def run_round(network, probes, patience_s):
-    tasks = {asyncio.create_task(is_delivered(network, probe)): probe for probe in probes * FLOWS_PER_PROBE}
-    done, _ = await asyncio.wait(tasks, timeout=patience_s)
-    return {probe for task, probe in tasks.items() if task not in done or not task.result()}
-
-
-def find_lost_probes(network, probes, patience_s):
-    """Returns the probes of which a flow has not been echoed correctly within `patience_s`."""
-    rounds = ([probe for probe in probes if (probe.protocol, probe.size) == kind] for kind in ROUNDS)
-    return {probe for one in rounds if one for probe in asyncio.run(run_round(network, one, patience_s))}
+    @staticmethod
+    def _transfer(end):
+        """Sends or receives once. Returns whether the end has more to do."""
+        if end.unsent:
+            end.unsent = end.unsent[end.sock.send(end.unsent) :]
+            return True
+        more = end.sock.recv(len(DATA))
+        end.received += more
+        if not more or len(end.received) < len(DATA):
+            return bool(more)
+        if end.probe is None:
+            end.unsent = memoryview(end.received)
+        return end.probe is None

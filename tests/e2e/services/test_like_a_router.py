@@ -2,12 +2,14 @@
 
 ROUTER_SEEDS=200 runs more seeds, and ROUTER_PATIENCE=8 gives up a lost packet after that many seconds."""
 
+import contextlib
+import functools
 import os
 
 import pytest
 from cluster import PATIENCE_S
 from drawn_networks import UPLINK, Network, Plan
-from echo_traffic import find_lost_probes, list_probes, run_servers
+from echo_traffic import ROUNDS, Traffic, list_probes
 from seeds import RUN_SEED
 
 KERNEL_PATIENCE_S = 3  # What the kernel has not delivered by then is not required of the service.
@@ -21,17 +23,28 @@ PLANS = {
 
 
 def compare_with_kernel(plan):
-    with Network(plan) as network, run_servers(network):
-        network.forward_by_kernel()
-        probes = list_probes(network)
-        lost = find_lost_probes(network, probes, KERNEL_PATIENCE_S)
-    delivered = [probe for probe in probes if probe not in lost]
-    print(f"{plan}: the kernel delivers {len(delivered)} of {len(probes)} probes")
-    assert delivered, "the network is broken"
-    with Network(plan) as network, run_servers(network):
+    """The kernel's network is built only if the service is slow to deliver something."""
+    with Network(plan) as network, Traffic(network) as service, contextlib.ExitStack() as stack:
+
+        @functools.cache
+        def get_reference():
+            reference = stack.enter_context(Network(plan))
+            reference.forward_by_kernel()
+            return stack.enter_context(Traffic(reference))
+
         network.forward_by_service()
-        lost = find_lost_probes(network, delivered, SERVICE_PATIENCE_S)
-        assert not lost, "\n".join([f"in {plan}, only the kernel delivers:", *sorted(map(str, lost))])
+        for protocol, size in ROUNDS:
+            probes = list_probes(network, protocol, size)
+            service.begin_round(probes)
+            late = service.wait_for(probes, KERNEL_PATIENCE_S)
+            if not late:
+                continue
+            get_reference().begin_round(probes)
+            excused = late & get_reference().wait_for(probes, KERNEL_PATIENCE_S)
+            print(f"{plan}: the kernel does not deliver", *sorted(excused), sep="\n  ")
+            lost = service.wait_for(late - excused, SERVICE_PATIENCE_S)
+            assert not lost, "\n".join([f"in {plan}, only the kernel delivers:", *sorted(map(str, lost))])
+        assert service.wait_for(probes, 0) != set(probes), "the network is broken"
 
 
 @pytest.mark.parametrize("name", PLANS)
