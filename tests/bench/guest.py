@@ -19,6 +19,7 @@ MODULES = ["veth", "bridge", "cls_bpf", "sch_ingress", "ip_vs", "ip_vs_mh", "nft
 PYTHON_LIBRARY = "/usr/lib/python3.11"
 UNUSED_PACKAGES = ["test", "idlelib", "tkinter", "ensurepip", "lib2to3", "pydoc_data", "turtledemo", "distutils"]
 HOME = "/vipd"  # directory in the guest that holds the tests and the build
+EARLIER_BUILD = f"{HOME}/earlier"  # directory in the guest for the programs of an earlier release
 MEMORY_MB = 1500
 LIMIT_S = 3600
 
@@ -83,13 +84,15 @@ def build_guest_root(root, kernel, script):
     (root / "init").chmod(0o755)
 
 
-def run_script_in_guest(script):
-    """Runs a script of tests/bench in a guest, and returns its standard output."""
+def run_script_in_guest(script, earlier=None):
+    """Runs a script of tests/bench in a guest, and returns its standard output. `earlier` is the folder of an earlier release."""
     with tempfile.TemporaryDirectory(prefix="vipd-guest-") as folder:
         folder = pathlib.Path(folder)
         kernel, root = pathlib.Path(clusters.run(TOP / "tests" / "vm" / "kernel", timeout=LIMIT_S).stdout.strip()), folder / "root"
         root.mkdir()
         build_guest_root(root, kernel, script)
+        for name in ("vipd", "vipctl") if earlier else ():
+            copy_with_libraries(root, earlier / name, f"{EARLIER_BUILD}/{name}")
         with open(folder / "initrd", "wb") as initrd:
             files = subprocess.run(["find", ".", "-print0"], cwd=root, stdout=subprocess.PIPE, check=True).stdout
             subprocess.run(["cpio", "-o", "-0", "-H", "newc", "--quiet"], cwd=root, input=files, stdout=initrd, check=True)

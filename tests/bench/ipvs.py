@@ -55,6 +55,13 @@ class IpvsBench(services.ServiceBench):
             run_in(netns, "ipvsadm", "-a", "-t", at, "-r", f"{host}:{services.NFT_PORT}", method)
 
 
+def count_instructions(bed, address, port, what, rounds):
+    command = [program("traffic"), "cost", address, port, what, OPERATIONS[what]]
+    found = [json.loads(run_in(bed.cluster.client, *command)) for _ in range(rounds)]
+    # A stream uses the mean, because a megabyte may already be buffered when the client reads it.
+    return median(one["mean_ns" if what == "stream" else "p10_ns"] for one in found)
+
+
 def measure_instruction_costs(bed, rounds):
     """Measures the cost of each forwarding method in instructions. The guest's clock advances by one
     nanosecond per instruction, and the guest has one processor. The elapsed time therefore counts all
@@ -63,12 +70,8 @@ def measure_instruction_costs(bed, rounds):
     ways = bed.ways | {way: (address, services.NFT_PORT) for way, address in directors.items()}
     columns = ["nat", "IPVS, SNAT", "dnat", "range", "IPVS, NAT", "direct", "IPVS", "nodes", *services.ROUTED]
     rows = []
-    for (what, count), target in zip(OPERATIONS.items(), ("1.30", "1.15", "1.20")):
-        took = {}
-        for way, (address, port) in ways.items():
-            found = [json.loads(run_in(bed.cluster.client, program("traffic"), "cost", address, port, what, count)) for _ in range(rounds)]
-            # A stream uses the mean, because a megabyte may already be buffered when the client reads it.
-            took[way] = median(one["mean_ns" if what == "stream" else "p10_ns"] for one in found)
+    for what, target in zip(OPERATIONS, ("1.30", "1.15", "1.20")):
+        took = {way: count_instructions(bed, *at, what, rounds) for way, at in ways.items()}
         ratio = {way: took[way] / took[services.choose_baseline_method(way)] for way in columns}
         title = f"Instructions per {services.NAMES[what]}, relative to a direct connection"
         rows.append(services.make_result_row(title, target, ratio, "one more host on the way"))

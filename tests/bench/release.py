@@ -19,13 +19,13 @@ IDLE_CPU, IDLE_TOTAL_CPU = "CPU at rest, busiest node (% of a core)", "CPU at re
 IDLE_MEMORY, HTTPS_CPU = "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
 
 
-def build():
-    """Builds that release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
-    source = TOP / "build" / "baseline" / RELEASE_0_6
+def build(commit=RELEASE_0_6):
+    """Builds a release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
+    source = TOP / "build" / "baseline" / commit
     programs = source / "build" / "release"
     if not (programs / "build.ninja").exists():
         source.mkdir(parents=True, exist_ok=True)
-        clusters.run(*GIT, "archive", "-o", source / "source.tar", RELEASE_0_6)
+        clusters.run(*GIT, "archive", "-o", source / "source.tar", commit)
         clusters.run("tar", "-xf", "source.tar", cwd=source)
         clusters.run("cmake", "--preset", "release", cwd=source, timeout=BUILD_S)
     clusters.run("ninja", "-C", programs, "vipd", "vipctl", timeout=BUILD_S)

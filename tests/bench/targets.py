@@ -2,7 +2,9 @@
 
 import math
 
+import instructions
 import kept
+import services
 import outage
 import release
 
@@ -74,9 +76,19 @@ def compare_instructions(rows):
     ]
 
 
+def compare_with_last_release(rows):
+    now = {(row["what"], row["way"]): row["now"] for row in rows}
+    return [
+        *((f"Instructions per {services.NAMES[row['what']]}: {row['way']}, to the last release", row["now"] / row["before"], 1.03)
+          for row in rows if row["way"] != instructions.IPVS),
+        *((f"Instructions per {name}: dnat, to IPVS with DNAT", now[what, "dnat"] / now[what, instructions.IPVS], 1)
+          for what, name in services.NAMES.items()),
+    ]
+
+
 COMPARISONS = {"outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
-               "kept": compare_kept_costs}  # fmt: skip
+               "kept": compare_kept_costs, "instructions": compare_with_last_release}  # fmt: skip
 
 
 def describe_verdict(result, target):
