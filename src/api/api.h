@@ -102,6 +102,7 @@ struct api_daemon
     const char *fence_why; /* why it is not "kernel", or NULL */
     const char *fence_error; /* why the last repair of the fence has failed, or "" */
     const char *services_why; /* why services do not work here, or not all; NULL: they do */
+    const struct service_limits *service_limits; /* those that apply to this host, or NULL */
     bool names_interfaces; /* its file says which may carry VIPs */
     const struct endpoint *listen; /* where it listens */
     const char *off_address; /* where it listens, if that is on none of its interfaces; else NULL */

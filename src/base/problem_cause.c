@@ -187,6 +187,17 @@ static const char *const CAUSES[] = {
     [PROBLEM_RULE_MISSING] = "rule-missing",
     /** The load balancer cannot run on a node. */
     [PROBLEM_SERVICES_UNAVAILABLE] = "services-unavailable",
+    /** A node has more routes than the replies of services can follow. This is a note. */
+    [PROBLEM_TOO_MANY_ROUTES] = "too-many-routes",
+    /** A policy routing table leads through the interface of a VIP with services, but no rule selects it by
+       the VIP's address. This is a note. */
+    [PROBLEM_ROUTING_TABLE_UNSELECTED] = "routing-table-unselected",
+    /** A service's only backend is a port that this node publishes for a container, so clients on the node
+       cannot use it. This is a note. */
+    [PROBLEM_PUBLISHED_PORT_ALONE] = "published-port-alone",
+    /** A backend is a port that this node publishes for a container, and a proxy such as Docker's listens
+       there too. Clients on the node cannot use it. This is a note. */
+    [PROBLEM_PUBLISHED_PORT_PROXIED] = "published-port-proxied",
     /** The packet fence is missing or not working on a node. */
     [PROBLEM_PACKET_FENCE] = "packet-fence",
     /** A node's disk is almost full. */

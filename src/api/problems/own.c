@@ -10,6 +10,7 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/problems/hook.h"
+#include "api/problems/service_limits.h"
 #include "api/problems/without_quorum.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
@@ -640,6 +641,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
         diagnose_lost_quorum(&call);
     }
     diagnose_host_network(&call);
+    api_diagnose_service_limits(&call);
     diagnose_packet_fence(&call);
     diagnose_unclosed_ports(&call);
     diagnose_dropped_vip_packets(&call);

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "io/net/udp_sockets.h"
+#include "io/net/listeners.h"
 
 #define BFD_PORT 3784          /* RFC 5881 */
 #define CHECK_INTERVAL_MS 5000 /* time between checks of the BFD port while nothing changes */
@@ -38,8 +38,8 @@ struct bfd_guard
 static void run_count_job(void *data)
 {
     struct count_job *count = data;
-    int n_ipv4 = udp_sockets_count(AF_INET, BFD_PORT);
-    int n_ipv6 = udp_sockets_count(AF_INET6, BFD_PORT);
+    int n_ipv4 = listeners_count(IPPROTO_UDP, AF_INET, BFD_PORT);
+    int n_ipv6 = listeners_count(IPPROTO_UDP, AF_INET6, BFD_PORT);
 
     count->n_sockets = MAX(n_ipv4, n_ipv6);
 }

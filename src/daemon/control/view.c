@@ -234,6 +234,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .fence_why = packet_fence_explain_kind(r->deps.fence),
         .fence_error = packet_fence_get_last_error(r->deps.fence),
         .services_why = services_error[0] ? services_error : NULL,
+        .service_limits = datapath_get_limits(r->deps.datapath),
         .names_interfaces = r->context->config->n_interfaces > 0,
         .listen = &r->context->config->listen,
         .off_address = kernel_has_own_address(r->deps.kernel) ? NULL : addr_format(own, r->own_address),

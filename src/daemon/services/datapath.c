@@ -22,6 +22,7 @@ struct datapath
     bool is_refused;
     bool is_stale;
     char error[DATAPATH_ERROR_SIZE];
+    struct service_limits limits;
     struct adopt_connections_job adopt_job;
     uint64_t standby_nodes;
     int n_vips;
@@ -38,11 +39,22 @@ struct balance *datapath_get_load_balancer(const struct datapath *datapath)
     return datapath->balance;
 }
 
+const struct service_limits *datapath_get_limits(const struct datapath *datapath)
+{
+    return &datapath->limits;
+}
+
+struct service_limits *datapath_edit_limits(struct datapath *datapath)
+{
+    return &datapath->limits;
+}
+
 void datapath_set_load_balancer(struct datapath *datapath, struct balance *balance)
 {
     if (!balance) {
         worker_cancel(datapath->context->workers[WORKER_TABLES], &datapath->adopt_job.job);
         datapath->n_vips = 0;
+        datapath->limits = (struct service_limits){0};
     }
     datapath->balance = balance;
 }

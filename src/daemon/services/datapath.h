@@ -9,6 +9,7 @@
  * after each iteration of the loop, and before the VIP's address is added or removed.
  */
 
+#include "api/problems/service_limits.h"
 #include "daemon/context.h"
 #include "io/balance/balance.h"
 
@@ -59,6 +60,12 @@ void datapath_record_error_if_failed(struct datapath *datapath, int result);
 
 /* Returns why services do not work here, or "". */
 const char *datapath_error(const struct datapath *datapath);
+
+/* Returns the limits of services that apply to this host. */
+const struct service_limits *datapath_get_limits(const struct datapath *datapath);
+
+/* Returns the same, for the modules that find these limits. */
+struct service_limits *datapath_edit_limits(struct datapath *datapath);
 
 /* Requests that all maps be written again, after the health of a backend or the state of a VIP has changed.
  */

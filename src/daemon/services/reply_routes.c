@@ -6,11 +6,17 @@
 
 #include "table/vip_texts.h"
 
+#define DIAGNOSED_VIPS_MAX 64
+
 struct read_routes_job
 {
     struct job job;
     struct balance_routes *routes; /* It begins with the routes that VIPs bring, and is NULL between jobs. */
     int err;
+    size_t n_held;
+    struct balance_vip_interface held[DIAGNOSED_VIPS_MAX];
+    uint32_t unselected_table;
+    struct addr unselected_vip;
 };
 
 struct reply_routes
@@ -18,7 +24,6 @@ struct reply_routes
     const struct context *context;
     struct datapath *datapath;
     struct read_routes_job read;
-    bool has_overflowed;
 };
 
 static void run_read_routes_job(void *data)
@@ -26,6 +31,11 @@ static void run_read_routes_job(void *data)
     struct read_routes_job *job = data;
 
     job->err = balance_read_routes(job->routes);
+    job->unselected_table = 0;
+    if (job->err == 0 && !job->routes->has_overflowed) {
+        job->unselected_table =
+            balance_find_unselected_table(job->routes, job->held, job->n_held, &job->unselected_vip);
+    }
 }
 
 static void free_job_routes(struct read_routes_job *job)
@@ -42,10 +52,13 @@ static void on_routes_read(void *ud)
 
     /* After an error the programs keep the earlier routes until the next refresh. */
     if (balance && routes->read.err == 0) {
-        if (found->has_overflowed && !routes->has_overflowed) {
+        struct service_limits *limits = datapath_edit_limits(routes->datapath);
+        if (found->has_overflowed && limits->exceeded_routes_max == 0) {
             log_write(LOG_SERVICES_ROUTES, "limit=%d", BALANCE_ROUTES_MAX);
         }
-        routes->has_overflowed = found->has_overflowed;
+        limits->exceeded_routes_max = found->has_overflowed ? BALANCE_ROUTES_MAX : 0;
+        limits->unselected_table = routes->read.unselected_table;
+        limits->unselected_vip = routes->read.unselected_vip;
         datapath_record_error_if_failed(routes->datapath, balance_set_routes(balance, found));
     }
     free_job_routes(&routes->read);
@@ -104,6 +117,25 @@ static void add_routes_of_vips(const struct reply_routes *routes, struct balance
     }
 }
 
+/* Only a VIP's holder has the routing rules for it. */
+static void list_held_vips(struct reply_routes *routes)
+{
+    const struct context *context = routes->context;
+    struct read_routes_job *job = &routes->read;
+    int n_vips;
+    const struct served_vip *vips = datapath_get_served_vips(routes->datapath, &n_vips);
+
+    job->n_held = 0;
+    FOR_FIRST(served, vips, n_vips) {
+        const struct link *link = core_link_for(context->core, served->slot);
+        if (served->state == BALANCE_HERE && link && job->n_held < DIAGNOSED_VIPS_MAX) {
+            job->held[job->n_held] = (struct balance_vip_interface){
+                .addr = served->addr, .ifindex = (unsigned)netlink_index(context->netlink, link->name)};
+            job->n_held++;
+        }
+    }
+}
+
 void reply_routes_refresh(struct reply_routes *routes)
 {
     if (job_is_pending(&routes->read.job)) {
@@ -117,6 +149,7 @@ void reply_routes_refresh(struct reply_routes *routes)
     list->n = 0;
     list->has_overflowed = false;
     add_routes_of_vips(routes, list);
+    list_held_vips(routes);
     routes->read.routes = list;
     worker_queue(routes->context->workers[WORKER_KERNEL], &routes->read.job);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "daemon/services/fragmenter.h"
+#include "daemon/services/published_ports.h"
 #include "daemon/services/reply_routes.h"
 #include "daemon/timer.h"
 #include "io/process/manager.h"
@@ -49,6 +50,7 @@ struct services
     struct services_deps deps;
     struct timer timer;
     struct reply_routes *reply_routes;
+    struct published_ports *published_ports;
     struct fragmenter *fragmenter; /* NULL unless the programs are loaded */
     struct load_job load;
     struct unload_job unload;
@@ -126,6 +128,7 @@ static void run_periodic_update(void *ud)
 
     write_maps(services);
     reply_routes_refresh(services->reply_routes);
+    published_ports_refresh(services->published_ports);
     flow_counter_start(services->deps.counter);
     FOR_FIRST(service, table->services, table->services_end) {
         if (service->name[0] != '\0') {
@@ -422,12 +425,14 @@ struct services *services_new(const struct context *context, const struct servic
     services->load.inherited = &inherited_tables;
     services->unload.job = (struct job){.work = run_ebpf_unload_job, .data = &services->unload};
     services->reply_routes = reply_routes_new(context, deps->datapath);
+    services->published_ports = published_ports_new(context, deps->datapath);
     timer_init(&services->timer, context, services);
     return services;
 }
 
 void services_free(struct services *services)
 {
+    published_ports_free(services->published_ports);
     reply_routes_free(services->reply_routes);
     free(services);
 }
@@ -445,6 +450,7 @@ void services_begin(struct services *services)
 
 void services_close(struct services *services, bool keeps_programs)
 {
+    published_ports_cancel(services->published_ports);
     reply_routes_cancel(services->reply_routes);
     /* A pending unload job detaches all programs anyway, and cannot be queued a second time. */
     if (are_programs_loaded(services) && !keeps_programs && !job_is_pending(&services->unload.job)) {

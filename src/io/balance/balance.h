@@ -233,6 +233,7 @@ struct balance_route
     bool is_conditional;
     unsigned ifindex;
     uint32_t metric;
+    uint32_t table; /* 0 for a route that a VIP will bring */
 };
 
 #define BALANCE_ROUTES_MAX 4096
@@ -248,6 +249,20 @@ bool balance_add_route(struct balance_routes *routes, const struct balance_route
 /* Appends the kernel's routes to the list, and sorts it. Returns 0 or a negative errno. It may wait for the
  * kernel's rtnl lock, so do not call it on the event loop. */
 NODISCARD int balance_read_routes(struct balance_routes *routes);
+
+struct balance_vip_interface
+{
+    struct addr addr;
+    unsigned ifindex;
+};
+
+/* Returns a routing table whose routes make the replies from one of the VIPs use its interface in vain,
+ * because no rule selects the table. Stores that VIP in `ret_vip`. Returns 0 if it finds none. Do not call it
+ * on the event loop. */
+uint32_t balance_find_unselected_table(const struct balance_routes *routes,
+                                       const struct balance_vip_interface *vips, size_t n_vips,
+                                       struct addr *ret_vip);
+
 /* Makes replies follow the routes that balance_read_routes() has read. Without routes, or after an overflow,
  * a reply leaves through the interface on which its client's packets arrive. Returns 0 or a negative errno.
  */

@@ -35,6 +35,7 @@ static bool collect_route(void *ud, const struct nlmsghdr *message)
     }
     struct balance_route route = {.to = parsed.destination,
                                   .metric = parsed.priority,
+                                  .table = parsed.table,
                                   .is_conditional = parsed.table != RT_TABLE_MAIN ||
                                                     parsed.header.rtm_src_len || parsed.header.rtm_tos};
     route.to.addr.family = parsed.header.rtm_family == AF_INET ? 4 : 6;

@@ -207,3 +207,50 @@ int conntrack_delete_port_forwards(struct addr *addrs, uint32_t n)
 
     return search_each_family(addrs, n, &search, delete_port_forwards_of_family);
 }
+
+/* ---------------------------------------------------------------- Translated destinations */
+
+struct destination_search
+{
+    struct conntrack_destination *destinations;
+    size_t n;
+};
+
+static bool mark_translated_destination(void *ud, const struct nlmsghdr *message)
+{
+    const struct destination_search *search = ud;
+    struct parsed_tuple original;
+    struct parsed_tuple reply;
+
+    if (!nlparse_conntrack(message, &original, &reply) ||
+        endpoint_equal(&original.destination, &reply.source)) {
+        return true;
+    }
+    FOR_FIRST(destination, search->destinations, search->n) {
+        if (destination->protocol == original.protocol &&
+            endpoint_equal(&destination->at, &original.destination)) {
+            destination->is_translated = true;
+        }
+    }
+    return true;
+}
+
+int conntrack_find_translated_destinations(struct conntrack_destination *destinations, size_t n)
+{
+    struct destination_search search = {.destinations = destinations, .n = n};
+    bool is_dumped[2][2] = {{false}};
+
+    FOR_FIRST(destination, destinations, n) {
+        bool *is_done = &is_dumped[destination->at.addr.family == 6][destination->protocol == IPPROTO_UDP];
+        if (*is_done) {
+            continue;
+        }
+        *is_done = true;
+        int err = dump_entries(destination->at.addr.family, destination->protocol,
+                               mark_translated_destination, &search);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
+}

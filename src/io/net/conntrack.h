@@ -26,4 +26,14 @@ NODISCARD int conntrack_list_port_forwards(struct addr *addrs, uint32_t n, struc
 /* Deletes the entries of such connections, open or not. Sorts `addrs`. Returns 0 or -errno. */
 NODISCARD int conntrack_delete_port_forwards(struct addr *addrs, uint32_t n);
 
+struct conntrack_destination
+{
+    struct endpoint at;
+    uint8_t protocol;
+    bool is_translated;
+};
+
+/* Sets `is_translated` in each destination for which an entry shows DNAT. Returns 0 or -errno. */
+NODISCARD int conntrack_find_translated_destinations(struct conntrack_destination *destinations, size_t n);
+
 #endif

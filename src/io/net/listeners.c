@@ -1,9 +1,10 @@
-/* Counts the UDP sockets on a port; see udp_sockets.h. */
+/* Counts the sockets that wait at a port; see listeners.h. */
 
-#include "io/net/udp_sockets.h"
+#include "io/net/listeners.h"
 
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,17 +47,18 @@ static bool count_socket(void *ud, const struct nlmsghdr *message)
     return true;
 }
 
-int udp_sockets_count(uint8_t family, uint16_t port)
+int listeners_count(uint8_t protocol, uint8_t family, uint16_t port)
 {
+    bool is_udp = protocol == IPPROTO_UDP;
     const struct inet_diag_req_v2 header = {.sdiag_family = family,
-                                            .sdiag_protocol = IPPROTO_UDP,
-                                            .idiag_states = ALL_STATES,
+                                            .sdiag_protocol = protocol,
+                                            .idiag_states = is_udp ? ALL_STATES : 1u << TCP_LISTEN,
                                             .id.idiag_sport = htons(port)};
     AUTO_NLMSG struct nl_msg *request =
         nlsock_new_message(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &header, sizeof header);
     int n_sockets = 0;
 
-    if (nlsock_send_query(NETLINK_SOCK_DIAG, request, count_socket, &n_sockets) < 0) {
+    if (nlsock_send_query(NETLINK_SOCK_DIAG, request, count_socket, &n_sockets) < 0 && is_udp) {
         /* A kernel without the module udp_diag has only this list, which takes quadratic time to read. */
         return count_sockets_in_file(family == AF_INET ? "/proc/net/udp" : "/proc/net/udp6", port);
     }

@@ -1,12 +1,12 @@
-#ifndef VIPD_IO_NET_UDP_SOCKETS_H
-#define VIPD_IO_NET_UDP_SOCKETS_H
+#ifndef VIPD_IO_NET_LISTENERS_H
+#define VIPD_IO_NET_LISTENERS_H
 
-/* Finds out whether programs of this host use a UDP port. */
+/* Finds out whether programs of this host use a port. */
 
 #include "base/base.h"
 
-/* Returns the number of sockets of AF_INET or AF_INET6 that are bound to the port. The time grows with the
- * number of all UDP sockets, so only a worker may call this function. */
-int udp_sockets_count(uint8_t family, uint16_t port);
+/* Returns the number of sockets of AF_INET or AF_INET6 that listen at a TCP port, or are bound to a UDP port.
+ * The time grows with the number of all such sockets, so only a worker may call this function. */
+int listeners_count(uint8_t protocol, uint8_t family, uint16_t port);
 
 #endif
