@@ -29,6 +29,7 @@ class BackendHost:
     def start(self, *command):
         process = self.stack.enter_context(spawn(["ip", "netns", "exec", self.netns, *command]))
         self.stack.callback(process.kill)
+        return process
 
     def start_nginx(self, port):
         """The server's only page has the client's address."""

@@ -1,5 +1,6 @@
 """Tests mode dnat and wide ranges of ports with real servers, which are in a second network behind the nodes."""
 
+import concurrent.futures
 import contextlib
 import ftplib
 import http.client
@@ -7,6 +8,7 @@ import json
 import random
 import shutil
 import socket
+import threading
 
 import kernel
 import pytest
@@ -50,6 +52,10 @@ def add_inside_network(cluster):
         ip_batch(["link set eth1 up", f"addr add 10.80.0.{number}/24 dev eth1", f"addr add fd80::{number}/64 dev eth1 nodad"], node.netns)
 
 
+def start_vsftpd(host):
+    host.vsftpd = host.start("vsftpd", host.folder / "vsftpd.conf")
+
+
 def add_server(cluster, stack, number):
     host = BackendHost(cluster, stack, str(number), [f"10.80.0.{number}/24", f"fd80::{number}/64"], bridge="inside")
     host.ip(f"route add default via {GATEWAY}", f"route add ::/0 via {GATEWAY6}")
@@ -57,7 +63,7 @@ def add_server(cluster, stack, number):
     (host.folder / "file").write_bytes(FILE)
     (host.folder / "file").chmod(0o644)
     (host.folder / "vsftpd.conf").write_text(VSFTPD_CONFIG.format(folder=host.folder, vip=VIP))
-    host.start("vsftpd", host.folder / "vsftpd.conf")
+    start_vsftpd(host)
     return host
 
 
@@ -139,8 +145,8 @@ def test_nginx_and_vsftpd_keep_their_clients_through_a_power_loss():
         assert {client for server in servers for client in server.read_logged_clients()} == {CLIENT, CLIENT6, VIP}
 
 
-def log_in(cluster):
-    ftp = kernel.inside(cluster.client, lambda: ftplib.FTP(VIP, "ftp", timeout=PATIENCE_S))
+def log_in(cluster, source=None):
+    ftp = kernel.inside(cluster.client, lambda: ftplib.FTP(VIP, "ftp", timeout=PATIENCE_S, source_address=source))
     ftp.voidcmd("TYPE I")
     return contextlib.closing(ftp)
 
@@ -176,6 +182,39 @@ def test_an_ftp_session_lasts_through_drains_and_a_move():
             cluster.move("web", next(other for other in cluster if other is not cluster.owner("web")))
             cluster.wait_held("web", "gateway")
             assert download_file(cluster, ftp) == FILE
+
+
+@pytest.mark.release
+def test_ftp_sessions_last_through_the_manuals_loop_of_restarts():
+    """Each of four clients has one session after the other, and fetches the file three times in each."""
+    with run_site(1) as (cluster, servers), concurrent.futures.ThreadPoolExecutor() as pool:
+        node, is_done = cluster["a"], threading.Event()
+        add_service(cluster, "ftp", "21,30000-60000", "--sticky", "client", "--wait")
+        wait_backends_up(cluster)
+
+        def use_sessions(source):
+            n_sessions = 0
+            while not is_done.wait(0.2):
+                with log_in(cluster, (source, 0)) as ftp:
+                    assert all(download_file(cluster, ftp) == FILE for _ in range(3))
+                n_sessions += 1
+            return n_sessions
+
+        sources = [f"10.77.3.{number}" for number in range(1, 5)]
+        ip_batch([f"addr add {source}/16 dev eth0" for source in sources], cluster.client)
+        clients = [pool.submit(use_sessions, source) for source in sources]
+        try:
+            wait_until(lambda: count_known_flows(node) >= 2 * len(sources), "sessions have begun", every=0.2)
+            for number, server in zip(NUMBERS, servers):
+                node.vipctl("service", "drain", "ftp", f"10.80.0.{number}", "--wait", "--timeout", f"{PATIENCE_S}s")
+                server.vsftpd.kill()
+                server.vsftpd.wait()
+                start_vsftpd(server)
+                wait_listening(server.netns, ":21")
+                node.vipctl("service", "undrain", "ftp", f"10.80.0.{number}", "--wait")
+        finally:
+            is_done.set()
+        assert sum(client.result() for client in clients) > 0
 
 
 def test_backends_send_from_the_vip_beside_a_range_of_ports():
