@@ -102,7 +102,7 @@ static const struct metric METRICS[] = {
         "1 if the last write to the data directory succeeded."},
 
     /* Table: Health checks */
-    /** For a [role check](../configure/health.md#roles), it is also 1 while another node passes the check. */
+    /** For a [role check](../recipes/databases.md), it is also 1 while another node passes the check. */
     [METRIC_CHECK_UP] = {"check_up", "gauge", "check",
         "1 if the last run on this node passed."},
     /** Every node with a quorum reports it. */
@@ -136,7 +136,7 @@ static const struct metric METRICS[] = {
         "Hooks that this node skipped because too many were queued."},
 
     /* Table: Services */
-    /** With a [role check](../configure/health.md#roles), it is also 1 for a backend that fails the check
+    /** With a [role check](../recipes/databases.md), it is also 1 for a backend that fails the check
      * while another backend passes it, such as a database replica. */
     [METRIC_BACKEND_UP] = {"backend_up", "gauge", "service,backend",
         "1 if the backend passes its health check."},

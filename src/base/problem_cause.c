@@ -72,7 +72,7 @@ static const char *const CAUSES[] = {
     /** A node serves a stateless VIP [without a quorum](../configure/stateless.md#without-a-quorum). That is
      * a warning, and no outage. */
     [PROBLEM_SERVED_WITHOUT_QUORUM] = "served-without-quorum",
-    /** VIPs cannot fail over until a fenced node's [long lease](../repair/quorum.md#long-leases) expires. If
+    /** VIPs cannot fail over until a fenced node's [long lease](without-quorum.md#long-leases) expires. If
      * that node is off, `vipctl takeover` ends the wait. */
     [PROBLEM_LONG_LEASE_WAIT] = "long-lease-wait",
     /** A VIP has moved automatically at least six times in ten minutes. */
@@ -102,7 +102,7 @@ static const char *const CAUSES[] = {
     [PROBLEM_TWO_VOTERS] = "two-voters",
     /** A pair has no arbiter, so it does not fail over automatically. This is a note. */
     [PROBLEM_NO_ARBITER] = "no-arbiter",
-    /** The arbiter program does not support [trials](../start/two-machines.md#trials-of-the-arbiter). This is
+    /** The arbiter program does not support [trials](arbiters.md#trials-of-the-arbiter). This is
      * a note. */
     [PROBLEM_ARBITER_UNTRIED] = "arbiter-untried",
     /** The heartbeats use an interface that carries no VIP, which is one more point of failure. This is a
@@ -208,13 +208,13 @@ static const char *const CAUSES[] = {
     /** A node of a pair cannot use the arbiter. */
     [PROBLEM_ARBITER_UNUSABLE] = "arbiter-unusable",
     /** A pair's arbiter is [a gateway that `auto` would
-       decline](../start/two-machines.md#gateways-that-auto-declines). */
+       decline](arbiters.md#gateways-that-auto-declines). */
     [PROBLEM_GATEWAY_UNSUITABLE] = "gateway-unsuitable",
     /** A pair's heartbeats share a link with VIPs, but not with the gateway that is its arbiter. The VIPs of
      * a node that loses this link do not fail over. */
     [PROBLEM_HEARTBEATS_OFF_GATEWAY_LINK] = "heartbeats-off-gateway-link",
     /** The arbiter program has not yet recorded a [manual
-     * takeover](../start/two-machines.md#taking-over-by-hand). */
+     * takeover](../repair/quorum.md#what-to-do). */
     [PROBLEM_TAKEOVER_UNRECORDED] = "takeover-unrecorded",
     /** Another node reported a problem that this version does not know. */
     [PROBLEM_OTHER] = "other",

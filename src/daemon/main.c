@@ -41,7 +41,7 @@ static int help(void)
            "      --check        validate the file and exit with 0 (valid) or 2 (invalid)\n"
            "      --credential   print this node's public key, for vipctl node add\n"
            "      --recover      after the permanent loss of a quorum, show how to continue\n"
-           "                     with this node alone (docs/repair/recovery.md)\n"
+           "                     with this node alone (docs/reference/without-quorum.md)\n"
            "      --yes NODES    with --recover: recover now; NODES lists all other members\n"
            "      --join NAME[=ADDRESS[:PORT]]\n"
            "                     request the cluster key with the join token on standard\n"

@@ -54,10 +54,18 @@ const struct config_key CONFIG_KEYS[CONFIG_KEYS_N] = {
     [LISTEN] = {"listen", CONFIG_SCALAR, true, config_parse_endpoint, FIELD(listen),
         "ADDRESS:PORT, like 10.1.0.1:7400 or \"[2001:db8::1]:7400\"",
         "the address on which this node listens for TCP and UDP; it must match this node's entry in 'peers'", NULL},
+    /** This directory stores the node's identity and its copy of the cluster's state. Never share it with
+     * another node. Under systemd, a directory outside `/var/lib/vipd` [must be made
+     * writable](programs.md#rules-for-all-programs). */
     [DATA] = {"data", CONFIG_SCALAR, true, config_parse_path, FIELD(data), "an absolute path",
         "the directory that stores the Raft log and the node's identity", NULL},
+    /** Default: required. This file contains the [cluster key](../operate/keys.md). It must belong to the
+     * daemon's user, and have mode 0600. */
     [KEY_FILE] = {"key-file", CONFIG_SCALAR, false, config_parse_key_file, WHOLE, "an absolute path",
         "the file with the cluster key (two keys during a rotation), made by vipctl keygen, mode 0600", NULL},
+    /** Default: required, unless `join` is set. The nodes that bootstrap the cluster, including this node. At
+     * the first start, the map must be the same on all of them. The first seven, sorted by name, become
+     * voters. Later edits change no membership. */
     [PEERS] = {"peers", CONFIG_MAP, false, config_parse_peers, WHOLE, "a map of node names to ADDRESS:PORT",
         "the initial voters, used only to bootstrap the cluster", NULL},
     [INTERFACES] = {"interfaces", CONFIG_LIST, false, config_parse_interfaces, WHOLE, "a list, like [eth0, eth1]",
@@ -66,18 +74,25 @@ const struct config_key CONFIG_KEYS[CONFIG_KEYS_N] = {
         "the control socket to which vipctl connects", NULL},
     [CONTROL_GROUP] = {"control-group", CONFIG_SCALAR, false, config_parse_name, FIELD(control_group),
         "the name or number of a group", "the group whose members may run read-only commands; default: vipd", NULL},
+    /** Users who are in both this group and `control-group` may run all commands. */
     [ADMIN_GROUP] = {"admin-group", CONFIG_SCALAR, false, config_parse_name, FIELD(admin_group),
         "the name or number of a group", "the group whose members may make changes; default: vipd-admin", NULL},
     [CHECKS_DIR] = {"checks-dir", CONFIG_SCALAR, false, config_parse_path, FIELD(checks_dir), "an absolute path",
         "the directory of the programs that exec checks may run", NULL},
+    /** The directory of all other [programs](programs.md), and of their settings. */
     [HOOKS_DIR] = {"hooks-dir", CONFIG_SCALAR, false, config_parse_path, FIELD(hooks_dir), "an absolute path",
         "the directory of the programs that hooks may run", NULL},
+    /** Default: `false`. */
     [WITNESS] = {"witness", CONFIG_SCALAR, false, config_parse_bool, FIELD(witness), "true or false",
         "whether this node only votes and never holds a VIP", NULL},
+    /** Default: `auto`. The cluster's initial [timing](timing.md). It must be the same on all nodes in
+     * `peers`. */
     [TIMING] = {"timing", CONFIG_SCALAR | CONFIG_MAP, false, parse_own_timing, WHOLE,
         "fast, default, wan, auto or a map of durations", "the timing with which the cluster is bootstrapped", NULL},
+    /** Default: `auto`. The [type of packet fence](#fence). */
     [FENCE] = {"fence", CONFIG_SCALAR, false, config_parse_fence, FIELD(fence), "auto, kernel, nftables or addresses",
         "the packet fence, which stops VIP traffic when the lease expires", NULL},
+    /** Default: `note`. */
     [LOG] = {"log", CONFIG_SCALAR, false, config_parse_log, FIELD(log), "error, warn, note, info or trace",
         "the lowest level of messages that are logged", NULL},
     [JOIN] = {"join", CONFIG_LIST, false, config_parse_join, WHOLE, "a list of members' ADDRESS:PORT, like [10.1.0.1:7400]",

@@ -244,8 +244,13 @@ int config_parse_bgp(struct config_reader *reader, const struct document_node *v
          "an AS number from 1 to 4294967295", "this node's AS number; default: the cluster's", NULL},
         {"password-file", CONFIG_SCALAR, false, config_parse_password, offsetof(struct config_bgp, password),
          "an absolute path", "a file with the password of the sessions, mode 0600", NULL},
+        /** Default: a separate table, or the main table with `daemon: own` or the setting `bgp.table=main`.
+         * The kernel's routing table for the VIPs' routes. Unless you set `daemon: own`, no other BIRD may
+         * use it. */
         {"table", CONFIG_SCALAR, false, parse_routing_table_number, offsetof(struct config_bgp, table),
          "a number", "the kernel routing table for the VIPs' routes", NULL},
+        /** Default: `vipd`. With `own`, [the host's own BIRD or
+         * FRR](../configure/bgp.md#use-the-hosts-own-routing-daemon) announces the routes. */
         {"daemon", CONFIG_SCALAR, false, parse_routing_daemon_choice,
          offsetof(struct config_bgp, uses_host_daemon), "vipd or own",
          "own: the host's BIRD or FRR announces the routes", NULL},

@@ -88,6 +88,8 @@ static int parse_sender_address(struct config_reader *reader, const struct docum
 }
 
 static const struct config_key NOTIFY_KEYS[] = {
+    /** The mail server, as `smtp://HOST[:PORT]`, or `smtps://HOST[:PORT]` for implicit TLS. With
+     * `smtp://HOST/NAME`, vipd greets it with that name instead of the host's. */
     {"relay", CONFIG_SCALAR, false, parse_smtp_relay_url, offsetof(struct config_notify, relay),
      "a URL, like smtp://mail.example.com:587", "the mail server; default smtp://localhost:25", NULL},
     {"from", CONFIG_SCALAR, false, parse_sender_address, offsetof(struct config_notify, from),
@@ -96,6 +98,8 @@ static const struct config_key NOTIFY_KEYS[] = {
     {"credentials", CONFIG_SCALAR, false, config_parse_path, offsetof(struct config_notify, credentials),
      "an absolute path",
      "a netrc(5) file with the users and passwords for mail servers, webhooks and proxies", NULL},
+    /** vipd trusts the certificates in this PEM file, in addition to the host's authorities. The mail server
+     * must then always present a valid certificate. */
     {"ca-file", CONFIG_SCALAR, false, config_parse_path, offsetof(struct config_notify, ca),
      "an absolute path", "CA certificates to trust in addition to the system's", NULL},
     {"proxy", CONFIG_SCALAR, false, parse_proxy_url, offsetof(struct config_notify, proxy),

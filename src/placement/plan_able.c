@@ -13,6 +13,7 @@
 #define NETWORKS_MAX 64
 #define ANSWERS 16
 #define ALONE_MS 60000 /* for a node that nobody is known to answer: longer than a port of a switch takes to forward */
+#define FLAPPING_HOLD_DOWN_MS 10000
 
 /* Nodes with an interface for the VIP that is up, those of them where it has an address of the VIP's network, those that somebody
  * answers there, and those that nobody does. */
@@ -292,7 +293,7 @@ static bool is_unheard(const struct plan *plan, const struct vip *vip, int node)
 
 uint32_t plan_get_return_delay_ms(const struct table *table, uint32_t n_falls)
 {
-    static const struct backoff FLAPPING = {.free = 2, .first_ms = 10000, .max_delay_ms = 20000};
+    static const struct backoff FLAPPING = {.free = 2, .first_ms = FLAPPING_HOLD_DOWN_MS, .max_delay_ms = 2 * FLAPPING_HOLD_DOWN_MS};
     uint32_t hold_ms = backoff_delay_ms(plan_hold_down(table), n_falls);
 
     if (table->settings.lacks_flap_damping || table->settings.hold_max_ms == 0) {

@@ -381,7 +381,7 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_ROLE_LOST] = {
         .code = "role-lost",
         /** VIEW_MOVE: The VIP moved because its node stopped passing a [role
-         * check](../configure/health.md#roles), for example because its database is no longer the primary. */
+         * check](../recipes/databases.md), for example because its database is no longer the primary. */
         .in[VIEW_MOVE] = {"{node} stopped passing role check {detail}"},
     },
     [CONDITION_DEAD_LINK] = {

@@ -356,16 +356,21 @@ static const struct attribute_type NAME_FILTER = {
 const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N] = {
     [RECEIVER_KEY_MAIL] = {"mail", 0, &MAIL_LIST, FIELD(target), .expected = "mail addresses, like ops@example.com", .is_lenient = true,
         .value = "ADDRESS,..", .help = "send mail to these addresses"},
+    /** Messages are posted to this URL. */
     [RECEIVER_KEY_WEBHOOK] = {"webhook", 0, &WEBHOOK_URL, FIELD(target), .expected = "a URL, like https://chat.example.com/hooks/abc", .is_lenient = true,
         .value = "URL", .help = "POST JSON to this URL, in a format that Slack and Alertmanager accept; instead of the URL you can give a file that contains it, or - for standard input"},
     [RECEIVER_KEY_EXEC] = {"exec", 0, &PROGRAM_NAME, FIELD(target), .expected = "the name of a program in the nodes' hooks-dir, without a path or arguments", .is_lenient = true,
         .value = "PROGRAM", .help = "run this program from the nodes' hooks-dir, with the JSON on its standard input"},
+    /** Default: `warning`. */
     [RECEIVER_KEY_SEVERITY] = {"severity", 0, &ATTRIBUTE_WORD, FIELD(severity), .words = {SEVERITY_NAMES}, .standard = SEVERITY_WARNING, .is_lenient = true,
         .value = "SEVERITY", .help = "the lowest severity to report: info, warning (default) or critical"},
+    /** Default: `all`. */
     [RECEIVER_KEY_VIPS] = {"vips", 0, &NAME_FILTER, FIELD(vips), .expected = "names of VIPs, like web or db-*", .is_lenient = true,
         .option = "vip", .value = "VIP,..", .help = "report only events of these VIPs; * matches any characters; \"all\" removes the filter"},
+    /** Default: `all`. */
     [RECEIVER_KEY_GROUPS] = {"groups", 0, &NAME_FILTER, FIELD(groups), .expected = "names of groups, like web or db-*", .is_lenient = true,
         .option = "group", .value = "GROUP,..", .help = "report only events of the VIPs in these groups; * matches any characters; \"all\" removes the filter"},
+    /** Default: `all`. */
     [RECEIVER_KEY_NODES] = {"nodes", 0, &NAME_FILTER, FIELD(nodes), .expected = "names of nodes, like a or rack1-*", .is_lenient = true,
         .option = "node", .value = "A,B", .help = "report only events of these nodes; * matches any characters; \"all\" removes the filter"},
 };

@@ -3,7 +3,7 @@
  * heartbeat_encode() and answer_encode() of the real daemon with the functions here.
  *
  * The daemon forges no command that an administrator could issue. So no member may apply anything that it
- * tries to put into the log (docs/operate/security.md). */
+ * tries to put into the log (docs/reference/threat-model.md). */
 
 #include <fcntl.h>
 #include <raft.h>

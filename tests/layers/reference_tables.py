@@ -1,18 +1,21 @@
 #!/usr/bin/python3
-"""Writes the tables of causes.md, metrics.md and notifications.md in docs/ from the source. A test fails while they are stale.
+"""Writes the tables of the pages in PAGES from the source. A test fails while they are stale.
 
 A table stands between the lines `<!-- table: NAME -->` and `<!-- end -->`. The text around it is edited in the page.
 In the source, a comment that begins with `/**` is text for the manual, in Markdown.
+A cell that ends with the comment <!-- `NAME` --> or <!-- `NAME` in `FILE` --> gets the value of that constant.
 """
 
 import collections
-import pathlib
 import re
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+from c_source import MANUAL_COMMENT, TOP, evaluate_constant, evaluate_string, format_duration, list_array_rows, name_fields, read_source, split_list, unwrap_comment
+from key_tables import format_sentence, make_document_tables, make_node_file_tables
+
 CODE = r'"([a-z][a-z-]*)"'
-MANUAL_COMMENT = r"/\*\* ((?s:.*?))\*/"
 MARKED_TABLE = re.compile(r"^<!-- table: ([^\n]+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)
+MARKED_CONSTANT = re.compile(r"(?<=\| )[\d.]+[a-z]* (<!-- `(\w+)`(?: in `([^`]+)`)? -->)")
+EVENT_PLACEHOLDERS = {"$": "NAME", "@": "NODE", "#": "MAC", "^": "BACKEND"}
 
 # Each entry has a table of the page, a source file, and the array or function in it that defines codes.
 DEFINITIONS = [
@@ -41,17 +44,9 @@ VIEWS = {
 }
 
 
-def read_source(file):
-    return (TOP / "src" / file).read_text()
-
-
 def read_definition(file, name):
     """Returns the body of an array or a function."""
     return re.search(rf"^\S[^\n]*\b{name}(?:\[\] = |\([^;{{]*)\{{\n(.*?)^\}}", read_source(file), re.MULTILINE | re.DOTALL)[1]
-
-
-def unwrap_comment(text):
-    return " ".join(re.sub(r"\n *\*", " ", text).split())
 
 
 def list_defined_causes():
@@ -144,16 +139,60 @@ def make_alert_tables():
     return {"alerts": lines}
 
 
+def describe_delivery(flags):
+    if "EVENT_NOTIFIED" not in flags and "VIP_ON_NODE" not in flags:
+        return "no"
+    return "as an alert" if "_PROBLEM" in flags else "yes"
+
+
+def make_event_tables():
+    words = dict(re.findall(rf"case (HISTORY_\w+):\s+return {CODE}", read_source("table/texts.c")))
+    rows = []
+    for comment, kind, text in list_array_rows("api/events/event.c", "EVENT_KINDS"):
+        fields = name_fields(split_list(text), [])
+        meaning = comment or format_sentence(evaluate_string(fields["message"]).translate(str.maketrans(EVENT_PLACEHOLDERS)))
+        severity = fields.get("severity", "info").removeprefix("SEVERITY_").lower()
+        rows.append((words[kind], f"{severity} | {describe_delivery(fields.get('flags', ''))} | {meaning}"))
+    return {"events": ["| Kind | Severity | Sent | Meaning |", "|---|---|---|---|", *(f"| `{word}` | {rest} |" for word, rest in sorted(rows))]}
+
+
+def make_prometheus_tables():
+    rules = (TOP / "cluster-examples/monitoring/vipd.rules.yml").read_text().replace("{{ $value }}", "*N*").replace("}}{{", "}} or {{")
+    rules = re.sub(r"\{\{ \$labels\.(\w+) \}\}", r"*\1*", rules)
+    lines = ["| Alert | Severity | Fires after | Meaning | What to do |", "|---|---|---|---|---|"]
+    for rule in rules.split("- alert: ")[1:]:
+        fields = dict(re.findall(r'\b(for|severity|summary|action): "?([^"}\n]+)', rule))
+        lines.append(f"| `{rule.split()[0]}` | {fields['severity']} | {fields.get('for', '0s')} | {fields['summary']}. | {fields['action']} |")
+    return {"rules": lines}
+
+
 PAGES = {
     TOP / "docs/reference/causes.md": make_cause_tables,
+    TOP / "docs/reference/cluster-document.md": make_document_tables,
+    TOP / "docs/reference/configuration.md": make_node_file_tables,
+    TOP / "docs/reference/json.md": make_event_tables,
+    TOP / "docs/reference/limits.md": dict,
+    TOP / "docs/reference/messages.md": make_alert_tables,
     TOP / "docs/reference/metrics.md": make_metric_tables,
-    TOP / "docs/operate/notifications.md": make_alert_tables,
+    TOP / "docs/reference/waits.md": dict,
+    TOP / "docs/repair/alerts.md": make_prometheus_tables,
 }
+
+
+def format_marked_constant(match):
+    mark, name, file = match.groups("")
+    value = evaluate_constant(name, file)
+    if name.endswith("_MS"):
+        return f"{format_duration(value)} {mark}"
+    if name.endswith("_S"):
+        return f"{format_duration(value * 1000)} {mark}"
+    return f"{value} {mark}"
 
 
 def make_page(page):
     text, tables = page.read_text(), PAGES[page]()
     assert sorted(MARKED_TABLE.findall(text)) == sorted(tables), f"{page.name} must have these tables: {sorted(tables)}"
+    text = MARKED_CONSTANT.sub(format_marked_constant, text)
     return MARKED_TABLE.sub(lambda match: "\n".join([f"<!-- table: {match[1]} -->", *tables[match[1]], "<!-- end -->"]), text)
 
 

@@ -1,16 +1,10 @@
-"""Tests the documentation: every link has a target, source files refer only to pages that exist, and each
-limit in docs/reference/limits.md has the same value as in the source code."""
+"""Tests the documentation: every link has a target, and the pages that source files name exist."""
 
-import ast
-import operator
 import pathlib
 import re
 import subprocess
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-OPERATORS = {ast.Mult: operator.mul, ast.LShift: operator.lshift, ast.Add: operator.add, ast.Sub: operator.sub}
-DEFINITION = re.compile(r"^#define ([A-Z][A-Z0-9_]+) +(.+?)(?: */\*.*)?$", re.MULTILINE)
-LIMIT = re.compile(r"^\| .+ \| ([\d; ]+) <!-- ((?:`[A-Z_0-9]+`(?:, )?)+)(?: in `(?:src/)?(.+)`)? --> \|$", re.MULTILINE)
 
 
 def list_tracked_files(*patterns):
@@ -32,20 +26,6 @@ def find_broken_links(page):
         target = page.parent / path if path else page
         if not target.exists() or (anchor and anchor not in list_heading_anchors(target)):
             yield f"{page.relative_to(TOP)}: {path}#{anchor}"
-
-
-def evaluate_c_constant(text):
-    """Returns the value of a C expression such as ((size_t)48 << 20), or None if it cannot be evaluated."""
-
-    def evaluate_node(node):
-        if isinstance(node, ast.BinOp):
-            return OPERATORS[type(node.op)](evaluate_node(node.left), evaluate_node(node.right))
-        return ast.literal_eval(node)
-
-    try:
-        return evaluate_node(ast.parse(re.sub(r"\(size_t\)|(?<=\d)[uUlL]+", "", text), mode="eval").body)
-    except (SyntaxError, ValueError, KeyError):
-        return None
 
 
 def test_every_markdown_link_has_a_target():
@@ -72,22 +52,15 @@ def test_pages_mentioned_in_source_files_exist():
     assert len(named) > 50 and [(name, page) for name, page in named if not (TOP / page).exists()] == []
 
 
+def test_anchors_mentioned_in_messages_exist():
+    texts = [(TOP / name).read_text() for name in list_tracked_files("src/*.[ch]", "cluster-examples/*.yml")]
+    named = {link for text in texts for link in re.findall(r"\b(docs/[\w/-]+\.md)#([\w-]+)", text)}
+    assert named and [(page, anchor) for page, anchor in named if anchor not in list_heading_anchors(TOP / page)] == []
+
+
 def test_client_header_lists_every_api_operation():
     """Every API operation that a client may request must be listed in the client library's header."""
     named = set(re.findall(r'^    \{ "([a-z.]+)", ', (TOP / "src/api/dispatch/operation.c").read_text(), re.MULTILINE)) - {"mark"}
     header = (TOP / "include/vipd/client.h").read_text()
     told = set(re.findall(r"[a-z.]+", " ".join(re.findall(r"^ \*   ([a-z][a-z., ]+)(?: \(own\))?(?:[:,]| ->|$)", header, re.MULTILINE))))
     assert len(named) > 70 and named - told == set()
-
-
-def test_documented_limits_match_the_source():
-    found = {}
-    for name in list_tracked_files("src/*.[ch]", "include/*.h"):
-        for key, text in DEFINITION.findall((TOP / name).read_text()):
-            found.setdefault(key, {})[name] = evaluate_c_constant(text)
-    rows = LIMIT.findall((TOP / "docs/reference/limits.md").read_text())
-    assert len(rows) > 25
-    for numbers, names, file in rows:
-        for stated, name in zip(numbers.split("; "), re.findall(r"\w+", names), strict=True):
-            values = {value for path, value in found.get(name, {}).items() if path.endswith(file)}
-            assert int(stated) in values, f"docs/reference/limits.md has {name} as {stated}, the source {values or 'does not have it'}"

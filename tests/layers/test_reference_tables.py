@@ -1,10 +1,11 @@
-"""Tests that the reference of causes and of metrics is what the source defines."""
+"""Tests that the generated tables of the manual are what the source defines."""
 
 import re
 
 import pytest
 
-from reference_tables import CODE, PAGES, TOP, make_page, read_source
+from c_source import TOP, read_source
+from reference_tables import CODE, MARKED_CONSTANT, PAGES, make_page
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
@@ -17,3 +18,12 @@ def test_no_cause_is_outside_the_tables(file, prefix):
     """This finds a view or a function that reference_tables.py does not know."""
     documented = re.findall(r"^\| `([a-z-]+)` \|", (TOP / "docs/reference/causes.md").read_text(), re.MULTILINE)
     assert set(re.findall(prefix + CODE, read_source(file))) <= set(documented)
+
+
+@pytest.mark.parametrize("name", ["limits", "waits"])
+def test_every_limit_and_wait_names_its_constant(name):
+    """A row that the generator does not recognise would keep an outdated value."""
+    text = (TOP / f"docs/reference/{name}.md").read_text()
+    rows = [row for table in re.findall(r"^\|-.*\n((?:\|.*\n)+)", text, re.MULTILINE) for row in table.splitlines()]
+    assert len(rows) > 25
+    assert [row for row in rows if not MARKED_CONSTANT.search(row) and "The setting" not in row] == []

@@ -1,4 +1,4 @@
-"""Tests that tests/threats.md names existing tests for each attacker of the threat model in docs/operate/security.md."""
+"""Tests that tests/threats.md names existing tests for each attacker of the threat model in docs/reference/threat-model.md."""
 
 import pathlib
 import re
@@ -13,7 +13,7 @@ def list_claims(section):
 
 
 def test_threat_model_and_test_list_name_the_same_attackers():
-    model = (TOP / "docs/operate/security.md").read_text().split("\n## Threat model\n")[1].split("\n## ")[0]
+    model = (TOP / "docs/reference/threat-model.md").read_text().split("\n## Threat model\n")[1].split("\n## ")[0]
     attackers = re.findall(r"^### (.+)$", model, re.MULTILINE)
     assert attackers and attackers == re.findall(r"^## (.+)$", TEST_LIST, re.MULTILINE)
 

@@ -1,7 +1,7 @@
 /* The mode --faulty: one member sends heartbeats, acks and reports that are well-formed but false.
  *
  * The member never poses as another node, which the real connections prevent (docs/design/identities.md).
- * Its Raft is correct, except that in some seeds it votes for every candidate. docs/operate/security.md has
+ * Its Raft is correct, except that in some seeds it votes for every candidate. docs/reference/threat-model.md has
  * the guarantees that this mode tests:
  * - A faulty member that does not vote causes no harm, whatever else fails.
  * - A faulty voter causes no harm as long as nothing else fails. With other failures it could support both

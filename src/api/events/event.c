@@ -19,9 +19,13 @@
 const struct event_kind EVENT_KINDS[] = {
     [HISTORY_FOUND] = {.message = "cluster $ was created", .flags = EVENT_NOTIFIED},
     [HISTORY_VIP_ADD] = {.message = "VIP $ was added", .flags = EVENT_NOTIFIED | EVENT_OF_VIP},
+    /** The VIP was changed. */
     [HISTORY_VIP_SET] = {.flags = EVENT_NOTIFIED | EVENT_OF_VIP},
     [HISTORY_VIP_DELETE] = {.message = "VIP $ was deleted", .flags = EVENT_NOTIFIED | EVENT_OF_VIP},
+    /** The VIP got a new owner, or lost its owner. That is a warning if a fault caused it. */
     [HISTORY_MOVE] = {.flags = EVENT_NOTIFIED | EVENT_OF_VIP, .alert = "VipdMoved", .label = "vip"},
+    /** The node was fenced, because its heartbeats stopped or it was shut down. After a shutdown, the
+     * severity is info. */
     [HISTORY_FENCE] = {
         .message = "node $ failed (heartbeat timeout)",
         .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM,
@@ -29,6 +33,8 @@ const struct event_kind EVENT_KINDS[] = {
         .alert = "VipdNodeDown",
     },
     [HISTORY_CLEAR] = {.message = "node $ can no longer hold VIPs, so they are safe to take over"},
+    /** The node is in service, for the first time or after it was fenced. Unless it had failed, the severity
+     * is info. */
     [HISTORY_ADMIT] = {
         .message = "node $ is back",
         .flags = EVENT_NOTIFIED | EVENT_ENDS_PROBLEM,
@@ -39,7 +45,9 @@ const struct event_kind EVENT_KINDS[] = {
     [HISTORY_UNDRAIN] = {.message = "node $ is no longer drained", .flags = EVENT_NOTIFIED},
     [HISTORY_LEAVE] = {.message = "node $ is shutting down", .flags = EVENT_NOTIFIED},
     [HISTORY_RETURN] = {.message = "node $ was restarted", .flags = EVENT_NOTIFIED},
+    /** The node's interfaces changed, or it lost its BGP session. */
     [HISTORY_LINKS] = {.message = "the interfaces of node $ changed"},
+    /** The cluster's settings were changed. */
     [HISTORY_SETTINGS] = {.message = "the $ were changed", .flags = EVENT_NOTIFIED},
     [HISTORY_TAKEN] = {
         .message = "address conflict on VIP $: host # has the address, so @ does not take it",
@@ -114,6 +122,8 @@ const struct event_kind EVENT_KINDS[] = {
     [HISTORY_MAINTENANCE_ABORT] = {.message = "rolling maintenance ($) was aborted", .flags = EVENT_NOTIFIED},
     [HISTORY_MAINTENANCE_END] = {.message = "rolling maintenance ($) finished", .flags = EVENT_NOTIFIED},
     [HISTORY_FORMAT] = {.message = "the cluster now uses data format $"},
+    /** The owner's kernel refused the address, or the VIP's attach program failed. After a failed dry run,
+     * the event names the target of the move. */
     [HISTORY_REFUSED] = {
         .message = "the kernel of @ refuses the address of VIP $",
         .flags = VIP_ON_NODE | EVENT_BEGINS_PROBLEM,
@@ -121,6 +131,7 @@ const struct event_kind EVENT_KINDS[] = {
         .alert = "VipdAddressRefused",
         .label = "vip",
     },
+    /** The owner's kernel accepts the address, or the attach program works again. */
     [HISTORY_ACCEPTED] = {
         .message = "the kernel of @ now accepts the address of VIP $",
         .flags = VIP_ON_NODE | EVENT_ENDS_PROBLEM,
@@ -131,6 +142,7 @@ const struct event_kind EVENT_KINDS[] = {
     [HISTORY_REBALANCE] = {.message = "rebalancing of the VIPs was requested"},
     [HISTORY_LEADER] = {.message = "node $ became the leader"},
     [HISTORY_SERVICE_ADD] = {.message = "service $ was added"},
+    /** The service was changed. */
     [HISTORY_SERVICE_SET] = {.message = "service $: ^ changed"},
     [HISTORY_SERVICE_DELETE] = {.message = "service $ was deleted"},
     [HISTORY_SERVICE_DRAIN] = {.message = "service $: backend ^ is drained"},
@@ -166,6 +178,8 @@ const struct event_kind EVENT_KINDS[] = {
         .flags = EVENT_NOTIFIED,
         .severity = SEVERITY_WARNING,
     },
+    /** For a time, at least one VIP was not held by any node, or was not serving. A notification sends this
+     * as a warning, because it is over. */
     [HISTORY_OUTAGE] = {.flags = EVENT_NOTIFIED, .severity = SEVERITY_CRITICAL, .alert = "VipdOutage"},
     [HISTORY_FENCE_REFUSED] = {
         .message = "node $ cannot load the packet fence: it votes, but holds no VIP",

@@ -196,7 +196,7 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
         if (call->table->format < EPOCH_FORMAT) {
             finding.advice = api_format(call,
                                         "%s If the voters are lost for good, create a cluster of one node "
-                                        "with vipd --recover (see docs/repair/recovery.md).",
+                                        "with vipd --recover (see docs/reference/without-quorum.md).",
                                         finding.advice);
         }
         advise_takeover(call, (silent & ~daemon->connected) | daemon->unconnected, &finding);

@@ -204,7 +204,7 @@ static void add_untried_program_note(const struct api_call *call, const char *pr
             .check = "arbiter",
             .cause = PROBLEM_ARBITER_UNTRIED,
             .ok = true,
-            .advice = "let the program handle the variable VIPD_TRIAL: docs/start/two-machines.md",
+            .advice = "let the program handle the variable VIPD_TRIAL: docs/reference/programs.md",
         });
 }
 

@@ -213,7 +213,7 @@ static void describe_missing_quorum(const struct bootstrap *bootstrap, struct bu
         buffer_append(text, "this node has no quorum yet: it is waiting for a leader, and has no information about the VIPs until then");
         return;
     }
-    buffer_print(text, "this node has no quorum: it reaches %u of %u voters, and needs %u (unreachable: %s%s). All VIPs may be down. Start the voters that are down, or repair the network. If they are permanently lost, see docs/repair/recovery.md",
+    buffer_print(text, "this node has no quorum: it reaches %u of %u voters, and needs %u (unreachable: %s%s). All VIPs may be down. Start the voters that are down, or repair the network. If they are permanently lost, see docs/repair/quorum.md",
                  n_reached, n_voters, n_needed, missing, n_voters - n_reached > 1 ? " and others" : "");
 }
 

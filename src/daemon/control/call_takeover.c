@@ -91,7 +91,7 @@ static void reply_to_takeover_outside_pair(const struct call_takeover *handler, 
             "node %s has a quorum, so there is nothing to take over", context->name);
     } else {
         call_refuse(call, ERROR_UNSAFE,
-                    "start the voters that are down; if they are lost for good, see docs/repair/recovery.md",
+                    "start the voters that are down; if they are lost for good, see docs/repair/quorum.md",
                     "node %s is not one of the two voters of a pair, so it may lack acknowledged changes",
                     context->name);
     }

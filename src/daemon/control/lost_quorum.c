@@ -295,7 +295,7 @@ static void take_over_here(struct lost_quorum *handler, const struct table *tabl
     handler->epoch =
         raft_node_begin_epoch(handler->deps.raft, table, handler->named, highest_term, call->request.force);
     if (handler->epoch == 0) {
-        call_refuse(call, ERROR_UNSAFE, "run the command on another node, or see docs/repair/recovery.md",
+        call_refuse(call, ERROR_UNSAFE, "run the command on another node, or see docs/repair/quorum.md",
                     "node %s cannot become a voter now", handler->context->name);
         return;
     }

@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_PAIR_PROGRAM_H
 #define VIPD_DAEMON_PAIR_PROGRAM_H
 
-/* The calling convention of arbiter programs (docs/start/two-machines.md). */
+/* The calling convention of arbiter programs (docs/reference/programs.md). */
 
 #include "api/problems/pair.h"
 #include "daemon/context.h"

@@ -25,12 +25,15 @@ _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe resu
 /* A VIP that has been unreachable for this long may be moved to another node. */
 #define MOVE_AFTER_NS (5000 * MS)
 
+#define UNREACHABLE_HOLD_DOWN_MS 600000
+
 /*
  * After a VIP was unreachable on a node, it is kept off that node for ten minutes. That hold-down doubles
  * whenever the VIP is unreachable there again, up to 21 hours. It is reset when the VIP has been reachable
  * for as long as the hold-down lasted.
  */
-static const struct backoff UNREACHABLE_HOLD_DOWN = {.first_ms = 600000, .max_delay_ms = 600000 << 7};
+static const struct backoff UNREACHABLE_HOLD_DOWN = {.first_ms = UNREACHABLE_HOLD_DOWN_MS,
+                                                     .max_delay_ms = UNREACHABLE_HOLD_DOWN_MS << 7};
 
 /* Returns the index of the first interface of `node` that is up and in the address's subnet, or SLOT_NONE. */
 int reach_find_probe_interface(const struct table *table, int node, const struct addr *addr)

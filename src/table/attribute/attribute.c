@@ -24,14 +24,21 @@
 
 /* The rows of VIP_ATTRIBUTES are in the order in which documents list the attributes. */
 const struct attribute VIP_ATTRIBUTES[] = {
+    /** Default: required. The address with the prefix length of its subnet. With `bgp` or `attach`, you can
+     * omit the length. Put an IPv6 address in quotes. */
     {"address", VIP_SET_LEN, &ATTRIBUTE_ADDRESS, MEMBER(vip_spec, address), .help = "the address and prefix length; only the prefix length can be changed"},
     {"name", VIP_SET_NAME, &ATTRIBUTE_NAME, MEMBER(vip_spec, name), .letter = 'n', .value = "NAME", .help = "name of the VIP (default: its address)"},
+    /** Default: automatic. The VIP's interface. By default, it is the one whose subnet contains the
+     * address. */
     {"dev", VIP_SET_DEV, &ATTRIBUTE_DEV, SETTING_FIELD(dev), .letter = 'd', .value = "IF",
      .help = "interface for the VIP (default, or \"none\": the interface whose subnet contains the VIP)"},
     {"group", VIP_SET_GROUP, &ATTRIBUTE_GROUP, MEMBER(vip_spec, group), .letter = 'g', .value = "GROUP",
      .help = "put the VIP in this group, whose VIPs move together; \"none\" removes it from its group"},
+    /** Default: `all`. Only these nodes may hold the VIP. */
     {"nodes", VIP_SET_NODES, &ATTRIBUTE_NODES, SETTING_FIELD(nodes), .value = "A,B",
      .help = "allow only these nodes to hold the VIP; \"all\" allows every node"},
+    /** This maps preferred nodes to weights from 1 to 65535, and the highest weight wins. `"*"` stands for
+     * all current nodes that the map does not name. The preferences of the VIP's group take priority. */
     {"prefer", VIP_SET_PREFERS, &ATTRIBUTE_PREFERS, SETTING_LIST(prefers, n_prefers), .letter = 'p', .value = "A=100,B=50",
      .help = "preferred nodes and their weights (default weight: 100); the highest weight wins; \"none\" clears the list"},
     {"apart-from", VIP_SET_APART, &ATTRIBUTE_APART, SETTING_LIST(apart, n_apart), .letter = 'a', .value = "V,W",
@@ -39,14 +46,20 @@ const struct attribute VIP_ATTRIBUTES[] = {
     {"enabled", VIP_SET_ENABLED, &ATTRIBUTE_BOOL, SETTING_FIELD(enabled), .standard = true, .help = "if false, no node holds the VIP"},
     {"probe", VIP_SET_PROBE, &ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_probe), .value = "yes|no",
      .help = "probe for an address conflict before a node takes a VIP that had no owner (default: yes)"},
+    /** In an [address conflict](../configure/vips.md#address-conflicts), `defend` keeps the VIP and announces
+     * it again, and `yield` releases it. */
     {"conflict", VIP_SET_CONFLICT, &ATTRIBUTE_WORD, SETTING_FIELD(yield), .words = {"defend", "yield"}, .value = "POLICY",
      .help = "when another host announces the address: defend it (default), or yield it to that host"},
     {"require", VIP_SET_CHECKS, &ATTRIBUTE_CHECKS, SETTING_FIELD(checks), .letter = 'r', .value = "C,D",
      .help = "health checks that a node must pass to get the VIP, unless they have a weight; \"none\" clears the list"},
+    /** This maps events to [programs](../configure/hooks.md), as in `{before-take: NAME, after-take: {run:
+     * NAME, timeout: 5s}}`. */
     {"hooks", VIP_SET_HOOKS, &ATTRIBUTE_HOOKS, .offset = offsetof(struct vip_spec, hooks), .option = "hook", .value = "WHEN=PROGRAM[,..]",
      .help = "run PROGRAM, a file in each node's hooks-dir, when the VIP moves; WHEN is before-take, after-take, before-release or after-release; \"none\" removes all hooks"},
     {"reset-connections", VIP_SET_RESET, &ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_reset), .value = "yes|no",
      .help = "when the VIP moves, send a TCP reset to the clients of servers on its old node, so that they reconnect at once (default: yes)"},
+    /** Default: as in `settings`. In a group, the group's value applies. If the group has none, the most
+     * restrictive value among its VIPs applies. */
     {"failback", VIP_SET_FAILBACK, &ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
      .help = "when the VIP returns to a preferred node: never, auto (as soon as possible), or after the node has been healthy for a time such as 10m; \"default\" uses the cluster's setting"},
     {"track", VIP_SET_TRACK, &ATTRIBUTE_LINKS, STRING_FIELD(track), .since = 2, .value = "IF,..",
@@ -57,6 +70,9 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "a policy routing rule to install on the node that holds the VIP, in the syntax of `ip rule add`; \"none\" removes all rules"},
     {"source", VIP_SET_SOURCE, &ATTRIBUTE_BOOL, SETTING_FIELD(source), .since = 2, .value = "yes|no",
      .help = "use the VIP as the source address of its routes (--route), or of the node's default route if the VIP has no routes (default: no)"},
+    /** Default: `false`. The last byte of a [virtual MAC
+     * address](../configure/vips.md#virtual-mac-addresses), from 1 to 255, or `true` for the last byte of the
+     * VIP. */
     {"vmac", VIP_SET_VMAC, &ATTRIBUTE_VMAC, SETTING_FIELD(vmac), .max = VMAC_FROM_ADDRESS, .since = 2, .value = "yes|1..255",
      .help = "give the VIP the virtual MAC address 00:00:5e:00:01:NN, as in VRRP; with \"yes\", NN is the last byte of the VIP's address"},
     {"bgp", VIP_SET_BGP, &ATTRIBUTE_BOOL, SETTING_FIELD(bgp), .since = 3, .value = "yes|no",
@@ -94,6 +110,7 @@ const struct attribute CHECK_ATTRIBUTES[] = {
                     .help = "passes if this address, or the node's gateway, replies to a ping"},
     [CHECK_UNIT] = {"unit", .type = &ATTRIBUTE_TARGET, .value = "UNIT", .expected = "the name of a systemd unit",
                     .help = "passes while this systemd unit is active"},
+    /** This passes if a name server answers a query with NOERROR or NXDOMAIN. The default server is 127.0.0.1. */
     [CHECK_DNS] = {"dns", .type = &ATTRIBUTE_TARGET, .value = "NAME[@ADDRESS]", .expected = "a domain name, like example.com or example.com@10.0.0.1:53",
                    .help = "passes if the name server at ADDRESS[:PORT] (default: 127.0.0.1) answers a query for NAME with NOERROR or NXDOMAIN"},
     CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)
@@ -106,6 +123,7 @@ const struct attribute GROUP_ATTRIBUTES[] = {
     {"prefer", .type = &ATTRIBUTE_PREFERS, LIST_MEMBER(group, prefers, n_prefers), .help = "the preferred nodes of the group"},
     {"require", 0, &ATTRIBUTE_CHECKS, MEMBER(group, checks), .help = "health checks that a node must pass to hold the group's VIPs"},
     {"hooks", .type = &ATTRIBUTE_HOOKS, .offset = offsetof(struct group, hooks), .help = "programs that run when a VIP of the group is taken or released"},
+    /** Default: as in `settings`. */
     {"failback", 0, &ATTRIBUTE_FAILBACK, MEMBER(group, failback), .help = "overrides the cluster's failback setting"},
 };
 const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
@@ -113,6 +131,8 @@ const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
 /* The rows of SETTING_ATTRIBUTES are sorted by name, which is the order in which changes are shown to
  * users. */
 const struct attribute SETTING_ATTRIBUTES[] = {
+    /** With `all`, notifications [warn of every lasting problem](messages.md#alerts). With `basic`, they
+     * report only outages and failures, and `/healthz` ignores the faults of held VIPs. */
     {"alarms", 0, &ATTRIBUTE_WORD, MEMBER(settings, has_basic_alarms), .since = 8, .words = {"all", "basic"},
      .help = "whether notifications warn of every lasting problem, and /healthz fails while a held VIP is not served"},
     {"announce", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys count, interval and refresh, and optionally rate",
@@ -123,16 +143,23 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "time between the announcements of a burst"},
     {"announce.refresh", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
      .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "how often a held VIP is announced again"},
+    /** A node sends at most this many announcements per second, for switches that limit ARP. `0` means no
+     * limit. */
     {"announce.rate", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
      .help = "maximum announcements per second from one node, for switches that rate-limit ARP"},
+    /** Default: `auto`. The [tie-breaker of a
+     * pair](../start/two-machines.md#give-exclusive-vips-a-tie-breaker): `auto`, `none`, `gateway`, or the
+     * name of a program. */
     {"arbiter", 0, &ATTRIBUTE_ARBITER, MEMBER(settings, arbiter), .since = 6,
      .help = "decides which of two nodes takes over: auto, none, gateway, or a program in hooks-dir"},
     {"backend-redundancy", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_last_backends), .since = 8, .words = {"on", "off"},
      .help = "whether a node with a service's last working backends counts against the redundancy, and stops a maintenance"},
     {"bgp", .type = &ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
+    /** Default: none. */
     {"bgp.as", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
      .expected = "an AS number from 1 to 4294967295, or 0 for none", .help = "the AS number of the nodes"},
+    /** Default: `9s`. */
     {"bgp.hold", 0, &ATTRIBUTE_TIME, MEMBER(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
      .expected = "a time from 3s to 1h, or 0s for the default of 9s", .help = "time after which a router withdraws the routes of an unreachable node"},
     {"bgp.bfd", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether BFD is used to detect a failed node sooner"},
@@ -147,6 +174,9 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "the kernel's routing table for the routes that vipd's BIRD announces"},
     {"drain-timeout", 0, &ATTRIBUTE_TIME, MEMBER(settings, drain_timeout_ms), .since = 8, .max = DRAIN_TIMEOUT_MAX_MS, .standard = 30000,
      .expected = "a time of at most 24h", .help = "how long a drain waits for the open connections of stateless VIPs"},
+    /** Default: `never`. With `auto`, a VIP [returns to its preferred node](../configure/vips.md#failback) as
+     * soon as that node can hold it. With a time such as `10m`, it returns when the node has been able to for
+     * that long. */
     {"failback", 0, &ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs return to their preferred nodes"},
     {"flap-damping", 0, &ATTRIBUTE_WORD, MEMBER(settings, lacks_flap_damping), .since = 7, .words = {"on", "off"},
      .help = "whether a VIP stays away from a node that has lost it three times in a row"},
@@ -160,23 +190,35 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "length of the first hold-down; each further one is twice as long"},
     {"hold-down.max", 0, &ATTRIBUTE_TIME, MEMBER(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
      .help = "maximum length of a hold-down; 0s disables hold-downs"},
+    /** If a voter fails while another one is down, each remaining voter [keeps its
+     * VIPs](without-quorum.md#long-leases) for this time. `0s` turns that off. */
     {"long-lease", 0, &ATTRIBUTE_TIME, MEMBER(settings, long_lease_ms), .since = LONG_LEASE_FORMAT, .min = 1000, .max = LONG_LEASE_MAX_MS,
      .standard = LONG_LEASE_DEFAULT_MS, .or_zero = true, .expected = "0s (none), or a time from 1s to 30m",
      .help = "how long an owner keeps its VIPs if a voter fails while another one is down"},
+    /** This sets the lease of a node without delays under [automatic timing](timing.md#automatic-timing). */
     {"min-lease", 0, &ATTRIBUTE_WORD, MEMBER(settings, min_lease), .since = 7, .words = {"auto", "timing", "patient"},
      .standard = MIN_LEASE_PATIENT, .standard_since = PATIENT_LEASE_FORMAT,
      .help = "how the shortest lease of the automatic timing depends on a node's VIPs"},
+    /** With `moves-vote`, a drain in a pair without an arbiter makes the other node the only voter, so you
+     * can cut the drained host's power. With `keeps-vote`, the drained node votes until it stops. */
     {"pair-drain", 0, &ATTRIBUTE_WORD, MEMBER(settings, drain_keeps_vote), .since = 8, .words = {"moves-vote", "keeps-vote"},
      .help = "whether a drain makes the other node the only voter in a cluster of two that has no arbiter"},
+    /** With `one`, [only one node votes](arbiters.md#use-only-one-voter) in a pair without an arbiter. */
     {"pair-voters", 0, &ATTRIBUTE_WORD, MEMBER(settings, pair_has_one_voter), .since = 7, .words = {"both", "one"},
      .help = "which nodes vote in a cluster of two that has no arbiter"},
     {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
      .help = "whether VIPs are moved automatically to spread them evenly"},
     {"restore-votes", 0, &ATTRIBUTE_WORD, MEMBER(settings, awaits_third_node), .since = 8, .words = {"on", "off"},
      .help = "whether a cluster returns to three voters while one of the three nodes is absent or drained"},
+    /** Default: `auto`. The [timing](timing.md): `auto`, one of the profiles `fast`, `default` and `wan`, or
+     * a map of timeouts. */
     {"timing", .type = &ATTRIBUTE_TIMING, .since = 2, .help = "how quickly a failure is detected"},
+    /** A VIP avoids a node on which its unit has failed for this time. With `0s`, the failure stays until you
+     * clear it, and that node does not count for the redundancy. */
     {"unit-failure-expiry", 0, &ATTRIBUTE_TIME, MEMBER(settings, unit_failure_expiry_ms), .since = 8, .max = UNIT_FAILURE_EXPIRY_MAX_MS, .standard = 600000,
      .expected = "a time of at most 24h", .help = "how long a VIP avoids a node on which its systemd unit has failed"},
+    /** A unit that has failed its owner check is killed if it has not stopped after this time. With `0s`,
+     * only systemd's own timeout applies. */
     {"unit-kill-after", 0, &ATTRIBUTE_TIME, MEMBER(settings, unit_kill_after_ms), .since = 8, .max = UNIT_KILL_AFTER_MAX_MS, .standard = 5000,
      .expected = "a time of at most 5m", .help = "how long a systemd unit that has failed its check may take to stop"},
     {"when-free", 0, &ATTRIBUTE_WORD, MEMBER(settings, when_free), .since = 7, .words = {"off", "on"},
@@ -195,6 +237,8 @@ const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
 };
 
 const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N] = {
+    /** Default: required. The cluster keeps this number of voters, if it has enough nodes. `vipctl init` sets
+     * 3, and a `peers` list its own length, rounded up. */
     {"count", 0, &ATTRIBUTE_NUMBER, MEMBER(voting, count), .min = 3, .max = VOTERS_MAX, .odd = true, .expected = "3, 5 or 7", .help = "how many nodes vote"},
     {"replace", 0, &ATTRIBUTE_TIME, MEMBER(voting, replace_ms), .min = 1000, .max = 86400000, .standard = VOTER_REPLACE_MS,
      .help = "time after which a standby replaces a voter that is down"},

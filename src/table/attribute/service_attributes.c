@@ -374,10 +374,14 @@ static const struct attribute_type CHECK_METHOD = {
 #define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, &(how), FIELD(check.member), from, .is_lenient = (from) == 0, __VA_ARGS__},
 
 const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
+    /** Default: required. */
     [SERVICE_VIPS] = {"vips", .type = &VIP_LIST, LIST(n_vips), .expected = "a list of VIPs, like [web]",
         .option = "vip", .value = "VIP,..", .help = "the VIPs on which the service accepts connections, by name or address"},
+    /** Default: required. */
     [SERVICE_PORTS] = {"ports", .type = &PORT_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587, 10000-20000 or all", .is_lenient = true,
         .option = "port", .value = "PORT,..", .help = "the ports to load-balance, like 443, 53/udp, 25,587, 10000-20000/udp or all; traffic to other ports still goes to the node that holds the VIP"},
+    /** Default: required. The backends, each as `ADDRESS` or `"ADDRESS:PORT"`. To set weights, map each
+     * backend to `{weight: N}`, from 1 to 1000. The default weight is 100. */
     [SERVICE_TO] = {"to", .type = &BACKEND_LIST, LIST(n_backends), .expected = "backends, like 10.0.0.11:8443 or 10.0.0.12", .is_lenient = true,
         .value = "BACKEND,..", .help = "the backends, each as ADDRESS[:PORT][=WEIGHT] (default: the service's port, and weight 100)"},
     [SERVICE_BACKUP] = {"backup", .type = &BACKEND_LIST, .since = 6, .expected = "backends, like 10.0.0.13:8443 or 10.0.0.13", .is_lenient = true,
@@ -390,6 +394,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
         .value = "reset|keep", .help = "when a backend fails: reset its open TCP connections (default), or keep them"},
     [SERVICE_ALL_FAILED] = {"all-failed", 0, &ATTRIBUTE_WORD, FIELD(refuse), .since = 6, .max = 1, .words = {"use", "refuse"}, .is_lenient = true,
         .value = "use|refuse", .help = "when every backend fails its health check: use all backends anyway (default), or refuse clients"},
+    /** Default: `all`. */
     [SERVICE_ALLOW] = {"allow", .type = &NETWORK_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8", .is_lenient = true,
         .value = "PREFIX,..", .help = "accept only clients from these networks; \"all\" accepts every client"},
     [SERVICE_CHECK] = {"check", .type = &ATTRIBUTE_SECTION, .max = SERVICE_ATTRIBUTES_N - SERVICE_CHECK - 1, .or_zero = true, .expected = "a map, like {http: /healthz, every: 1s}"},
@@ -404,6 +409,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
         .value = "NAME", .help = "health check: this program in the node's checks-dir exits with 0; the variable VIPD_BACKEND names the backend"},
     [SERVICE_DNS] = {"dns", .type = &CHECK_METHOD, .since = 8, .expected = "a domain name, like example.com",
         .value = "NAME", .help = "health check: the backend answers a DNS query for NAME by UDP, with NOERROR or NXDOMAIN"},
+    /** Default: the backend's port. */
     [SERVICE_PROBE_PORT] = {"port", 0, &ATTRIBUTE_NUMBER, FIELD(check.port), .max = 65535, .expected = "a port from 1 to 65535, or 0 for the backend's port", .is_lenient = true,
         .option = "check-port", .value = "PORT", .help = "the port that the health check tests (default: the backend's port)"},
     CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW_SKIPPED, 1)

@@ -1,4 +1,4 @@
-"""Takes clusters through the faults of docs/repair/quorum.md. After each, a client must be served again, either
+"""Takes clusters through the faults of docs/reference/without-quorum.md. After each, a client must be served again, either
 without a person, or after the commands that `vipctl status` prints. Node a owns the VIP at first.
 
 harness/stories.py has the verbs of the stories, and the class Outage adds those that state an expectation."""

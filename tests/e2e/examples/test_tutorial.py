@@ -78,15 +78,17 @@ def test_every_step_of_the_tutorial_works():
             boot(host)
         for step in steps:
             if step["power"] == "off":
-                wait_redundant(hosts["third"])
+                wait_redundant(hosts["lb1"])
                 hosts[step["host"]].power_off()
             elif step["power"] == "on":
                 boot(hosts[step["host"]])
-                wait_redundant(hosts["third"])
+                wait_redundant(hosts["lb1"])
             else:
                 for name in re.findall(r"`(\w+)`", step["hosts"]):
                     output = run_block(hosts[name], step["block"].replace("TOKEN", token or ""))
-                    if "vipctl init" in step["block"]:
+                    if re.search("vipctl (init|invite)", step["block"]):
                         token = re.search(r"vipd1:\S+", output)[0]
+                    if "vipctl init" in step["block"]:
                         # On a busy machine, a short lease would move the VIP between two steps.
                         hosts[name].vipctl("settings", "set", "timing=wan")
+        assert [row["name"] for row in hosts["third"].vipctl("node", "list") if row["witness"]] == ["third"]

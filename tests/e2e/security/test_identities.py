@@ -1,4 +1,4 @@
-"""Tests that each member has its own credential, so that it can act only as itself (docs/operate/security.md)."""
+"""Tests that each member has its own credential, so that it can act only as itself (docs/reference/threat-model.md)."""
 
 import json
 import sqlite3

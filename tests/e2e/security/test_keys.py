@@ -1,4 +1,4 @@
-"""The cluster's key changes while the cluster runs, and nobody notices (docs/operate/security.md)."""
+"""The cluster's key changes while the cluster runs, and nobody notices (docs/operate/keys.md)."""
 
 import contextlib
 import os

@@ -526,14 +526,14 @@ def test_a_crash_leaves_no_key_in_a_core(cluster):
 
 
 def test_the_score_of_the_unit(tmp_path):
-    """No worse than docs/operate/security.md says, by systemd's own reckoning."""
+    """No worse than docs/reference/threat-model.md says, by systemd's own reckoning."""
     if not shutil.which("systemd-analyze"):
         pytest.skip("systemd-analyze is not there")
     text = (clusters.TOP / "src/daemon/vipd.service.in").read_text().replace("@CMAKE_INSTALL_FULL_SBINDIR@", "/bin")
     (tmp_path / "vipd.service").write_text(text.replace("/bin/vipd", "/bin/true"))
     done = run("systemd-analyze", "security", "--offline=true", "--no-pager", tmp_path / "vipd.service", check=False)
     score = float(re.search(r"exposure level for vipd.service: ([\d.]+)", done.stdout)[1])
-    stated = float(re.search(r"exposure of (\d\.\d)", (clusters.TOP / "docs/operate/security.md").read_text())[1])
+    stated = float(re.search(r"exposure of (\d\.\d)", (clusters.TOP / "docs/reference/threat-model.md").read_text())[1])
     assert score <= stated, done.stdout
 
 

@@ -1,4 +1,4 @@
-"""Tests, under real systemd, what the other processes of the daemon's user can reach (docs/operate/security.md)."""
+"""Tests, under real systemd, what the other processes of the daemon's user can reach (docs/reference/threat-model.md)."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""Only members speak: what is on the wire, who is refused, and what strangers can do to leases (docs/operate/security.md)."""
+"""Only members speak: what is on the wire, who is refused, and what strangers can do to leases (docs/reference/threat-model.md)."""
 
 import contextlib
 import ipaddress

@@ -41,7 +41,7 @@
     msg: >-
       {{ vipd_former | join(', ') }}: a cluster already exists, but no host has a quorum, so nothing was bootstrapped.
       Run `vipctl status` on these hosts to see what is missing. In a pair whose other node was reinstalled, run
-      `vipctl takeover NODE --force` on the remaining node; otherwise see docs/repair/recovery.md.
+      `vipctl takeover NODE --force` on the remaining node; otherwise see docs/repair/quorum.md.
   vars:
     vipd_former: "{{ vipd_states.values() | selectattr('was_node') | map(attribute='host') }}"
   when: vipd_contact == "" and vipd_former | length > 0
