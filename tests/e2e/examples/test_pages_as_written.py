@@ -201,7 +201,7 @@ def test_steps_of_the_switch_from_keepalived():
         wait_until(lambda: machines.client_reaches(VIP), "the VIP replies")
 
         # The way back
-        stop, start = re.search(r"\*\*To go back\*\*, run `([^`]*)` on all nodes, then `([^`]*)`", page).groups()
+        stop, start = re.search(r"Run `([^`]*)` on all nodes, then `([^`]*)`", page).groups()
         for machine in machines.machines:
             machine.shell(stop)
         assert machines.list_holders(VIP) == []
