@@ -46,7 +46,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_PATH_BROKEN] = "path-broken",
     /** A node's disk is not responding. */
     [PROBLEM_DISK_STALLED] = "disk-stalled",
-    /** A node cannot write to its disk. */
+    /** A node cannot write to its disk, often because the file system has become read-only. Its daemon exits
+       at the next change or failover, so repair the disk before another node fails. */
     [PROBLEM_DISK_ERROR] = "disk-error",
     /** A node's disk is slow. This is a note. */
     [PROBLEM_DISK_SLOW] = "disk-slow",
@@ -161,7 +162,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_BACKEND_UNRESPONSIVE] = "backend-unresponsive",
     /** The replies of a backend in mode `dnat` do not come back through the VIP's owner. */
     [PROBLEM_BACKEND_ROUTE_MISSING] = "backend-route-missing",
-    /** The connection table of the services is more than 90% full. */
+    /** The connection table of the services is more than 90% full. Its size is fixed, so close idle
+       connections sooner, or put services on different VIPs and nodes. */
     [PROBLEM_FLOW_TABLE_FULL] = "flow-table-full",
     /** A notification cannot be delivered. */
     [PROBLEM_NOTIFICATION_FAILING] = "notification-failing",
@@ -169,7 +171,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_NOTIFICATION_LOST] = "notification-lost",
     /** The key file begins with a different key than the node uses. Only `vipctl doctor` reports this. */
     [PROBLEM_KEY_FILE_STALE] = "key-file-stale",
-    /** A node's listen address is missing, is used by another host, or differs from the cluster's record. */
+    /** A node's listen address is missing, is used by another host, or differs from the cluster's record. The
+       usual causes are a new DHCP lease and a cloned machine. */
     [PROBLEM_LISTEN_ADDRESS] = "listen-address",
     /** A configured interface is down or missing, or the node has too many interfaces. */
     [PROBLEM_INTERFACE_UNUSABLE] = "interface-unusable",
@@ -183,7 +186,8 @@ static const char *const CAUSES[] = {
     /** The host has a routing rule for its own address, and vipd could not add [the same rule for a
      * VIP](configuration.md#routes-and-rules-that-vipd-adds). */
     [PROBLEM_RULE_MISSING] = "rule-missing",
-    /** The load balancer cannot run on a node. */
+    /** The load balancer cannot run on a node, because its kernel rejects the eBPF program or its packet
+       fence is not `kernel`. */
     [PROBLEM_SERVICES_UNAVAILABLE] = "services-unavailable",
     /** The packet fence is missing or not working on a node. */
     [PROBLEM_PACKET_FENCE] = "packet-fence",

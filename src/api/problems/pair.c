@@ -354,7 +354,7 @@ static const char *find_gateway_failure(const struct api_call *call)
 static void add_no_arbiter_note(const struct api_call *call)
 {
     const char *message =
-        "the pair has no arbiter: if a node fails, its VIPs are down until you run vipctl takeover";
+        "the pair has no arbiter: if a node fails, its exclusive VIPs are down until you run vipctl takeover";
     const char *failure = find_gateway_failure(call);
 
     api_add_finding(call, failure != NULL ? api_format(call, "%s (%s)", message, failure) : message,

@@ -69,7 +69,7 @@ void pair_advice_print(struct cli *cli, const struct vipd_reply *status)
         return;
     }
     say(cli,
-        "The pair has no automatic failover, because %s.\n"
+        "The pair has no automatic failover for exclusive VIPs, because %s.\n"
         "If a node crashes, the other keeps its own VIPs, and vipctl takeover gives it the rest.\n"
         "For automatic failover, do one of these:\n"
         "  join a third host that only votes (a witness): add --witness to its vipctl join command\n"

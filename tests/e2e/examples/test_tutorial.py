@@ -47,6 +47,11 @@ def wait_redundant(host):
     wait_until(is_redundant, "the cluster is healthy", every=0.3)
 
 
+def wait_for_own_verdict(host):
+    """A pair cannot record a failure, so its table may still have the verdict from before the host's power cut."""
+    wait_until(lambda: "health check passes" in host.read_journal("--boot", "VIPD_MSG_ID=check-passes"), f"{host.name} has run its check")
+
+
 def run_block(host, block):
     """Runs a block of the page, and returns its output. A command with "# prints WORD" is repeated until it does."""
     if "<<" in block:
@@ -82,6 +87,7 @@ def test_every_step_of_the_tutorial_works():
                 hosts[step["host"]].power_off()
             elif step["power"] == "on":
                 boot(hosts[step["host"]])
+                wait_for_own_verdict(hosts[step["host"]])
                 wait_redundant(hosts["lb1"])
             else:
                 for name in re.findall(r"`(\w+)`", step["hosts"]):
