@@ -24,7 +24,7 @@ NODE_FILE_SECTIONS = {
     "neighbors": ("document/config_bgp.c", "NEIGHBOR_KEYS"),
     "notify": ("document/config_notify.c", "NOTIFY_KEYS"),
 }
-NOT_IN_DOCUMENTS = {"name", "pinned", "managed-by"}
+NOT_IN_DOCUMENTS = {"name", "pinned"}
 HEADER = ["| Key | Default | Values | Meaning |", "|---|---|---|---|"]
 
 
@@ -54,10 +54,12 @@ def list_check_options(arguments):
 def list_attributes(file, array):
     """Yields the comment and the fields of each attribute."""
     for comment, _, text in list_array_rows(file, array):
-        if text.startswith("CHECK_ROWS"):
-            yield from (("", fields) for fields in list_check_options(split_list(text.removeprefix("CHECK_ROWS"))))
-        else:
-            yield comment, name_fields(split_list(text), ["name", "bit", "type"])
+        check_arguments, row = re.fullmatch(r"(?:CHECK_ROWS(\([^)]*\))\s*)?(.*)", text, re.DOTALL).groups()  # No comma follows that macro.
+        if check_arguments:
+            yield from (("", fields) for fields in list_check_options(split_list(check_arguments)))
+        if row and not row.startswith("MANAGED_BY_ROW"):  # A document cannot contain a managed object.
+            assert row.startswith("{"), f"{array} has a row of an unknown form: {row}"
+            yield comment, name_fields(split_list(row), ["name", "bit", "type"])
 
 
 def describe_words(fields):
