@@ -1,4 +1,4 @@
-"""What the nemesis found, each with its seed and round, by itself."""
+"""Reproduces faults that the nemesis has found, each by itself."""
 
 import itertools
 import pathlib
@@ -28,7 +28,7 @@ def begin(node, *args):
     return subprocess.Popen([VIPCTL, "-s", node.control, *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
-def test_seed_7_round_16_one_transfer_is_one():
+def test_a_transfer_of_the_leadership_is_not_repeated():
     """Asked at a follower it was repeated at each new leader, until the time was up."""
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
@@ -43,7 +43,7 @@ def test_seed_7_round_16_one_transfer_is_one():
             assert len(elections(cluster) - before) == 1
 
 
-def test_seed_9_round_55_no_quorum_means_undone(cluster):
+def test_a_change_refused_without_a_quorum_is_not_made(cluster):
     """A node that is cut off is asked for a VIP, and the network is back shortly before the time is up."""
     codes = []
     for number, left_s in enumerate((0.5, 0.3, 0.15, 0.05)):
@@ -80,12 +80,12 @@ def refused_from_the_old_table(cluster, cut, back):
         cluster.wait_formed()
 
 
-def test_seed_7_round_20_an_old_leader_that_was_cut_off(cluster):
+def test_request_to_an_old_leader_that_was_cut_off(cluster):
     """It hears the others again a moment before it learns who leads."""
     refused_from_the_old_table(cluster, lambda leader: cluster.isolate(leader.name), lambda _: cluster.heal())
 
 
-def test_seed_11_round_73_an_old_leader_that_was_stopped():
+def test_request_to_an_old_leader_that_was_stopped():
     """It wakes up, finds the request and nothing of the others, and believes that it leads for as long as Raft's own timeout, which
     is long here. The rule that this finding brought first, that a leader which hears no majority refuses nothing, is not enough:
     the others are heard again before it knows who leads. Red without the entry that each refusal waits for."""
@@ -104,7 +104,7 @@ def test_seed_11_round_73_an_old_leader_that_was_stopped():
 
 
 @pytest.mark.short_lease
-def test_seed_26_round_49_a_node_that_ends_takes_nothing_up():
+def test_an_exiting_node_takes_no_vip():
     """Its disk is full, and it releases everything. Until its loop is done, which is put off here, its core goes on with a lease
     that still runs: what it took then stayed there without a fence."""
     lingers = witnesses.compiled(TOP / "build" / "e2e", HARNESS / "lingers.c", ["-shared", "-fPIC", "-ldl"])

@@ -365,7 +365,7 @@ def test_a_majority_is_lost_for_good(say):
             witness.assert_single()
 
 
-def test_seed_26_round_56_what_another_life_left_stays_behind_the_fence(say):
+def test_vips_of_a_former_node_stay_behind_the_fence(say):
     """A host comes back as a new node while its kernel still has the old one's VIPs. Its first table knows none of them, and took
     the old fence's place: until they were removed, one after the other, its kernel answered for them beside their new owner."""
     with Cluster(3, profile=CALM) as cluster:
