@@ -1,7 +1,7 @@
 """Makes the manual's tables of the keys of a document and of the node configuration file, from the rows that define the keys.
 
-A key's meaning is its help. A comment `/** ... */` above the row replaces that, and may begin with "Default: VALUE." if the row does not show
-the default.
+A key's meaning is its help. A comment `/** ... */` above the row replaces that, and may begin with "Default: VALUE." if the row does
+not show the default.
 """
 
 import re

@@ -9,7 +9,18 @@ A cell that ends with the comment <!-- `NAME` --> or <!-- `NAME` in `FILE` --> g
 import collections
 import re
 
-from c_source import MANUAL_COMMENT, TOP, evaluate_constant, evaluate_string, format_duration, list_array_rows, name_fields, read_source, split_list, unwrap_comment
+from c_source import (
+    MANUAL_COMMENT,
+    TOP,
+    evaluate_constant,
+    evaluate_string,
+    format_duration,
+    list_array_rows,
+    name_fields,
+    read_source,
+    split_list,
+    unwrap_comment,
+)
 from key_tables import format_sentence, make_document_tables, make_node_file_tables
 
 CODE = r'"([a-z][a-z-]*)"'
@@ -147,13 +158,13 @@ def describe_delivery(flags):
 
 def make_event_tables():
     words = dict(re.findall(rf"case (HISTORY_\w+):\s+return {CODE}", read_source("table/texts.c")))
-    rows = []
+    rows = {}
     for comment, kind, text in list_array_rows("api/events/event.c", "EVENT_KINDS"):
         fields = name_fields(split_list(text), [])
         meaning = comment or format_sentence(evaluate_string(fields["message"]).translate(str.maketrans(EVENT_PLACEHOLDERS)))
         severity = fields.get("severity", "info").removeprefix("SEVERITY_").lower()
-        rows.append((words[kind], f"{severity} | {describe_delivery(fields.get('flags', ''))} | {meaning}"))
-    return {"events": ["| Kind | Severity | Sent | Meaning |", "|---|---|---|---|", *(f"| `{word}` | {rest} |" for word, rest in sorted(rows))]}
+        rows[words[kind]] = f"| `{words[kind]}` | {severity} | {describe_delivery(fields.get('flags', ''))} | {meaning} |"
+    return {"events": ["| Kind | Severity | Sent | Meaning |", "|---|---|---|---|", *(rows[word] for word in sorted(rows))]}
 
 
 def make_prometheus_tables():
@@ -162,7 +173,8 @@ def make_prometheus_tables():
     lines = ["| Alert | Severity | Fires after | Meaning | What to do |", "|---|---|---|---|---|"]
     for rule in rules.split("- alert: ")[1:]:
         fields = dict(re.findall(r'\b(for|severity|summary|action): "?([^"}\n]+)', rule))
-        lines.append(f"| `{rule.split()[0]}` | {fields['severity']} | {fields.get('for', '0s')} | {fields['summary']}. | {fields['action']} |")
+        cells = [f"`{rule.split()[0]}`", fields["severity"], fields.get("for", "0s"), fields["summary"] + ".", fields["action"]]
+        lines.append("| " + " | ".join(cells) + " |")
     return {"rules": lines}
 
 

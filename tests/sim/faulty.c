@@ -1,8 +1,8 @@
 /* The mode --faulty: one member sends heartbeats, acks and reports that are well-formed but false.
  *
  * The member never poses as another node, which the real connections prevent (docs/design/identities.md).
- * Its Raft is correct, except that in some seeds it votes for every candidate. docs/reference/threat-model.md has
- * the guarantees that this mode tests:
+ * Its Raft is correct, except that in some seeds it votes for every candidate. docs/reference/threat-model.md
+ * has the guarantees that this mode tests:
  * - A faulty member that does not vote causes no harm, whatever else fails.
  * - A faulty voter causes no harm as long as nothing else fails. With other failures it could support both
  *   sides of a partition, so it is the only fault of its seed. */
