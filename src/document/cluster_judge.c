@@ -76,6 +76,33 @@ static int check_vmacs(struct cluster_reader *reader)
     return 0;
 }
 
+/* A document replaces all VIPs except the managed ones, so it must not use what identifies one of those. */
+static int check_managed_vips(struct cluster_reader *reader, const struct wanted_vip *vip)
+{
+    const struct table *table = reader->table;
+    const struct vip_spec *spec = &vip->item.spec;
+    int slot = table_vip_by_addr(table, &spec->address.addr);
+
+    if (object_is_managed(table, OBJECT_VIP, slot)) {
+        int err = config_refuse(&reader->config, cluster_place(vip->at, "address"), "%s is the address of a managed VIP: expected a different address",
+                                ADDR_TEXT(&spec->address.addr));
+        return cluster_hint_at_manager(reader, ERROR_ADDRESS_IN_USE, err, OBJECT_VIP, slot);
+    }
+    int err = cluster_refuse_managed_name(reader, OBJECT_VIP, vip->at, spec->name);
+    if (err != 0 || spec->settings.vmac == 0) {
+        return err;
+    }
+    FOR_USED_VIPS(other_slot, other, table) {
+        if (vmac_addresses_conflict(&spec->address.addr, &spec->settings, &other->address.addr, &other->settings) &&
+            object_is_managed(table, OBJECT_VIP, other_slot)) {
+            err = config_refuse(&reader->config, cluster_place(vip->at, "vmac"),
+                                "a managed VIP has the same virtual MAC address: expected a different virtual router ID");
+            return cluster_hint_at_manager(reader, ERROR_ADDRESS_IN_USE, err, OBJECT_VIP, other_slot);
+        }
+    }
+    return 0;
+}
+
 static int settle_slots(struct cluster_reader *reader)
 {
     const struct table *table = reader->table;
@@ -85,6 +112,10 @@ static int settle_slots(struct cluster_reader *reader)
         struct wanted_vip *vip = &reader->into->vips[i];
         int slot = table_vip_by_addr(table, &vip->item.spec.address.addr);
 
+        int err = table->managed_index != 0 ? check_managed_vips(reader, vip) : 0;
+        if (err != 0) {
+            return err;
+        }
         if (slot != SLOT_NONE && table->vips[slot].deleted) {
             reader->retry = true;
             return cluster_hint(reader, ERROR_ADDRESS_IN_USE,
@@ -171,14 +202,16 @@ int cluster_refuse_required_check(struct cluster_reader *reader, int check)
 {
     const struct table *table = reader->table;
 
-    if (!reader->into->has_vips) {
-        FOR_FIRST(vip, table->vips, table->vips_end) {
-            if (vip_is_there(vip) && has_bit(vip->settings.checks, check)) {
-                int err = reject_deletion_of_check(reader, check, "VIP", vip->name);
-
-                return cluster_hint(reader, ERROR_STILL_IN_USE, err,
-                                    "to stop requiring the check, use vipctl vip set %s --require, or the document's 'vips' section", vip->name);
-            }
+    FOR_VIPS(slot, vip, table) {
+        if (!has_bit(vip->settings.checks, check)) {
+            continue;
+        }
+        if (object_is_managed(table, OBJECT_VIP, slot)) {
+            return cluster_hint_at_manager(reader, ERROR_STILL_IN_USE, reject_deletion_of_check(reader, check, "VIP", vip->name), OBJECT_VIP, slot);
+        }
+        if (!reader->into->has_vips) {
+            return cluster_hint(reader, ERROR_STILL_IN_USE, reject_deletion_of_check(reader, check, "VIP", vip->name),
+                                "to stop requiring the check, use vipctl vip set %s --require, or the document's 'vips' section", vip->name);
         }
     }
     if (!reader->into->has_groups) {
@@ -346,7 +379,7 @@ int cluster_judge(struct cluster_reader *reader)
 {
     struct cluster_document *into = reader->into;
 
-    into->changes = (struct apply_command){.revision = reader->table->revision,
+    into->changes = (struct apply_command){.revision = table_get_definitions_index(reader->table),
                                            .has_settings = into->has_settings && !settings_equal(&into->settings, &reader->table->settings),
                                            .settings = into->settings,
                                            .has_voting = into->has_voters && !voting_equal(&into->voting, &reader->table->voting),

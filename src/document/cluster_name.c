@@ -56,6 +56,32 @@ int cluster_read_item(struct config_reader *reader, const struct document_node *
                          lacks_blank_after_colon(item) ? "; put a space after the key's colon" : "");
 }
 
+int cluster_hint_at_manager(struct cluster_reader *reader, enum error_cause cause, int err,
+                            enum object_kind kind, int slot)
+{
+    return cluster_hint(reader, cause, err, "%s %s is managed by %s, so no document can change or delete it",
+                        object_get_type(kind)->name, object_get_name(reader->table, kind, slot),
+                        object_get_manager(reader->table, kind, slot));
+}
+
+int cluster_refuse_managed_name(struct cluster_reader *reader, enum object_kind kind,
+                                const struct document_node *item, const char *name)
+{
+    const struct table *table = reader->table;
+
+    if (table->managed_index == 0) {
+        return 0;
+    }
+    int slot = kind == OBJECT_VIP ? table_vip_by_name(table, name) : object_find_slot(table, kind, name);
+    if (!object_is_managed(table, kind, slot)) {
+        return 0;
+    }
+    int err = config_refuse(&reader->config, item->key,
+                            "the name '%s' is in use by a managed %s: expected a different name", name,
+                            object_get_type(kind)->name);
+    return cluster_hint_at_manager(reader, ERROR_NAME_IN_USE, err, kind, slot);
+}
+
 static int compare_name_with_vip(const void *name, const void *vip)
 {
     return strcmp(name, ((const struct wanted_vip *)vip)->item.spec.name);
@@ -83,24 +109,15 @@ static const struct wanted_vip *find_vip_in_document(const struct cluster_docume
     return NULL;
 }
 
-/* Resolves a VIP's name or address among the VIPs of the document. Returns its slot, or a negative errno. */
-static int resolve_vip_in_document(struct cluster_reader *reader, const struct document_node *at,
-                                   struct service_vip *ret)
+static int find_vip_in_table(const struct table *table, const char *text)
 {
-    const struct cluster_document *document = reader->into;
-    const struct wanted_vip *vip = find_vip_in_document(document, at->text);
+    int slot = table_vip_find(table, text);
+    struct prefix prefix;
 
-    if (vip != NULL) {
-        *ret = (struct service_vip){.name = vip->item.spec.name, .addr = vip->item.spec.address.addr};
-        return vip->item.slot;
+    if (slot == SLOT_NONE && prefix_parse(text, &prefix, NULL) == 0) {
+        return table_vip_by_addr(table, &prefix.addr);
     }
-    const char *names[SUGGESTED_NAMES_MAX];
-    int n_names = (int)MIN(document->n_vips, SUGGESTED_NAMES_MAX);
-
-    for (int i = 0; i < n_names; i++) {
-        names[i] = document->vips[i].item.spec.name;
-    }
-    return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n_names);
+    return slot;
 }
 
 /* Resolves a VIP's name or address among the VIPs of the table. Returns its slot, or a negative errno. */
@@ -108,12 +125,8 @@ static int resolve_vip_in_table(struct cluster_reader *reader, const struct docu
                                 struct service_vip *ret)
 {
     const struct table *table = reader->table;
-    int slot = table_vip_find(table, at->text);
-    struct prefix prefix;
+    int slot = find_vip_in_table(table, at->text);
 
-    if (slot == SLOT_NONE && prefix_parse(at->text, &prefix, NULL) == 0) {
-        slot = table_vip_by_addr(table, &prefix.addr);
-    }
     if (slot != SLOT_NONE && !table->vips[slot].deleted) {
         *ret = (struct service_vip){.name = table->vips[slot].name, .addr = table->vips[slot].address.addr};
         return slot;
@@ -128,6 +141,30 @@ static int resolve_vip_in_table(struct cluster_reader *reader, const struct docu
         if (vip_is_there(vip)) {
             names[n_names++] = vip->name;
         }
+    }
+    return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n_names);
+}
+
+/* Resolves a VIP's name or address among the VIPs of the document. Returns its slot, or a negative errno. */
+static int resolve_vip_in_document(struct cluster_reader *reader, const struct document_node *at,
+                                   struct service_vip *ret)
+{
+    const struct cluster_document *document = reader->into;
+    const struct wanted_vip *vip = find_vip_in_document(document, at->text);
+
+    if (vip != NULL) {
+        *ret = (struct service_vip){.name = vip->item.spec.name, .addr = vip->item.spec.address.addr};
+        return vip->item.slot;
+    }
+    /* The review refuses a reference to a managed VIP, and says why. */
+    if (object_is_managed(reader->table, OBJECT_VIP, find_vip_in_table(reader->table, at->text))) {
+        return resolve_vip_in_table(reader, at, ret);
+    }
+    const char *names[SUGGESTED_NAMES_MAX];
+    int n_names = (int)MIN(document->n_vips, SUGGESTED_NAMES_MAX);
+
+    for (int i = 0; i < n_names; i++) {
+        names[i] = document->vips[i].item.spec.name;
     }
     return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n_names);
 }

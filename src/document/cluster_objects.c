@@ -68,6 +68,10 @@ static int read_object(struct cluster_reader *reader, enum object_kind kind, con
     if (err != 0) {
         return err;
     }
+    err = cluster_refuse_managed_name(reader, kind, item, ret->spec.name);
+    if (err != 0) {
+        return err;
+    }
     return KINDS[kind].read(reader, item, &ret->spec);
 }
 
@@ -83,8 +87,8 @@ int cluster_parse_section(struct config_reader *config, const struct document_no
     }
     section->is_given = true;
     if (kind == OBJECT_CHECK) {
-        FOR_ALL(name, reader->check_names) {
-            *name = "";
+        for (int slot = 0; slot < CHECKS_MAX; slot++) {
+            reader->check_names[slot] = object_is_managed(reader->table, OBJECT_CHECK, slot) ? NULL : "";
         }
     } else if (value->n > type->n_slots) {
         return config_refuse(config, value, "%d %s: expected at most %d", value->n, type->section,

@@ -33,6 +33,12 @@ NODISCARD int cluster_read_vip_name(struct cluster_reader *reader, const struct 
 /* `apart-from` of a VIP's map, once all VIPs are known; `self` is its own slot, or SLOT_NONE. */
 NODISCARD int cluster_settle_apart(struct cluster_reader *reader, const struct document_node *map, struct vip_spec *spec, int self);
 
+/* Refuses an object of a document whose name is that of a managed object. */
+NODISCARD int cluster_refuse_managed_name(struct cluster_reader *reader, enum object_kind kind, const struct document_node *item, const char *name);
+
+/* Adds a cause and advice to the error `err`, which is about the managed object in `slot`. Returns `err`. */
+int cluster_hint_at_manager(struct cluster_reader *reader, enum error_cause cause, int err, enum object_kind kind, int slot);
+
 /* Parses a section of plain objects into the struct wanted_section at `field`. */
 int cluster_parse_section(struct config_reader *config, const struct document_node *value, void *field);
 
@@ -44,7 +50,7 @@ int cluster_refuse_required_check(struct cluster_reader *reader, int check);
 int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *wanted);
 int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *wanted);
 
-/* Refuses a document that deletes a VIP of a service, and has no section `services`. */
+/* Refuses a document that deletes a VIP of a service which it leaves as it is. */
 NODISCARD int cluster_refuse_deletion_of_service_vips(struct cluster_reader *reader);
 
 #endif

@@ -229,27 +229,40 @@ int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *
     return 0;
 }
 
-/* A document without the section `services` leaves all services as they are, so it must not delete their
- * VIPs. */
+static int reject_deletion_of_vip(struct cluster_reader *reader, int vip, int service)
+{
+    const struct table *table = reader->table;
+    int err = config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
+                            "VIP '%s' is not listed under 'vips', so it would be deleted, but service '%s' "
+                            "uses it: expected it to be listed here",
+                            table->vips[vip].name, table->services[service].name);
+
+    if (object_is_managed(table, OBJECT_SERVICE, service)) {
+        return cluster_hint_at_manager(reader, ERROR_STILL_IN_USE, err, OBJECT_SERVICE, service);
+    }
+    return cluster_hint(reader, ERROR_STILL_IN_USE, err,
+                        "to change or delete the service too, use the document's 'services' section");
+}
+
+/* A document leaves managed services as they are, and all services if it lacks the section `services`. It
+ * must not delete their VIPs. */
 int cluster_refuse_deletion_of_service_vips(struct cluster_reader *reader)
 {
     const struct cluster_document *document = reader->into;
+    const struct table *table = reader->table;
+    uint64_t is_deleted[VIPS_MAX / 64] = {0};
 
-    if (document->sections[OBJECT_SERVICE].is_given) {
-        return 0;
-    }
     FOR_FIRST(deletion, document->deletes, document->changes.n_deletes) {
-        const struct service *service = table_service_of_vip(reader->table, deletion->vip);
-
-        if (service != NULL) {
-            int err =
-                config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
-                              "VIP '%s' is not listed under 'vips', so it would be deleted, but service '%s' "
-                              "uses it: expected it to be listed here",
-                              reader->table->vips[deletion->vip].name, service->name);
-
-            return cluster_hint(reader, ERROR_STILL_IN_USE, err,
-                                "to change or delete the service too, use the document's 'services' section");
+        bitset_assign(is_deleted, deletion->vip, true);
+    }
+    for (int slot = 0; slot < table->services_end; slot++) {
+        if (document->sections[OBJECT_SERVICE].is_given && !object_is_managed(table, OBJECT_SERVICE, slot)) {
+            continue;
+        }
+        FOR_FIRST(vip, table->services[slot].vips, table->services[slot].n_vips) {
+            if (bitset_test(is_deleted, *vip)) {
+                return reject_deletion_of_vip(reader, *vip, slot);
+            }
         }
     }
     return 0;

@@ -82,7 +82,8 @@ static void put_plain_objects(const struct table *table, struct cluster_text *te
     put_section(text, kind, names, n);
 }
 
-/* A group that only deleted VIPs are in is there for what they run when they are released, and goes with them. */
+/* A group that only deleted VIPs are in is there for what they run when they are released, and goes with them. Likewise, a group
+ * that only managed VIPs are in is no configuration unless it has attributes. */
 static void put_groups(const struct table *table, struct cluster_text *text)
 {
     const char *names[GROUPS_MAX];
@@ -90,7 +91,7 @@ static void put_groups(const struct table *table, struct cluster_text *text)
     size_t n = 0;
 
     FOR_VIPS(slot, vip, table) {
-        if (vip->group != SLOT_NONE) {
+        if (vip->group != SLOT_NONE && object_is_configuration(table, OBJECT_VIP, slot)) {
             has_vips[vip->group] = true;
         }
     }

@@ -3,6 +3,7 @@
  *
  *      1. A disabled VIP goes to nobody. A VIP whose last move is not settled stays (L3), whatever else is wished.
  *         A VIP whose move has failed at its provider or in its units belongs where it worked (plan_provider.c).
+ *         A managed VIP whose only allowed node is drained goes there all the same (table/managed.h).
  *      2. Only nodes that are able come into question: admitted, no witness, staying (neither drained nor leaving), in
  *         the VIP's set of nodes, with an interface for the address that is up, and passing each check that the VIP
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has
@@ -36,6 +37,7 @@
 #include "placement/plan.h"
 
 #include "placement/plan_private.h"
+#include "table/condition.h"
 
 #define COST_SCALE_MAX ((uint64_t)1 << 24) /* times twice the VIPs times LOAD_COST fits 64 bits many times over */
 
@@ -95,6 +97,23 @@ static void put_at_fallback_node(struct plan *plan, int unit)
     if (node != SLOT_NONE) {
         plan_put(plan, unit, node);
         plan->scratch->aux[unit] |= PLAN_KEPT;
+    }
+}
+
+static void put_on_drained_node(struct plan *plan, int unit)
+{
+    uint64_t nodes = plan->table->vips[unit].settings.nodes & plan->input->usable & ~plan->base;
+
+    if (nodes == 0) {
+        return;
+    }
+    int node = __builtin_ctzll(nodes);
+    if (!plan_is_exempt_from_drain(plan, unit, node) || plan_in(plan_forbidden(plan, unit), node)) {
+        return;
+    }
+    enum condition_kind condition = plan_find_condition(plan, unit, node);
+    if (condition == CONDITION_NONE || condition_has_effect(condition, EFFECT_LAST_CHOICE)) {
+        plan_put(plan, unit, node);
     }
 }
 
@@ -385,6 +404,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     put_fixed(ret);
     for_undecided(ret, any, plan_exclude_doubting_nodes);
     for_undecided(ret, any, put_at_fallback_node);
+    for_undecided(ret, any, put_on_drained_node);
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);
     for_undecided(ret, is_served_by_link, put_where_served);

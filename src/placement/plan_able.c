@@ -9,6 +9,7 @@
 #include "table/blocked.h"
 #include "table/lookup.h"
 #include "placement/plan_private.h"
+#include "table/managed.h"
 
 #define NETWORKS_MAX 64
 #define ANSWERS 16
@@ -68,6 +69,12 @@ uint64_t plan_staying(const struct plan_input *input)
         nodes |= (uint64_t)(staying(input, slot) == CONDITION_NONE) << slot;
     }
     return nodes;
+}
+
+bool plan_is_exempt_from_drain(const struct plan *plan, int vip, int node)
+{
+    return node != SLOT_NONE && staying(plan->input, node) == CONDITION_DRAINED && !plan->table->nodes[node].leaving &&
+           managed_is_vip_exempt_from_drain(plan->table, &plan->table->vips[vip], node);
 }
 
 static void add_network(struct networks *networks, const struct prefix *prefix)

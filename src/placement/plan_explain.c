@@ -8,14 +8,15 @@ enum condition_kind plan_find_condition(const struct plan *plan, int slot, int n
     const struct vip *vip = &plan->table->vips[slot];
     enum condition_kind step;
 
-    if (!plan_in(plan->base, node)) {
+    if (!plan_in(plan->base, node) && !plan_is_exempt_from_drain(plan, slot, node)) {
         return plan_on_node(plan->input, node);
     }
     if (vip->settings.nodes != 0 && !plan_in(vip->settings.nodes, node)) {
         return CONDITION_NOT_IN_NODES;
     }
-    if (plan_in(plan->barred, node)) {
-        return node_faults_find_effect(&plan->table->nodes[node].faults, EFFECT_BARS_HOLDING);
+    step = node_faults_find_effect(&plan->table->nodes[node].faults, EFFECT_BARS_HOLDING);
+    if (step != CONDITION_NONE) {
+        return step;
     }
     const struct link *link = table_link_for(plan->table, node, vip);
     if (link == NULL) {

@@ -73,7 +73,7 @@ bool plan_released(const struct plan *plan, int vip)
     FOR_BITS(check, table_checks_of(table, at)) {
         release |= (uint64_t)table->checks[check].spec.release << check;
     }
-    return plan_in(plan->base, at->owner) && plan_check_fails(table, release, at->owner);
+    return release != 0 && (plan_in(plan->base, at->owner) || plan_is_exempt_from_drain(plan, vip, at->owner)) && plan_check_fails(table, release, at->owner);
 }
 
 void plan_exclude_doubting_nodes(struct plan *plan, int unit)

@@ -3,6 +3,7 @@
 #include "placement/plan_private.h"
 #include "table/blocked.h"
 #include "table/fallback.h"
+#include "table/managed.h"
 #include "table/refusal.h"
 #include "table/role.h"
 
@@ -171,6 +172,9 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
         const struct vip *vip = &input->table->vips[slot];
         bool without = vip->owner == SLOT_NONE || plan_in(gone, vip->owner);
 
+        if (plan_in(input->drained & ~input->excluded, vip->owner) && managed_is_vip_bound(input->table, vip)) {
+            continue;
+        }
         /* If a node fails, another one is expected to get its roles. A drain moves no role. */
         if (vip->owner != SLOT_NONE && plan_in(input->excluded, vip->owner) && role_can_move_vip(input->table, vip, input->usable & ~gone)) {
             continue;

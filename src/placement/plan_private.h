@@ -82,6 +82,8 @@ static inline uint32_t plan_size(const struct plan *plan, int unit)
 
 /* plan_able.c */
 uint64_t plan_staying(const struct plan_input *input); /* nodes that can own VIPs at all */
+/* Returns whether the node is left out only because it is drained, which does not apply to this VIP (table/managed.h). */
+bool plan_is_exempt_from_drain(const struct plan *plan, int vip, int node);
 void plan_able(struct plan *plan); /* fills able[] of every active VIP */
 /* Whether the unit may go there though nothing forces it to: the node could have held it for `wait_ms` without a break, and for its hold-down.
  * Notes when that will be so. */

@@ -32,6 +32,11 @@ bool check_name(const struct apply *apply, const char *what, const char *name)
     return refuse(apply, OUTCOME_INVALID, "a %s name must have 1 to 63 letters, digits, '.', '_', ':' or '-', and must not begin with '-'", what);
 }
 
+bool check_manager(const struct apply *apply, const char *manager)
+{
+    return manager[0] == '\0' || check_name(apply, "program", manager);
+}
+
 bool check_node(const struct apply *apply, int node)
 {
     if (node >= 0 && node < NODES_MAX && apply->table->nodes[node].used) {

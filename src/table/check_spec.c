@@ -62,6 +62,7 @@ bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b
     }
     other.release = a->release;
     other.role = a->role;
+    TEXT_COPY(other.managed_by, a->managed_by);
     return streq(a->name, b->name) && check_spec_equal(a, &other);
 }
 

@@ -89,6 +89,7 @@ struct check_spec
     char target[CHECK_TARGET_SIZE]; /* in a service: the HTTP path, the program's name, or "" */
     uint16_t port;                  /* in a service: the port to check, or 0 for the backend's own */
     CHECK_ROWS(CHECK_MEMBER, CHECK_MEMBER, CHECK_MEMBER, 0)
+    char managed_by[NAME_SIZE]; /* the program that owns the check (table/managed.h); "" in a service */
 };
 
 /* Returns a check for nodes that has the default options, and no target. */

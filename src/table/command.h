@@ -164,6 +164,7 @@ enum vip_set
     VIP_SET_COMMUNITY = 1 << 24,
     VIP_SET_SOURCE_SUBNET = 1 << 25,
     VIP_SET_STATELESS = 1 << 26,
+    VIP_SET_MANAGED_BY = 1 << 27,
 };
 #define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 
@@ -192,7 +193,7 @@ struct node_item
 /* What a cluster document changes. Void as a whole. */
 struct apply_command
 {
-    uint64_t revision; /* that it was decided on (L0) */
+    uint64_t revision; /* the value of table_get_definitions_index() that it was decided on (L0) */
     char source[NAME_SIZE]; /* the document's name, to show; "" since format 2: it is no event of its own */
     bool has_settings;
     struct settings settings;

@@ -6,6 +6,7 @@
 
 #include "base/fnv.h"
 #include "table/lookup.h"
+#include "table/managed.h"
 #include "table/track.h"
 #include "table/units.h"
 
@@ -521,7 +522,10 @@ bool table_may_own_despite(const struct table *table, int node, const struct vip
 {
     const struct node *at = &table->nodes[node];
 
-    if (!at->used || at->status != NODE_ADMITTED || at->witness || at->draining || at->leaving) {
+    if (!at->used || at->status != NODE_ADMITTED || at->witness || at->leaving) {
+        return false;
+    }
+    if (at->draining && !managed_is_vip_exempt_from_drain(table, vip, node)) {
         return false;
     }
     if ((vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, node)) || (vip_fails_at(vip) >> node & 1) != 0) {

@@ -8,6 +8,7 @@
 #include "table/apply/apply.h"
 #include "table/attribute/attribute.h"
 #include "table/service_text.h"
+#include "table/vip_texts.h"
 
 static void init_check(union object_spec *ret)
 {
@@ -52,6 +53,7 @@ static const struct object_type TYPES[] = {
         .n_rows = &CHECK_ATTRIBUTES_N,
         .spec_size = sizeof(struct check_spec),
         .changed_offset = offsetof(struct check, changed),
+        .manager_offset = offsetof(struct check_spec, managed_by),
         .init = init_check,
         .is_equal = are_checks_equal,
         .validate = apply_validate_check,
@@ -72,6 +74,7 @@ static const struct object_type TYPES[] = {
         .n_rows = &(const int){SERVICE_ATTRIBUTES_N},
         .spec_size = sizeof(struct service),
         .changed_offset = offsetof(struct service, changed),
+        .manager_offset = offsetof(struct service, managed_by),
         .init = init_service,
         .is_equal = are_services_equal,
         .validate = apply_validate_service,
@@ -165,9 +168,29 @@ bool object_exists(const struct table *table, enum object_kind kind, int slot)
     return object_get_name(table, kind, slot)[0] != '\0';
 }
 
+const char *object_get_manager_of_spec(enum object_kind kind, const void *spec)
+{
+    return TYPES[kind].manager_offset != 0 ? (const char *)spec + TYPES[kind].manager_offset : "";
+}
+
+const char *object_get_manager(const struct table *table, enum object_kind kind, int slot)
+{
+    if (kind == OBJECT_VIP) {
+        return table_get_vip_string(table, &table->vips[slot], VIP_SET_MANAGED_BY);
+    }
+    return object_get_manager_of_spec(kind, object_get_name(table, kind, slot));
+}
+
+bool object_is_managed(const struct table *table, enum object_kind kind, int slot)
+{
+    return slot != SLOT_NONE && object_exists(table, kind, slot) &&
+           object_get_manager(table, kind, slot)[0] != '\0';
+}
+
 bool object_is_configuration(const struct table *table, enum object_kind kind, int slot)
 {
-    return kind != OBJECT_NODE && object_exists(table, kind, slot);
+    return kind != OBJECT_NODE && object_exists(table, kind, slot) &&
+           object_get_manager(table, kind, slot)[0] == '\0';
 }
 
 int object_find_slot(const struct table *table, enum object_kind kind, const char *name)

@@ -70,6 +70,7 @@ struct object_type
     /* Only plain kinds have the remaining members. A `spec` is the kind's member of union object_spec. */
     size_t spec_size;
     size_t changed_offset; /* the offset in the object's struct of the log index of its last change */
+    size_t manager_offset; /* the offset in `spec` of the attribute `managed-by`, or 0 if the kind lacks it */
     void (*init)(union object_spec *ret);
     bool (*is_equal)(const void *spec, const void *other); /* It ignores names and state. */
 
@@ -96,8 +97,17 @@ const char *object_get_name(const struct table *table, enum object_kind kind, in
 
 bool object_exists(const struct table *table, enum object_kind kind, int slot);
 
+/* Returns the value of `managed-by` in the definition of a plain object, or "". */
+const char *object_get_manager_of_spec(enum object_kind kind, const void *spec);
+
+/* Returns the program that owns the object in a slot (table/managed.h), or "". */
+const char *object_get_manager(const struct table *table, enum object_kind kind, int slot);
+
+/* Returns whether the slot has an object that a program owns. `slot` may be SLOT_NONE. */
+bool object_is_managed(const struct table *table, enum object_kind kind, int slot);
+
 /* Returns whether the slot has an object that belongs to the configuration. Only such an object is exported,
- * and deleted by a document that omits it. */
+ * is deleted by a document that omits it, and makes a new revision when it changes. */
 bool object_is_configuration(const struct table *table, enum object_kind kind, int slot);
 
 /* Returns the slot of the object with exactly this name, or SLOT_NONE. It searches all slots. */

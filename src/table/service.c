@@ -4,6 +4,7 @@
 
 #include "table/service.h"
 
+#include "table/managed.h"
 #include "table/resting.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
@@ -89,7 +90,9 @@ static uint32_t get_min_format_without_check(const struct service *service)
 
 uint32_t service_get_min_data_format(const struct service *service)
 {
-    return MAX(get_min_format_without_check(service), check_spec_get_min_format(&service->check));
+    uint32_t format = MAX(get_min_format_without_check(service), check_spec_get_min_format(&service->check));
+
+    return service->managed_by[0] != '\0' ? MAX(format, (uint32_t)MANAGED_FORMAT) : format;
 }
 
 uint32_t service_get_non_draining_backends(const struct service *service)

@@ -61,7 +61,8 @@ struct backend
  * order, without duplicates. A service has at least one VIP, one port and one backend. */
 struct service
 {
-    char name[NAME_SIZE]; /* An empty name marks a free slot. */
+    char name[NAME_SIZE];       /* An empty name marks a free slot. */
+    char managed_by[NAME_SIZE]; /* the program that owns the service (table/managed.h), or "" */
     enum service_protocol protocol;
     enum service_mode mode;
     bool sticky; /* The backend is chosen by the client's address only, not by its port. */

@@ -26,6 +26,7 @@ enum service_attribute_index
     SERVICE_ON_FAIL,
     SERVICE_ALL_FAILED,
     SERVICE_ALLOW,
+    SERVICE_MANAGED_BY,
     /*
      * In a cluster document, all following attributes are nested under the key "check". A control request
      * has them directly in the service's map.

@@ -284,6 +284,7 @@ struct table
     uint64_t changed;      /* index of the last entry that changed nodes, VIPs, groups or settings */
     uint64_t revision;     /* index of the last entry that changed what a cluster document says */
     int64_t revised_ms;    /* the Unix time of that entry, but always later than that of the revision before it; since format 8 */
+    uint64_t managed_index; /* index of the last entry that changed a managed object; 0 if there never was one */
     uint64_t rebalance;    /* index of the request to even out the loads that is under way; 0 = none */
     struct node nodes[NODES_MAX];
     int n_vips; /* used slots, tombstones included */
@@ -323,6 +324,12 @@ struct table
     uint64_t owner_checks;         /* the set of checks with CHECK_SCOPE_OWNER */
     uint64_t unit_checks;          /* the set of checks of the kind CHECK_UNIT */
 };
+
+/* Returns the index of the last entry that changed the configuration or a managed object. */
+static inline uint64_t table_get_definitions_index(const struct table *table)
+{
+    return table->revision > table->managed_index ? table->revision : table->managed_index;
+}
 
 /* The name that the VIP of a HISTORY_VIP_SET had before, where that was another one; the backend of a drain; else "". at: the entry's
  * place in the ring. */

@@ -44,7 +44,7 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
     const struct vip *vip = &apply->table->vips[slot];
     const struct vip_texts texts = table_get_vip_strings(apply->table, slot);
 
-    if (!check_name(apply, "VIP", vip->name)) {
+    if (!check_name(apply, "VIP", vip->name) || !check_manager(apply, texts.managed_by)) {
         return false;
     }
     if (!check_vip_host(apply, &vip->address)) {

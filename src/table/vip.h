@@ -159,6 +159,7 @@ struct vip_texts
     char track[TRACK_SIZE]; /* interfaces that its node needs besides the one that carries it: "eth0,eth1" (table/track.h) */
     char unit[UNITS_SIZE];  /* systemd units that run on its owner: "data.mount,app.service" (table/units.h) */
     char community[COMMUNITIES_SIZE]; /* the BGP communities of the VIP's route (table/community.h) */
+    char managed_by[NAME_SIZE];       /* the program that owns the VIP (table/managed.h) */
 };
 
 /* The texts of all VIPs, for table/vip_texts.c alone. What is never touched takes no memory. */

@@ -1,5 +1,6 @@
 /* The field table of a service, which the commands of the Raft log and snapshots share. */
 
+#include "table/managed.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/service_text.h"
@@ -180,5 +181,6 @@ FIELDS(SERVICE_FIELDS,
     UINT(service, created),
     UINT(service, changed),
     CHECK_ROWS(CHECK_ROW_SKIPPED, CHECK_TEXT_FIELD, CHECK_ROW_SKIPPED, 0)
-    UINT_UPTO(service, alarm, ALARM_SEVERAL_PASS, .since = 6));
+    UINT_UPTO(service, alarm, ALARM_SEVERAL_PASS, .since = 6),
+    TEXT(service, managed_by, .since = MANAGED_FORMAT));
 /* clang-format on */

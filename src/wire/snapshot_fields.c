@@ -63,6 +63,7 @@ FIELDS(SNAPSHOT_HEAD,
     UINT(table, alerts.first_entry, .since = 8),
     UINT(table, alerts.changed, .since = 8),
     LIST(table, alerts.items, alerts.n, ALERTS_MAX, ALERT_FIELDS, .since = 8),
+    UINT(table, managed_index, .since = 8),
     INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8),
     BOOL(table, keeps_unsuitable_gateway, .since = 8));
 

@@ -225,6 +225,7 @@ const struct field CHECK_FIELDS[] = {
     UINT_UPTO(check_spec, kind, NODE_CHECK_KINDS_N - 1),
     TEXT(check_spec, target),
     CHECK_ROWS(CHECK_FIELD, CHECK_TEXT_FIELD, CHECK_FIELD, 0)
+    TEXT(check_spec, managed_by, .since = MANAGED_FORMAT),
     {0},
 };
 

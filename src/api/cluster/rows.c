@@ -18,6 +18,7 @@
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"
 #include "api/vip/serving.h"
+#include "base/buffer.h"
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
@@ -267,6 +268,8 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     value_fill(call->arena, row, "since_ms %jd, why %s, cause %s, version %s, reads %s, credential %d",
                trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, trouble.cause, node->version,
                api_describe_format_range(call, node->reads_first, node->reads_last), node_has_credential(node));
+    char public_key[2 * CREDENTIAL_SIZE + 1];
+    value_fill(call->arena, row, "public_key %s", node_has_credential(node) ? hex_format(node->credential, CREDENTIAL_SIZE, public_key) : NULL);
     return row;
 }
 

@@ -230,7 +230,7 @@ bool api_change_settings(const struct api_call *call, struct command *command)
     }
     if (any && votes) {
         command->type = COMMAND_APPLY;
-        command->apply = (struct apply_command){ .revision = table->revision, .settings = wanted.settings, .voting = wanted.voting, .source = "settings",
+        command->apply = (struct apply_command){ .revision = table_get_definitions_index(table), .settings = wanted.settings, .voting = wanted.voting, .source = "settings",
                                                  .has_settings = !settings_equal(&wanted.settings, &table->settings),
                                                  .has_voting = !voting_equal(&wanted.voting, &table->voting) };
     } else if (votes) {

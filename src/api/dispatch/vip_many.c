@@ -87,7 +87,7 @@ static bool build_bulk_vip_command(const struct api_call *call, const struct val
     }
     command->type = COMMAND_APPLY;
     command->apply = (struct apply_command){
-        .revision = table->revision, .n_vips = n_changed, .vips = scratch->document.items};
+        .revision = table_get_definitions_index(table), .n_vips = n_changed, .vips = scratch->document.items};
     if (n_changed > 0) {
         save_unchanged_vip_names_for_reply(call, unchanged);
     }
@@ -150,8 +150,8 @@ bool api_change_group(const struct api_call *call, struct command *command)
         }
     }
     command->type = COMMAND_APPLY;
-    command->apply =
-        (struct apply_command){.revision = call->table->revision, .n_vips = n_items, .vips = items};
+    command->apply = (struct apply_command){
+        .revision = table_get_definitions_index(call->table), .n_vips = n_items, .vips = items};
     return true;
 }
 

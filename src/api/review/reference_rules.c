@@ -1,10 +1,11 @@
-/* Reviews what objects say about each other: the VIPs that are kept apart, and the filters of notifications.
- */
+/* Reviews what objects say about each other: the VIPs that are kept apart, the references to managed objects,
+ * and the filters of notifications. */
 
 #include <string.h>
 
 #include "api/request/object.h"
 #include "api/review/rules.h"
+#include "table/managed.h"
 
 /* Returns whether the VIP in `slot` is to be kept apart from the one in `other`, which is in its group. */
 static bool is_apart_from_own_group(const struct table *table, int slot, int other)
@@ -62,6 +63,31 @@ bool review_apart_rules(struct review *review)
         }
     }
     return true;
+}
+
+bool review_references_to_managed_objects(struct review *review)
+{
+    const struct table *result = review_get_result(review);
+    struct managed_reference reference;
+
+    if (result == NULL || !managed_find_reference(result, &reference)) {
+        return true;
+    }
+    const struct object_type *user_type = object_get_type(reference.user_kind);
+    const struct objection objection = {
+        .level = OBJECTION_FORBIDS,
+        .cause = ERROR_CONFLICT,
+        .section = user_type->section,
+        .name = object_get_name(result, reference.user_kind, reference.user_slot),
+        .attribute = reference.attribute,
+        .hint = "an export leaves managed objects out, so only other managed objects may refer to them",
+    };
+    return review_object(
+        review, &objection,
+        "%s %s would be part of the configuration, but refer to %s %s, which is managed by %s",
+        user_type->name, objection.name, object_get_type(reference.kind)->name,
+        object_get_name(result, reference.kind, reference.slot),
+        object_get_manager(result, reference.kind, reference.slot));
 }
 
 static bool review_name_in_filter(struct review *review, struct objection *objection, enum object_kind type,

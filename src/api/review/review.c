@@ -6,6 +6,7 @@
 
 #include "api/request/refusal.h"
 #include "api/review/rules.h"
+#include "table/object_command.h"
 #include "table/stateless.h"
 #include "table/vip_texts.h"
 
@@ -18,7 +19,8 @@ struct vip_pass
     bool regroups;    /* A VIP joins a group, or is in one and gets other VIPs to stay apart from. */
     bool keeps_apart; /* A changed VIP is kept apart from others. */
     bool has_stateless;
-    bool has_host_needs; /* A VIP gets units or tracked interfaces. */
+    bool changes_references; /* A VIP may newly refer to a managed object, or has another manager. */
+    bool has_host_needs;     /* A VIP gets units or tracked interfaces. */
 };
 
 static uint64_t find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
@@ -86,6 +88,18 @@ static struct vip_change describe_changed_vip(const struct table *table, int slo
     return vip;
 }
 
+static bool may_join_configuration_and_managed_objects(const struct table *table,
+                                                       const struct vip_change *vip)
+{
+    if (vip->slot == SLOT_NONE) {
+        return table->managed_index != 0 && vip->texts->managed_by[0] == '\0';
+    }
+    if ((vip->changed & VIP_SET_MANAGED_BY) != 0) {
+        return true;
+    }
+    return table->managed_index != 0 && (vip->changed & (VIP_SET_CHECKS | VIP_SET_APART)) != 0;
+}
+
 static bool review_vip(struct review *review, struct vip_change *vip, struct vip_pass *pass)
 {
     vip->group = find_group(review, vip->group_name);
@@ -95,6 +109,7 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->has_stateless |= vip->after.settings.stateless;
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
+    pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
     return pass->rule(review, vip);
 }
 
@@ -224,6 +239,18 @@ static bool may_change_stateless_vips(const struct review *review, const struct 
     return changes_vips && (pass->has_stateless || stateless_is_used(review->table));
 }
 
+/* A new managed VIP may refer to anything, so a manager's most frequent change needs no copy of the table. */
+static bool may_refer_to_managed_objects(const struct review *review, const struct vip_pass *pass)
+{
+    bool has_managed_objects = review->table->managed_index != 0;
+    struct object_change change;
+
+    if (object_command_read(review->command, &change) && !change.is_deletion) {
+        return has_managed_objects || object_get_manager_of_spec(change.kind, change.spec)[0] != '\0';
+    }
+    return pass->changes_references || (review->document != NULL && has_managed_objects);
+}
+
 static bool apply_rules(struct review *review)
 {
     struct vip_pass pass = {.rule = review_network_of_vip};
@@ -233,6 +260,9 @@ static bool apply_rules(struct review *review)
     }
     bool may_split_group = pass.regroups && (pass.keeps_apart || has_apart_rules(review->table));
     if (may_split_group && !review_apart_rules(review)) {
+        return false;
+    }
+    if (may_refer_to_managed_objects(review, &pass) && !review_references_to_managed_objects(review)) {
         return false;
     }
     if (may_change_stateless_vips(review, &pass) && !review_stateless_vips(review)) {

@@ -44,6 +44,9 @@ bool review_arbiter(struct review *review);
 /* Objects if two VIPs of one group are to be kept apart. */
 bool review_apart_rules(struct review *review);
 
+/* Objects if the configuration would refer to a managed object. */
+bool review_references_to_managed_objects(struct review *review);
+
 /* Objects if a filter of the notification names something that does not exist. `before` may be NULL. */
 bool review_notification(struct review *review, const struct receiver *before, const struct receiver *after);
 

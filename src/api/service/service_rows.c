@@ -390,6 +390,9 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         int n_ipv6 = __builtin_popcount(service_find_backends_passing_role_check(service, &health, 6));
         value_fill(call->arena, row, "role_holders %u", MAX(n_ipv4, n_ipv6));
     }
+    if (service->managed_by[0] != '\0') {
+        api_put_attribute(call, row, &SERVICE_ATTRIBUTES[SERVICE_MANAGED_BY], service);
+    }
     if (service->n_allow > 0) {
         struct value *allow = value_array(call->arena);
         for (int i = 0; i < service->n_allow; i++) {

@@ -7,7 +7,7 @@
 #include "api/request/attribute.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
-#include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "table/refusal.h"
 #include "table/units.h"
 #include "wire/value.h"
@@ -117,8 +117,10 @@ struct value *api_make_check_row(const struct api_call *call, int slot)
     struct value *results = value_map(call->arena);
 
     struct value *row = value_row(call->arena, "name %s, kind %s, target %s", spec->name, check_kind_text(spec->kind), spec->target);
-    for (int i = NODE_CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        api_put_attribute(call, row, &CHECK_ATTRIBUTES[i], spec);
+    FOR_CHECK_OPTIONS(option) {
+        if (option->type != &ATTRIBUTE_MANAGER || spec->managed_by[0] != '\0') {
+            api_put_attribute(call, row, option, spec);
+        }
     }
     FOR_NODES(node, table) {
         if (!table->nodes[node].witness) {

@@ -96,6 +96,9 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
     say(cli, "%s: %s %s\n", name, get_text(row, "kind"), get_text(row, "target"));
     say(cli, "every %s, timeout %s; fails after %ju failures in a row, passes after %ju successes\n", DURATION(get_uint(row, "every_ms")),
         DURATION(get_uint(row, "timeout_ms")), get_uint(row, "fall"), get_uint(row, "rise"));
+    if (vipd_get(row, "managed_by") != NULL) {
+        say(cli, "managed by: %s\n", get_text(row, "managed_by"));
+    }
     if (get_text(row, "host")[0] != '\0') {
         say(cli, "host: %s\n", get_text(row, "host"));
     }

@@ -326,6 +326,9 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
     say(cli, "%s, mode %s%s%s%s\n", JOIN(vipd_get(row, "vips")), get_text(row, "mode"),
         has_text(row, "sticky", "client") ? ", sticky: client" : "",
         has_text(row, "on_fail", "keep") ? ", on-fail: keep" : "", refuses ? ", all-failed: refuse" : "");
+    if (vipd_get(row, "managed_by") != NULL) {
+        say(cli, "managed by: %s\n", get_text(row, "managed_by"));
+    }
     if (vipd_get(row, "allow") != NULL) {
         say(cli, "allowed clients: %s\n", JOIN(vipd_get(row, "allow")));
     }

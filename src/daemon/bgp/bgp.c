@@ -498,7 +498,7 @@ static void on_file_job_done(void *ud, bool has_changed)
     if (has_changed) {
         bgp->must_reload = true;
         bgp->reconfigured_ms = daemon_now_ms();
-        if (bgp->file.revision != bgp->context->table->revision) {
+        if (bgp->file.definitions_index != table_get_definitions_index(bgp->context->table)) {
             schedule_poll_now(bgp);
         }
     }
@@ -513,7 +513,8 @@ void bgp_table_changed(struct bgp *bgp)
         return;
     }
     /* A new VIP's communities should be in BIRD's file before its route is in the kernel. */
-    bool is_file_outdated = bgp->file.exists && bgp->file.revision != context->table->revision;
+    bool is_file_outdated =
+        bgp->file.exists && bgp->file.definitions_index != table_get_definitions_index(context->table);
     if (is_file_outdated || !timer_is_active(&bgp->poll_timer)) {
         schedule_poll_now(bgp);
     }

@@ -36,7 +36,7 @@ struct file_version
     bool has_bfd;
     uint64_t settings_hash;
     uint64_t text_hash;
-    uint64_t revision;
+    uint64_t definitions_index;
 };
 
 /* The job that writes the file, or that only copies the included files if `text` is empty. */
@@ -200,7 +200,7 @@ static void record_written_version(struct bgp_file *file, const struct file_vers
     file->has_bfd = version->has_bfd;
     file->settings_hash = version->settings_hash;
     file->text_hash = version->text_hash;
-    file->revision = version->revision;
+    file->definitions_index = version->definitions_index;
     file->logged_error = 0;
 }
 
@@ -273,7 +273,8 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
     if (bgp_file_is_busy(file)) {
         return false;
     }
-    if (settings_hash == file->settings_hash && table->revision == file->revision) {
+    if (settings_hash == file->settings_hash &&
+        table_get_definitions_index(table) == file->definitions_index) {
         return false;
     }
     AUTO_FREE struct bird_vip *vips = malloc(((size_t)table->vips_end + 1) * sizeof *vips);
@@ -287,7 +288,7 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
         return false;
     }
     job->version.settings_hash = settings_hash;
-    job->version.revision = table->revision;
+    job->version.definitions_index = table_get_definitions_index(table);
     if (job->version.text_hash == file->text_hash) {
         record_written_version(file, &job->version);
         free(job);

@@ -18,7 +18,7 @@ struct bgp_file
     uint64_t
         settings_hash;  /* hash of the written file without the VIPs' communities; 0 before the first write */
     uint64_t text_hash; /* the hash of the whole written file */
-    uint64_t revision;  /* the table's revision from which the file was generated */
+    uint64_t definitions_index; /* of the table from which the file was generated */
     int logged_error;
 
     struct bgp_file_job *job; /* the job that the worker has, or NULL */

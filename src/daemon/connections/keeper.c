@@ -62,7 +62,7 @@ struct keeper
     bool holds_any;
     bool keeps_any;
     bool awaits_removal; /* The host still has the address of another node's VIP. */
-    uint64_t table_revision;
+    uint64_t definitions_index;
     uint64_t table_changed;
     uint64_t paused_until_ms;
     uint64_t draining_since_ms; /* 0 unless the node is drained or shutting down */
@@ -570,8 +570,8 @@ void keeper_poll(struct keeper *keeper)
     const struct context *context = keeper->context;
     bool has_table_changed = keeper->table_changed != context->table->changed;
 
-    if (keeper->table_revision != context->table->revision) {
-        keeper->table_revision = context->table->revision;
+    if (keeper->definitions_index != table_get_definitions_index(context->table)) {
+        keeper->definitions_index = table_get_definitions_index(context->table);
         keeper->has_stateless_vips = stateless_is_used(context->table);
     }
     if (!context->caught_up) {

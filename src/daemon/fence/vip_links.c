@@ -42,7 +42,7 @@ struct vip_links
 
     /* A search for the interfaces of all VIPs is slow, so it is repeated only if one of these has changed. */
     uint64_t host_hash;
-    uint64_t revision;
+    uint64_t definitions_index;
     uint64_t addresses_version;
 
     int n_used;
@@ -293,12 +293,12 @@ int vip_links_update(struct vip_links *links, const struct table *table, const s
     list_own_links(links, table, &own);
     uint64_t host_hash = hash_host(&own, netlink_mirror(links->context->netlink));
     bool has_host_changed = host_hash != links->host_hash;
-    if (!has_host_changed && table->revision == links->revision &&
+    if (!has_host_changed && table_get_definitions_index(table) == links->definitions_index &&
         addresses_version == links->addresses_version) {
         return 0;
     }
     links->host_hash = host_hash;
-    links->revision = table->revision;
+    links->definitions_index = table_get_definitions_index(table);
     links->addresses_version = addresses_version;
 
     for (int slot = 0; slot < MAX(table->vips_end, links->vips_end); slot++) {

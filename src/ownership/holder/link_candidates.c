@@ -4,6 +4,7 @@
 #include "ownership/holder/link_candidates.h"
 
 #include "ownership/holder/holder_private.h"
+#include "table/managed.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
 
@@ -60,8 +61,11 @@ static bool does_table_allow_node(const struct table *table, const struct vip *v
 {
     const struct node *node = &table->nodes[slot];
 
-    if (!node->used || node->witness || node->draining || node->removing) {
+    if (!node->used || node->witness || node->removing) {
         return false;
+    }
+    if (node->draining) {
+        return managed_is_vip_exempt_from_drain(table, vip, slot);
     }
     return vip->settings.nodes == 0 || in_set(vip->settings.nodes, slot);
 }

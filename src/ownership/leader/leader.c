@@ -92,7 +92,7 @@ void leader_proposed(struct core *core, const struct event *event)
     core->lead.own = core->lead.barrier ? core->table->applied : NEVER;
 }
 
-/* Hands over the leadership of a node that is drained or shutting down. A drained leader first moves its VIPs.
+/* Hands over the leadership of a node that is drained or shutting down.
  * A leader that shuts down first commits its stop, because Raft accepts no entry during a transfer. */
 static void hand_over(struct core *core, time_ns now, struct actions *actions)
 {
@@ -102,14 +102,6 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
     bool is_due = core->shutdown.has_begun ? departure_is_own_stop_recorded(core) : core->table->nodes[core->slot].draining;
     if (!is_due) {
         return;
-    }
-    if (!core->shutdown.has_begun) {
-        for (int i = 0; i < core->table->vips_end; i++) {
-            if (core->table->vips[i].used && core->table->vips[i].owner == core->slot &&
-                table_may_own(core->table, core->slot, &core->table->vips[i])) {
-                return;
-            }
-        }
     }
     int best = SLOT_NONE;
     for (int i = 0; i < NODES_MAX; i++) {

@@ -14,6 +14,7 @@
 #include "ownership/standing/contact.h"
 #include "ownership/standing/departure.h"
 #include "table/fallback.h"
+#include "table/managed.h"
 #include "table/provider.h"
 #include "table/resting.h"
 #include "table/role.h"
@@ -132,7 +133,7 @@ static int find_stranded_vip(const struct core *core, int node, time_ns now, str
     input.excluded = 1ull << node;
     (void)plan_stranded(&input, moves, plan_moves(&input, scratch, moves, VIPS_MAX), stranded); /* Only the set is needed. */
     for (int vip = first; vip < table->vips_end; vip++) {
-        if (bit_get(stranded, (unsigned)vip) && table->vips[vip].owner == node) {
+        if (bit_get(stranded, (unsigned)vip) && table->vips[vip].owner == node && !managed_is_vip_bound(table, &table->vips[vip])) {
             return vip;
         }
     }
@@ -617,6 +618,9 @@ static bool is_drained_except_for_roles(const struct core *core, int node, time_
         return false;
     }
     FOR_USED_VIPS(slot, vip, table) {
+        if (vip->owner == node && managed_is_vip_bound(table, vip)) {
+            continue;
+        }
         if (vip->owner == node && (table_checks_of(table, vip) & roles) == 0) {
             return false;
         }

@@ -6,6 +6,7 @@
 #include "ownership/lease/epoch.h"
 #include "ownership/standing/standing.h"
 #include "table/fallback.h"
+#include "table/managed.h"
 #include "table/provider.h"
 
 uint64_t core_leader(const struct core *core)
@@ -98,9 +99,13 @@ bool state_held(const struct core *core, int vip, time_ns now)
     return !obstacles_withhold_address(&obstacles) && is_carried(core, v);
 }
 
+/* Returns whether the node has a VIP that its drain must wait for. */
 static bool node_owns(const struct core *core, int node)
 {
     FOR_FIRST(v, core->table->vips, core->table->vips_end) {
+        if (v->owner == node && managed_is_vip_bound(core->table, v)) {
+            continue;
+        }
         if (v->used && (v->owner == node || (v->prev == node && core->hearing[node].released < v->moved &&
                                              core->table->nodes[node].status != NODE_CLEARED))) {
             return true;

@@ -4,6 +4,7 @@
 
 #include "ownership/view/lost_vips.h"
 #include "ownership/view/view_private.h"
+#include "table/managed.h"
 
 #define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
 
@@ -31,7 +32,9 @@ uint32_t lost_vips_find(const struct core *core, int node, time_ns now, struct p
             continue;
         }
         char why[STATE_MESSAGE_SIZE];
-        if (core->table->vips[slot].owner == node || core_vip_state(core, slot, now, why) == VIP_HELD) {
+        const struct vip *vip = &core->table->vips[slot];
+        if (!managed_is_vip_bound(core->table, vip) &&
+            (vip->owner == node || core_vip_state(core, slot, now, why) == VIP_HELD)) {
             n_lost++;
         } else {
             bit_put(ret_vips, (unsigned)slot, false);

@@ -46,6 +46,15 @@ void apply_store_request_result(const struct apply *apply);
 void apply_migrate_requests_to_sessions(const struct apply *apply);
 /* The same for what a cluster document says: a new revision. */
 void apply_mark_new_revision(const struct apply *apply);
+/* What the objects are whose definitions a command changes. A command adds each one before and after its change. */
+struct change_scope
+{
+    bool has_configuration;
+    bool has_managed_objects;
+};
+void apply_add_to_scope(const struct apply *apply, struct change_scope *scope, enum object_kind kind, int slot);
+/* Marks the table as changed. Only a change of the configuration makes a new revision. */
+void apply_mark_scope_changed(const struct apply *apply, const struct change_scope *scope);
 /* What a move does to the VIP, history aside: owner, prev, moved, reason. */
 void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason);
 /* Since when the node is drained, and by whom, once its `draining` is set. */
@@ -176,6 +185,7 @@ void apply_groups_forget(const struct apply *apply);
 
 /* check.c: each returns true, or sets the outcome and returns false. */
 bool check_name(const struct apply *apply, const char *what, const char *name);
+bool check_manager(const struct apply *apply, const char *manager); /* the value of `managed-by` */
 bool check_node(const struct apply *apply, int node);                   /* a used slot */
 bool check_node_id(const struct apply *apply, int node, uint64_t id);   /* ... that is still that node */
 bool check_nodes(const struct apply *apply, uint64_t nodes);            /* all may own VIPs */

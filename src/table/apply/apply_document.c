@@ -287,10 +287,18 @@ static bool add_tentatively(const struct apply *apply, uint64_t *ret_added)
     return true;
 }
 
-/* A command for many VIPs gives all of them the same attributes, and a document gives only configuration. */
-static bool changes_configuration(const struct apply_command *wanted)
+/* Only a command for many VIPs can leave the configuration as it is: it may just pin them, or name only managed ones. */
+static void mark_change(const struct apply *apply)
 {
-    return wanted->n_vips == 0 || wanted->vips[0].set == 0 || vip_set_select_configuration(wanted->vips[0].set) != 0;
+    const struct apply_command *wanted = &apply->command->apply;
+    struct change_scope scope = {.has_configuration = wanted->n_vips == 0};
+
+    FOR_FIRST(item, wanted->vips, wanted->n_vips) {
+        if (item->set == 0 || vip_set_select_configuration(item->set) != 0) {
+            apply_add_to_scope(apply, &scope, OBJECT_VIP, item->slot);
+        }
+    }
+    apply_mark_scope_changed(apply, &scope);
 }
 
 /* `apply` knows the checks that come and go. */
@@ -346,18 +354,14 @@ static void apply_with_checks(const struct apply *apply)
         apply_remove_check(apply, check);
     }
     apply_groups_forget(apply);
-    if (changes_configuration(wanted)) {
-        apply_mark_new_revision(apply);
-    } else {
-        apply_mark_table_changed(apply);
-    }
+    mark_change(apply);
 }
 
 void apply_document(const struct apply *apply)
 {
     struct apply with_checks = *apply;
 
-    if (RULE(L0) && apply->command->apply.revision != apply->table->revision) {
+    if (RULE(L0) && apply->command->apply.revision != table_get_definitions_index(apply->table)) {
         (void)stale(apply);
         return;
     }

@@ -22,7 +22,7 @@ bool apply_validate_check(const struct apply *apply, const void *spec)
     const struct check_spec *wanted = spec;
     struct target target;
 
-    if (!check_name(apply, "check", wanted->name)) {
+    if (!check_name(apply, "check", wanted->name) || !check_manager(apply, wanted->managed_by)) {
         return false;
     }
     const char *wrong = check_spec_validate_options(wanted);

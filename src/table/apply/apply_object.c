@@ -61,8 +61,11 @@ static void set_object(const struct apply *apply, const struct object_change *ch
         reject_too_many(apply, type, change->spec);
         return;
     }
+    struct change_scope scope = {0};
+    apply_add_to_scope(apply, &scope, change->kind, slot);
     if (type->store(apply, slot, change->spec)) {
-        apply_mark_new_revision(apply);
+        apply_add_to_scope(apply, &scope, change->kind, slot);
+        apply_mark_scope_changed(apply, &scope);
     }
 }
 
@@ -80,8 +83,10 @@ static void delete_object(const struct apply *apply, const struct object_change 
                          type->name, user);
         return;
     }
+    struct change_scope scope = {0};
+    apply_add_to_scope(apply, &scope, change->kind, slot);
     type->remove(apply, slot);
-    apply_mark_new_revision(apply);
+    apply_mark_scope_changed(apply, &scope);
 }
 
 void apply_object_command(const struct apply *apply)

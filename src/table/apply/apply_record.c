@@ -25,6 +25,24 @@ void apply_mark_new_revision(const struct apply *apply)
     }
 }
 
+void apply_add_to_scope(const struct apply *apply, struct change_scope *scope, enum object_kind kind,
+                        int slot)
+{
+    scope->has_configuration |= object_is_configuration(apply->table, kind, slot);
+    scope->has_managed_objects |= object_is_managed(apply->table, kind, slot);
+}
+
+void apply_mark_scope_changed(const struct apply *apply, const struct change_scope *scope)
+{
+    apply_mark_table_changed(apply);
+    if (scope->has_configuration) {
+        apply_mark_new_revision(apply);
+    }
+    if (scope->has_managed_objects) {
+        apply->table->managed_index = apply->index;
+    }
+}
+
 /* Returns the position of the newest entry in the history's ring. */
 static uint64_t get_newest_history_position(const struct table *table)
 {

@@ -6,6 +6,7 @@
 #include "table/apply/former.h"
 #include "table/detail.h"
 #include "table/fallback.h"
+#include "table/managed.h"
 
 /* ------------------------------------------------------------------ roles */
 
@@ -257,13 +258,13 @@ static uint64_t staying(const struct table *table, int without)
     return nodes;
 }
 
-/* A VIP that may be on this node only would be one that may be anywhere. */
+/* A VIP that may be on this node only would be one that may be anywhere. That is accepted for a bound VIP, because its manager chooses the next node. */
 static bool check_nobodys_only(const struct apply *apply, int node)
 {
     uint64_t nodes = staying(apply->table, node);
 
     FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) {
-        if (vip_is_there(vip) && vip->settings.nodes != 0 && (vip->settings.nodes & nodes) == 0) {
+        if (vip_is_there(vip) && vip->settings.nodes != 0 && (vip->settings.nodes & nodes) == 0 && !managed_is_vip_bound(apply->table, vip)) {
             return detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE, "VIP %s is allowed on that node only: first allow another node with vipctl vip set --nodes", vip->name);
         }
     }

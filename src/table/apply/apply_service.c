@@ -37,7 +37,7 @@ bool apply_validate_service(const struct apply *apply, const void *spec)
     const struct service *service = spec;
     struct service_vip vips[SERVICE_VIPS_MAX];
 
-    if (!check_name(apply, "service", service->name)) {
+    if (!check_name(apply, "service", service->name) || !check_manager(apply, service->managed_by)) {
         return false;
     }
     if (!look_up_service_vips(apply, service, vips)) {

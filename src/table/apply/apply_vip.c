@@ -185,6 +185,7 @@ void apply_vip_add(const struct apply *apply)
 {
     const struct command *command = apply->command;
     uint32_t n_owners = command->vip_add.planned == apply->table->changed ? command->vip_add.n_owners : 0;
+    struct change_scope scope = {0};
     uint32_t n = 0;
 
     for (; n < command->vip_add.n_vips; n++) {
@@ -197,6 +198,7 @@ void apply_vip_add(const struct apply *apply)
         int slot = table_vip_by_addr(apply->table, &vip->address.addr);
 
         apply_add_simple_history_event(apply, HISTORY_VIP_ADD, apply->table->vips[slot].name);
+        apply_add_to_scope(apply, &scope, OBJECT_VIP, slot);
     }
     for (uint32_t i = 0; i < n && i < n_owners; i++) {
         struct move move = {.to = (int8_t)(command->vip_add.owners[i] - 1), .moved = apply->index, .reason = REASON_NEW};
@@ -205,7 +207,7 @@ void apply_vip_add(const struct apply *apply)
         (void)apply_moves(apply, &move, 1);
     }
     if (n > 0) {
-        apply_mark_new_revision(apply);
+        apply_mark_scope_changed(apply, &scope);
     }
 }
 
@@ -265,6 +267,8 @@ void apply_vip_set(const struct apply *apply)
         refuse(apply, OUTCOME_STALE, "VIP %s was deleted or renamed in the meantime", command->vip_set.name);
         return;
     }
+    struct change_scope scope = {0};
+    apply_add_to_scope(apply, &scope, OBJECT_VIP, slot);
     struct vip vip = table->vips[slot];
     if (!set_attributes(apply, &vip, slot, &command->vip_set.spec, command->vip_set.set & ~(uint32_t)VIP_SET_LEN)) {
         return;
@@ -299,7 +303,8 @@ void apply_vip_set(const struct apply *apply)
         entry->to = vip.settings.pinned;
     }
     if (vip_set_select_configuration(command->vip_set.set) != 0) {
-        apply_mark_new_revision(apply);
+        apply_add_to_scope(apply, &scope, OBJECT_VIP, slot);
+        apply_mark_scope_changed(apply, &scope);
     } else {
         apply_mark_table_changed(apply);
     }
@@ -393,6 +398,7 @@ bool apply_vip_current(const struct apply *apply, const struct move *at)
 void apply_vip_delete(const struct apply *apply)
 {
     const struct command *command = apply->command;
+    struct change_scope scope = {0};
     uint32_t done = 0;
 
     FOR_FIRST(vip, command->vip_del.vips, command->vip_del.n_vips) {
@@ -407,6 +413,7 @@ void apply_vip_delete(const struct apply *apply)
             at.moved = apply->table->vips[at.vip].moved;
         }
         if (is_current(apply->table, &at, false)) {
+            apply_add_to_scope(apply, &scope, OBJECT_VIP, at.vip);
             apply_vip_remove(apply, at.vip);
             done++;
         }
@@ -414,7 +421,7 @@ void apply_vip_delete(const struct apply *apply)
     if (done == 0) {
         refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted in the meantime");
     } else {
-        apply_mark_new_revision(apply);
+        apply_mark_scope_changed(apply, &scope);
     }
 }
 

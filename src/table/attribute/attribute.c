@@ -73,6 +73,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "use the VIP as the source address for the hosts in its own subnet (default: no)"},
     {"stateless", VIP_SET_STATELESS, &ATTRIBUTE_BOOL, SETTING_FIELD(stateless), .since = 8, .value = "yes|no",
      .help = "the servers behind the VIP may run on several nodes at once: open connections then survive a move, and the VIP is served without a quorum (default: no)"},
+    MANAGED_BY_ROW(VIP_SET_MANAGED_BY, STRING_FIELD(managed_by)),
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
@@ -97,9 +98,10 @@ const struct attribute CHECK_ATTRIBUTES[] = {
     [CHECK_DNS] = {"dns", .type = &ATTRIBUTE_TARGET, .value = "NAME[@ADDRESS]", .expected = "a domain name, like example.com or example.com@10.0.0.1:53",
                    .help = "passes if the name server at ADDRESS[:PORT] (default: 127.0.0.1) answers a query for NAME with NOERROR or NXDOMAIN"},
     CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)
+    MANAGED_BY_ROW(0, MEMBER(check_spec, managed_by)),
 };
 const int CHECK_ATTRIBUTES_N = LENGTH(CHECK_ATTRIBUTES);
-_Static_assert(LENGTH(CHECK_ATTRIBUTES) == NODE_CHECK_KINDS_N + LENGTH((struct attribute[]){CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)}),
+_Static_assert(LENGTH(CHECK_ATTRIBUTES) == NODE_CHECK_KINDS_N + LENGTH((struct attribute[]){CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)}) + 1,
                "each kind of health check has a row");
 
 const struct attribute GROUP_ATTRIBUTES[] = {

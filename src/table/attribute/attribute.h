@@ -61,11 +61,12 @@ struct attribute
 extern const struct attribute VIP_ATTRIBUTES[];
 extern const int VIP_ATTRIBUTES_N;
 
-/* The attributes of a health check: first one row for each kind for nodes, then the rows of CHECK_ROWS. */
+/* The attributes of a health check: one row for each kind for nodes, the rows of CHECK_ROWS, and
+ * `managed-by`. */
 extern const struct attribute CHECK_ATTRIBUTES[];
 extern const int CHECK_ATTRIBUTES_N;
 
-/* Declares the pointer `row`, and moves it over the rows of CHECK_ROWS. */
+/* Declares the pointer `row`, and moves it over the rows that follow those of the kinds. */
 #define FOR_CHECK_OPTIONS(row)                                                                               \
     FOR_FIRST(row, CHECK_ATTRIBUTES + NODE_CHECK_KINDS_N, CHECK_ATTRIBUTES_N - NODE_CHECK_KINDS_N)
 

@@ -16,8 +16,8 @@ struct cluster_reader
     struct config_reader config; /* This member must come first, because parsers receive its address. */
     const struct table *table;
     struct cluster_document *into; /* NULL while a request is read */
-    /* The names of the health checks that the document defines, by slot. If they are NULL, the table's
-     * names apply. */
+    /* The names of the health checks that the document defines, by slot. Where one is NULL, the table's
+     * name applies. */
     const char *check_names[CHECKS_MAX];
     bool force;
     bool when_free;               /* An address that a host still has as its own may soon be free. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "table/apply/apply.h"
 #include "table/attribute/type.h"
 
 #define NUMBER_DIGITS_MAX 11 /* A number with more digits is out of range, and is not converted. */
@@ -328,4 +329,34 @@ const struct attribute_type ATTRIBUTE_GROUP = {
     .expects = "a group name",
     .parse = parse_group_name,
     .format = attribute_format_string,
+};
+
+static int parse_manager(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    char *manager = attribute_get_parsed_field(reader, object);
+
+    if (config_is_none(value)) {
+        memset(manager, 0, NAME_SIZE);
+        return 0;
+    }
+    if (!config_is_request(reader)) {
+        return config_refuse(reader, value,
+                             "a document cannot contain a managed object: expected no 'managed-by', which "
+                             "only a command can set");
+    }
+    return cluster_read_name(reader, value, "a managing program", manager);
+}
+
+static bool validate_manager(const struct apply *apply, const struct attribute *row, const void *object)
+{
+    return check_manager(apply, attribute_get_field(row, object));
+}
+
+const struct attribute_type ATTRIBUTE_MANAGER = {
+    .kinds = CONFIG_SCALAR,
+    .form = FORM_TEXT,
+    .expects = "the name of a program, or none",
+    .parse = parse_manager,
+    .format = attribute_format_string,
+    .validate = validate_manager,
 };

@@ -392,6 +392,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
         .value = "use|refuse", .help = "when every backend fails its health check: use all backends anyway (default), or refuse clients"},
     [SERVICE_ALLOW] = {"allow", .type = &NETWORK_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8", .is_lenient = true,
         .value = "PREFIX,..", .help = "accept only clients from these networks; \"all\" accepts every client"},
+    [SERVICE_MANAGED_BY] = MANAGED_BY_ROW(0, FIELD(managed_by)),
     [SERVICE_CHECK] = {"check", .type = &ATTRIBUTE_SECTION, .max = SERVICE_ATTRIBUTES_N - SERVICE_CHECK - 1, .or_zero = true, .expected = "a map, like {http: /healthz, every: 1s}"},
     [SERVICE_HTTP] = {"http", .type = &CHECK_METHOD, .expected = "a path, like /healthz", .is_lenient = true,
         .value = "PATH", .help = "health check: an HTTP GET of PATH returns a 2xx or 3xx status"},

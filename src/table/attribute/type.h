@@ -7,6 +7,7 @@
 
 #include "table/attribute/reader.h"
 #include "table/attribute/writer.h"
+#include "table/managed.h"
 
 struct apply;
 
@@ -69,6 +70,16 @@ extern const struct attribute_type ATTRIBUTE_NUMBER;       /* an unsigned intege
 extern const struct attribute_type ATTRIBUTE_TIME;         /* milliseconds from `min` to `max` */
 extern const struct attribute_type ATTRIBUTE_NAME;         /* a VIP's name in a char[NAME_SIZE] */
 extern const struct attribute_type ATTRIBUTE_GROUP;        /* a group's name in a char[NAME_SIZE] */
+extern const struct attribute_type ATTRIBUTE_MANAGER;      /* a program's name in a char[NAME_SIZE] */
+
+/* Makes the row of the attribute `managed-by` (table/managed.h). The arguments locate its field. */
+#define MANAGED_BY_ROW(set_bit, ...)                                                                         \
+    {                                                                                                        \
+        "managed-by", (set_bit), &ATTRIBUTE_MANAGER, __VA_ARGS__,                                            \
+            .since = MANAGED_FORMAT, .value = "WORD",                                                        \
+            .help = "the program that owns it; export, diff, apply and rollback then leave it alone; "       \
+                    "\"none\" makes it part of the configuration"                                            \
+    }
 
 /* placement_types.c defines these types. */
 extern const struct attribute_type ATTRIBUTE_FAILBACK;         /* a delay, encoded by own_failback() */

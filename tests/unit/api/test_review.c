@@ -348,7 +348,8 @@ static void test_each_attribute_has_the_same_effect_by_command_and_by_document(v
     FOR_ALL(kind, kinds) {
         for (const struct attribute *row = kind->rows; row < kind->rows + kind->n_rows;
              row = attribute_next_sibling(row)) {
-            if (row->type != &ATTRIBUTE_NAME && row->type != &ATTRIBUTE_PINNED) {
+            if (row->type != &ATTRIBUTE_NAME && row->type != &ATTRIBUTE_PINNED &&
+                row->type != &ATTRIBUTE_MANAGER) {
                 give_attribute_both_ways(kind, find_sample(kind->section, row->name));
             }
         }
@@ -546,6 +547,166 @@ static void test_a_group_becomes_stateless_as_a_whole(void **state)
     close_bench(bench);
 }
 
+/* ------------------------------------------------------------------ managed objects */
+
+#define MANAGED "managed-by: robot"
+#define OWN_OBJECTS "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS "}}"
+
+/* Adds the check mc, the VIP mv and the service ms. */
+static void add_managed_objects(struct bench *bench)
+{
+    require(bench, "check.add", 0, "{name: mc, check: {file: /ok, " MANAGED "}}");
+    require(bench, "vip.add", 0,
+            "{vips: [{name: mv, address: 10.0.0.60/24, require: [mc], group: mg, vmac: 9, " MANAGED "}]}");
+    require(bench, "service.add", 0,
+            "{name: ms, set: {vips: [mv], ports: [\"80\"], to: [10.0.0.21], " MANAGED "}}");
+}
+
+static void test_managed_objects_are_no_configuration(void **state)
+{
+    struct bench *bench = open_bench();
+    const struct table *table = bench->cluster->table;
+
+    require(bench, "apply", 0, OWN_OBJECTS);
+    AUTO_FREE char *before = export_table(bench);
+    uint64_t revision = table->revision;
+    add_managed_objects(bench);
+    require(bench, "vip.add", 0, "{vips: [{name: mw, address: 10.0.0.61/24, " MANAGED "}]}");
+    require(bench, "vip.set", 0, "{vips: [mv], set: {nodes: [a]}}");
+    require(bench, "vip.disable", 0, "{vips: [mv, mw]}");
+    require(bench, "check.set", 0, "{name: mc, check: {fall: 9}}");
+    require(bench, "service.set", 0, "{name: ms, set: {sticky: client}}");
+    AUTO_FREE char *after = export_table(bench);
+    assert_string_equal(before, after);
+    require(bench, "diff", 0, before);
+    assert_false(value_as_bool(result(bench, "differs"), true));
+    assert_int_equal(table->revision, revision);
+
+    require(bench, "apply", 0, "{checks: {}, groups: {}, vips: {}, services: {}}");
+    assert_int_equal(table_vip_by_name(table, "base"), SLOT_NONE);
+    revision = table->revision;
+    require(bench, "check.show", 0, "{name: mc}");
+    assert_string_equal(text(bench->reply.result, "managed_by"), "robot");
+    require(bench, "service.show", 0, "{name: ms}");
+    assert_string_equal(text(bench->reply.result, "managed_by"), "robot");
+    require(bench, "service.del", 0, "{name: ms}");
+    require(bench, "vip.del", 0, "{vips: [mv, mw]}");
+    require(bench, "check.del", 0, "{name: mc}");
+    assert_int_equal(table->revision, revision);
+    close_bench(bench);
+}
+
+static void test_entering_or_leaving_the_configuration_is_a_revision(void **state)
+{
+    static const char *const CHANGES[][2] = {
+        {"service.set", "{name: s, set: {" MANAGED "}}"},
+        {"vip.set", "{vips: [base], set: {" MANAGED "}}"},
+        {"check.set", "{name: ok, check: {" MANAGED "}}"},
+        {"check.set", "{name: ok, check: {managed-by: none}}"},
+        {"vip.set", "{vips: [base], set: {managed-by: \"\"}}"},
+        {"service.set", "{name: s, set: {managed-by: \"\"}}"},
+    };
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0,
+            "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS "}, services: {s: {" POOL "}}}");
+    AUTO_FREE char *before = export_table(bench);
+    for (size_t i = 0; i < LENGTH(CHANGES); i++) {
+        uint64_t revision = bench->cluster->table->revision;
+
+        require(bench, CHANGES[i][0], 0, CHANGES[i][1]);
+        assert_true(bench->cluster->table->revision > revision);
+    }
+    AUTO_FREE char *after = export_table(bench);
+    assert_string_equal(before, after);
+    close_bench(bench);
+}
+
+static void test_the_configuration_cannot_use_or_break_a_managed_object(void **state)
+{
+    static const struct
+    {
+        const char *op;
+        const char *yaml;
+        const char *cause;
+    } CASES[] = {
+        {"apply", "{vips: {" BASE_VIPS ", mv: {" AT "}}}", "name-in-use"},
+        {"apply", "{vips: {" BASE_VIPS ", x: {address: 10.0.0.60/24}}}", "address-in-use"},
+        {"apply", "{vips: {" BASE_VIPS ", x: {" AT "vmac: 9}}}", "address-in-use"},
+        {"apply", "{checks: {" BASE_CHECKS ", mc: {file: /ok}}}", "name-in-use"},
+        {"apply", "{services: {ms: {" POOL "}}}", "name-in-use"},
+        {"apply", "{checks: {}, vips: {" BASE_VIPS "}}", "still-in-use"},
+        {"apply", "{vips: {}, services: {}}", "still-in-use"},
+        {"apply", "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS ", x: {" AT "require: [mc]}}}", "conflict"},
+        {"apply", "{vips: {" BASE_VIPS ", x: {" AT "apart-from: [mv]}}}", "conflict"},
+        {"apply", "{groups: {g: {require: [mc]}}}", "conflict"},
+        {"apply", "{vips: {" BASE_VIPS "}, services: {s: {vips: [mv], ports: [81], to: [10.0.0.21]}}}",
+         "conflict"},
+        {"vip.add", "{vips: [{" AT "require: [mc]}]}", "conflict"},
+        {"vip.set", "{vips: [base], set: {apart-from: [mv]}}", "conflict"},
+        {"vip.set", "{vips: [mv], set: {managed-by: none}}", "conflict"},
+        {"service.add", "{name: s, set: {vips: [mv], ports: [\"81\"], to: [10.0.0.21]}}", "conflict"},
+        {"service.set", "{name: ms, set: {managed-by: none}}", "conflict"},
+    };
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, OWN_OBJECTS);
+    add_managed_objects(bench);
+    require(bench, "vip.set", 0, "{vips: [mv], set: {require: [mc, ok]}}");
+    require(bench, "service.set", 0, "{name: ms, set: {vips: [mv, base]}}");
+    FOR_ALL(row, CASES) {
+        if (request(bench, row->op, FORCE, row->yaml) != CONTROL_CONFLICT) {
+            fail_msg("%s %s ended with %d: %s", row->op, row->yaml, bench->reply.code, bench->reply.error);
+        }
+        assert_string_equal(bench->reply.cause, row->cause);
+        assert_contains(FORMAT_TEMP("%s %s", bench->reply.hint, bench->reply.error), "managed");
+    }
+    assert_int_equal(request(bench, "apply", 0, "{checks: {x: {file: /ok, " MANAGED "}}}"), CONTROL_USAGE);
+    close_bench(bench);
+}
+
+static void test_what_the_configuration_uses_cannot_become_managed(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0,
+            "{checks: {" BASE_CHECKS "}, vips: {base: {" AT "require: [ok]}}, services: {s: {" POOL "}}}");
+    assert_int_equal(request(bench, "check.set", FORCE, "{name: ok, check: {" MANAGED "}}"),
+                     CONTROL_CONFLICT);
+    assert_int_equal(request(bench, "vip.set", FORCE, "{vips: [base], set: {" MANAGED "}}"),
+                     CONTROL_CONFLICT);
+    close_bench(bench);
+}
+
+static void test_a_document_is_stale_after_a_managed_change(void **state)
+{
+    struct bench *bench = open_bench();
+    struct table *table = bench->cluster->table;
+    const struct command command = {
+        .type = COMMAND_APPLY, .format = table->format, .apply.revision = table->revision};
+    struct outcome outcome;
+
+    add_managed_objects(bench); /* These take slots that the document may have chosen. */
+    table_apply(table, table->applied + 1, &command, &outcome);
+    assert_int_equal(outcome.code, OUTCOME_STALE);
+    close_bench(bench);
+}
+
+static void test_an_older_format_has_no_managed_objects(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, OWN_OBJECTS);
+    bench->cluster->table->format = MANAGED_FORMAT - 1;
+    request(bench, "check.set", 0, "{name: ok, check: {" MANAGED "}}");
+    assert_string_equal(bench->reply.cause, "needs-newer-format");
+    request(bench, "vip.set", 0, "{vips: [base], set: {" MANAGED "}}");
+    assert_string_equal(bench->reply.cause, "needs-newer-format");
+    request(bench, "service.add", 0, "{name: s, set: {" POOL MANAGED "}}");
+    assert_string_equal(bench->reply.cause, "needs-newer-format");
+    close_bench(bench);
+}
+
 /* ------------------------------------------------------------------ every export applies */
 
 static uint64_t random_state;
@@ -582,7 +743,8 @@ static const char *pick_vip_attribute(void)
                 "failback: never", "track: [uplink]", "route: [default via 10.0.0.25#]", "source: true",
                 "vmac: 1#", "vmac: true", "bgp: true", "every-node: true", "community: [\"65000:#\"]",
                 "attach: hcloud", "unit: [u#.service]", "source-subnet: true", "stateless: true",
-                "stateless: false", "conflict: yield");
+                "stateless: false", "conflict: yield", "managed-by: robot", "managed-by: robot",
+                "managed-by: none");
 }
 
 /* Makes a random change by a command, without --force. Returns whether the cluster has accepted it. */
@@ -612,6 +774,8 @@ static bool make_random_change(struct bench *bench)
         {"check.set", "{name: c#, check: {role: true}}"},
         {"check.set", "{name: c#, check: {scope: owner}}"},
         {"check.set", "{name: c#, check: {weight: #}}"},
+        {"check.set", "{name: c#, check: {managed-by: robot}}"},
+        {"check.set", "{name: c#, check: {managed-by: none}}"},
         {"check.del", "{name: c#}"},
         {"service.add", "{name: s#, set: {vips: [v#], ports: [\"8#\"], to: [\"10.0.0.2#:8#\"]}}"},
         {"service.add", "{name: s#, set: {vips: [v#], ports: [8#/udp], to: [10.0.0.5#]}}"},
@@ -622,6 +786,8 @@ static bool make_random_change(struct bench *bench)
         {"service.set", "{name: s#, set: {every: 1#s}}"},
         {"service.set", "{name: s#, set: {vips: [v#, v#]}}"},
         {"service.set", "{name: s#, rename: s#}"},
+        {"service.set", "{name: s#, set: {managed-by: robot}}"},
+        {"service.set", "{name: s#, set: {managed-by: none}}"},
         {"service.del", "{name: s#}"},
         {"notify.add", "{name: n#, set: {exec: page, vips: [v#]}}"},
         {"notify.set", "{name: n#, set: {webhook: \"http://127.0.0.1/#\", groups: [g#]}}"},
@@ -684,6 +850,12 @@ int main(void)
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
         cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
+        cmocka_unit_test(test_managed_objects_are_no_configuration),
+        cmocka_unit_test(test_entering_or_leaving_the_configuration_is_a_revision),
+        cmocka_unit_test(test_the_configuration_cannot_use_or_break_a_managed_object),
+        cmocka_unit_test(test_what_the_configuration_uses_cannot_become_managed),
+        cmocka_unit_test(test_a_document_is_stale_after_a_managed_change),
+        cmocka_unit_test(test_an_older_format_has_no_managed_objects),
         cmocka_unit_test(test_the_export_of_whatever_commands_have_built_applies_to_an_empty_cluster),
     };
 

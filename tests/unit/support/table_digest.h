@@ -175,6 +175,9 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
             const char *string = attribute_is_vip_string(vip_attribute) ? table_get_vip_string(table, vip, vip_attribute->bit)
                                                                        : attribute_get_string(vip_attribute, &vip->settings);
 
+            if (vip_attribute->bit == VIP_SET_MANAGED_BY && string[0] == '\0') {
+                continue;
+            }
             hash = string != NULL ? digest_text(hash, string) : digest_number(hash, attribute_get_number(vip_attribute, &vip->settings));
         }
     }
@@ -386,6 +389,9 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, table->pair.promise_ms), table->takeover.index);
         hash = digest_number(digest_number(hash, table->takeover.number), table->takeover.node);
         hash = digest_number(digest_number(hash, table->takeover.is_in_history), table->takeover.had_split_brain);
+    }
+    if (table->managed_index != 0) { /* since format 8 */
+        hash = digest_number(hash, table->managed_index);
     }
     if (table->revised_ms != 0) { /* since format 8 */
         hash = digest_number(hash, (uint64_t)table->revised_ms);
