@@ -21,6 +21,7 @@ struct vip_pass
     bool has_stateless;
     bool changes_references; /* A VIP may newly refer to a managed object, or has another manager. */
     bool has_host_needs;     /* A VIP gets units or tracked interfaces. */
+    bool closes_ports;
 };
 
 static uint64_t find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
@@ -110,6 +111,7 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
     pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
+    pass->closes_ports |= (vip->changed & VIP_SET_PORTS) != 0 && vip->texts->ports[0] != '\0';
     return pass->rule(review, vip);
 }
 
@@ -266,6 +268,9 @@ static bool apply_rules(struct review *review)
         return false;
     }
     if (may_change_stateless_vips(review, &pass) && !review_stateless_vips(review)) {
+        return false;
+    }
+    if (pass.closes_ports && !review_open_ports(review)) {
         return false;
     }
     /* --force overrides this rule, so it follows the ones that tell the user what cannot be done at all. */
