@@ -7,6 +7,7 @@
 #include "table/apply/apply.h"
 #include "table/track.h"
 #include "table/units.h"
+#include "table/open_ports.h"
 #include "table/vip_texts.h"
 
 static bool validate_node_names(const struct apply *apply)
@@ -44,7 +45,7 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
     const struct vip *vip = &apply->table->vips[slot];
     const struct vip_texts texts = table_get_vip_strings(apply->table, slot);
 
-    if (!check_name(apply, "VIP", vip->name)) {
+    if (!check_name(apply, "VIP", vip->name) || !check_manager(apply, texts.managed_by)) {
         return false;
     }
     if (!check_vip_host(apply, &vip->address)) {
@@ -57,6 +58,9 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
         return false;
     }
     if (!units_list_is_valid(texts.unit)) {
+        return false;
+    }
+    if (open_ports_count(texts.ports) < 0) {
         return false;
     }
     if (!check_routes(apply, texts.route)) {
