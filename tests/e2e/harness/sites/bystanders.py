@@ -36,15 +36,17 @@ class Bystanders:
     def _has_quorum(self, name):
         return self.site.hosts[name].read_status().get("node_quorum")
 
-    def _was_moved_on_purpose(self, vip):
-        row = self.site.console.try_vipctl("vip", "show", vip)
-        return row is not None and row["reason"] in PLANNED_REASONS
+    def _was_moved_on_purpose(self, vip, name):
+        """A planned move that fails is undone, so the VIP's last move may have another reason."""
+        rows = self.site.console.try_vipctl("history", "--vip", vip) or []
+        moves = [row for row in rows if row["kind"] == "move" and row.get("from") == name and row["at_ms"] >= self.start * 1000]
+        return bool(moves) and all(move["reason"] in PLANNED_REASONS for move in moves)
 
     def _find_loss(self, vip, name):
         host = self.site.hosts[name]
         if host.list_log_times("lease-lost", self.start):
             return "its lease"
-        if host.list_log_times("drop", self.start, f"VIPD_VIP={vip}") and not self._was_moved_on_purpose(vip):
+        if host.list_log_times("drop", self.start, f"VIPD_VIP={vip}") and not self._was_moved_on_purpose(vip, name):
             return str(vip)
         return None
 
