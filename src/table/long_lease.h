@@ -25,6 +25,12 @@ struct long_lease
     uint32_t lease_ms;      /* the value of the setting `long-lease` at granted_index */
 };
 
+/* Returns how long a voter's long promise lasts, and so how long a failover may wait for it. */
+static inline uint64_t long_lease_get_promise_ms(const struct long_lease *state)
+{
+    return (uint64_t)state->lease_ms * 7 / 4;
+}
+
 /* The arguments of COMMAND_LONG_LEASE, which advances the long leases to their next phase: granted,
  * withdrawn, and then none again. */
 struct long_lease_command

@@ -3,6 +3,7 @@
 #include "api/problems/dead_disk.h"
 
 #include "api/problems/pair.h"
+#include "ownership/standing/standing.h"
 
 #define LISTED_NODES_MAX 8
 
@@ -29,6 +30,15 @@ void api_advise_on_dead_disk(const struct api_call *call, int node, struct findi
     uint64_t lost = dead_disks | call->daemon->unconnected;
     int survivor = find_survivor(call, lost);
     if (survivor == SLOT_NONE || call->table->format < EPOCH_FORMAT) {
+        return;
+    }
+    uint64_t failing = standing_get_reported_failures(call->core, survivor) & call->table->required &
+                       ~call->table->roles & ~standing_get_reported_failures(call->core, node);
+    if (failing != 0) {
+        finding->advice = api_format(
+            call,
+            "Repair the disk, and leave this host on: %s cannot replace it, because check %s fails there.",
+            call->table->nodes[survivor].name, call->table->checks[__builtin_ctzll(failing)].spec.name);
         return;
     }
     const char *names = api_join_node_names(call, lost, LISTED_NODES_MAX);

@@ -450,7 +450,8 @@ static void find_long_lease_wait(const struct api_call *call, int node)
                         .node = fenced->name,
                         .vip = first,
                         .since_ms = fenced->since_ms,
-                        .effect = api_format(call, "if %s is off, clients get no answer until then, which can take minutes", fenced->name),
+                        .effect = api_format(call, "if %s is off, clients get no answer until then, which takes up to %ju s from the return of the quorum", fenced->name,
+                                             (uintmax_t)(long_lease_get_promise_ms(&call->table->long_lease) + 999) / 1000),
                         .command = api_format(call, "vipctl takeover %s  # only if %s is off", fenced->name, fenced->name),
                     });
 }

@@ -9,9 +9,7 @@
  * (SLEW_MAX_PPM). Nodes therefore need not remember clock slews for the length of a long lease. */
 static time_ns get_long_promise_length(const struct long_lease *state)
 {
-    time_ns lease = state->lease_ms * MS;
-
-    return RULE(L8_LENGTH) ? lease * 7 / 4 : lease / 2;
+    return RULE(L8_LENGTH) ? long_lease_get_promise_ms(state) * MS : state->lease_ms * MS / 2;
 }
 
 static bool are_long_leases_granted(const struct core *core)

@@ -109,3 +109,13 @@ bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now)
     return table->nodes[moving->prev].status == NODE_FENCED &&
            !core_previous_owner_has_released(core, vip, now);
 }
+
+uint64_t standing_get_reported_failures(const struct core *core, int node)
+{
+    const struct heartbeat *last = &core->hearing[node].last;
+
+    if (node == core->slot) {
+        return core->health.failing;
+    }
+    return last->checks == core->table->checks_index ? last->failing : 0;
+}

@@ -5,7 +5,7 @@ import itertools
 
 import pytest
 
-from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, run, wait_until
+from cluster import CALM, DONE, SHORT_LEASE, TIMED_OUT, Cluster, ip, run, wait_until
 from desk import vipctl
 from pairs import Pair
 from stories import cut_power
@@ -139,6 +139,27 @@ def test_status_names_the_way_out_if_the_quorum_needs_a_hanging_disk(n_nodes):
             b.vipctl(*command.split()[1:])
             wait_until(lambda: b.has(vip), "b holds the VIP")
             witness.assert_single()
+
+
+def test_status_does_not_advise_switching_off_the_only_host_whose_check_passes():
+    with Cluster(2, profile=CALM) as made:
+        a, b = made
+        if made.own_disk(a) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        made.start().wait_formed()
+        for node in made:
+            ip("-n", node.netns, "address", "add", "10.99.9.9", "dev", "lo")
+        a.vipctl("check", "add", "ready", "--ping", "10.99.9.9", "--every", "100ms")
+        made.add_vip(made.vip4(0), "--require", "ready")
+        made.add_vip(made.vip4(1), "--nodes", "a")  # This keeps a from resigning.
+        hang_disk(made, a, b)
+        ip("-n", b.netns, "address", "delete", "10.99.9.9/32", "dev", "lo")
+
+        def find_problem():
+            return next((row for row in b.vipctl("status")["problems"] if "check ready fails there" in row.get("advice", "")), None)
+
+        assert "takeover" not in wait_until(find_problem, "status names the check", every=0.2)["command"]
+        made.thaw(a.data)
 
 
 def test_the_leadership_goes_to_a_node_once_its_disk_answers():
