@@ -35,6 +35,22 @@ bool stateless_applies_to_vip(const struct table *table, const struct vip *vip)
     return vip->settings.stateless && vip_is_there(vip) && find_exclusive_feature(table, vip) == NULL;
 }
 
+bool stateless_covers_all_vips(const struct table *table)
+{
+    bool has_vips = false;
+
+    FOR_VIPS(slot, vip, table) {
+        if (!vip->settings.enabled) {
+            continue;
+        }
+        if (!stateless_applies_to_vip(table, vip) || !vip_is_announced(vip)) {
+            return false;
+        }
+        has_vips = true;
+    }
+    return has_vips;
+}
+
 bool stateless_is_used(const struct table *table)
 {
     FOR_VIPS(slot, vip, table) {

@@ -16,6 +16,9 @@ bool stateless_applies_to_vip(const struct table *table, const struct vip *vip);
 /* Returns whether any VIP has the attribute `stateless`. */
 bool stateless_is_used(const struct table *table);
 
+/* Returns whether there are enabled VIPs, and all of them can be served without a quorum. */
+bool stateless_covers_all_vips(const struct table *table);
+
 static inline uint64_t stateless_get_holdings_bit(unsigned slot)
 {
     return UINT64_C(1) << slot % 64;

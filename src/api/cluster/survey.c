@@ -10,6 +10,7 @@
 #include "ownership/standing/standing.h"
 #include "ownership/view/lost_vips.h"
 #include "table/resting.h"
+#include "table/stateless.h"
 #include "wire/value.h"
 
 bool api_has_survey(const char *op)
@@ -86,6 +87,7 @@ bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
     if (survey == NULL || survey->next != NODES_MAX || !is_current(call->view, survey) || call->view->local) {
         return false;
     }
+    bool needs_quorum = !stateless_covers_all_vips(call->table);
     for (int node = 0; node < NODES_MAX; node++) {
         if (!is_here(call->view, node)) {
             continue;
@@ -97,12 +99,12 @@ bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
             .named_vips = survey->named[node],
             .service = resting_find_dependent_service(call->table, node),
         };
-        if (!loss.keeps_quorum || loss.n_unheld > 0 || loss.service != NULL) {
+        if ((needs_quorum && !loss.keeps_quorum) || loss.n_unheld > 0 || loss.service != NULL) {
             ret->items[ret->n] = loss;
             ret->n++;
         }
     }
-    return ret->n > 0 || !api_is_first_trial_pending(call);
+    return ret->n > 0 || !needs_quorum || !api_is_first_trial_pending(call);
 }
 
 static struct value *make_loss_row(const struct api_call *call, const struct node_loss *loss)

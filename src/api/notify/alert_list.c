@@ -14,6 +14,7 @@
 #include "table/arbiter.h"
 #include "table/condition.h"
 #include "table/service_text.h"
+#include "table/stateless.h"
 
 /* Warnings leave the rest of the table to critical alerts. */
 #define WARNINGS_MAX 64
@@ -455,8 +456,9 @@ static void collect_objects(struct collector *collector)
 {
     const struct table *table = collector->call->table;
 
-    /* A pair that has chosen to have no arbiter needs no warning. */
-    if (arbiter_awaits_gateway(table) && !table->settings.has_basic_alarms) {
+    /* A pair that has chosen to have no arbiter needs no warning, nor does one whose VIPs need none. */
+    if (arbiter_awaits_gateway(table) && !table->settings.has_basic_alarms &&
+        !stateless_covers_all_vips(table)) {
         add_alert(collector, &(struct topic){.cause = PROBLEM_NO_ARBITER, .node = SLOT_NONE}, NULL);
     }
     FOR_EACH_NODE(slot, node, table) {

@@ -211,8 +211,9 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
 }
 
 /* Prints who decides which node of a pair takes over. Returns the number of lines. */
-static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
+static unsigned print_arbiter(struct cli *cli, const struct vipd_value *status)
 {
+    const struct vipd_value *pair = vipd_get(status, "pair");
     const char *arbiter = get_text(pair, "arbiter");
     const char *gateway = get_text_or(pair, "gateway", NULL);
     const char *failure = get_text_or(pair, "gateway_failure", NULL);
@@ -223,6 +224,9 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
     if (gateway != NULL) {
         say(cli, "Arbiter: the gateway %s\n", gateway);
         return 1;
+    }
+    if (arbiter[0] == '\0' && get_bool(status, "survives")) {
+        return 0; /* All VIPs are stateless. */
     }
     if (get_bool(pair, "trying_gateway")) {
         say(cli, "Arbiter: none yet; the nodes are trying the gateway\n");
@@ -631,7 +635,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
-    n_used_rows += print_arbiter(cli, vipd_get(status, "pair"));
+    n_used_rows += print_arbiter(cli, status);
     if (!get_bool(daemon, "quorum")) {
         n_used_rows += print_note_on_stopped_nodes(cli, nodes);
     } else if (get_bool(status, "long_leases")) {

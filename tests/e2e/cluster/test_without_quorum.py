@@ -318,3 +318,15 @@ def test_a_vip_that_must_exist_once_cannot_be_stateless():
         a.vipctl("apply", "-f", document, code=USAGE)
         a.vipctl("apply", "-f", document, "--force")
         assert a.vipctl("vip", "show", STATELESS[0])["stateless"] is False
+
+
+def test_a_pair_without_an_arbiter_is_redundant_while_all_its_vips_are_stateless():
+    with Pair("none", profile=CALM) as pair:
+        a, _ = pair.form()
+        pair.add_vip(f"{STATELESS[0]}/16", "--name", "web", "--stateless", "yes")
+        eventually(lambda: a.vipctl("status")["survives"], True)
+        eventually(lambda: a.vipctl_raw("status").stdout, lambda text: "Redundancy: OK" in text and "rbiter" not in text)
+        a.vipctl("vip", "set", "web", "--nodes", "a")
+        eventually(lambda: [loss["node"] for loss in a.vipctl("status")["losses"]], ["a"])
+        pair.add_vip(f"{EXCLUSIVE}/16")
+        eventually(lambda: [loss["node"] for loss in a.vipctl("status")["losses"]], ["a", "b"])
