@@ -74,12 +74,14 @@ class Traffic:
             key.fileobj.close()
         self.selector.close()
 
-    def begin_round(self, probes):
+    def begin_round(self, probes, target=None):
+        """`target` has an address of each family. The default is the VIP."""
         for flow in self.flows:
             self._close(flow)
         self.flows = []
         for client, netns in self.network.clients.items():
-            kernel.inside(netns, functools.partial(self._open_flows, [probe for probe in probes if probe.client == client]))
+            own = [probe for probe in probes if probe.client == client]
+            kernel.inside(netns, functools.partial(self._open_flows, own, target or VIP))
 
     def wait_for(self, probes, patience_s):
         """Returns those of the round's `probes` of which a flow has not been echoed correctly within `patience_s`."""
@@ -114,11 +116,11 @@ class Traffic:
             datagrams.bind((addresses[family], port))
             stream.listen(socket.SOMAXCONN)  # The health checks' connections wait here.
 
-    def _open_flows(self, probes):
+    def _open_flows(self, probes, target):
         for probe in probes * FLOWS_PER_PROBE:
             flow = End(open_socket(probe.family, probe.protocol, probe.has_df), probe)
             self.flows.append(flow)
-            flow.sock.connect_ex((VIP[probe.family], PORT if probe.has_df else PORT_WITHOUT_DF))  # An error shows at the next call.
+            flow.sock.connect_ex((target[probe.family], PORT if probe.has_df else PORT_WITHOUT_DF))  # An error shows at the next call.
             self._watch(flow, self._continue_stream if probe.protocol == "tcp" else self._receive_datagram)
 
     def _watch(self, end, handle):

@@ -22,6 +22,18 @@ PLANS = {
 }
 
 
+def find_probes_that_the_kernel_loses(reference, probes):
+    """A node replies to a service's clients by its own routes, so its published port must also work for them without a VIP.
+
+    It does not if br_netfilter reassembles an IPv6 reply, and the node's uplink has a larger MTU than the client's network."""
+    reference.begin_round(probes)
+    lost = reference.wait_for(probes, KERNEL_PATIENCE_S)
+    if reference.network.plan.backends == "ports":
+        reference.begin_round(probes, reference.network.backends[-1])
+        lost |= reference.wait_for(probes, KERNEL_PATIENCE_S)
+    return lost
+
+
 def compare_with_kernel(plan):
     """The kernel's network is built only if the service is slow to deliver something."""
     with Network(plan) as network, Traffic(network) as service, contextlib.ExitStack() as stack:
@@ -39,8 +51,7 @@ def compare_with_kernel(plan):
             late = service.wait_for(probes, KERNEL_PATIENCE_S)
             if not late:
                 continue
-            get_reference().begin_round(probes)
-            excused = late & get_reference().wait_for(probes, KERNEL_PATIENCE_S)
+            excused = late & find_probes_that_the_kernel_loses(get_reference(), probes)
             print(f"{plan}: the kernel does not deliver", *sorted(excused), sep="\n  ")
             lost = service.wait_for(late - excused, SERVICE_PATIENCE_S)
             assert not lost, "\n".join([f"in {plan}, only the kernel delivers:", *sorted(map(str, lost))])
