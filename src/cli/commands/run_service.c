@@ -10,10 +10,10 @@
 
 #define DRAIN_TIMEOUT_MS 30000u /* default timeout of `service drain --wait` */
 
-#define DRAIN_HINT "the backend stays drained; to wait longer, use --timeout 10m"
-#define STICKY_DRAIN_HINT                                                                                    \
-    DRAIN_HINT                                                                                               \
-        "; but the service is sticky, so a client whose connections overlap stays until you stop the server"
+static const char DRAIN_HINT[] = "the backend stays drained; to wait longer, use --timeout 10m";
+static const char STICKY_DRAIN_HINT[] =
+    "the backend stays drained; to wait longer, use --timeout 10m; but the service is sticky, so a client "
+    "whose connections overlap stays until you stop the server";
 /* timeout of one "wait" request; the daemon replies within a second */
 #define WAIT_REQUEST_TIMEOUT_MS 3000u
 #define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
