@@ -105,6 +105,9 @@ static void close_all(void *ud)
     struct daemon *d = ud;
     const struct modules *modules = &d->modules;
 
+    if (d->exit_status == DAEMON_UNWANTED) {
+        notifications_resolve_before_leaving(modules->notifications);
+    }
     set_phase(d, PHASE_CLOSED);
     dispatcher_close(d->dispatcher);
     successor_close(d->successor);

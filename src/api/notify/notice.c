@@ -523,8 +523,7 @@ struct notice *notice_compose_lost_resolution(const struct api_view *view, const
     notice->over = true;
     TEXT_PRINT(notice->id, "%.130s-lost-%ju", notice->incident, view->daemon->id);
     TEXT_PRINT(notice->title, "[%.60s] resolved: %.180s", view->table->cluster, notice->items[0].text);
-    buffer_print(&notice->text,
-                 "Node %s has rejoined the cluster after a takeover. These earlier alerts no longer apply:\n",
+    buffer_print(&notice->text, "Another node has taken over from %s, whose alerts no longer apply:\n",
                  view->daemon->node);
     FOR_FIRST(item, notice->items, notice->n_items) {
         buffer_print(&notice->text, "  %s\n", item->alert->summary);
@@ -580,7 +579,10 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
                message->severity == SEVERITY_WARNING ? "-warning" : "");
     buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
                  CLOCK_TEXT(message->since_ms, "%T"), node);
-    if (message->is_over) {
+    if (message->has_left) {
+        TEXT_PRINT(notice->title, "[%s] resolved: node %s has left the cluster", cluster, node);
+        buffer_append(&notice->text, "  The cluster has gone on without this node\n");
+    } else if (message->is_over) {
         TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
         buffer_append(&notice->text, "  The node has a quorum\n");
     } else if (message->severity == SEVERITY_WARNING) {

@@ -102,6 +102,7 @@ struct quorum_message
     enum severity severity; /* for a resolution, that of the last message */
     bool is_over;
     bool has_warned; /* A critical message has followed a warning. */
+    bool has_left;   /* The message is a resolution, because the node is no longer a member. */
 };
 
 /* The owners, in the table of a node without a quorum, whose VIPs another member answers for. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "daemon/cluster/branches.h"
+#include "daemon/cluster/lost_alerts.h"
 #include "daemon/cluster/yield.h"
 #include "ownership/lease/epoch.h"
 
@@ -301,6 +302,8 @@ static void handle_claim_of_removal(struct admission *admission, const struct he
     if (comparison->own.has_changes) {
         yield_save_superseded(admission->context, admission->deps.storage,
                               fsm_get_stored_table(admission->deps.fsm));
+    } else if (admission->context->core != NULL && core_has_quorum(admission->context->core, daemon_now())) {
+        lost_alerts_keep(admission->deps.storage, admission->context->table);
     }
     save_excluding_member(admission, reply->from);
     stop_after_removal(admission, reply->name);

@@ -189,3 +189,22 @@ int notification_program_start(const struct context *context, const struct notif
     free(input.bytes);
     return err;
 }
+
+static void on_only_attempt_ended(void *ud, const struct child_result *result)
+{
+    if (!result->passed) {
+        log_write(LOG_NOTIFY_LOST, "tries=1 why=\"%s\"", result->why);
+    }
+}
+
+void notification_program_send_once(const struct context *context, const struct notification_job *job)
+{
+    static const struct child_ops OPS = {.ended = on_only_attempt_ended};
+    struct child *child = NULL;
+
+    int err = notification_program_start(context, job, &OPS, NULL, &child);
+    if (err != 0) {
+        log_write(LOG_NOTIFY_LOST, "notification=%s tries=1 why=\"%s\"", job->notice->receiver->name,
+                  strerror(-err));
+    }
+}

@@ -38,6 +38,9 @@ void notification_program_write_body(const struct notification_job *job, struct 
 NODISCARD int notification_program_start(const struct context *context, const struct notification_job *job,
                                          const struct child_ops *ops, void *ud, struct child **ret);
 
+/* Starts the program for a message that gets only this attempt, and logs its failure. */
+void notification_program_send_once(const struct context *context, const struct notification_job *job);
+
 /* Parses the output of vipd-notify after NOTIFY_EXIT_PARTIAL, for a job that had `pending_addresses`. Returns
  * the addresses that are still pending, and advances `*output` to the error message. */
 uint64_t notification_program_parse_pending(uint64_t pending_addresses, const char **output);

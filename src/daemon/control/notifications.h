@@ -27,6 +27,10 @@ void notifications_free(struct notifications *notifications);
  * messages. */
 void notifications_close(struct notifications *notifications);
 
+/* Starts the resolutions that only this node owes, because it will not run again. notifications_close()
+ * leaves their programs running. */
+void notifications_resolve_before_leaving(struct notifications *notifications);
+
 /* Starts the deliveries that are due, and proposes the commands about them. */
 void notifications_poll(struct notifications *notifications);
 

@@ -62,6 +62,11 @@ void owed_resolutions_close(struct owed_resolutions *owed)
     owed->child = NULL;
 }
 
+static bool is_receiver_same(const struct lost_alerts *lost, const struct table *table, int slot)
+{
+    return table->receivers[slot].name[0] != '\0' && table->receivers[slot].created == lost->receivers[slot];
+}
+
 /* Forgets what the cluster resolves itself, and what was sent to receivers that no longer exist. Returns
  * whether there was anything. */
 static bool forget_settled_announcements(struct lost_alerts *lost, const struct table *table)
@@ -72,11 +77,9 @@ static bool forget_settled_announcements(struct lost_alerts *lost, const struct 
         const struct alert *known = alerts_find(&table->alerts, alert->key);
 
         for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-            const struct receiver *receiver = &table->receivers[slot];
-            bool is_deleted = receiver->name[0] == '\0' || receiver->created != lost->receivers[slot];
             bool is_known = known != NULL && alerts_share_incident(known, alert, slot);
 
-            if (alert->announced[slot] != 0 && (is_deleted || is_known)) {
+            if (alert->announced[slot] != 0 && (is_known || !is_receiver_same(lost, table, slot))) {
                 alert->announced[slot] = 0;
                 has_changed = true;
             }
@@ -114,6 +117,16 @@ static void record_failure(struct owed_resolutions *owed, const char *why)
               owed->context->table->receivers[owed->receiver].name, attempts->n_failures, why);
 }
 
+/* `incident` is a copy of one of the incident's alerts. */
+static void forget_incident(struct lost_alerts *lost, struct alert incident, int slot)
+{
+    FOR_FIRST(alert, lost->items, lost->n) {
+        if (alerts_share_incident(alert, &incident, slot)) {
+            alert->announced[slot] = 0;
+        }
+    }
+}
+
 static void on_program_ended(void *ud, const struct child_result *result)
 {
     struct owed_resolutions *owed = ud;
@@ -123,33 +136,36 @@ static void on_program_ended(void *ud, const struct child_result *result)
         record_failure(owed, result->why);
         return;
     }
-    FOR_FIRST(alert, owed->lost->items, owed->lost->n) {
-        if (alerts_share_incident(alert, &owed->incident, owed->receiver)) {
-            alert->announced[owed->receiver] = 0;
-        }
-    }
+    forget_incident(owed->lost, owed->incident, owed->receiver);
     owed->attempts[owed->receiver].n_failures = 0;
     lost_alerts_store(owed->storage, owed->lost);
     log_write(LOG_NOTIFY, "notification=%s", owed->context->table->receivers[owed->receiver].name);
+}
+
+/* Returns the message, which the caller frees, or NULL if memory ran out. */
+static struct notice *compose_resolution(const struct api_view *view, const struct lost_alerts *lost,
+                                         const struct alert *incident, int slot)
+{
+    const struct alert *alerts[ALERTS_MAX];
+    unsigned n_alerts = 0;
+
+    FOR_FIRST(alert, lost->items, lost->n) {
+        if (alerts_share_incident(alert, incident, slot)) {
+            alerts[n_alerts] = alert;
+            n_alerts++;
+        }
+    }
+    return notice_compose_lost_resolution(view, &view->table->receivers[slot], alerts, n_alerts);
 }
 
 static void send_resolution(struct owed_resolutions *owed, const struct alert *incident, int slot)
 {
     static const struct child_ops OPS = {.ended = on_program_ended};
     const struct api_view view = view_make(owed->view, false);
-    const struct alert *alerts[ALERTS_MAX];
-    unsigned n_alerts = 0;
 
     owed->receiver = slot;
     owed->incident = *incident;
-    FOR_FIRST(alert, owed->lost->items, owed->lost->n) {
-        if (alerts_share_incident(alert, incident, slot)) {
-            alerts[n_alerts] = alert;
-            n_alerts++;
-        }
-    }
-    AUTO_FREE struct notice *notice =
-        notice_compose_lost_resolution(&view, &view.table->receivers[slot], alerts, n_alerts);
+    AUTO_FREE struct notice *notice = compose_resolution(&view, owed->lost, incident, slot);
     if (notice == NULL) {
         record_failure(owed, strerror(ENOMEM));
         return;
@@ -159,6 +175,33 @@ static void send_resolution(struct owed_resolutions *owed, const struct alert *i
     if (err != 0) {
         record_failure(owed, strerror(-err));
     }
+}
+
+void owed_resolutions_send_all(struct owed_resolutions *owed)
+{
+    AUTO_FREE struct lost_alerts *lost = lost_alerts_load(owed->storage);
+
+    if (lost == NULL) {
+        return;
+    }
+    struct api_view view = view_make(owed->view, true);
+    view_use_stored_state(owed->view, &view);
+    FOR_FIRST(alert, lost->items, lost->n) {
+        for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+            if (alert->announced[slot] == 0 || !is_receiver_same(lost, view.table, slot)) {
+                continue;
+            }
+            AUTO_FREE struct notice *notice = compose_resolution(&view, lost, alert, slot);
+            if (notice != NULL) {
+                notification_program_send_once(
+                    owed->context,
+                    &(struct notification_job){.notice = notice, .notify_path = owed->notify_path});
+            }
+            forget_incident(lost, *alert, slot);
+        }
+    }
+    lost->n = 0;
+    lost_alerts_store(owed->storage, lost);
 }
 
 static void send_next_resolution(struct owed_resolutions *owed, uint64_t now_ms)

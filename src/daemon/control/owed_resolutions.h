@@ -17,6 +17,9 @@ void owed_resolutions_free(struct owed_resolutions *owed);
 /* Kills the program that is delivering a message. */
 void owed_resolutions_close(struct owed_resolutions *owed);
 
+/* Makes one attempt at every resolution. It is for a node that leaves the cluster for good. */
+void owed_resolutions_send_all(struct owed_resolutions *owed);
+
 /* Sends at most one message that is due. It may be called in every iteration of the event loop. */
 void owed_resolutions_poll(struct owed_resolutions *owed);
 

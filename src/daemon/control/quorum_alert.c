@@ -387,6 +387,40 @@ static void announce_loss(struct quorum_alert *alert, uint64_t now_ms)
     }
 }
 
+void quorum_alert_resolve_before_leaving(struct quorum_alert *alert)
+{
+    struct api_view view = view_make(alert->view, true);
+
+    if (!alert->has_loaded) {
+        load_open_alerts(alert);
+    }
+    abandon_announcements(alert);
+    view_use_stored_state(alert->view, &view);
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        struct alert_delivery *delivery = &alert->deliveries[slot];
+        const struct quorum_message message = {.since_ms = alert->lost_wall_ms,
+                                               .severity =
+                                                   delivery->has_paged ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                                               .is_over = true,
+                                               .has_warned = delivery->has_warned && delivery->has_paged,
+                                               .has_left = true};
+
+        if (!awaits_resolution(delivery) || view.table->receivers[slot].name[0] == '\0') {
+            continue;
+        }
+        AUTO_FREE struct notice *notice =
+            notice_compose_quorum_message(&view, &view.table->receivers[slot], &message);
+        if (notice != NULL) {
+            notification_program_send_once(
+                alert->context,
+                &(struct notification_job){.notice = notice, .notify_path = alert->notify_path});
+        }
+        delivery->has_warned = false;
+        delivery->has_paged = false;
+    }
+    store_open_alerts(alert);
+}
+
 static bool has_receivers(struct quorum_alert *alert)
 {
     FOR_ALL(receiver, view_get_stored_table(alert->view)->receivers) {

@@ -25,6 +25,9 @@ void quorum_alert_free(struct quorum_alert *alert);
 /* Kills the programs that are delivering messages. */
 void quorum_alert_close(struct quorum_alert *alert);
 
+/* Makes one attempt at each resolution that is owed. It is for a node that leaves the cluster for good. */
+void quorum_alert_resolve_before_leaving(struct quorum_alert *alert);
+
 /* Sends at most one message that is due. It may be called in every iteration of the event loop. */
 void quorum_alert_poll(struct quorum_alert *alert);
 

@@ -199,6 +199,27 @@ def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
         eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])
 
 
+def test_a_node_that_learns_of_its_removal_resolves_its_page():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, _, c = cluster
+        stage = DaemonStage(cluster)
+        cluster.add_vip(cluster.vip4(0), "--nodes", "c")
+        a.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+        index = a.vipctl("status")["index"]
+        wait_until(lambda: control.ask(c.control, "daemon")["index"] >= index, "c has stored the receiver")
+
+        def list_quorum_states():
+            return [message["status"] for message in list_messages(received, "/pager") if "-quorum-" in message["groupKey"]]
+
+        stage.play("partition c")
+        eventually(list_quorum_states, ["firing"])
+        cluster.wait_fenced(c, a)
+        a.vipctl("vip", "set", cluster.vip4(0), "--nodes", "a")
+        a.vipctl("node", "remove", "c", "--force")
+        cluster.heal()
+        eventually(list_quorum_states, ["firing", "resolved"])
+
+
 def test_a_stall_that_the_lease_tolerates_is_no_warning():
     with Cluster(1, CALM) as cluster:
         cluster["a"].extra["log"] = "info"
