@@ -154,6 +154,17 @@ const char *object_get_name(const struct table *table, enum object_kind kind, in
     return (const char *)table + TYPES[kind].first_name_offset + (size_t)slot * TYPES[kind].object_size;
 }
 
+void *object_claim_slot(struct table *table, enum object_kind kind, int slot)
+{
+    int end = slot + 1;
+
+    assert(slot >= 0 && slot < TYPES[kind].n_slots);
+    if (end > object_get_slots_end(table, kind)) {
+        memcpy((char *)table + TYPES[kind].end_offset, &end, sizeof end);
+    }
+    return (char *)table + TYPES[kind].first_name_offset + (size_t)slot * TYPES[kind].object_size;
+}
+
 bool object_exists(const struct table *table, enum object_kind kind, int slot)
 {
     if (slot >= object_get_slots_end(table, kind)) {

@@ -95,6 +95,10 @@ int object_get_slots_end(const struct table *table, enum object_kind kind);
 /* Returns the name in a slot. For every kind except nodes, that is also the start of the object's struct. */
 const char *object_get_name(const struct table *table, enum object_kind kind, int slot);
 
+/* Returns the struct in a slot of a plain kind or a group, for the caller to fill. The end of the used slots
+ * then lies beyond it. */
+void *object_claim_slot(struct table *table, enum object_kind kind, int slot);
+
 bool object_exists(const struct table *table, enum object_kind kind, int slot);
 
 /* Returns the value of `managed-by` in the definition of a plain object, or "". */

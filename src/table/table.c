@@ -8,6 +8,7 @@
 
 #include "table/format.h"
 #include "table/lookup.h"
+#include "table/object.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "table/timing.h"
@@ -57,8 +58,11 @@ void table_copy(struct table *to, const struct table *from)
     COPY(groups, history);
     COPY(n_dedup, kept);
     copy_maintenance(&to->maintenance, &from->maintenance);
-    memcpy(to->services, from->services, (size_t)from->services_end * sizeof from->services[0]);
-    memcpy(to->receivers, from->receivers, sizeof to->receivers);
+    FOR_PLAIN_KINDS(kind) {
+        const struct object_type *type = object_get_type(kind);
+
+        memcpy((char *)to + type->first_name_offset, object_get_name(from, kind, 0), (size_t)object_get_slots_end(from, kind) * type->object_size);
+    }
     memcpy(&to->alerts, &from->alerts, offsetof(struct alerts, items) + from->alerts.n * sizeof from->alerts.items[0]);
     memcpy(to->by_name, from->by_name, sizeof to->by_name);
     memcpy(to->by_addr, from->by_addr, sizeof to->by_addr);

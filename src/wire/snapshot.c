@@ -10,14 +10,20 @@
 #include "table/history.h"
 #include "table/valid.h"
 #include "table/vip_texts.h"
+#include "wire/objects.h"
 #include "wire/snapshot_parts.h"
 #include "wire/table_fields.h"
 
-#define PARTS 11 /* of the first format */
+#define PARTS 10 /* of the first format, without the plain objects */
 
 static uint32_t parts_n(uint32_t format)
 {
-    return PARTS + (format >= 2 ? 3u : 0u) + (VIPD_PRETEND_FORMAT && format == FORMAT_LAST ? 1u : 0u);
+    uint32_t n = PARTS + (format >= 2 ? 1u : 0u) + (VIPD_PRETEND_FORMAT && format == FORMAT_LAST ? 1u : 0u);
+
+    FOR_PLAIN_KINDS(kind) {
+        n += object_get_type(kind)->since <= format;
+    }
+    return n;
 }
 
 /* ------------------------------------------------------------------ arrays of the table, of which only the slots in use are written */
@@ -38,42 +44,6 @@ static uint32_t unpack_slot(struct unpacker *unpacker, const struct field *field
     (void)unpack_array(unpacker, values, values);
     return (uint32_t)unpack_uint(unpacker, end - 1);
 }
-
-/* How many of n structs are in use: those with a name, which is the first member of each. */
-static size_t count_named(const void *first, size_t n, size_t size)
-{
-    size_t named = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        named += ((const char *)first)[i * size] != '\0';
-    }
-    return named;
-}
-
-#define COUNT_NAMED(array, n) count_named(array, n, sizeof(array)[0])
-
-/* Those of n that have a name, each behind its slot; and back, so many. */
-static void pack_named(struct packer *packer, const struct field *fields, const void *first, int n, size_t size)
-{
-    for (int slot = 0; slot < n; slot++) {
-        const char *name = (const char *)first + (size_t)slot * size;
-        if (name[0] != '\0') {
-            pack_slot(packer, slot, fields, name);
-        }
-    }
-}
-
-static void unpack_named(struct unpacker *unpacker, uint32_t n, const struct field *fields, void *first, uint32_t end, size_t size)
-{
-    for (uint32_t i = 0; i < n && !unpacker->failed; i++) {
-        char *name = (char *)first + unpack_slot(unpacker, fields, end) * size;
-        unpacker->failed |= name[0] != '\0';
-        unpack_fields(unpacker, fields, name);
-        unpacker->failed |= name[0] == '\0';
-    }
-}
-
-#define ALL_OF(array) array, LENGTH(array), sizeof(array)[0]
 
 static void pack_nodes(struct packer *packer, const struct table *table)
 {
@@ -135,77 +105,22 @@ static void unpack_departed(struct unpacker *unpacker, struct table *ret)
     }
 }
 
-/* Behind the index of their last change. */
-static void pack_checks(struct packer *packer, const struct table *table)
+/* Notifications and all later kinds of object end the snapshot, each from its first format on. */
+static void pack_last_kinds(struct packer *packer, const struct table *table)
 {
-    pack_array(packer, 1 + COUNT_NAMED(table->checks, CHECKS_MAX));
-    pack_uint(packer, table->checks_index);
-    pack_named(packer, SNAPSHOT_CHECK, ALL_OF(table->checks));
-}
-
-static void unpack_checks(struct unpacker *unpacker, struct table *ret)
-{
-    uint32_t n = unpack_array(unpacker, 1, 1 + CHECKS_MAX);
-
-    ret->checks_index = unpack_uint(unpacker, UINT64_MAX);
-    unpack_named(unpacker, n - 1, SNAPSHOT_CHECK, ALL_OF(ret->checks));
-    FOR_ALL(check, ret->checks) {
-        unpacker->failed |= (check->passing & check->failing) != 0;
-    }
-}
-
-/* Behind the index of their last change; the slots stand between them. */
-static void pack_services(struct packer *packer, const struct table *table)
-{
-    pack_array(packer, 1 + 2 * COUNT_NAMED(table->services, (size_t)table->services_end));
-    pack_uint(packer, table->services_index);
-    for (int slot = 0; slot < table->services_end; slot++) {
-        if (table->services[slot].name[0] != '\0') {
-            pack_uint(packer, (uint64_t)slot);
-            pack_struct(packer, SERVICE_FIELDS, &table->services[slot]);
+    for (enum object_kind kind = OBJECT_NOTIFICATION; kind < OBJECT_PLAIN_KINDS_N; kind++) {
+        if (object_get_type(kind)->since <= table->format) {
+            pack_stored_objects(packer, table, kind);
         }
     }
 }
 
-static void unpack_services(struct unpacker *unpacker, struct table *ret)
+static void unpack_last_kinds(struct unpacker *unpacker, struct table *ret)
 {
-    uint32_t n = unpack_array(unpacker, 1, 1 + 2 * SERVICES_MAX);
-
-    ret->services_index = unpack_uint(unpacker, UINT64_MAX);
-    unpacker->failed |= n % 2 != 1;
-    for (uint32_t i = 1; i < n && !unpacker->failed; i += 2) {
-        int slot = (int)unpack_uint(unpacker, SERVICES_MAX - 1);
-
-        if (slot < ret->services_end) {
-            unpacker->failed = true; /* in their order, so none is there twice */
+    for (enum object_kind kind = OBJECT_NOTIFICATION; kind < OBJECT_PLAIN_KINDS_N; kind++) {
+        if (object_get_type(kind)->since <= ret->format) {
+            unpack_stored_objects(unpacker, ret, kind);
         }
-        unpack_struct(unpacker, SERVICE_FIELDS, &ret->services[slot]);
-        ret->services_end = slot + 1;
-    }
-}
-
-/* The slots stand between them. */
-static void pack_receivers(struct packer *packer, const struct table *table)
-{
-    pack_array(packer, 2 * COUNT_NAMED(table->receivers, RECEIVERS_MAX));
-    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        if (table->receivers[slot].name[0] != '\0') {
-            pack_uint(packer, (uint64_t)slot);
-            pack_struct(packer, RECEIVER_FIELDS, &table->receivers[slot]);
-        }
-    }
-}
-
-static void unpack_receivers(struct unpacker *unpacker, struct table *ret)
-{
-    uint32_t n = unpack_array(unpacker, 0, 2 * RECEIVERS_MAX);
-
-    unpacker->failed |= n % 2 != 0;
-    for (uint32_t i = 0; i < n && !unpacker->failed; i += 2) {
-        struct receiver *receiver = &ret->receivers[unpack_uint(unpacker, RECEIVERS_MAX - 1)];
-
-        unpacker->failed |= receiver->name[0] != '\0';
-        unpack_struct(unpacker, RECEIVER_FIELDS, receiver);
     }
 }
 
@@ -383,19 +298,18 @@ int snapshot_encode(const struct table *table, void *buf, size_t size, size_t *r
     pack_struct(&packer, SNAPSHOT_HEAD, table);
     pack_nodes(&packer, table);
     pack_departed(&packer, table);
-    pack_array(&packer, COUNT_NAMED(table->groups, GROUPS_MAX));
-    pack_named(&packer, GROUP_FIELDS, ALL_OF(table->groups));
-    pack_checks(&packer, table);
+    pack_stored_objects(&packer, table, OBJECT_GROUP);
+    pack_stored_objects(&packer, table, OBJECT_CHECK);
     pack_vips(&packer, table);
     pack_history(&packer, table);
     pack_ring(&packer, table->n_dedup, DEDUP_MAX, SNAPSHOT_DEDUP, table->dedup, sizeof table->dedup[0]);
     pack_ring(&packer, table->n_kept, KEPT_MAX, SNAPSHOT_KEPT, table->kept, sizeof table->kept[0]);
     pack_struct(&packer, SNAPSHOT_MAINTENANCE, &table->maintenance);
     if (table->format >= 2) {
-        pack_services(&packer, table);
+        pack_stored_objects(&packer, table, OBJECT_SERVICE);
         snapshot_pack_sessions(&packer, &table->sessions);
-        pack_receivers(&packer, table);
     }
+    pack_last_kinds(&packer, table);
 #if VIPD_PRETEND_FORMAT
     if (table->format == FORMAT_LAST) {
         pack_text(&packer, table->mark);
@@ -423,18 +337,18 @@ static int unpack_table(struct unpacker *unpacker, struct table *ret)
     defaults_fill_missing(&ret->settings, unpacker->format);
     unpack_nodes(unpacker, ret);
     unpack_departed(unpacker, ret);
-    unpack_named(unpacker, unpack_array(unpacker, 0, GROUPS_MAX), GROUP_FIELDS, ALL_OF(ret->groups));
-    unpack_checks(unpacker, ret);
+    unpack_stored_objects(unpacker, ret, OBJECT_GROUP);
+    unpack_stored_objects(unpacker, ret, OBJECT_CHECK);
     unpack_vips(unpacker, ret);
     unpack_history(unpacker, ret);
     ret->n_dedup = unpack_ring(unpacker, DEDUP_MAX, SNAPSHOT_DEDUP, ret->dedup, sizeof ret->dedup[0]);
     ret->n_kept = unpack_ring(unpacker, KEPT_MAX, SNAPSHOT_KEPT, ret->kept, sizeof ret->kept[0]);
     unpack_struct(unpacker, SNAPSHOT_MAINTENANCE, &ret->maintenance);
     if (ret->format >= 2) {
-        unpack_services(unpacker, ret);
+        unpack_stored_objects(unpacker, ret, OBJECT_SERVICE);
         snapshot_unpack_sessions(unpacker, &ret->sessions);
-        unpack_receivers(unpacker, ret);
     }
+    unpack_last_kinds(unpacker, ret);
 #if VIPD_PRETEND_FORMAT
     if (ret->format == FORMAT_LAST) {
         unpack_text(unpacker, ret->mark, sizeof ret->mark);

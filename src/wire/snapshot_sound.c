@@ -1,5 +1,6 @@
 /* Whether a table that was read from a snapshot hangs together. */
 
+#include "table/object.h"
 #include "wire/snapshot_parts.h"
 
 static bool in_set(uint64_t set, int slot)
@@ -86,7 +87,7 @@ static bool services_sound(const struct table *table)
                 return false;
             }
         }
-        if (table_service_by_name(table, service->name) != i || service->n_vips == 0 || service->n_ports == 0 || service->n_backends == 0) {
+        if (service->n_vips == 0 || service->n_ports == 0 || service->n_backends == 0) {
             return false;
         }
     }
@@ -100,8 +101,18 @@ static bool receivers_sound(const struct table *table)
         const struct receiver *receiver = &table->receivers[i];
 
         if (receiver->name[0] != '\0' &&
-            (table_receiver_by_name(table, receiver->name) != i || receiver->told > table->n_history || receiver->end > table->n_history ||
+            (receiver->told > table->n_history || receiver->end > table->n_history ||
              (receiver->end != 0 && receiver->end < receiver->told))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool are_names_unique(const struct table *table, enum object_kind kind)
+{
+    for (int slot = 0; slot < object_get_slots_end(table, kind); slot++) {
+        if (object_exists(table, kind, slot) && object_find_slot(table, kind, object_get_name(table, kind, slot)) != slot) {
             return false;
         }
     }
@@ -119,9 +130,13 @@ bool snapshot_references_are_valid(const struct table *table)
             return false;
         }
     }
-    for (int check = 0; check < CHECKS_MAX; check++) {
-        if (table->checks[check].spec.name[0] != '\0' &&
-            table_check_by_name(table, table->checks[check].spec.name) != check) {
+    FOR_PLAIN_KINDS(kind) {
+        if (!are_names_unique(table, kind)) {
+            return false;
+        }
+    }
+    FOR_ALL(check, table->checks) {
+        if ((check->passing & check->failing) != 0) {
             return false;
         }
     }
