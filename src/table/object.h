@@ -11,7 +11,8 @@ struct attribute;
 
 enum object_kind
 {
-    /* The plain kinds come first. A change replaces the whole definition of such an object. */
+    /* The plain kinds come first, and their values are stored. A change replaces the whole definition of such
+     * an object. */
     OBJECT_CHECK = 0,
     OBJECT_SERVICE,
     OBJECT_NOTIFICATION,
@@ -23,8 +24,13 @@ enum object_kind
 #define OBJECT_PLAIN_KINDS_N OBJECT_VIP
 #define OBJECT_KINDS_N (OBJECT_GROUP + 1)
 
+#define OBJECT_ITEMS_FORMAT 8
+
 /* No plain kind has more slots. */
 #define OBJECT_PLAIN_SLOTS_MAX MAX(SERVICES_MAX, MAX(CHECKS_MAX, RECEIVERS_MAX))
+
+/* No COMMAND_APPLY has more items of plain kinds. */
+#define OBJECT_ITEMS_MAX (OBJECT_PLAIN_KINDS_N * 2 * OBJECT_PLAIN_SLOTS_MAX)
 
 /* Declares `kind`, and moves it over the plain kinds. */
 #define FOR_PLAIN_KINDS(kind) for (enum object_kind kind = 0; kind < OBJECT_PLAIN_KINDS_N; kind++)

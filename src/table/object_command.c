@@ -2,6 +2,7 @@
 
 #include "table/object_command.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* The members are offsets in struct command, except for the two types. */
@@ -23,14 +24,12 @@ static const struct encoding
                              offsetof(struct command, notify.changed), offsetof(struct command, notify.name),
                              offsetof(struct command, notify.spec)},
 };
-_Static_assert(LENGTH(ENCODINGS) == OBJECT_PLAIN_KINDS_N, "each plain kind has commands");
 
 bool object_command_read(const struct command *command, struct object_change *ret)
 {
     const char *bytes = (const char *)command;
 
-    FOR_PLAIN_KINDS(kind)
-    {
+    for (enum object_kind kind = 0; kind < LENGTH(ENCODINGS); kind++) {
         const struct encoding *encoding = &ENCODINGS[kind];
 
         if (command->type == encoding->set_type || command->type == encoding->delete_type) {
@@ -45,8 +44,25 @@ bool object_command_read(const struct command *command, struct object_change *re
     return false;
 }
 
-void object_command_write(struct command *command, const struct object_change *change)
+void object_command_write_as_list(struct command *command, const struct table *table,
+                                  const struct object_change *change, struct object_item *item)
 {
+    assert(change->kind != OBJECT_CHECK && (change->name[0] == '\0' || streq(change->name, change->spec)));
+    *item = (struct object_item){.gone = change->is_deletion};
+    memcpy(&item->spec, change->spec, object_get_type(change->kind)->spec_size);
+    command->type = COMMAND_APPLY;
+    command->apply = (struct apply_command){.revision = table_get_definitions_index(table)};
+    command->apply.objects[change->kind] =
+        (struct object_list){.n = object_change_is_noop(table, change) ? 0 : 1, .items = item};
+}
+
+void object_command_write(struct command *command, const struct table *table,
+                          const struct object_change *change, struct object_item *item)
+{
+    if (change->kind >= LENGTH(ENCODINGS)) {
+        object_command_write_as_list(command, table, change, item);
+        return;
+    }
     const struct encoding *encoding = &ENCODINGS[change->kind];
     char *bytes = (char *)command;
 

@@ -13,7 +13,7 @@
 /* Memory that is enough to decode any command. */
 #define COMMAND_SCRATCH_BYTES \
     (VIPS_MAX * (sizeof(struct vip_item) + sizeof(struct move)) + GROUPS_MAX * sizeof(struct group) + NODES_MAX * sizeof(struct node_item) + \
-     (CHECKS_MAX + 2 * SERVICES_MAX + 2 * RECEIVERS_MAX) * sizeof(struct object_item) + LINK_NAMES_MAX * sizeof(struct link) + \
+     (size_t)OBJECT_ITEMS_MAX * sizeof(struct object_item) + LINK_NAMES_MAX * sizeof(struct link) + \
      ALERTS_MAX * sizeof(struct alert) + 128)
 
 /* Encodes into buf. -EMSGSIZE: more than COMMAND_BYTES_MAX; -ENOBUFS: more than size; -EINVAL: an unknown type, a count

@@ -2,6 +2,7 @@
 
 #include "wire/command_fields.h"
 
+#include "wire/objects.h"
 #include "wire/table_fields.h"
 
 /* clang-format off */
@@ -337,7 +338,8 @@ static void unpack_previous_revision_document(struct unpacker *unpacker, void *r
 }
 
 /* clang-format off */
-#define OBJECTS(kind, ...) POINTER(apply_command, objects[kind].items, objects[kind].n, __VA_ARGS__)
+/* Older formats have a list for each kind of object. */
+#define OBJECTS(kind, ...) POINTER(apply_command, objects[kind].items, objects[kind].n, __VA_ARGS__, .until = OBJECT_ITEMS_FORMAT - 1)
 
 static FIELDS(APPLY_FIELDS,
     UINT(apply_command, revision),
@@ -351,7 +353,8 @@ static FIELDS(APPLY_FIELDS,
     POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE),
     ITEM_OTHER(previous_revision_document),
     OBJECTS(OBJECT_SERVICE, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
-    OBJECTS(OBJECT_NOTIFICATION, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
+    OBJECTS(OBJECT_NOTIFICATION, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2),
+    ITEM_OTHER(object_items, .since = OBJECT_ITEMS_FORMAT));
 
 static FIELDS(APPLY,
     PART(command, apply, APPLY_FIELDS),

@@ -178,11 +178,7 @@ void field_store(void *at, size_t size, uint64_t value)
     }
 }
 
-/*
- * Returns zeroed scratch memory for `n` items of `size` bytes, or NULL if too little is left. With
- * scratch->only_check, the memory is for one item only.
- */
-static void *allocate_scratch_items(struct scratch *scratch, size_t n, size_t size)
+void *fields_allocate_items(struct scratch *scratch, size_t n, size_t size)
 {
     size_t start = scratch->only_check ? 0 : (scratch->used + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
     size_t bytes = scratch->only_check ? size : n * size;
@@ -232,7 +228,7 @@ static void unpack_list(struct unpacker *unpacker, const struct field *field, vo
     size_t stride = field->size;
 
     if (field->type == FIELD_POINTER) {
-        items = allocate_scratch_items(unpacker->scratch, n_items, field->size);
+        items = fields_allocate_items(unpacker->scratch, n_items, field->size);
         if (items == NULL) {
             unpacker->failed = true;
         }

@@ -122,6 +122,10 @@ struct scratch
     bool full; /* whether decoding failed because the memory was too small */
 };
 
+/* Returns zeroed scratch memory for `n` items of `size` bytes, or NULL if too little is left. With
+ * scratch->only_check, the memory is for one item only. */
+void *fields_allocate_items(struct scratch *scratch, size_t n, size_t size);
+
 /* Returns the unsigned integer at `at`, whose size is 1, 2, 4 or 8 bytes. */
 uint64_t field_load(const void *at, size_t size);
 

@@ -7,8 +7,11 @@
 #include "wire/snapshot_parts.h"
 #include "wire/table_fields.h"
 
+#define VALUES_PER_ITEM 4 /* the kind, the slot, whether the object is deleted, and its definition */
+
 struct object_encoding
 {
+    const struct field *spec;   /* the field table of the kind's member of union object_spec */
     const struct field *stored; /* the field table of the object's struct in the table */
 
     /* The following members describe the peculiarities of released formats. */
@@ -18,9 +21,9 @@ struct object_encoding
 
 /* clang-format off */
 static const struct object_encoding ENCODINGS[OBJECT_KINDS_N] = {
-    [OBJECT_CHECK] = {.stored = SNAPSHOT_CHECK, .has_inner_slot = true, .index_offset = offsetof(struct table, checks_index)},
-    [OBJECT_SERVICE] = {.stored = SERVICE_FIELDS, .index_offset = offsetof(struct table, services_index)},
-    [OBJECT_NOTIFICATION] = {.stored = RECEIVER_FIELDS},
+    [OBJECT_CHECK] = {.spec = CHECK_FIELDS, .stored = SNAPSHOT_CHECK, .has_inner_slot = true, .index_offset = offsetof(struct table, checks_index)},
+    [OBJECT_SERVICE] = {.spec = SERVICE_FIELDS, .stored = SERVICE_FIELDS, .index_offset = offsetof(struct table, services_index)},
+    [OBJECT_NOTIFICATION] = {.spec = RECEIVER_FIELDS, .stored = RECEIVER_FIELDS},
     [OBJECT_GROUP] = {.stored = GROUP_FIELDS, .has_inner_slot = true},
 };
 /* clang-format on */
@@ -106,5 +109,78 @@ void unpack_stored_objects(struct unpacker *unpacker, struct table *ret, enum ob
             return;
         }
         slot = unpack_stored_object(unpacker, ret, kind, slot + 1);
+    }
+}
+
+/* ------------------------------------------------------------------ the items of a COMMAND_APPLY */
+
+/* A document may delete all objects of a kind, and add as many. Checks have at most one item for a slot. */
+static uint32_t get_items_limit(enum object_kind kind, uint32_t format)
+{
+    const struct object_type *type = object_get_type(kind);
+
+    if (type->since > format) {
+        return 0;
+    }
+    return (uint32_t)(kind == OBJECT_CHECK ? type->n_slots : 2 * type->n_slots);
+}
+
+void pack_object_items(struct packer *packer, const void *from)
+{
+    const struct apply_command *apply = from;
+    size_t n_items = 0;
+
+    FOR_PLAIN_KINDS(kind)
+    {
+        if (!packer_allows(packer, apply->objects[kind].n, get_items_limit(kind, packer->format))) {
+            return;
+        }
+        n_items += apply->objects[kind].n;
+    }
+    pack_array(packer, n_items * VALUES_PER_ITEM);
+    FOR_PLAIN_KINDS(kind)
+    {
+        FOR_FIRST(item, apply->objects[kind].items, apply->objects[kind].n) {
+            pack_uint(packer, kind);
+            pack_uint(packer, item->slot);
+            pack_bool(packer, item->gone);
+            pack_struct(packer, ENCODINGS[kind].spec, &item->spec);
+        }
+    }
+}
+
+void unpack_object_items(struct unpacker *unpacker, void *ret)
+{
+    struct apply_command *apply = ret;
+    uint32_t n_values = unpack_array(unpacker, 0, OBJECT_ITEMS_MAX * VALUES_PER_ITEM);
+    uint32_t n_items = n_values / VALUES_PER_ITEM;
+    struct object_item *items = fields_allocate_items(unpacker->scratch, n_items, sizeof *items);
+    enum object_kind previous_kind = 0;
+
+    if (items == NULL || n_values % VALUES_PER_ITEM != 0) {
+        unpacker->failed = true;
+        return;
+    }
+    FOR_ALL(list, apply->objects) {
+        list->items = items;
+    }
+    for (uint32_t i = 0; i < n_items && !unpacker->failed; i++) {
+        struct object_item *item = unpacker->scratch->only_check ? items : &items[i];
+        enum object_kind kind = (enum object_kind)unpack_uint(unpacker, OBJECT_PLAIN_KINDS_N - 1);
+        struct object_list *list = &apply->objects[kind];
+
+        /* The kinds must ascend, so that the items of each kind are adjacent. */
+        if (kind < previous_kind || list->n == get_items_limit(kind, unpacker->format)) {
+            unpacker->failed = true;
+            return;
+        }
+        if (list->n == 0) {
+            list->items = item;
+        }
+        list->n++;
+        previous_kind = kind;
+        item->slot = (uint8_t)unpack_uint(unpacker, kind == OBJECT_CHECK ? CHECKS_MAX - 1 : 0);
+        item->gone = unpack_bool(unpacker);
+        unpack_struct(unpacker, ENCODINGS[kind].spec, &item->spec);
     }
 }

@@ -114,6 +114,13 @@ static bool parse_object_name(const struct api_call *call, enum object_kind kind
     return api_parse_new_name(call, name, FORMAT_TEMP("a %s", object_get_type(kind)->name), spec->name);
 }
 
+static void write_command(const struct api_call *call, struct command *command,
+                          const struct object_change *change)
+{
+    object_command_write(command, call->table, change,
+                         call->scratch->document.sections[change->kind].changes);
+}
+
 bool api_add_object(const struct api_call *call, struct command *command)
 {
     enum object_kind kind = get_requested_object_type(call);
@@ -134,7 +141,7 @@ bool api_add_object(const struct api_call *call, struct command *command)
     if (!parse_object_attributes(call, kind, &spec)) {
         return false;
     }
-    object_command_write(command, &(struct object_change){.kind = kind, .name = "", .spec = &spec});
+    write_command(call, command, &(struct object_change){.kind = kind, .name = "", .spec = &spec});
     return true;
 }
 
@@ -182,7 +189,7 @@ bool api_change_object(const struct api_call *call, struct command *command)
         return false;
     }
     change.spec = &spec;
-    object_command_write(command, &change);
+    write_command(call, command, &change);
     return true;
 }
 
@@ -197,6 +204,6 @@ bool api_delete_object(const struct api_call *call, struct command *command)
         return false;
     }
     change.is_deletion = true;
-    object_command_write(command, &change);
+    write_command(call, command, &change);
     return true;
 }

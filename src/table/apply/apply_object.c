@@ -69,6 +69,18 @@ static void set_object(const struct apply *apply, const struct object_change *ch
     }
 }
 
+static bool validate_deletion(const struct apply *apply, enum object_kind kind, int slot)
+{
+    const struct object_type *type = object_get_type(kind);
+    const char *user = type->find_user != NULL ? type->find_user(apply->table, slot) : NULL;
+
+    if (user != NULL) {
+        return detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE,
+                                "the %s is required by %s", type->name, user);
+    }
+    return true;
+}
+
 static void delete_object(const struct apply *apply, const struct object_change *change, int slot)
 {
     const struct object_type *type = object_get_type(change->kind);
@@ -77,10 +89,7 @@ static void delete_object(const struct apply *apply, const struct object_change 
         refuse(apply, OUTCOME_NOT_FOUND, "there is no %s %s", type->name, change->name);
         return;
     }
-    const char *user = type->find_user != NULL ? type->find_user(apply->table, slot) : NULL;
-    if (user != NULL) {
-        detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE, "the %s is required by %s",
-                         type->name, user);
+    if (!validate_deletion(apply, change->kind, slot)) {
         return;
     }
     struct change_scope scope = {0};
@@ -160,7 +169,7 @@ static bool validate_item(const struct apply *apply, enum object_kind kind, uint
         return refuse(apply, OUTCOME_STALE, "the %s were changed in the meantime", type->section);
     }
     if (items[index].gone) {
-        return true;
+        return validate_deletion(apply, kind, object_find_slot(apply->table, kind, spec->name));
     }
     if (!type->validate(apply, spec) || !validate_against_document(apply, type, spec)) {
         return false;

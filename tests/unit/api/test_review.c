@@ -5,7 +5,9 @@
 #include "base/heap.h"
 #include "document/document.h"
 #include "table/format.h"
+#include "table/object_command.h"
 #include "table/service_text.h"
+#include "wire/command.h"
 
 #define YAML_SIZE 2048
 
@@ -354,6 +356,60 @@ static void test_each_attribute_has_the_same_effect_by_command_and_by_document(v
             }
         }
     }
+}
+
+/* Applies a change as a list of one item, after its way through the log. */
+static void apply_as_list(struct table *table, const struct object_change *change)
+{
+    static char bytes[4096];
+    static _Alignas(max_align_t) char scratch[4 * sizeof(struct object_item)];
+    struct command command = {.format = table->format};
+    struct command decoded;
+    struct object_item item;
+    struct outcome outcome;
+    size_t len;
+
+    object_command_write_as_list(&command, table, change, &item);
+    assert_int_equal(command_encode(&command, bytes, sizeof bytes, &len), 0);
+    assert_int_equal(command_decode(bytes, len, scratch, sizeof scratch, &decoded), 0);
+    table_apply(table, table->applied + 1, &decoded, &outcome);
+    assert_int_equal(outcome.code, OUTCOME_DONE);
+}
+
+static void test_a_list_of_one_item_has_the_effect_of_a_released_command(void **state)
+{
+    static const struct
+    {
+        enum object_kind kind;
+        const char *op;
+        const char *yaml;
+    } STEPS[] = {
+        {OBJECT_SERVICE, "service.add", "{name: x, set: {" POOL "}}"},
+        {OBJECT_NOTIFICATION, "notify.add", "{name: x, set: {exec: page}}"},
+        {OBJECT_SERVICE, "service.set", "{name: x, set: {sticky: client}}"},
+        {OBJECT_NOTIFICATION, "notify.set", "{name: x, set: {severity: critical}}"},
+        {OBJECT_SERVICE, "service.del", "{name: x}"},
+        {OBJECT_NOTIFICATION, "notify.del", "{name: x}"},
+    };
+    struct bench *by_command = open_bench();
+    struct bench *by_list = open_bench();
+
+    require(by_command, "apply", 0, "{vips: {" BASE_VIPS "}}");
+    require(by_list, "apply", 0, "{vips: {" BASE_VIPS "}}");
+    FOR_ALL(step, STEPS) {
+        require(by_command, step->op, 0, step->yaml);
+        struct object_change change = {.kind = step->kind,
+                                       .name = "x",
+                                       .spec = object_find(by_command->cluster->table, step->kind, "x")};
+        if (change.spec == NULL) {
+            change.is_deletion = true;
+            change.spec = object_find(by_list->cluster->table, step->kind, "x");
+        }
+        apply_as_list(by_list->cluster->table, &change);
+        assert_same_configuration(by_command, by_list);
+    }
+    close_bench(by_command);
+    close_bench(by_list);
 }
 
 /* ------------------------------------------------------------------ objections */
@@ -840,6 +896,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_attribute_has_the_same_effect_by_command_and_by_document),
+        cmocka_unit_test(test_a_list_of_one_item_has_the_effect_of_a_released_command),
         cmocka_unit_test(test_what_one_way_has_accepted_gets_a_warning),
         cmocka_unit_test(test_a_filter_with_an_unknown_name),
         cmocka_unit_test(test_only_what_changes_is_reviewed),
