@@ -75,6 +75,7 @@ struct object_type
 
     /* Only plain kinds have the remaining members. A `spec` is the kind's member of union object_spec. */
     size_t spec_size;
+    bool can_be_renamed;   /* This needs a table command of the kind's own (object_command.h). */
     size_t changed_offset; /* the offset in the object's struct of the log index of its last change */
     size_t manager_offset; /* the offset in `spec` of the attribute `managed-by`, or 0 if the kind lacks it */
     void (*init)(union object_spec *ret);

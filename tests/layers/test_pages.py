@@ -75,6 +75,9 @@ def test_pages_mentioned_in_source_files_exist():
 def test_client_header_lists_every_api_operation():
     """Every API operation that a client may request must be listed in the client library's header."""
     named = set(re.findall(r'^    \{ "([a-z.]+)", ', (TOP / "src/api/dispatch/operation.c").read_text(), re.MULTILINE)) - {"mark"}
+    verbs = {name for name in named if name.startswith(".")}
+    plain_kinds = (TOP / "src/table/object.c").read_text().split("[OBJECT_VIP]")[0]
+    named = (named - verbs) | {kind + verb for kind in re.findall(r'\.command = "(\w+)"', plain_kinds) for verb in verbs}
     header = (TOP / "include/vipd/client.h").read_text()
     told = set(re.findall(r"[a-z.]+", " ".join(re.findall(r"^ \*   ([a-z][a-z., ]+)(?: \(own\))?(?:[:,]| ->|$)", header, re.MULTILINE))))
     assert len(named) > 70 and named - told == set()

@@ -1,4 +1,4 @@
-/* Lists, shows, adds, changes and deletes health checks, services and notifications. */
+/* Lists, shows, adds, changes and deletes the objects of every plain kind (table/object.h). */
 
 #include "api/dispatch/object_operations.h"
 
@@ -6,37 +6,54 @@
 
 #include "api/cluster/receiver.h"
 #include "api/request/argument.h"
+#include "api/request/attribute.h"
 #include "api/request/refusal.h"
 #include "api/service/service_change.h"
 #include "api/service/service_rows.h"
 #include "api/vip/check.h"
 #include "document/cluster_document.h"
+#include "table/attribute/attribute.h"
 #include "table/object_command.h"
 #include "wire/value.h"
 
-/* Describes how requests show and change the objects of one plain kind. */
-struct object_operations
+/* Returns the name and the attributes of an object that has no state to show. */
+static struct value *make_row_of_attributes(const struct api_call *call, enum object_kind kind, int slot)
 {
-    const char *attributes_arg; /* the request's argument that has the object's attributes */
+    const struct object_type *type = object_get_type(kind);
+    const char *spec = object_get_name(call->table, kind, slot);
+    struct value *row = value_row(call->arena, "name %s", spec);
 
-    /* This optional function completes and validates a parsed definition. Returns false after rejecting the
-     * request. */
-    bool (*complete)(const struct api_call *call, union object_spec *spec);
-    struct value *(*make_row)(const struct api_call *call, int slot);
-};
+    FOR_FIRST(attribute, type->rows, *type->n_rows) {
+        api_put_attribute(call, row, attribute, spec);
+    }
+    return row;
+}
 
-static const struct object_operations OPERATIONS[] = {
-    [OBJECT_CHECK] = {"check", NULL, api_make_check_row},
-    [OBJECT_SERVICE] = {"set", api_complete_service, api_make_service_row},
-    [OBJECT_NOTIFICATION] = {"set", api_validate_receiver, api_make_receiver_row},
-};
-_Static_assert(LENGTH(OPERATIONS) == OBJECT_PLAIN_KINDS_N, "each plain kind has a row");
+static struct value *make_row(const struct api_call *call, enum object_kind kind, int slot)
+{
+    if (kind == OBJECT_CHECK) {
+        return api_make_check_row(call, slot);
+    }
+    if (kind == OBJECT_SERVICE) {
+        return api_make_service_row(call, slot);
+    }
+    if (kind == OBJECT_NOTIFICATION) {
+        return api_make_receiver_row(call, slot);
+    }
+    return make_row_of_attributes(call, kind, slot);
+}
+
+/* Returns the request's argument that has the object's attributes. */
+static const struct value *get_attributes_arg(const struct api_call *call, enum object_kind kind)
+{
+    return api_get_arg(call, kind == OBJECT_CHECK ? "check" : "set");
+}
 
 static enum object_kind get_requested_object_type(const struct api_call *call)
 {
     enum object_kind type = OBJECT_CHECK;
 
-    /* This cannot fail: operation.c sends only operations on checks, services and notifications here. */
+    /* This cannot fail: operation.c sends only operations on plain objects here. */
     (void)api_get_object_type_of_op(call->request->op, &type);
     return type;
 }
@@ -64,7 +81,7 @@ struct value *api_list_objects(const struct api_call *call)
         qsort_r(slots, n_objects, sizeof slots[0], compare_service_names, (void *)call->table);
     }
     for (size_t i = 0; i < n_objects; i++) {
-        value_push(call->arena, rows, OPERATIONS[type].make_row(call, slots[i]));
+        value_push(call->arena, rows, make_row(call, type, slots[i]));
     }
     return value_row(call->arena, "rows %p", rows);
 }
@@ -77,18 +94,17 @@ struct value *api_show_object(const struct api_call *call)
     if (slot == SLOT_NONE) {
         return NULL;
     }
-    return OPERATIONS[type].make_row(call, slot);
+    return make_row(call, type, slot);
 }
 
 void api_put_changed_object(const struct api_call *call, struct value *result, enum object_kind type)
 {
-    const struct object_operations *info = &OPERATIONS[type];
     const struct value *args = call->request->args;
     const char *name = value_get_string(args, "rename", value_get_string(args, "name", ""));
     int slot = object_find_slot(call->table, type, name);
 
     if (slot != SLOT_NONE) {
-        value_put(call->arena, result, object_get_type(type)->name, info->make_row(call, slot));
+        value_put(call->arena, result, object_get_type(type)->name, make_row(call, type, slot));
     } else if (type != OBJECT_CHECK) {
         value_put(call->arena, result, object_get_type(type)->name, value_nil(call->arena));
     }
@@ -99,13 +115,17 @@ void api_put_changed_object(const struct api_call *call, struct value *result, e
 static bool parse_object_attributes(const struct api_call *call, enum object_kind kind,
                                     union object_spec *spec)
 {
-    const struct object_operations *info = &OPERATIONS[kind];
-
-    if (!api_parse_attributes(call, spec->name, api_get_arg(call, info->attributes_arg),
+    if (!api_parse_attributes(call, spec->name, get_attributes_arg(call, kind),
                               cluster_get_object_reader(kind), spec)) {
         return false;
     }
-    return info->complete == NULL || info->complete(call, spec);
+    if (kind == OBJECT_SERVICE) {
+        return api_complete_service(call, spec);
+    }
+    if (kind == OBJECT_NOTIFICATION) {
+        return api_validate_receiver(call, spec);
+    }
+    return api_require_format(call, object_get_type(kind)->since, object_get_type(kind)->section);
 }
 
 static bool parse_object_name(const struct api_call *call, enum object_kind kind, const char *name,
@@ -172,8 +192,8 @@ bool api_change_object(const struct api_call *call, struct command *command)
         return false;
     }
     const struct object_type *type = object_get_type(change.kind);
-    const char *new_name = change.kind == OBJECT_CHECK ? NULL : api_get_string_arg(call, "rename");
-    if (value_first(api_get_arg(call, OPERATIONS[change.kind].attributes_arg)) == NULL && new_name == NULL &&
+    const char *new_name = type->can_be_renamed ? api_get_string_arg(call, "rename") : NULL;
+    if (value_first(get_attributes_arg(call, change.kind)) == NULL && new_name == NULL &&
         api_get_arg(call, "add") == NULL && api_get_arg(call, "remove") == NULL) {
         api_reject(
             call, ERROR_NOTHING_TO_CHANGE,

@@ -76,29 +76,14 @@ static const struct api_operation OPERATIONS[] = {
     { "group.list", API_READ, .read = api_list_groups },
     { "group.show", API_READ, .read = api_show_group },
     { "group.set", API_CHANGE, .translate = api_change_group },
-    { "check.list", API_READ, .read = api_list_objects },
-    { "check.show", API_READ, .read = api_show_object },
     { "check.own", API_OWN, .read = api_list_local_check_results },
     { "hook.own", API_OWN, .read = api_list_local_hook_runs },
-    { "check.add", API_CHANGE, .translate = api_add_object },
-    { "check.set", API_CHANGE, .translate = api_change_object },
-    { "check.del", API_CHANGE, .translate = api_delete_object },
-    { "service.list", API_READ, .read = api_list_objects },
-    { "service.show", API_READ, .read = api_show_object },
     { "service.report", .kind = API_REPORT },
-    { "service.add", API_CHANGE, .translate = api_add_object },
-    { "service.set", API_CHANGE, .translate = api_change_object },
-    { "service.del", API_CHANGE, .translate = api_delete_object },
     { "service.drain", API_CHANGE, .translate = api_set_backend_draining },
     { "service.undrain", API_CHANGE, .translate = api_set_backend_draining },
-    { "notify.list", API_READ, .read = api_list_objects },
-    { "notify.show", API_READ, .read = api_show_object },
     { "notify.report", .kind = API_REPORT },
     { "takeover.report", .kind = API_REPORT },
     { "node.report", .kind = API_REPORT },
-    { "notify.add", API_CHANGE, .translate = api_add_object },
-    { "notify.set", API_CHANGE, .translate = api_change_object },
-    { "notify.del", API_CHANGE, .translate = api_delete_object },
     { "notify.test", API_CHANGE, .translate = api_make_test_notification_command },
     { "maintenance.plan", API_READ, .read = api_plan_maintenance },
     { "maintenance.show", API_READ, .read = api_show_maintenance },
@@ -118,7 +103,31 @@ static const struct api_operation OPERATIONS[] = {
     { "key.renew", .kind = API_NODE },
     { "key.drop", .kind = API_NODE },
 };
+
+/* Every plain kind of object has these operations. Their names follow the kind's command, as in "check.add". */
+static const struct api_operation OBJECT_OPERATIONS[] = {
+    { ".list", API_READ, .read = api_list_objects },
+    { ".show", API_READ, .read = api_show_object },
+    { ".add", API_CHANGE, .translate = api_add_object },
+    { ".set", API_CHANGE, .translate = api_change_object },
+    { ".del", API_CHANGE, .translate = api_delete_object },
+};
 /* clang-format on */
+
+static const struct api_operation *find_object_operation(const char *op)
+{
+    enum object_kind kind;
+
+    if (!api_get_object_type_of_op(op, &kind)) {
+        return NULL;
+    }
+    FOR_ALL(operation, OBJECT_OPERATIONS) {
+        if (streq(operation->op, op + strlen(object_get_type(kind)->command))) {
+            return operation;
+        }
+    }
+    return NULL;
+}
 
 const struct api_operation *api_find_operation(const char *op)
 {
@@ -127,7 +136,7 @@ const struct api_operation *api_find_operation(const char *op)
             return operation;
         }
     }
-    return NULL;
+    return find_object_operation(op);
 }
 
 enum api_kind api_kind(const char *op)
