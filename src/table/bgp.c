@@ -14,8 +14,9 @@ static bool are_neighbor_details_equal(const struct neighbor_details *a, const s
     return a->since_ms == b->since_ms && a->router_as == b->router_as && a->n_routes == b->n_routes &&
            addr_equal(&a->source, &b->source) && a->families == b->families &&
            a->up_families == b->up_families && a->multihop_ttl == b->multihop_ttl && a->bfd == b->bfd &&
-           a->fault == b->fault && a->is_gateway == b->is_gateway && a->is_restarting == b->is_restarting &&
-           a->uses_host_daemon == b->uses_host_daemon && a->has_password == b->has_password;
+           a->fault == b->fault && a->error == b->error && a->is_gateway == b->is_gateway &&
+           a->is_restarting == b->is_restarting && a->uses_host_daemon == b->uses_host_daemon &&
+           a->has_password == b->has_password;
 }
 
 static bool is_neighbor_equal(const struct neighbor *a, const struct neighbor *b)
@@ -49,6 +50,28 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
         }
     }
     return true;
+}
+
+enum neighbor_error neighbor_parse_bird_error(const char *message)
+{
+    /* The first pattern that the message contains applies. */
+    static const struct
+    {
+        const char *pattern;
+        enum neighbor_error error;
+    } PATTERNS[] = {
+        {"Hold timer", NEIGHBOR_ERROR_HOLD_TIMER_EXPIRED},
+        {"Received: Bad peer AS", NEIGHBOR_ERROR_LOCAL_AS_REJECTED},
+        {"Bad peer AS", NEIGHBOR_ERROR_ROUTER_AS_MISMATCH},
+        {"Connection refused", NEIGHBOR_ERROR_CONNECTION_REFUSED},
+    };
+
+    FOR_ALL(row, PATTERNS) {
+        if (strstr(message, row->pattern) != NULL) {
+            return row->error;
+        }
+    }
+    return NEIGHBOR_ERROR_OTHER;
 }
 
 uint8_t neighbor_get_families(const struct neighbor *neighbor)

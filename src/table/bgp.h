@@ -13,6 +13,10 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
 bool neighbors_equal_without_details(const struct neighbor *a, unsigned n_a, const struct neighbor *b,
                                      unsigned n_b);
 
+/* Classifies an error message of BIRD. Only the reader of BIRD's replies needs that, and whoever reads a
+ * report in a format before NEIGHBOR_ERROR_FORMAT. */
+enum neighbor_error neighbor_parse_bird_error(const char *message);
+
 /* Returns the address families (LINK_IPV4, LINK_IPV6) of the VIPs that a node offers to this BGP neighbor. */
 uint8_t neighbor_get_families(const struct neighbor *neighbor);
 

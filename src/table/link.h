@@ -58,7 +58,21 @@ enum neighbor_bfd
     NEIGHBOR_BFD_UP,
 };
 
-/* A fault of a BGP session that vipd has found itself. BIRD's errors have no code. */
+/* The errors that BIRD reports for a session, as far as vipd tells them apart. These values are stored. */
+enum neighbor_error
+{
+    NEIGHBOR_ERROR_OTHER = 0, /* also if there is no error */
+    NEIGHBOR_ERROR_HOLD_TIMER_EXPIRED,
+    NEIGHBOR_ERROR_LOCAL_AS_REJECTED,
+    NEIGHBOR_ERROR_ROUTER_AS_MISMATCH,
+    NEIGHBOR_ERROR_CONNECTION_REFUSED,
+};
+#define NEIGHBOR_ERRORS_N 5
+ASSERT_ENUM_COUNT(neighbor_error, NEIGHBOR_ERRORS_N);
+
+#define NEIGHBOR_ERROR_FORMAT 8
+
+/* A fault of a BGP session that vipd has found itself. */
 enum neighbor_fault
 {
     NEIGHBOR_FAULT_NONE = 0,
@@ -85,6 +99,7 @@ struct neighbor_details
     uint8_t multihop_ttl;   /* 0 for a router on the link */
     uint8_t bfd;            /* a value of enum neighbor_bfd */
     uint8_t fault;          /* a value of enum neighbor_fault, which `why` describes */
+    uint8_t error;          /* a value of enum neighbor_error, likewise; since NEIGHBOR_ERROR_FORMAT */
     bool is_gateway;        /* The node's file does not name the router; it is a default gateway. */
     bool is_restarting;     /* The router is in a graceful restart, and keeps the node's routes. */
     bool uses_host_daemon;  /* The host's own routing daemon has the session, and `up` is only assumed. */

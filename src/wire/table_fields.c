@@ -174,7 +174,8 @@ FIELDS(NEIGHBOR_FIELDS,
     BOOL(neighbor, details.is_restarting, .since = 6),
     BOOL(neighbor, details.uses_host_daemon, .since = 6),
     BOOL(neighbor, details.has_password, .since = 6),
-    UINT_UPTO(neighbor, details.fault, NEIGHBOR_FAULTS_N - 1, .since = 6));
+    UINT_UPTO(neighbor, details.fault, NEIGHBOR_FAULTS_N - 1, .since = 6),
+    UINT_UPTO(neighbor, details.error, NEIGHBOR_ERRORS_N - 1, .since = NEIGHBOR_ERROR_FORMAT));
 
 FIELDS(KERNEL_ERROR_FIELDS,
     OTHER(kernel_error, vip, required_address),

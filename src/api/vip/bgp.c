@@ -62,22 +62,18 @@ static const struct session_diagnosis FAULT_DIAGNOSES[] = {
 };
 _Static_assert(LENGTH(FAULT_DIAGNOSES) == NEIGHBOR_FAULTS_N, "each fault has a diagnosis");
 
-/* The diagnoses of BIRD's error messages. The first pattern that a message contains applies. */
-static const struct bird_error
-{
-    const char *pattern;
-    struct session_diagnosis diagnosis;
-} BIRD_ERRORS[] = {
-    {"Received: Bad peer AS",
-     {PROBLEM_BGP_LOCAL_AS_REJECTED,
-      "the router expects a different AS number; compare its configuration with vipctl bgp router"}},
-    {"Bad peer AS",
-     {PROBLEM_BGP_ROUTER_AS_MISMATCH,
-      "the router's AS number is not the one that the node expects; for iBGP, list the router with its "
-      "'as' in the node configuration file"}},
-    {"Connection refused",
-     {PROBLEM_BGP_CONNECTION_REFUSED,
-      "configure the router to accept BGP connections from the node; vipctl bgp router prints an example"}},
+/* The diagnoses of those errors of BIRD for which there is advice. */
+static const struct session_diagnosis ERROR_DIAGNOSES[NEIGHBOR_ERRORS_N] = {
+    [NEIGHBOR_ERROR_LOCAL_AS_REJECTED] =
+        {PROBLEM_BGP_LOCAL_AS_REJECTED,
+         "the router expects a different AS number; compare its configuration with vipctl bgp router"},
+    [NEIGHBOR_ERROR_ROUTER_AS_MISMATCH] =
+        {PROBLEM_BGP_ROUTER_AS_MISMATCH,
+         "the router's AS number is not the one that the node expects; for iBGP, list the router with its "
+         "'as' in the node configuration file"},
+    [NEIGHBOR_ERROR_CONNECTION_REFUSED] =
+        {PROBLEM_BGP_CONNECTION_REFUSED,
+         "configure the router to accept BGP connections from the node; vipctl bgp router prints an example"},
 };
 
 /* Returns the fault of a session that was reported in a data format without `details`. */
@@ -88,7 +84,7 @@ static enum neighbor_fault get_fault_from_earlier_format(const struct neighbor *
 }
 
 /* Classifies a session that is down or has a fault. */
-static struct session_diagnosis diagnose_session(const struct neighbor *neighbor)
+static struct session_diagnosis diagnose_session(const struct neighbor *neighbor, uint32_t format)
 {
     enum neighbor_fault fault = neighbor->details.fault;
 
@@ -98,10 +94,12 @@ static struct session_diagnosis diagnose_session(const struct neighbor *neighbor
     if (fault != NEIGHBOR_FAULT_NONE) {
         return FAULT_DIAGNOSES[fault];
     }
-    FOR_ALL(error, BIRD_ERRORS) {
-        if (strstr(neighbor->why, error->pattern) != NULL) {
-            return error->diagnosis;
-        }
+    enum neighbor_error error = neighbor->details.error;
+    if (format < NEIGHBOR_ERROR_FORMAT) {
+        error = neighbor_parse_bird_error(neighbor->why);
+    }
+    if (ERROR_DIAGNOSES[error].advice != NULL) {
+        return ERROR_DIAGNOSES[error];
     }
     if (neighbor->why[0] != '\0') {
         return (struct session_diagnosis){.cause = neighbor->up ? PROBLEM_BGP_SESSION_FAULT
@@ -209,7 +207,7 @@ static void add_session_row(const struct api_call *call, struct value *rows, con
                details->since_ms, details->router_as, BFD_WORDS[details->bfd],
                (unsigned)details->multihop_ttl, details->has_password);
     if (!neighbor->up || neighbor->why[0] != '\0') {
-        struct session_diagnosis diagnosis = diagnose_session(neighbor);
+        struct session_diagnosis diagnosis = diagnose_session(neighbor, call->table->format);
         value_fill(call->arena, row, "why %s, cause %s, advice %s?", describe_session_error(neighbor),
                    problem_cause_to_string(diagnosis.cause), diagnosis.advice);
     }
@@ -357,7 +355,7 @@ static void add_session_finding(const struct api_call *call, int slot, unsigned 
 
     if (index < node->n_neighbors) {
         fault = describe_session_fault(call, node, neighbor);
-        struct session_diagnosis diagnosis = diagnose_session(neighbor);
+        struct session_diagnosis diagnosis = diagnose_session(neighbor, call->table->format);
         finding.cause = diagnosis.cause;
         finding.advice = diagnosis.advice;
     }

@@ -147,8 +147,11 @@ static void apply_bird_status(struct neighbor *session, const struct bgp_neighbo
         details->is_restarting = true;
         details->up_families = neighbor_get_routed_families(previous);
         TEXT_COPY(session->why, "the router is in a graceful restart, and keeps the routes");
+    } else if (wanted->obstacle) {
+        TEXT_COPY(session->why, wanted->obstacle);
     } else {
-        TEXT_COPY(session->why, wanted->obstacle ? wanted->obstacle : state->why);
+        details->error = (uint8_t)state->error;
+        TEXT_COPY(session->why, state->why);
     }
 }
 
@@ -229,6 +232,7 @@ static struct neighbor compute_session_state(struct bgp *bgp, unsigned index,
     if (bgp->config_error[0] != '\0') {
         /* BIRD's error message begins with a path. Only the file's name is kept, to save space. */
         session.details.fault = NEIGHBOR_FAULT_CONFIG_REJECTED;
+        session.details.error = NEIGHBOR_ERROR_OTHER;
         TEXT_PRINT(session.why, "BIRD rejects %.50s", bird_include_skip_path_prefix(bgp->config_error));
     }
     if (previous && previous->up == session.up && previous->details.since_ms != 0) {
@@ -584,6 +588,9 @@ void bgp_fill_report(const struct bgp *bgp, struct report *report)
         mark_interface_for_routed_vips(report, session->dev, session->details.up_families);
         if (context->table->format < NEIGHBOR_DETAILS_FORMAT) {
             session->details = (struct neighbor_details){.since_ms = 0};
+        }
+        if (context->table->format < NEIGHBOR_ERROR_FORMAT) {
+            session->details.error = NEIGHBOR_ERROR_OTHER;
         }
     }
     for (int i = 0; i < FAMILIES_N; i++) {

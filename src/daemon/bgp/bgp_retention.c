@@ -85,7 +85,7 @@ static uint64_t compute_release_time_ms(const struct bgp_retention *retention,
     if (up_since_ms > retention->lost_ms) {
         return up_since_ms + RECONNECT_MS;
     }
-    if (strstr(shared->why, "Hold timer") != NULL) {
+    if (shared->details.error == NEIGHBOR_ERROR_HOLD_TIMER_EXPIRED) {
         /* The peer may have received its last keepalive up to one interval later. */
         return retention->lost_ms + PEER_REPORT_MS + input->hold_ms / KEEPALIVES_PER_HOLD_TIME;
     }

@@ -66,6 +66,7 @@ struct bird_session
 {
     bool up;                     /* The session is in the state Established. */
     char why[NEIGHBOR_WHY_SIZE]; /* BIRD's last error message for the session, or an empty string */
+    enum neighbor_error error;   /* what that message means */
     bool is_router_restarting;   /* BIRD helps the router through a graceful restart (RFC 4724). */
     uint8_t up_families;         /* LINK_IPV4 and LINK_IPV6: the channels that are up */
     uint32_t router_as;          /* 0 if BIRD does not know it */

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "io/bgp/bird.h"
+#include "table/bgp.h"
 
 #define REPLY_CODE_DIGITS 4
 #define LEADING_COLUMNS 5 /* The columns Name, Proto, Table, State and Since precede the session's state. */
@@ -107,6 +108,7 @@ static void parse_protocol_line(const char *text, struct bird_status *status)
     /* If the column begins with a state, at least two spaces separate the state from the message. */
     const char *gap = strstr(info, "  ");
     copy_message(gap != NULL ? skip_whitespace(gap) : info, session->why, sizeof session->why);
+    session->error = neighbor_parse_bird_error(session->why);
 }
 
 /* Parses a text such as "0 imported, 500 exported, 0 preferred". Returns 0 if it has no such count. */

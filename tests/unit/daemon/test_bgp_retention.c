@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "daemon/bgp/bgp_retention.h"
+#include "table/bgp.h"
 
 #define SELF 0
 #define PEER 1
@@ -83,7 +84,7 @@ static void test_peer_gets_one_more_keepalive_interval_after_the_hold_timer(void
 {
     struct fixture *f = *state;
 
-    TEXT_COPY(f->own.why, "BGP Error: Hold timer expired");
+    f->own.details.error = (uint8_t)neighbor_parse_bird_error("BGP Error: Hold timer expired");
     assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 5000);
 }
 
