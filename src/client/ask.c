@@ -189,6 +189,7 @@ static int ask_sending(const struct asking *asking, struct sending *sending)
     bool first = true; /* a first connection that was lost was perhaps an idle one: that is worth one more try */
     bool answered = false;
     bool unsure = false;
+    uint64_t brief_until_ms = exchange_now_ms() + CONTROL_BRIEF_RETRY_MS;
     struct value_mark mark = value_arena_mark(&asking->reply->arena);
 
     for (;;) {
@@ -204,7 +205,8 @@ static int ask_sending(const struct asking *asking, struct sending *sending)
         if (r == 0) {
             answered = true;
             unsure = unsure || (asking->changes && asking->reply->reply.unknown); /* whatever a later try is told */
-            if (is_last(asking, unsure, now_ms, now_ms - begun_ms)) {
+            bool is_final = asking->reply->reply.is_retry_brief && !unsure && begun_ms >= brief_until_ms;
+            if (is_final || is_last(asking, unsure, now_ms, now_ms - begun_ms)) {
                 if (unsure && asking->reply->reply.code == CONTROL_NO_QUORUM) {
                     say_unanswered(asking, unsure);
                 }

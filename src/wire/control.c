@@ -124,6 +124,7 @@ int control_reply_encode(const struct control_reply *reply, void **ret, size_t *
     put_optional_string(&arena, envelope, "hint", reply->hint);
     value_put_uint(&arena, envelope, "index", reply->index);
     put_optional_flag(&arena, envelope, "retry", reply->retry);
+    put_optional_flag(&arena, envelope, "brief", reply->is_retry_brief);
     put_optional_flag(&arena, envelope, "unknown", reply->unknown);
     put_optional_flag(&arena, envelope, "local", reply->local);
     put_optional_tree(&arena, envelope, "result", reply->result);
@@ -218,6 +219,7 @@ int control_reply_decode(struct value_arena *arena, const void *bytes, size_t le
         .hint = value_get_string(envelope, "hint", NULL),
         .index = value_get_uint(envelope, "index", 0),
         .retry = value_get_bool(envelope, "retry", false),
+        .is_retry_brief = value_get_bool(envelope, "brief", false),
         .unknown = value_get_bool(envelope, "unknown", false),
         .local = value_get_bool(envelope, "local", false),
         .result = value_get(envelope, "result"),

@@ -5,7 +5,7 @@
  * many bytes of one MessagePack map (docs/design/control-protocol.md).
  *
  *     request {v: 1, id, op, args: {...}, force, dry_run, timeout_ms, since}
- *     reply   {v: 1, code, cause, error, hint, index, retry, unknown, local, result}
+ *     reply   {v: 1, code, cause, error, hint, index, retry, brief, unknown, local, result}
  *
  * Unknown keys are ignored, so that either side may be the newer one; an unknown v is refused. */
 
@@ -55,6 +55,8 @@ struct control_request
     const char *sudo_user; /* the user behind sudo, as the client claims it, or NULL; it grants nothing */
 };
 
+#define CONTROL_BRIEF_RETRY_MS 3000 /* within this time, the leader learns what has been installed on a host */
+
 struct control_reply
 {
     enum control_code code;
@@ -63,6 +65,7 @@ struct control_reply
     const char *hint;  /* what to do, the flag that overrides; or NULL */
     uint64_t index;    /* Raft index of the change, or that the answer was read at; 0 = none */
     bool retry;        /* nothing was done now, and the same request may soon be: send it again, with the same id */
+    bool is_retry_brief; /* with `retry`: if the request is still refused after CONTROL_BRIEF_RETRY_MS, that is final */
     bool unknown;      /* of a change: whether it was or will be done is not known; `code` is CONTROL_TIMEOUT */
     bool local;        /* read from the answering node's own view: there was no leader to ask */
     const struct value *result; /* or NULL */

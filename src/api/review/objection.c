@@ -98,6 +98,7 @@ bool review_object(struct review *review, const struct objection *objection, con
     }
     api_reject(call, cause, objection->hint, "%s", add_position(review, objection, message));
     call->reply->retry = objection->may_end_soon;
+    call->reply->is_retry_brief = objection->may_end_soon;
     return false;
 }
 

@@ -596,7 +596,7 @@ def test_a_misspelt_unit_does_not_replace_one_that_works(scene):
     scene.forget_events()
     change = ("vip", "set", "web", "--unit", "apq")
     wait_until(lambda: scene.c.run("vipctl", *change, "--dry-run", check=False).returncode == UNSAFE, "all nodes have reported their units")
-    refused = scene.c.run("vipctl", *change, check=False)
+    refused = scene.c.run("vipctl", *change, "--wait", "--timeout", "1h", check=False)  # The refusal does not wait for the timeout.
     assert refused.returncode == UNSAFE and '"app.service"' in refused.stderr, refused
     assert scene.read_events() == [] and scene.find_hosts_running() == ["a"]
 
