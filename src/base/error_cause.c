@@ -82,6 +82,8 @@ static const struct
     [ERROR_BGP_NOT_USABLE] = {"bgp-not-usable", 3},
     /** A serving VIP would get a unit that root has permitted on none of its nodes. */
     [ERROR_UNIT_NOT_PERMITTED] = {"unit-not-permitted", 3},
+    /** A serving VIP would get a hook or an attach program that none of its nodes has in `hooks-dir`. */
+    [ERROR_PROGRAM_NOT_INSTALLED] = {"program-not-installed", 3},
     /** The change would leave the service without a usable backend. */
     [ERROR_LAST_BACKEND] = {"last-backend", 3},
     /** No node, or no other node, can hold the VIP now. */

@@ -94,3 +94,8 @@ def test_documented_limits_match_the_source():
         for stated, name in zip(numbers.split("; "), re.findall(r"\w+", names), strict=True):
             values = {value for path, value in found.get(name, {}).items() if path.endswith(file)}
             assert int(stated) in values, f"docs/reference/limits.md has {name} as {stated}, the source {values or 'does not have it'}"
+
+
+def test_the_review_knows_every_included_provider():
+    listed = re.search(r"INCLUDED_PROVIDERS\[\] = \{(.*?)\}", (TOP / "src/api/review/host_rules.c").read_text(), re.DOTALL).group(1)
+    assert set(re.findall(r'"(.+?)"', listed)) == {path.name for path in (TOP / "src/programs/providers").iterdir() if path.is_file()}

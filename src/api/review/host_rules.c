@@ -29,6 +29,16 @@ static const struct host_need HOST_NEEDS[] = {
      "create the interface first"},
 };
 
+#define INSTALL_PROGRAM "install the program in hooks-dir on each node"
+
+static const struct host_need ATTACH_NEED = {VIP_SET_ATTACH, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
+                                             "has the program", INSTALL_PROGRAM};
+static const struct host_need HOOK_NEED = {VIP_SET_HOOKS, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
+                                           "has the program", INSTALL_PROGRAM};
+
+/* These attach programs come with vipd, and need not be in hooks-dir. */
+static const char *const INCLUDED_PROVIDERS[] = {"aws-route", "hcloud"};
+
 bool review_is_vip_serving(const struct review *review, const struct vip_change *vip)
 {
     const struct api_call *call = review->call;
@@ -70,29 +80,39 @@ static bool do_all_nodes_lack(const struct review *review, const struct vip_chan
     return is_any_node_up;
 }
 
+/* Objects at `level` if all nodes lack the name. `effect` continues "VIP NAME ...". */
 static bool review_needed_name(struct review *review, const struct vip_change *vip,
-                               const struct host_need *need, const char *name)
+                               const struct host_need *need, const char *name, enum objection_level level,
+                               const char *effect)
 {
-    bool is_serving = review_is_vip_serving(review, vip);
     const char *similar = NULL;
     char suggestion[NEAR_HINT_SIZE];
 
-    if (!is_serving && need->bit == VIP_SET_TRACK && review->document == NULL) {
-        return true; /* The reply has that warning in its key `warning`. */
-    }
     if (!do_all_nodes_lack(review, vip, need->list, name, &similar)) {
         return true;
     }
-    if (is_serving && review_get_result(review) == NULL) {
+    if (level != OBJECTION_WARNS && review_get_result(review) == NULL) {
         return true; /* The table's own error is more precise. */
     }
-    struct objection objection = make_vip_objection(vip, is_serving ? OBJECTION_REFUSES : OBJECTION_WARNS,
-                                                    need->cause, attribute_find_by_bit(need->bit)->name);
+    struct objection objection =
+        make_vip_objection(vip, level, need->cause, attribute_find_by_bit(need->bit)->name);
     objection.hint = api_format(review->call, "%s, or use --force to do it anyway", need->remedy);
     objection.may_end_soon = true; /* The next report of a node may have the name. */
     return review_object(review, &objection, "VIP %s %s, because none of its nodes %s \"%s\"%s", vip->name,
-                         is_serving ? "would stop serving" : "cannot serve yet", need->lack, name,
-                         near_hint(similar, '"', suggestion));
+                         effect, need->lack, name, near_hint(similar, '"', suggestion));
+}
+
+/* Reviews a name without which the VIP does not serve. */
+static bool review_essential_name(struct review *review, const struct vip_change *vip,
+                                  const struct host_need *need, const char *name)
+{
+    if (review_is_vip_serving(review, vip)) {
+        return review_needed_name(review, vip, need, name, OBJECTION_REFUSES, "would stop serving");
+    }
+    if (need->bit == VIP_SET_TRACK && review->document == NULL) {
+        return true; /* The reply has that warning in its key `warning`. */
+    }
+    return review_needed_name(review, vip, need, name, OBJECTION_WARNS, "cannot serve yet");
 }
 
 static bool review_need(struct review *review, const struct vip_change *vip, const struct host_need *need)
@@ -105,11 +125,54 @@ static bool review_need(struct review *review, const struct vip_change *vip, con
         before = table_get_vip_string(review->table, &review->table->vips[vip->slot], need->bit);
     }
     while (units_parse_next_name(&cursor, name)) {
-        if (!units_list_contains(before, name) && !review_needed_name(review, vip, need, name)) {
+        if (!units_list_contains(before, name) && !review_essential_name(review, vip, need, name)) {
             return false;
         }
     }
     return true;
+}
+
+static bool review_attach_program(struct review *review, const struct vip_change *vip)
+{
+    const char *program = vip->after.settings.attach;
+
+    if ((vip->changed & VIP_SET_ATTACH) == 0 || program[0] == '\0') {
+        return true;
+    }
+    FOR_ALL(included, INCLUDED_PROVIDERS) {
+        if (streq(*included, program)) {
+            return true;
+        }
+    }
+    return review_essential_name(review, vip, &ATTACH_NEED, program);
+}
+
+/* Returns the program that the VIP would run at `point`, which may be its group's, or "". */
+static const char *get_hook_after_change(const struct vip_change *vip, enum hook_point point)
+{
+    if (vip->hooks[point].program[0] == '\0' && vip->group != NULL) {
+        return vip->group->hooks[point].program;
+    }
+    return vip->hooks[point].program;
+}
+
+/* A hook that cannot be run stops nothing by itself, so only the loss of a hook that works is refused. */
+static bool review_hook(struct review *review, const struct vip_change *vip, enum hook_point point)
+{
+    const struct hook *before = table_hook(review->table, &review->table->vips[vip->slot], point);
+    const char *program = get_hook_after_change(vip, point);
+    const char *similar = NULL;
+
+    if (program[0] == '\0' || (before != NULL && streq(before->program, program)) ||
+        !review_is_vip_serving(review, vip)) {
+        return true;
+    }
+    if (before == NULL || do_all_nodes_lack(review, vip, INVENTORY_PROGRAMS, before->program, &similar)) {
+        return review_needed_name(review, vip, &HOOK_NEED, program, OBJECTION_WARNS,
+                                  FORMAT_TEMP("cannot run its %s hook yet", hook_point_text(point)));
+    }
+    return review_needed_name(review, vip, &HOOK_NEED, program, OBJECTION_REFUSES,
+                              FORMAT_TEMP("would lose its %s hook", hook_point_text(point)));
 }
 
 bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip)
@@ -119,7 +182,12 @@ bool review_host_needs_of_vip(struct review *review, const struct vip_change *vi
             return false;
         }
     }
-    return true;
+    for (enum hook_point point = 0; point < HOOK_POINTS_N && vip->slot != SLOT_NONE; point++) {
+        if (!review_hook(review, vip, point)) {
+            return false;
+        }
+    }
+    return review_attach_program(review, vip);
 }
 
 /* Returns the keyword from which a program's name differs only in case or punctuation, or NULL. */

@@ -20,7 +20,7 @@ struct vip_pass
     bool keeps_apart; /* A changed VIP is kept apart from others. */
     bool has_stateless;
     bool changes_references; /* A VIP may newly refer to a managed object, or has another manager. */
-    bool has_host_needs;     /* A VIP gets units or tracked interfaces. */
+    bool has_host_needs;     /* A VIP gets units, tracked interfaces or programs. */
 };
 
 static uint64_t find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
@@ -60,6 +60,7 @@ static struct vip_change describe_existing_vip(const struct table *table, int sl
     return (struct vip_change){.name = vip->name,
                                .slot = slot,
                                .after = {.address = vip->address, .settings = vip->settings},
+                               .hooks = table_vip_hooks(table, slot),
                                .group_name = vip->group != SLOT_NONE ? table->groups[vip->group].name : ""};
 }
 
@@ -80,6 +81,10 @@ static struct vip_change describe_changed_vip(const struct table *table, int slo
     if ((set & VIP_SET_GROUP) != 0 && !streq(vip.group_name, spec->group)) {
         vip.group_name = spec->group;
         vip.changed |= VIP_SET_GROUP;
+    }
+    if ((set & VIP_SET_HOOKS) != 0 && !hooks_equal(vip.hooks, spec->hooks)) {
+        vip.hooks = spec->hooks;
+        vip.changed |= VIP_SET_HOOKS;
     }
     if ((set & VIP_SET_LEN) != 0) {
         vip.after.address.len = spec->address.len;
@@ -109,6 +114,8 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->has_stateless |= vip->after.settings.stateless;
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
+    pass->has_host_needs |= (vip->changed & VIP_SET_ATTACH) != 0 && vip_is_attached(&vip->after);
+    pass->has_host_needs |= (vip->changed & (VIP_SET_HOOKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
     pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
     return pass->rule(review, vip);
 }
@@ -121,6 +128,7 @@ static bool review_new_vip(struct review *review, const struct vip_spec *spec, s
                              .changed = UINT32_MAX,
                              .after = {.address = spec->address, .settings = spec->settings},
                              .texts = &spec->texts,
+                             .hooks = spec->hooks,
                              .group_name = spec->group};
 
     if (spec->name[0] == '\0') {
@@ -139,17 +147,23 @@ static bool review_vip_item(struct review *review, int slot, const struct vip_sp
     return review_vip(review, &vip, pass);
 }
 
-/* Reviews the VIPs that change only because their group gets other preferred nodes. */
+/* Reviews the VIPs that change only because their group gets other preferred nodes or hooks. */
 static bool review_members_of_changed_groups(struct review *review, struct vip_pass *pass)
 {
     const struct apply_command *apply = &review->command->apply;
     uint64_t is_reviewed[VIPS_MAX / 64] = {0};
-    bool is_group_changed[GROUPS_MAX] = {false};
+    uint32_t group_changes[GROUPS_MAX] = {0}; /* enum vip_set */
 
     FOR_FIRST(group, apply->groups, apply->n_groups) {
         int slot = table_group_by_name(review->table, group->name);
-        if (slot != SLOT_NONE) {
-            is_group_changed[slot] = group->n_prefers > 0;
+        if (slot == SLOT_NONE) {
+            continue;
+        }
+        if (group->n_prefers > 0) {
+            group_changes[slot] |= VIP_SET_GROUP;
+        }
+        if (!hooks_equal(group->hooks, review->table->groups[slot].hooks)) {
+            group_changes[slot] |= VIP_SET_HOOKS;
         }
     }
     FOR_FIRST(item, apply->vips, apply->n_vips) {
@@ -159,11 +173,11 @@ static bool review_members_of_changed_groups(struct review *review, struct vip_p
         bitset_assign(is_reviewed, deletion->vip, true);
     }
     FOR_VIPS(slot, vip, review->table) {
-        if (vip->group == SLOT_NONE || !is_group_changed[vip->group] || bitset_test(is_reviewed, slot)) {
+        if (vip->group == SLOT_NONE || group_changes[vip->group] == 0 || bitset_test(is_reviewed, slot)) {
             continue;
         }
         struct vip_change member = describe_existing_vip(review->table, slot);
-        member.changed = VIP_SET_GROUP;
+        member.changed = group_changes[vip->group];
         if (!review_vip(review, &member, pass)) {
             return false;
         }

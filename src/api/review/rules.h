@@ -13,6 +13,7 @@ struct vip_change
     uint32_t changed; /* the attributes that get another value (enum vip_set); all for a new VIP */
     struct vip after; /* Only `address` and `settings` are valid. */
     const struct vip_texts *texts; /* Only the strings in `changed` are valid. */
+    const struct hook *hooks;      /* the VIP's own hooks after the change */
     const char *group_name;        /* the VIP's group after the change, or "" */
     const struct group *group;     /* NULL unless that group has attributes of its own */
     uint64_t nodes;                /* the nodes that are allowed to hold the VIP after the change */
@@ -35,7 +36,7 @@ void review_bgp_settings(struct review *review);
 /* Returns whether the VIP serves its clients now, and is meant to go on doing so after the change. */
 bool review_is_vip_serving(const struct review *review, const struct vip_change *vip);
 
-/* Objects if the VIP gets a unit or a tracked interface that its nodes do not have. */
+/* Objects if the VIP gets a unit, a tracked interface or a program that its nodes do not have. */
 bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip);
 
 /* Objects if a mistyped keyword would be taken for the name of an arbiter program. */

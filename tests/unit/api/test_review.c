@@ -527,6 +527,7 @@ static void test_a_serving_vip_is_protected(void **state)
         {"unit: [ngnix.service]", "unit-not-permitted"},
         {"unit: [nginx.service, exporter.service]", "unit-not-permitted"},
         {"track: [uplnk]", "no-interface"},
+        {"attach: hclod", "program-not-installed"},
         {"bgp: true", "bgp-not-usable"},
     };
     char args[YAML_SIZE];
@@ -553,6 +554,30 @@ static void test_a_serving_vip_is_protected(void **state)
         assert_string_not_equal(reply_warnings, "");
         close_bench(bench);
     }
+}
+
+static void test_a_misspelt_hook_does_not_replace_one_that_works(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0,
+            "{groups: {g: {hooks: {after-take: Gate-way}}}, vips: {app: {" AT "group: g}}}");
+    cluster_pass(bench->cluster, 1000);
+    assert_int_equal(request(bench, "vip.set", 0, "{vips: [app], set: {hooks: {after-take: Gate-wy}}}"),
+                     CONTROL_UNSAFE);
+    assert_string_equal(bench->reply.cause, "program-not-installed");
+    assert_contains(bench->reply.error, "did you mean \"Gate-way\"?");
+    assert_true(bench->reply.retry && bench->reply.is_retry_brief);
+    assert_int_equal(request(bench, "apply", 0, "{groups: {g: {hooks: {after-take: Gate-wy}}}}"),
+                     CONTROL_UNSAFE);
+    assert_string_equal(bench->reply.cause, "program-not-installed");
+
+    require(bench, "vip.set", 0, "{vips: [app], set: {hooks: {after-release: later}}}");
+    assert_contains(reply_warnings, "cannot run its after-release hook yet");
+    require(bench, "vip.set", 0, "{vips: [app], set: {hooks: {after-release: Gate-way}}}");
+    assert_string_equal(reply_warnings, "");
+    require(bench, "vip.set", FORCE, "{vips: [app], set: {hooks: {after-take: Gate-wy}}}");
+    close_bench(bench);
 }
 
 static void test_a_node_without_a_report_may_have_any_unit(void **state)
@@ -904,6 +929,7 @@ int main(void)
         cmocka_unit_test(test_a_named_node_overrides_the_star),
         cmocka_unit_test(test_many_warnings_are_counted),
         cmocka_unit_test(test_a_serving_vip_is_protected),
+        cmocka_unit_test(test_a_misspelt_hook_does_not_replace_one_that_works),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
         cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
