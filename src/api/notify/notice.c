@@ -14,6 +14,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/status/doctor.h"
+#include "api/request/link_holder.h"
 #include "api/vip/served.h"
 #include "base/buffer.h"
 #include "base/utf8.h"
@@ -152,22 +153,21 @@ static void write_vip_owners(const struct notice *notice, struct buffer *text)
 
 static void write_indented_line_if_not_empty(const char *line, struct buffer *text)
 {
-    if (line[0] != '\0') {
+    if (line != NULL) {
         buffer_print(text, "    %s\n", line);
     }
 }
 
-/* Writes one row of the cluster's list of problems: its cause, the command to run, and its effect. */
-static void write_problem(const struct value *row, struct buffer *text)
+/* Writes one of the cluster's problems: its cause, the command to run, and its effect. */
+static void write_problem(const struct listed_finding *problem, struct buffer *text)
 {
-    const char *command = value_get_string(row, "command", "");
-    const char *advice = value_get_string(row, "advice", "");
+    const struct finding *details = &problem->details;
 
-    buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
-    write_indented_line_if_not_empty(command, text);
-    write_indented_line_if_not_empty(value_get_string(row, "effect", ""), text);
-    if (!streq(advice, command)) {
-        write_indented_line_if_not_empty(advice, text);
+    buffer_print(text, "  ! %s\n", problem->message);
+    write_indented_line_if_not_empty(details->command, text);
+    write_indented_line_if_not_empty(details->effect, text);
+    if (details->command == NULL || details->advice == NULL || !streq(details->advice, details->command)) {
+        write_indented_line_if_not_empty(details->advice, text);
     }
 }
 
@@ -178,13 +178,13 @@ static void write_current_problems(const struct notice *notice, struct buffer *t
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
 
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct value *row = value_first(api_list_problems(&call, notice->receiver));
-    if (row == NULL) {
+    const struct listed_finding *problem = api_list_problems(&call, notice->receiver);
+    if (problem == NULL) {
         buffer_append(text, "  No problems\n");
     }
-    for (; row != NULL; row = row->next) {
-        if (!value_get_bool(row, "duplicate", false)) {
-            write_problem(row, text);
+    for (; problem != NULL; problem = problem->next) {
+        if (!problem->is_duplicate) {
+            write_problem(problem, text);
         }
     }
     value_arena_close(&arena);
@@ -509,12 +509,56 @@ static struct notice *allocate_notice(const struct api_view *view, const struct 
     return notice;
 }
 
-enum severity notice_get_quorum_severity(const struct api_view *view)
+struct notice *notice_compose_lost_resolution(const struct api_view *view, const struct receiver *receiver,
+                                              const struct alert *const *alerts, unsigned n_alerts)
+{
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice_add_lost_alerts(notice, alerts, n_alerts);
+    count_vips_by_state(notice);
+    notice->severity = alerts[0]->severity;
+    notice->over = true;
+    TEXT_PRINT(notice->id, "%.130s-lost-%ju", notice->incident, view->daemon->id);
+    TEXT_PRINT(notice->title, "[%.60s] resolved: %.180s", view->table->cluster, notice->items[0].text);
+    buffer_print(&notice->text,
+                 "Node %s has rejoined the cluster after a takeover. These earlier alerts no longer apply:\n",
+                 view->daemon->node);
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        buffer_print(&notice->text, "  %s\n", item->alert->summary);
+    }
+    return notice;
+}
+
+/* A member that holds a VIP reports its faults itself, or its leader does. */
+static bool is_held_by_other_member(const struct api_view *view, int slot,
+                                    const struct answered_owners *answered)
+{
+    const struct vip *vip = &view->table->vips[slot];
+    uint64_t owners = vip->settings.stateless ? answered->of_stateless : answered->of_exclusive;
+
+    return api_get_link_holder(view, slot) == SLOT_NONE && vip->owner != SLOT_NONE &&
+           has_bit(owners, vip->owner);
+}
+
+enum severity notice_get_quorum_severity(const struct api_view *view, const struct answered_owners *answered)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(view, &arena);
+    struct served_scan scan;
 
-    return api_are_all_vips_served_without_quorum(&call) ? SEVERITY_WARNING : SEVERITY_CRITICAL;
+    api_begin_served_scan(&call, &scan);
+    FOR_VIPS(slot, vip, view->table) {
+        if (!vip->settings.enabled || is_held_by_other_member(view, slot, answered)) {
+            continue;
+        }
+        if (api_judge_served(&call, &scan, slot).state != SERVED_YES) {
+            return SEVERITY_CRITICAL;
+        }
+    }
+    return SEVERITY_WARNING;
 }
 
 struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
