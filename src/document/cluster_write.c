@@ -6,9 +6,7 @@
 
 #include "table/arbiter.h"
 #include "table/attribute/type.h"
-
-/* Nodes of earlier data formats refuse a document that prefers a node outside a VIP's `nodes`. */
-#define IDLE_PREFERENCES_FORMAT 8
+#include "table/format.h"
 
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)

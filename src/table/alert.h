@@ -4,9 +4,9 @@
 /* An alert is a problem that notifications announce, and later resolve. The table stores each one with the
  * labels that were sent. See docs/design/notifications.md. */
 
+#include "table/format.h"
 #include "table/receiver.h"
 
-#define ALERTS_FORMAT 8 /* the first data format that stores alerts */
 #define ALERT_WORD_SIZE 40
 #define ALERT_SUMMARY_SIZE 256
 

@@ -3,10 +3,9 @@
 
 /* Interprets the setting `arbiter`, and chooses the gateway of a pair (docs/design/pairs.md). */
 
+#include "table/format.h"
 #include "table/table.h"
 
-#define ARBITER_AUTO_FORMAT 7
-#define ARBITER_STRICT_FORMAT 8
 #define ARBITER_AUTO_WORD "auto"
 /* The stored form of `auto` is no valid file name, because earlier formats allow a program named "auto". */
 #define ARBITER_AUTO_STORED "/auto"

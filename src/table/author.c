@@ -5,13 +5,12 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "table/format.h"
 
 #define USER_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@\\"
 #define NODE_MAX_LEN 15
-#define OWN_FIELD_FORMAT 8
 
-/* These apply to the one format that has the user behind sudo in `who`. */
-#define USER_IN_WHO_FORMAT 7
+/* These apply to USER_IN_WHO_FORMAT. */
 #define NAMES_MAX_LEN ((int)(WHO_SIZE - sizeof "uid 0 on  ()"))
 #define USER_MIN_LEN 8 /* The node's name is shortened to leave this much space for the user's. */
 
@@ -38,7 +37,7 @@ struct author author_make_stored(uint32_t uid, const char *node, const char *sud
     if (uid != 0 || sudo_user == NULL || !author_is_valid_user(sudo_user)) {
         return author;
     }
-    if (format >= OWN_FIELD_FORMAT) {
+    if (format >= SUDO_USER_FORMAT) {
         text_format(author.sudo_user, WHO_SIZE, "%s", sudo_user);
     } else if (format == USER_IN_WHO_FORMAT) {
         format_with_user_in_who(node, sudo_user, author.who);

@@ -4,10 +4,8 @@
 
 #include <string.h>
 
+#include "table/format.h"
 #include "table/lookup.h"
-
-/* From this data format on, the table records which fenced nodes may still announce a VIP. */
-#define STALE_ROUTES_FORMAT 6
 
 static bool are_neighbor_details_equal(const struct neighbor_details *a, const struct neighbor_details *b)
 {

@@ -8,8 +8,7 @@
 #include <stdint.h>
 
 #include "table/epoch.h"
-
-#define BRANCH_FORMAT 8 /* the first data format in which nodes describe their branches */
+#include "table/format.h"
 
 struct table;
 

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "table/enum_count.h"
+#include "table/format.h"
 #include "table/limits.h"
 
 /* The values of the kinds for nodes are stored. table/target.h has the notation of their targets. */
@@ -36,7 +37,6 @@ enum check_scope
     CHECK_SCOPE_NODE,
     CHECK_SCOPE_OWNER, /* The check tests the systemd units of the VIPs that require it. */
 };
-#define CHECK_SCOPE_OWNER_FORMAT 7
 
 #define CHECK_TEXT_MAX_LEN 255
 

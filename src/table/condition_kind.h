@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "table/enum_count.h"
+#include "table/format.h"
 
 /* Moves and the history store these numbers, so a new kind must be appended. */
 enum __attribute__((packed)) condition_kind
@@ -127,8 +128,6 @@ enum __attribute__((packed)) condition_kind
 };
 #define CONDITION_KINDS_N 90
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
-
-#define STORED_CAUSE_FORMAT 7 /* the first data format with struct stored_cause */
 
 /* The condition that has caused a move or an event. */
 struct stored_cause

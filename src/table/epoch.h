@@ -10,7 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define EPOCH_FORMAT 7
 #define EPOCH_TERM_BITS 32
 #define EPOCH_RANKS 4096u
 #define EPOCH_MAX ((1u << 29) - 1)

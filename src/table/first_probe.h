@@ -7,10 +7,8 @@
  * docs/design/addresses.md. */
 
 #include "table/command.h"
+#include "table/format.h"
 #include "table/table.h"
-
-/* The first data format that has `first_probe` in VIPs and commands. */
-#define FIRST_PROBE_FORMAT 6
 
 /* Returns whether no node may take the VIP, because its first probe found another host with the address. This
  * stays true even if that host stops replying. */

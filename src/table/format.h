@@ -4,15 +4,7 @@
 /* Formats: one number for all that nodes of different versions have to understand of each other (docs/design/formats.md). The log
  * and its snapshots are written in the cluster's format, which the table has; what goes from one node to another, in
  * the highest that both read. A version that adds a command, or a field to one of these, takes the next number.
- *
- *   1   vipd 0.1
- *   2   vipd 0.2
- *   3   vipd 0.3
- *   4   vipd 0.4
- *   5   vipd 0.5
- *   6   vipd 0.6
- *   7   vipd 0.7
- *   8   vipd 0.8 */
+ * Format N came with vipd 0.N. */
 
 /* A build that pretends to be of the next version; tests put it beside this one. */
 #ifndef VIPD_PRETEND_FORMAT
@@ -21,5 +13,190 @@
 
 #define FORMAT_FIRST 1u /* what this version reads: never more than the last format of the version before it */
 #define FORMAT_LAST (8u + VIPD_PRETEND_FORMAT)
+
+/* Each of the following constants is the first format with some behaviour. Its comment says what holds in
+ * the formats before it. The pages that the lists name are in docs/design. */
+
+/* ------------------------------------------------------------------ format 8 */
+
+/* This format adds:
+ * - The time of the last change of the configuration, and the description of a branch (returning-nodes.md)
+ *   in hellos.
+ * - Heartbeats and their replies say whether the sender is returning. Heartbeats also say whether it waits
+ *   for absent members, and whether it has changes since its takeover.
+ * - An address conflict can be one with a rival.
+ * - A node reports when it last yielded, which adds the event `changes-saved`.
+ * - The flag with which a pair from format 7 keeps an unsuitable gateway (pairs.md). A node's trial reports
+ *   the gateway's MAC address, and whether it isolates the nodes.
+ * - The settings `alarms`, `backend-redundancy`, `pair-drain`, `drain-timeout`, `restore-votes`,
+ *   `unit-failure-expiry` and `unit-kill-after`, and the value `patient` of `min-lease`.
+ * - `stateless` for VIPs. A heartbeat says which of them the node holds without a quorum, and how many
+ *   connections it keeps or has reset in a drain. The datagrams of the socket table have a flag for a kept
+ *   connection.
+ * - The user behind `sudo` as a separate field of commands, events, a maintenance and a drained node.
+ * - Probes of the DSCP mark (transport.md), and their replies.
+ * - Standbys ack heartbeats (membership.md) while a promotion is in prospect, and heartbeats list them.
+ * - A reply to a heartbeat can report a resignation (pairs.md).
+ * - A node that has announced a restart does not extend its lease by the gateway.
+ * - The change of a VIP's serving state that lets the failures of its units expire.
+ * - The table stores the announced alerts (notifications.md), which `COMMAND_DELIVERY` carries with a
+ *   message's number. Unreachable VIPs are recorded as outages.
+ * - A node's report lists its permitted units, its programs and its interfaces. An export keeps idle
+ *   preferences.
+ * - The kind of check `dns`, and the key `standby` in `service.report`.
+ * - `managed-by` for VIPs, services and checks, and the index of the last change of a managed object
+ *   (changes.md).
+ * - One list of items for all kinds of object in `COMMAND_APPLY`.
+ * - A code for BIRD's error in the report of a BGP session.
+ * A node's own store also has the keys `abandoned-epoch`, `inherited-lease`, `quorum-alerts` and
+ * `yielded-ms`.
+ */
+
+#define ALERTS_FORMAT 8 /* Open problems are found in the history. */
+#define ARBITER_STRICT_FORMAT 8 /* `arbiter: auto` also uses an unsuitable gateway. */
+#define BRANCH_FORMAT 8 /* Nodes do not describe their branches. */
+#define DNS_CHECKS_FORMAT 8 /* There is no kind of check `dns`. */
+#define FAILED_RESTART_FORMAT 8 /* A node may rely on the gateway after it has announced a restart. */
+#define IDLE_PREFERENCES_FORMAT 8 /* A document may not prefer a node outside a VIP's `nodes`. */
+#define INVENTORY_FORMAT 8 /* A node's report does not list its units, programs and interfaces. */
+#define MANAGED_FORMAT 8 /* There are no managed objects. */
+#define MARK_PROBES_FORMAT 8 /* Nodes do not probe the DSCP mark. */
+#define NEIGHBOR_ERROR_FORMAT 8 /* BIRD's error is reported only as a sentence. */
+#define OBJECT_ITEMS_FORMAT 8 /* COMMAND_APPLY has a list for each kind of object. */
+#define PATIENT_LEASE_FORMAT 8 /* The setting `min-lease` is a boolean, without `patient`. */
+#define REPORTED_ACKS_FORMAT 8 /* Standbys ack only beside a single voter, and heartbeats do not list them. */
+#define RESIGNATION_FORMAT 8 /* A node of a pair does not resign when its disk hangs. */
+#define STANDBY_REPORTS_FORMAT 8 /* A report of services does not say that it is from a standby. */
+#define STATELESS_FORMAT 8 /* There are no stateless VIPs. */
+#define SUDO_USER_FORMAT 8 /* The user behind sudo has no field of its own. */
+
+/* ------------------------------------------------------------------ format 7 */
+
+/* This format adds:
+ * - `host` and `expect` for health checks, checks of a `unit`, and `localhost` in a target.
+ * - The places of removed nodes in the lists `nodes` and `prefer`.
+ * - The epoch (takeover.md), in the table, in heartbeats and in their answers.
+ * - The report that a node has alerted a receiver (notifications.md) to a lost quorum.
+ * - The request to deliver a message (notifications.md) for the leader, and its result.
+ * - The settings for changed defaults.
+ * - A pair's terms (pairs.md) outlast a drain, a third member and a change of the timing. A node that is
+ *   alone regains its lease after a pause.
+ * - A VIP's address conflict, refusal and provider state are separate. Older formats have one slot for the
+ *   most important of them (`src/wire/obstacle_fields.c`).
+ * - Moves and refusals store their cause (conditions.md).
+ * - Ranges of ports and mode `dnat` for services (services.md). A synchronised flow has a flag for it.
+ * - `--reboot` and the evidence from checks in a maintenance (maintenance.md). Heartbeats carry the boot id
+ *   and the unconfirmed checks.
+ * - The command and the events for VIPs that are held, but not serving (serving.md).
+ * - The node to which a failed move (serving.md) returns, and the VIPs that are blocked on a node. A
+ *   maintenance stays open until its last returning VIP has been tried.
+ * - Resting backends (maintenance.md), and the awaited service in heartbeats.
+ * - Heartbeats and their replies report releases with exceptions (release.md).
+ * - The value `auto` of the setting `arbiter` (pairs.md), which new clusters get.
+ * - `source-subnet` for VIPs.
+ * - Requests for leases (auto-timing.md) in heartbeats, reported pauses in replies, the earlier ceiling of a
+ *   timing change, and the setting `min-lease`.
+ * - The scope `owner` of checks (units.md). The scope is a number instead of a boolean.
+ * - The author of a change can end with the name of the user behind `sudo`.
+ * - The VIPs whose units are starting (units.md) in heartbeats.
+ * - The doubted checks (serving.md) in heartbeats.
+ * - Nodes with tcx keep no tc filters, which only a downgrade would need (fence (fence.md)).
+ * A node's own store also has the keys `owed-claim` and `excluded-by`. They are written in any format,
+ * because they are not replicated, and older versions ignore them.
+ */
+
+#define ALWAYS_MARKED_FORMAT 7 /* Datagrams have no DSCP mark. Only this format marks them without a probe. */
+#define ARBITER_AUTO_FORMAT 7 /* The setting `arbiter` has no value `auto`. */
+#define BLOCKED_VIPS_FORMAT 7 /* A node does not report the VIPs whose units it cannot start. */
+#define CHECK_SCOPE_OWNER_FORMAT 7 /* The scope of a check is a boolean, without `owner`. */
+#define DNAT_FORMAT 7 /* A service has no mode `dnat`. */
+#define EPOCH_FORMAT 7 /* There are no epochs. */
+#define FORMER_FORMAT 7 /* A removed node loses its place in `nodes` and `prefer`. */
+#define INTERIM_ROUTES_FORMAT 7 /* A daemon would not delete leftover interim routes. */
+#define LEASE_REQUEST_FORMAT 7 /* With `timing: auto`, the leader chooses one timing for all nodes. */
+#define MAINTENANCE_EVIDENCE_FORMAT 7 /* A maintenance knows only the verdicts of checks, and its resumption keeps the failures of units. */
+#define MAINTENANCE_REBOOT_FORMAT 7 /* A maintenance has no --reboot. */
+#define OBSTACLES_FORMAT 7 /* A VIP has one slot for its most important obstacle. */
+#define PORT_RANGES_FORMAT 7 /* A service lists single ports. */
+#define RELAY_FORMAT 7 /* A node does not deliver messages for the leader. */
+#define RELEASE_EXCEPTIONS_FORMAT 7 /* A node could not take a VIP that is released out of order. */
+#define RESTING_FORMAT 7 /* Backends do not rest during a maintenance. */
+#define SERVING_FORMAT 7 /* The table does not record that a held VIP is not serving. */
+#define STORED_CAUSE_FORMAT 7 /* The cause of a move is inferred when it is shown. */
+#define TCX_ALONE_FORMAT 7 /* A daemon needs tc filters to take over the packet fence. */
+#define UNIT_CHECKS_FORMAT 7 /* A check has neither the kind `unit` nor the target `localhost`. */
+#define USER_IN_WHO_FORMAT 7 /* The user behind sudo is not stored. Only this format has it in `who`. */
+
+/* ------------------------------------------------------------------ format 6 */
+
+/* This format adds:
+ * - A node report can list 512 interface names instead of 16, which allows for 256 interfaces and their
+ *   alternative names. The flag `links_full` lets an error message name that limit. A node reports at most
+ *   16 names until it has applied the entry that raises the format.
+ * - HTTPS checks, role checks, and `{address}` in the target of a check.
+ * - `backup` and `all-failed` for services, and events for backends.
+ * - The node to which a cloud provider sends a VIP (provider-addresses.md), dry runs (provider-addresses.md)
+ *   of attach programs, and the event `repaired`.
+ * - `unit` for VIPs.
+ * - The owner's list of sockets, for tickle ACKs (tickles.md).
+ * - BGP communities, the details of a node's BGP sessions, and the fenced nodes that may still announce a
+ *   VIP.
+ */
+
+#define BACKUPS_FORMAT 6 /* A service has neither `backup` nor `all-failed`. */
+#define DEPARTURE_FORMAT 6 /* A planned stop does not wait for a change of the voters. */
+#define FIRST_PROBE_FORMAT 6 /* A new VIP is taken once another host stops replying. */
+#define HANDOVER_FORMAT 6 /* The leader would fence a node that waits for a handover. */
+#define HTTPS_FORMAT 6 /* A check has neither HTTPS nor {address}. */
+#define KERNEL_ERRORS_FORMAT 6 /* A node does not report the errors of its kernel. */
+#define LONG_LEASE_FORMAT 6 /* There are no long leases. */
+#define MORE_LINKS_FORMAT 6 /* A node reports at most LINKS_MAX_FORMAT_5 interfaces, and not whether it has more. */
+#define NEIGHBOR_DETAILS_FORMAT 6 /* A BGP session is reported without struct neighbor_details. */
+#define NODE_FAULTS_FORMAT 6 /* A node does not report that its kernel has rejected a program. */
+#define PAIR_FORMAT 6 /* A pair has no terms, and so no takeover. */
+#define PROVIDER_FORMAT 6 /* A VIP has no `provider_node`, and no state after PROVIDER_ATTACHING. */
+#define STALE_ROUTES_FORMAT 6 /* The table does not record which fenced nodes may still announce a VIP. */
+#define TICKLES_FORMAT 6 /* An owner does not send its list of sockets. */
+#define ZONE_FORMAT 6 /* There are no link-local VIPs. */
+
+/* ------------------------------------------------------------------ format 5 */
+
+#define INITIAL_OWNERS_FORMAT 5 /* A new VIP gets its owner by a second entry. */
+
+/* ------------------------------------------------------------------ format 4 */
+
+#define CHANGED_ATTRIBUTES_FORMAT 4 /* An event lists all attributes that were given, whether or not they have changed. */
+#define LOST_ROUTERS_FORMAT 4 /* A node's loss of its BGP routers is no event. */
+#define PROVEN_REPLY_FORMAT 4 /* A member does not prove to a joining host that the invitation names it. */
+
+/* ------------------------------------------------------------------ format 3 */
+
+#define COMPARISON_FORMAT 3 /* A probe's result does not say that the owner replies only at its own address. */
+#define DELAYED_ACKS_FORMAT 3 /* A voter acks every heartbeat at once. */
+#define HISTORY_DETAILS_FORMAT 3 /* The history lacks the nodes of a pin and the name of a timing, and a drain has no time or user. */
+#define LINK_HOPS_FORMAT 3 /* An interface is reported without its next hops, and without the time since which nobody answers. */
+#define OUTAGE_FORMAT 3 /* Outages are not recorded. */
+#define REMOVALS_SIGNED_FORMAT 3 /* The signature of an invitation does not cover `removals`. */
+#define UNHELD_COUNT_FORMAT 3 /* The table does not record how many VIPs a message has reported as down. */
+
+/* ------------------------------------------------------------------ format 2 */
+
+#define BULK_CHANGES_FORMAT 2 /* A client sends a request for each VIP, and every COMMAND_APPLY is an event. */
+#define COMPACT_HISTORY_FORMAT 2 /* Every event has its own entry in the history. */
+#define CREDENTIALS_FORMAT 2 /* The table lacks the members' public keys. */
+#define GROUP_RETRY_FORMAT 2 /* A pin does not let the other VIPs of the group try the node again. */
+#define HOMES_FORMAT 2 /* A VIP does not return to its node after a maintenance. */
+#define IDLE_HEARTBEATS_FORMAT 2 /* A node without VIPs and without a vote sends heartbeats at the full rate. */
+#define LARGE_COMMANDS_FORMAT 2 /* Commands and forwarded requests are smaller, and kept documents are not compressed. */
+#define LEADER_EVENTS_FORMAT 2 /* The history does not record a new leader. */
+#define NODE_RENAMING_FORMAT 2 /* A node cannot be renamed, and a change of a node that changes nothing is an event. */
+#define NOTIFICATIONS_FORMAT 2 /* There are no notifications. */
+#define REACH_FORMAT 2 /* Heartbeats carry no results of probes. */
+#define READ_ROUNDS_FORMAT 2 /* Raft has no rounds of messages that confirm a read. */
+#define SERVICES_FORMAT 2 /* There are no services. */
+#define SESSIONS_FORMAT 2 /* The results of requests are kept in a small ring, without their replies. */
+#define SIGNED_INVITATION_FORMAT 2 /* Invitations are not signed. */
+#define TIMING_CHANGE_FORMAT 2 /* The timing of a running cluster cannot be changed. */
+#define UTF8_TARGETS_FORMAT 2 /* The target of a check is ASCII. */
 
 #endif

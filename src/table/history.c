@@ -7,6 +7,7 @@
  * ring can also be read backwards.
  */
 
+#include "table/format.h"
 #include "table/history.h"
 
 #include <string.h>
@@ -206,7 +207,7 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     size_t len = strlen(subject);
     struct history *last = &table->history[(table->n_history - 1) % HISTORY_MAX];
 
-    if (table->format < 2 || table->n_history < HISTORY_UNPACKED_EVENTS_MAX) {
+    if (table->format < COMPACT_HISTORY_FORMAT || table->n_history < HISTORY_UNPACKED_EVENTS_MAX) {
         return false;
     }
     if (!is_packable_event_kind(event->kind) || !can_events_share_entry(last, event)) {

@@ -6,9 +6,9 @@
  * decision about a VIP's owner depends on them. */
 
 #include "base/addr.h"
+#include "table/format.h"
 
-#define KERNEL_ERRORS_FORMAT 6 /* the first format version (table/format.h) that stores kernel errors */
-#define KERNEL_ERRORS_MAX 16   /* the number of errors that are kept for each node */
+#define KERNEL_ERRORS_MAX 16 /* the number of errors that are kept for each node */
 #define KERNEL_ERROR_TEXT_SIZE 160
 
 struct kernel_error

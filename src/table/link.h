@@ -6,6 +6,7 @@
 
 #include "base/addr.h"
 #include "table/enum_count.h"
+#include "table/format.h"
 #include "table/limits.h"
 
 /* An interface that a node reported. */
@@ -28,13 +29,13 @@ struct link
 /* Returns how many interfaces a node may report in a cluster of this format. */
 static inline unsigned links_limit(uint32_t format)
 {
-    return format >= 6 ? LINKS_MAX : LINKS_MAX_FORMAT_5;
+    return format >= MORE_LINKS_FORMAT ? LINKS_MAX : LINKS_MAX_FORMAT_5;
 }
 
 /* Returns how many entries a node may report in a cluster of this format, alternative names included. */
 static inline unsigned link_names_limit(uint32_t format)
 {
-    return format >= 6 ? LINK_NAMES_MAX : LINKS_MAX_FORMAT_5;
+    return format >= MORE_LINKS_FORMAT ? LINK_NAMES_MAX : LINKS_MAX_FORMAT_5;
 }
 
 /* Replaces the `*n_to` entries of `to` by the `n_from` entries of `from`, and zeroes the entries that
@@ -70,8 +71,6 @@ enum neighbor_error
 #define NEIGHBOR_ERRORS_N 5
 ASSERT_ENUM_COUNT(neighbor_error, NEIGHBOR_ERRORS_N);
 
-#define NEIGHBOR_ERROR_FORMAT 8
-
 /* A fault of a BGP session that vipd has found itself. */
 enum neighbor_fault
 {
@@ -84,8 +83,6 @@ enum neighbor_fault
 };
 #define NEIGHBOR_FAULTS_N 6
 ASSERT_ENUM_COUNT(neighbor_fault, NEIGHBOR_FAULTS_N);
-
-#define NEIGHBOR_DETAILS_FORMAT 6
 
 /* What a node reports about a BGP session from NEIGHBOR_DETAILS_FORMAT on. In earlier formats all is zero. */
 struct neighbor_details

@@ -6,7 +6,6 @@
 
 #include <stdint.h>
 
-#define LONG_LEASE_FORMAT 6
 #define LONG_LEASE_DEFAULT_MS 180000
 #define LONG_LEASE_MAX_MS 1800000
 

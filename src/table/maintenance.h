@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "table/enum_count.h"
+#include "table/format.h"
 #include "table/limits.h"
 #include "table/link.h"
 #include "table/node_fault.h"
@@ -149,7 +150,6 @@ struct maintenance_command
     uint64_t ids[NODES_MAX];
 };
 
-#define MAINTENANCE_REBOOT_FORMAT 7u
 #define MAINTENANCE_TIME_MAX_MS 86400000u /* of settle, drain and return */
 #define MAINTENANCE_LOST_MS 20000u        /* a runner is lost after so long without a sign of life; cli/commands/runner.c gives four in that time */
 

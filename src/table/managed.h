@@ -4,9 +4,8 @@
 /* A VIP, a service or a check with the attribute `managed-by` belongs to a program, its manager. Such an
  * object is state, not configuration (docs/design/changes.md#managed-objects). */
 
+#include "table/format.h"
 #include "table/object.h"
-
-#define MANAGED_FORMAT 8 /* the first data format that has managed objects */
 
 /* An attribute by which an object of the configuration refers to a managed object. */
 struct managed_reference

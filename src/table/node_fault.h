@@ -8,12 +8,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "table/format.h"
 #include "table/history_entry.h"
 
-#define NODE_FAULTS_FORMAT 6 /* the first format version (table/format.h) that stores node faults */
 #define NODE_FAULT_TEXT_SIZE 256
 
-#define BLOCKED_VIPS_FORMAT 7
 #define BLOCKED_VIPS_MAX 128 /* Each of them has a unit, so there are at most UNITS_MAX. */
 
 /* The VIPs with a unit that a node could not start, for example because it is missing (table/blocked.h). */

@@ -4,6 +4,7 @@
 /* The kinds of named objects in the table (docs/design/changes.md#kinds-of-object). An object's slot is its
  * index in the table's array for its kind. */
 
+#include "table/format.h"
 #include "table/table.h"
 
 struct apply;
@@ -23,8 +24,6 @@ enum object_kind
 };
 #define OBJECT_PLAIN_KINDS_N OBJECT_VIP
 #define OBJECT_KINDS_N (OBJECT_GROUP + 1)
-
-#define OBJECT_ITEMS_FORMAT 8
 
 /* No plain kind has more slots. */
 #define OBJECT_PLAIN_SLOTS_MAX MAX(SERVICES_MAX, MAX(CHECKS_MAX, RECEIVERS_MAX))

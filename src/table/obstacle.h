@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 #include "table/enum_count.h"
+#include "table/format.h"
 #include "table/limits.h"
 
-#define OBSTACLES_FORMAT 7 /* the first data format that stores more than one obstacle for a VIP */
 #define KERNEL_ERRNO_MAX 4095
 
 struct conflict_item;

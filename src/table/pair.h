@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 #include "base/addr.h"
+#include "table/format.h"
 #include "table/limits.h"
 
-#define PAIR_FORMAT 6
 #define PAIR_GATEWAY_ARBITER "gateway"
 /* Switches that inspect ARP allow 15 frames a second by default, and a round of probes has two. */
 #define PAIR_PROBE_ROUND_MS 200

@@ -5,10 +5,8 @@
  * be undone. The VIP's attach program is the one that calls the provider's API to redirect the traffic. See
  * docs/design/provider-addresses.md. */
 
+#include "table/format.h"
 #include "table/table.h"
-
-/* the first data format with `provider_node`, and with the states after PROVIDER_ATTACHING */
-#define PROVIDER_FORMAT 6
 
 #define ATTACH_TIME_MS 20000 /* An attach program is killed after this time. */
 

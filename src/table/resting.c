@@ -3,9 +3,8 @@
 #include "table/resting.h"
 
 #include "table/apply/apply.h"
+#include "table/format.h"
 #include "table/service_pool.h"
-
-#define RESTING_FORMAT 7
 
 uint32_t resting_get_backends(const struct service *service)
 {

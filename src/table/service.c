@@ -4,15 +4,12 @@
 
 #include "table/service.h"
 
+#include "table/format.h"
 #include "table/managed.h"
 #include "table/resting.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/table.h"
-
-#define FORMAT_WITH_SERVICES 2
-#define FORMAT_WITH_BACKUPS 6 /* This format also introduced `refuse`. */
-#define FORMAT_WITH_DNAT 7    /* This format also introduced ranges of ports. */
 
 static const unsigned FAMILIES[] = {4, 6};
 
@@ -80,12 +77,12 @@ uint32_t service_get_backup_backends(const struct service *service)
 static uint32_t get_min_format_without_check(const struct service *service)
 {
     if (service->mode == SERVICE_DNAT || !service_has_few_ports(service)) {
-        return FORMAT_WITH_DNAT;
+        return DNAT_FORMAT;
     }
     if (service->refuse || service_get_backup_backends(service) != 0) {
-        return FORMAT_WITH_BACKUPS;
+        return BACKUPS_FORMAT;
     }
-    return FORMAT_WITH_SERVICES;
+    return SERVICES_FORMAT;
 }
 
 uint32_t service_get_min_data_format(const struct service *service)

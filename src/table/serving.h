@@ -5,8 +5,7 @@
  * faults in the table. See docs/design/serving.md. */
 
 #include "table/condition.h"
-
-#define SERVING_FORMAT 7 /* the first data format that has COMMAND_SERVING */
+#include "table/format.h"
 
 /* A fault that ends within this time, for example by a move, is no outage. */
 #define SERVING_GRACE_MS 2000

@@ -4,9 +4,9 @@
 /* The servers behind a stateless VIP may run on several nodes at once (docs/design/stateless.md). Every other
  * VIP is exclusive. */
 
+#include "table/format.h"
 #include "table/table.h"
 
-#define STATELESS_FORMAT 8 /* the first data format that has stateless VIPs */
 #define STATELESS_ERROR_SIZE 384
 
 /* Returns whether the VIP is stateless. The leader refuses the attribute for a VIP that must exist only once,

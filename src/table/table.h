@@ -10,6 +10,7 @@
 #include "base/error_cause.h"
 #include "table/alert.h"
 #include "table/epoch.h"
+#include "table/format.h"
 #include "table/kernel_error.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
@@ -155,7 +156,6 @@ enum min_lease
     MIN_LEASE_TIMING,   /* Every node gets the lease of `timing.fastest`. */
     MIN_LEASE_PATIENT,  /* The owner of any exclusive VIP gets half a second. */
 };
-#define PATIENT_LEASE_FORMAT 8 /* the first data format that has MIN_LEASE_PATIENT */
 
 struct settings
 {

@@ -6,15 +6,13 @@
 
 #include "base/unit_message.h"
 #include "base/utf8.h"
+#include "table/format.h"
 
 #define HTTP "http://"
 #define HTTP_PORT 80
 #define HTTPS "https://"
 #define HTTPS_PORT 443
 #define OWN_ADDRESS "{address}"
-#define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS. */
-#define FORMAT_WITH_UNITS 7 /* This format also introduced LOCALHOST. */
-#define FORMAT_WITH_DNS 8
 #define DNS_PORT 53
 #define DNS_LABEL_MAX_LEN 63
 #define DNS_NAME_MAX_LEN 253 /* without a final dot */
@@ -271,18 +269,18 @@ uint32_t target_get_min_format(const struct check_spec *spec)
     struct target target;
 
     if (spec->kind == CHECK_DNS) {
-        return FORMAT_WITH_DNS;
+        return DNS_CHECKS_FORMAT;
     }
     if (spec->kind == CHECK_HTTPS) {
-        return FORMAT_WITH_HTTPS;
+        return HTTPS_FORMAT;
     }
     if (target_parse(spec->kind, spec->target, &target) != NULL) {
         return 1;
     }
     if (spec->kind == CHECK_UNIT || target.is_localhost) {
-        return FORMAT_WITH_UNITS;
+        return UNIT_CHECKS_FORMAT;
     }
-    return target.is_https || target.is_own_address ? FORMAT_WITH_HTTPS : 1;
+    return target.is_https || target.is_own_address ? HTTPS_FORMAT : 1;
 }
 
 /* Returns whether every run of a check of this kind executes a user's program, which is costly. */

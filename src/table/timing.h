@@ -7,6 +7,7 @@
  * docs/design/auto-timing.md.
  */
 
+#include "table/format.h"
 #include "table/table.h"
 
 #define TIMING_INTERVAL_MIN_MS 5u
@@ -20,8 +21,6 @@
 /* A node for which a needless move is costly requests this heartbeat timeout. Its lease lasts half a second.
  */
 #define TIMING_PATIENT_TIMEOUT_MS 460u
-/* From this data format on, `timing: auto` gives each node the lease that it requests. */
-#define LEASE_REQUEST_FORMAT 7
 
 #define TIMING_TEXT_SIZE NAME_SIZE
 #define TIMING_ERROR_SIZE 192

@@ -5,9 +5,8 @@
  * address of such a VIP has a zone (base/addr.h), which is derived from the name of its interface. See
  * docs/design/addresses.md. */
 
+#include "table/format.h"
 #include "table/table.h"
-
-#define ZONE_FORMAT 6 /* the first format version (table/format.h) that has link-local VIPs */
 
 /*
  * Returns the zone id for an interface name. It is a hash of the name, and never 0. Zone ids are stored on

@@ -5,21 +5,22 @@
 #include <errno.h>
 #include <string.h>
 
+#include "table/format.h"
 #include "table/upgrade.h"
 #include "wire/command_fields.h"
 
-#define HEAD_VALUES(format) (6u + ((format) >= 2) + ((format) >= 8))
+#define HEAD_VALUES(format) (6u + ((format) >= SESSIONS_FORMAT) + ((format) >= SUDO_USER_FORMAT))
 
 static size_t bytes_max(uint64_t format)
 {
-    return format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4;
+    return format >= LARGE_COMMANDS_FORMAT ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4;
 }
 
 /* What the ranges in the fields' rows do not say. */
 static bool is_valid(const struct command *command)
 {
     return (command->type != COMMAND_VIP_SET || (command->vip_set.set & VIP_SET_LEN) == 0) &&
-           (command->type != COMMAND_NODE_SET || command->format >= 2 || (command->node_set.set & NODE_SET_NAME) == 0);
+           (command->type != COMMAND_NODE_SET || command->format >= NODE_RENAMING_FORMAT || (command->node_set.set & NODE_SET_NAME) == 0);
 }
 
 static int decode(struct scratch *scratch, const void *bytes, size_t len, struct command *ret)
@@ -48,10 +49,10 @@ static int decode(struct scratch *scratch, const void *bytes, size_t len, struct
     ret->at_ms = unpack_int(&unpacker, INT64_MIN, INT64_MAX);
     ret->request = unpack_uint(&unpacker, UINT64_MAX);
     unpack_text(&unpacker, ret->who, sizeof ret->who);
-    if (format >= 2) {
+    if (format >= SESSIONS_FORMAT) {
         ret->answer = unpack_bytes(&unpacker, SESSIONS_ANSWERS_BYTES, &ret->answer_size);
     }
-    if (format >= 8) {
+    if (format >= SUDO_USER_FORMAT) {
         unpack_text(&unpacker, ret->sudo_user, sizeof ret->sudo_user);
     }
     fields = command_get_field_table(type);
@@ -148,10 +149,10 @@ int command_encode(const struct command *command, void *buf, size_t size, size_t
     pack_int(&packer, command->at_ms);
     pack_uint(&packer, command->request);
     pack_text(&packer, command->who);
-    if (format >= 2) {
+    if (format >= SESSIONS_FORMAT) {
         pack_bytes(&packer, command->answer, command->answer_size);
     }
-    if (format >= 8) {
+    if (format >= SUDO_USER_FORMAT) {
         pack_text(&packer, command->sudo_user);
     }
     pack_struct(&packer, fields, command);

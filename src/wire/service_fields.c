@@ -1,5 +1,6 @@
 /* The field table of a service, which the commands of the Raft log and snapshots share. */
 
+#include "table/format.h"
 #include "table/managed.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
@@ -120,8 +121,6 @@ static void unpack_backends(struct unpacker *unpacker, void *ret)
     }
 }
 
-#define FORMAT_WITH_PORT_RANGES 7
-
 static FIELDS(PORT_RANGE_FIELDS, UINT(port_range, first), UINT(port_range, last));
 static FIELDS(PORTS_FIELDS, LIST(service, ports, n_ports, SERVICE_PORTS_MAX, PORT_RANGE_FIELDS));
 
@@ -130,7 +129,7 @@ static void pack_ports(struct packer *packer, const void *from)
 {
     const struct service *service = from;
 
-    if (packer->format >= FORMAT_WITH_PORT_RANGES) {
+    if (packer->format >= PORT_RANGES_FORMAT) {
         pack_fields(packer, PORTS_FIELDS, service);
         return;
     }
@@ -150,7 +149,7 @@ static void unpack_ports(struct unpacker *unpacker, void *ret)
 {
     struct service *service = ret;
 
-    if (unpacker->format >= FORMAT_WITH_PORT_RANGES) {
+    if (unpacker->format >= PORT_RANGES_FORMAT) {
         unpack_fields(unpacker, PORTS_FIELDS, service);
         return;
     }

@@ -18,7 +18,7 @@
 
 static uint32_t parts_n(uint32_t format)
 {
-    uint32_t n = PARTS + (format >= 2 ? 1u : 0u) + (VIPD_PRETEND_FORMAT && format == FORMAT_LAST ? 1u : 0u);
+    uint32_t n = PARTS + (format >= SESSIONS_FORMAT ? 1u : 0u) + (VIPD_PRETEND_FORMAT && format == FORMAT_LAST ? 1u : 0u);
 
     FOR_PLAIN_KINDS(kind) {
         n += object_get_type(kind)->since <= format;
@@ -175,7 +175,7 @@ static void unpack_vips(struct unpacker *unpacker, struct table *ret)
 
 static uint32_t history_head(uint32_t format)
 {
-    return format >= 2 ? 4 : 1;
+    return format >= COMPACT_HISTORY_FORMAT ? 4 : 1;
 }
 
 static uint32_t history_values(uint32_t format)
@@ -190,7 +190,7 @@ static void pack_history(struct packer *packer, const struct table *table)
 
     pack_array(packer, history_head(packer->format) + n);
     pack_uint(packer, table->n_history);
-    if (packer->format >= 2) {
+    if (packer->format >= COMPACT_HISTORY_FORMAT) {
         pack_uint(packer, table->n_events);
         pack_uint(packer, table->n_history_names);
         pack_bytes(packer, table->history_names, count_ring_entries(table->n_history_names, HISTORY_NAMES_BYTES));
@@ -232,7 +232,7 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
         unpacker->failed = true;
         return;
     }
-    if (unpacker->format >= 2) {
+    if (unpacker->format >= COMPACT_HISTORY_FORMAT) {
         unpack_history_names(unpacker, ret);
     }
     for (uint32_t i = 0; i < n - head && !unpacker->failed; i++) {
@@ -305,7 +305,7 @@ int snapshot_encode(const struct table *table, void *buf, size_t size, size_t *r
     pack_ring(&packer, table->n_dedup, DEDUP_MAX, SNAPSHOT_DEDUP, table->dedup, sizeof table->dedup[0]);
     pack_ring(&packer, table->n_kept, KEPT_MAX, SNAPSHOT_KEPT, table->kept, sizeof table->kept[0]);
     pack_struct(&packer, SNAPSHOT_MAINTENANCE, &table->maintenance);
-    if (table->format >= 2) {
+    if (table->format >= SESSIONS_FORMAT) {
         pack_stored_objects(&packer, table, OBJECT_SERVICE);
         snapshot_pack_sessions(&packer, &table->sessions);
     }
@@ -344,7 +344,7 @@ static int unpack_table(struct unpacker *unpacker, struct table *ret)
     ret->n_dedup = unpack_ring(unpacker, DEDUP_MAX, SNAPSHOT_DEDUP, ret->dedup, sizeof ret->dedup[0]);
     ret->n_kept = unpack_ring(unpacker, KEPT_MAX, SNAPSHOT_KEPT, ret->kept, sizeof ret->kept[0]);
     unpack_struct(unpacker, SNAPSHOT_MAINTENANCE, &ret->maintenance);
-    if (ret->format >= 2) {
+    if (ret->format >= SESSIONS_FORMAT) {
         unpack_stored_objects(unpacker, ret, OBJECT_SERVICE);
         snapshot_unpack_sessions(unpacker, &ret->sessions);
     }

@@ -11,6 +11,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
+#include "table/format.h"
 #include "table/upgrade.h"
 #include "wire/value.h"
 
@@ -65,7 +66,7 @@ static bool read_credential(const struct api_call *call, uint8_t ret[CREDENTIAL_
                    "the credential is not valid: it must have %d digits and begin with 02 or 03", 2 * CREDENTIAL_SIZE);
         return false;
     }
-    return api_require_format(call, 2, "a credential");
+    return api_require_format(call, CREDENTIALS_FORMAT, "a credential");
 }
 
 bool api_add_node(const struct api_call *call, struct command *command)
@@ -126,7 +127,7 @@ bool api_change_node(const struct api_call *call, struct command *command)
     if (name != NULL && !may_be_name(call, name)) {
         return false;
     }
-    if (name != NULL && !api_require_format(call, 2, "a new name")) {
+    if (name != NULL && !api_require_format(call, NODE_RENAMING_FORMAT, "a new name")) {
         return false;
     }
     snprintf(command->node_set.name, NAME_SIZE, "%s", name != NULL ? name : "");

@@ -14,15 +14,13 @@
 #include "api/request/refusal.h"
 #include "base/buffer.h"
 #include "table/attribute/attribute.h"
+#include "table/format.h"
 #include "table/history.h"
 #include "table/upgrade.h"
 #include "wire/value.h"
 
 /* A notification that could not be delivered is reported as a problem for one day. */
 #define LOSS_REPORT_PERIOD_MS (24 * 60 * 60 * 1000)
-
-/* This is the first data format that can store receivers of notifications. */
-#define FORMAT_WITH_NOTIFICATIONS 2
 
 /*
  * Stores the delivery state of the receiver with the index `slot` in `*ret`. Returns false if this node does
@@ -92,7 +90,7 @@ bool api_validate_receiver(const struct api_call *call, union object_spec *spec)
                    "notification %s %s", receiver->name, error);
         return false;
     }
-    return api_require_format(call, FORMAT_WITH_NOTIFICATIONS, "notifications");
+    return api_require_format(call, NOTIFICATIONS_FORMAT, "notifications");
 }
 
 bool api_make_test_notification_command(const struct api_call *call, struct command *command)

@@ -21,6 +21,7 @@
 #include "document/cluster_document.h"
 #include "document/cluster_warning.h"
 #include "document/deflated.h"
+#include "table/format.h"
 #include "table/upgrade.h"
 #include "wire/command.h"
 #include "wire/value.h"
@@ -70,11 +71,11 @@ static bool keep(const struct api_call *call, struct command *command)
 
     if (fits) {
         memcpy(scratch->kept, text.bytes, size);
-    } else if (call->table->format >= 2) {
+    } else if (call->table->format >= LARGE_COMMANDS_FORMAT) {
         kept = size <= DOCUMENT_SIZE_MAX && deflated_compress_text(text.bytes, size, scratch->kept, sizeof scratch->kept, &kept_size) >= 0;
     }
     free(text.bytes);
-    if (kept && (fits || call->table->format >= 2)) {
+    if (kept && (fits || call->table->format >= LARGE_COMMANDS_FORMAT)) {
         command->apply.kept_size = kept_size;
         command->apply.kept = scratch->kept;
     }
@@ -227,7 +228,7 @@ bool api_apply_document(const struct api_call *call, struct command *command)
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
         api_reject(call, ERROR_TOO_LARGE, "apply the document in several steps, with fewer new VIPs in each step",
                    "%s changes %u VIPs, which exceeds the limit of %zu bytes for one change", source,
-                   document->changes.n_vips + document->changes.n_deletes, call->table->format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
+                   document->changes.n_vips + document->changes.n_deletes, call->table->format >= LARGE_COMMANDS_FORMAT ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
         return false;
     }
     note_changes(call, document);

@@ -14,6 +14,7 @@
 #include "api/review/result_warnings.h"
 #include "api/service/service_plan.h"
 #include "placement/plan.h"
+#include "table/format.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
 #include "wire/value.h"
@@ -25,9 +26,6 @@
 #define DRY_RUN_VIPS_MAX 1000
 
 #define OWN_ADDRESS_WARNINGS_MAX 20
-
-/* The first data format in which COMMAND_VIP_ADD can carry the owners of the new VIPs. */
-#define FORMAT_WITH_INITIAL_OWNERS 5
 
 /*
  * Computes which VIPs would move if the cluster's state were `after`, and stores the moves in
@@ -199,7 +197,7 @@ void api_choose_owners_of_new_vips(const struct api_call *call, struct command *
     uint32_t n_vips = command->vip_add.n_vips;
     struct outcome outcome;
 
-    if (call->table->format < FORMAT_WITH_INITIAL_OWNERS || call->table->vips_end > DRY_RUN_VIPS_MAX ||
+    if (call->table->format < INITIAL_OWNERS_FORMAT || call->table->vips_end > DRY_RUN_VIPS_MAX ||
         n_vips > ADD_OWNERS_MAX) {
         return;
     }

@@ -15,13 +15,8 @@
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "placement/plan.h"
+#include "table/format.h"
 #include "wire/value.h"
-
-/*
- * From this data format on, one request can change several VIPs, because a COMMAND_APPLY without a document
- * name creates no history event of its own. With older formats, clients send a request for each VIP.
- */
-#define FORMAT_WITH_BULK_CHANGES 2
 
 /* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting
  * the request. */
@@ -31,7 +26,7 @@ typedef bool get_settings_fn(const struct api_call *call, int slot, struct vip_s
  * that. Returns NULL after rejecting the request. */
 static const struct value *get_first_requested_vip(const struct api_call *call)
 {
-    return api_get_vips_arg(call, call->table->format >= FORMAT_WITH_BULK_CHANGES ? API_VIPS_MAX : 1);
+    return api_get_vips_arg(call, call->table->format >= BULK_CHANGES_FORMAT ? API_VIPS_MAX : 1);
 }
 
 /* Saves the names of the VIPs that already have the wanted settings, so that the reply can list them. */

@@ -1,8 +1,7 @@
 /* Writes and reads the lists of what a node's host has. See inventory.h. */
 
 #include "api/problems/inventory.h"
-
-#define INVENTORY_FORMAT 8 /* the first data format whose reports have these lists */
+#include "table/format.h"
 
 static const char *const REPORT_KEYS[] = {
     [INVENTORY_UNITS] = "permitted_units",

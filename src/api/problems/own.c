@@ -13,6 +13,7 @@
 #include "api/problems/without_quorum.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
+#include "table/format.h"
 #include "table/keeping.h"
 #include "wire/value.h"
 
@@ -22,9 +23,6 @@
  */
 #define FREE_DISK_MIN_BYTES ((uint64_t)16 << 20)
 #define FREE_DISK_AMPLE_BYTES ((uint64_t)256 << 20)
-
-/* From this data format on, a node can report LINKS_MAX interfaces instead of LINKS_MAX_FORMAT_5. */
-#define FORMAT_WITH_MORE_LINKS 6
 
 #define LISTED_SILENT_NODES_MAX 8
 #define SUGGESTED_NODES_MAX 2
@@ -429,7 +427,7 @@ static void diagnose_too_many_interfaces(const struct api_call *call, const stru
     if (!report->links_full) {
         return;
     }
-    if (call->table->format >= FORMAT_WITH_MORE_LINKS) {
+    if (call->table->format >= MORE_LINKS_FORMAT) {
         /*
          * A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit
          * into the report, and there is no problem.

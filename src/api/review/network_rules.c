@@ -6,15 +6,12 @@
 #include "api/review/rules.h"
 #include "base/near.h"
 #include "table/bgp.h"
+#include "table/format.h"
 #include "table/lookup.h"
 
 /* The attributes that determine where a VIP can be held. */
 #define PLACE_ATTRIBUTES                                                                                     \
     (VIP_SET_DEV | VIP_SET_NODES | VIP_SET_LEN | VIP_SET_BGP | VIP_SET_EVERY_NODE | VIP_SET_ATTACH)
-
-#define LINKS_FULL_FORMAT                                                                                    \
-    6 /* the first data format in which a node reports that its interfaces do not fit                        \
-       */
 
 /* ------------------------------------------------------------------ gateways */
 
@@ -167,7 +164,7 @@ static const struct node *find_node_at_link_limit(const struct table *table, con
         const struct node *node = &table->nodes[slot];
         bool is_full = node->links_full;
 
-        if (table->format < LINKS_FULL_FORMAT) {
+        if (table->format < MORE_LINKS_FORMAT) {
             is_full = node->n_links == LINKS_MAX_FORMAT_5;
         }
         if (is_full && link_named(node->links, node->n_links, vip->after.settings.dev) == NULL) {
@@ -237,7 +234,7 @@ static bool object_to_link_limit(struct review *review, const struct vip_change 
     if (vip->after.settings.dev[0] != '\0') {
         wanted = api_format(review->call, "the name %s", vip->after.settings.dev);
     }
-    objection->hint = review->table->format < LINKS_FULL_FORMAT ? OLD_LINK_LIMIT_ADVICE : LINK_LIMIT_ADVICE;
+    objection->hint = review->table->format < MORE_LINKS_FORMAT ? OLD_LINK_LIMIT_ADVICE : LINK_LIMIT_ADVICE;
     return review_object(review, objection,
                          "at most %u interfaces of a node can carry VIPs: node %s is at this limit, and none "
                          "of them has %s",

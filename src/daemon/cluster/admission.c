@@ -6,8 +6,8 @@
 #include "daemon/cluster/branches.h"
 #include "daemon/cluster/yield.h"
 #include "ownership/lease/epoch.h"
+#include "table/format.h"
 
-#define CREDENTIALS_FORMAT 2 /* From this data format on, the table has the members' public keys. */
 #define EXCLUDED_BY_STORE_KEY "excluded-by"
 
 struct admission

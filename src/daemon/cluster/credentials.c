@@ -6,6 +6,7 @@
 
 #include "base/big_endian.h"
 #include "daemon/cluster/credential_file.h"
+#include "table/format.h"
 
 #define MEMBER_KEYS_STORE_KEY "credentials"
 
@@ -236,8 +237,7 @@ void credentials_on_table_changed(struct credentials *credentials, struct peers 
 /* ---------------------------------------------------------------- Signing and verifying invitations */
 
 #define INVITATION_PURPOSE                                                                                   \
-    "vipd 1 invitation"          /* This prefix distinguishes invitations from other signed data. */
-#define REMOVALS_SIGNED_FORMAT 3 /* From this data format on, the signature covers `removals`. */
+    "vipd 1 invitation" /* This prefix distinguishes invitations from other signed data. */
 
 /* The bytes that an invitation's signature covers. The numbers are big endian. */
 struct signed_invitation

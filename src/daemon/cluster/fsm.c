@@ -10,6 +10,7 @@
 #include "daemon/timer.h"
 #include "io/process/pages.h"
 #include "io/process/resident.h"
+#include "table/format.h"
 #include "table/history.h"
 #include "wire/command.h"
 
@@ -137,7 +138,7 @@ static void table_moved(struct fsm *fsm)
         raft_node_arm_timer(fsm->raft);
     }
     if (consensus) {
-        consensus_set_reads(consensus, fsm->table->format >= 2);
+        consensus_set_reads(consensus, fsm->table->format >= READ_ROUNDS_FORMAT);
     }
     storage_table_changed(fsm->storage);
     fsm->ops->table_changed(fsm->ud);

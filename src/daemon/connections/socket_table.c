@@ -6,9 +6,9 @@
 
 #include "daemon/timer.h"
 #include "io/net/conntrack.h"
+#include "table/format.h"
 #include "table/keeping.h"
 
-#define FORMAT_WITH_TICKLES 6
 #define ROUND_INTERVAL_MS 1000
 #define ROUND_INTERVAL_MAX_MS 10000
 #define PAUSE_PER_SCAN_TIME 100 /* The scans use at most 1 % of a processor. */
@@ -478,7 +478,7 @@ void socket_table_poll(struct socket_table *table)
 {
     const struct context *context = table->context;
 
-    if (!context->caught_up || context_is_stopping(context) || context->table->format < FORMAT_WITH_TICKLES) {
+    if (!context->caught_up || context_is_stopping(context) || context->table->format < TICKLES_FORMAT) {
         return;
     }
     if (table->table_changed != context->table->changed && !timer_is_active(&table->timer) &&

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "daemon/cluster/forward.h"
+#include "table/format.h"
 
 /* ----------------------------------------------------------------
  * The calls that there are, and their requests: decoded while somebody needs their words. */
@@ -233,7 +234,7 @@ bool call_wait_for_connection(struct call *call, uint64_t node)
 bool call_forward(struct call *call, uint64_t to, const struct control_request *instead)
 {
     uint64_t number = call->token | (call->favoured ? CALL_FAVOURED : 0);
-    bool fits = call->calls->context->table->format >= 2 || FORWARD_REQUEST_HEADER_SIZE + call->len <= FORWARD_MAX_1;
+    bool fits = call->calls->context->table->format >= LARGE_COMMANDS_FORMAT || FORWARD_REQUEST_HEADER_SIZE + call->len <= FORWARD_MAX_1;
     bool is_sent = false;
 
     if (!instead && call_wait_for_connection(call, to)) {

@@ -4,16 +4,10 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "table/format.h"
 
 #define TTL_DEFAULT_MS 3600000u
 #define TTL_MIN_MS 60000u
-#define SIGNED_INVITATION_FORMAT                                                                             \
-    2 /* From this format on, nodes have credentials and sign their invitations. */
-/*
- * From this format version on, a member proves to the joining host that it is one of the members that the
- * invitation names.
- */
-#define PROVEN_REPLY_FORMAT 4
 
 struct invites
 {

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "daemon/cluster/forward.h"
+#include "table/format.h"
 
-#define RELAY_FORMAT 7
 #define ROUND_NODES_MAX 4 /* The next round continues with the other nodes. */
 #define RESULT_TIMEOUT_MS (NOTIFICATION_TIMEOUT_MS + 2000u)
 #define BODY_PART_BYTES ((size_t)VALUE_STRING_MAX / 2) /* A body may be too long for one string. */

@@ -13,10 +13,8 @@
 #include "daemon/control/owed_resolutions.h"
 #include "daemon/control/quorum_alert.h"
 #include "daemon/programs/hooks.h"
+#include "table/format.h"
 
-#define RECEIVERS_FORMAT 2 /* From this format on, the table has receivers. */
-/* From this format version on, the table records how many VIPs a message has reported as down. */
-#define UNHELD_COUNT_FORMAT 3
 #define POLL_INTERVAL_MS 100u
 #define PROPOSE_INTERVAL_MS 1000
 #define REPORT_ARENA_BYTES 4096
@@ -726,7 +724,7 @@ void notifications_poll(struct notifications *notifications)
 
     quorum_alert_poll(notifications->quorum_alert);
     owed_resolutions_poll(notifications->owed_resolutions);
-    if (now_ms < notifications->next_poll_ms || context->table->format < RECEIVERS_FORMAT) {
+    if (now_ms < notifications->next_poll_ms || context->table->format < NOTIFICATIONS_FORMAT) {
         return;
     }
     if (context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(context)) {

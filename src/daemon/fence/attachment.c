@@ -265,7 +265,7 @@ static void prepare(struct attachment *attachment)
     round->links = attachment->links;
     round->n_links = attachment->n_links;
     const struct table *table = attachment->context->table;
-    bool allows_downgrade = table->cluster_id != 0 && table->format < FORMAT_WITH_TCX_ALONE;
+    bool allows_downgrade = table->cluster_id != 0 && table->format < TCX_ALONE_FORMAT;
     if (attachment->anew || allows_downgrade != round->allows_downgrade) {
         round->n_visited = 0;
     }

@@ -13,8 +13,7 @@
 #include "daemon/context.h"
 #include "daemon/fence/backend.h"
 #include "io/balance/balance.h"
-
-#define FORMAT_WITH_TCX_ALONE 7 /* Versions that read only older formats need tc filters to take over. */
+#include "table/format.h"
 
 struct attachment;
 

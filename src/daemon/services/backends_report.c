@@ -5,13 +5,13 @@
 
 #include "daemon/cluster/forward.h"
 #include "daemon/timer.h"
+#include "table/format.h"
 
 #define FIRST_REPORT_DELAY_MS 100
 #define REPORT_INTERVAL_MS 1000u /* time between reports while their content changes */
 #define REPORT_REPEAT_MS 5000u   /* time after which an unchanged report is sent again */
 #define REPORT_EXPIRY_MS 15000u  /* The leader ignores a report that is older than this. */
 #define REPORT_ARENA_BYTES ((size_t)128 << 10)
-#define FORMAT_WITH_STANDBY_REPORTS 8
 #define NO_SERVICES_PREFIX "its node cannot run services: "
 
 /* One node's report about one service, and when it was sent or received. */
@@ -104,7 +104,7 @@ static void fill_service_report(const struct backends_report *report, int slot,
     ret->created = status->created_index;
     ret->checked = status->changed_index;
     ret->fresh = status->is_fresh;
-    ret->is_standby = status->is_standby && report->context->table->format >= FORMAT_WITH_STANDBY_REPORTS;
+    ret->is_standby = status->is_standby && report->context->table->format >= STANDBY_REPORTS_FORMAT;
     /*
      * `changed` is the log index of the service's definition with which the kernel forwards and the flows
      * were counted. A node that cannot forward never counts flows, so it reports the current definition at

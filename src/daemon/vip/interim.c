@@ -11,11 +11,10 @@
 #include <string.h>
 
 #include "daemon/timer.h"
+#include "table/format.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
 
-/* A version that reads only older formats would not delete leftover routes. */
-#define INTERIM_ROUTES_FORMAT 7
 #define DIRECT_ADDRESSES_MAX 64 /* For so few VIPs, routes would save no noticeable time. */
 #define BATCH_MIN 8
 #define PAUSE_MS 4

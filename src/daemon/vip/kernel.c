@@ -98,7 +98,7 @@ static void fence_stored_vips(struct kernel *kernel)
 
     kernel->may_fence_stored_vips = false;
     /* In an older format, the fence must be attached in a way that allows a downgrade. Only the live table decides that. */
-    if (stored == NULL || stored->format < FORMAT_WITH_TCX_ALONE) {
+    if (stored == NULL || stored->format < TCX_ALONE_FORMAT) {
         free(stored);
         return;
     }

@@ -8,6 +8,7 @@
 #include "ownership/lease/lease_request.h"
 #include "ownership/lease/released.h"
 #include "ownership/pair/pair.h"
+#include "table/format.h"
 
 /* A node that does not vote, has nothing of a VIP and is to have nothing is missed by nobody, and needs its lease only to be there when it
  * gets something: an entry that gives it a VIP has it speak at once. Returns by how much later than others it may speak; 0: it may not rest. */
@@ -17,7 +18,7 @@ static time_ns rest_of(const struct core *core)
     time_ns interval = core_interval(core), rest = (REST_INTERVALS - 1) * interval;
     bool idle = !core->voted && !core->agent.n_present && !in_set(core->owners, core->slot) && !core->reach.n && !core->shutdown.has_begun;
     bool lasts = slew_lease(core) >= rest + 11 * interval / 4; /* so that a lost one can be made good: next_beat() */
-    return idle && lasts && core->agent.running && table->format >= 2 && !table->timing_change.open ? rest : 0;
+    return idle && lasts && core->agent.running && table->format >= IDLE_HEARTBEATS_FORMAT && !table->timing_change.open ? rest : 0;
 }
 
 /* Voters wait that long for a node that has told them. So it rests when the leader and a majority have acked a heartbeat that says so: one that is

@@ -4,9 +4,8 @@
 /* The release of the VIPs that moves have taken from this node (docs/design/release.md). */
 
 #include "ownership/core_state.h"
+#include "table/format.h"
 
-#define HANDOVER_FORMAT 6           /* An older leader would fence a node that waits. */
-#define RELEASE_EXCEPTIONS_FORMAT 7 /* An older node could not take a VIP that is released out of order. */
 /* The slowest supported disk may need three syncs of 5 s: the write under way, a new term, and the move. */
 #define HANDOVER_MAX (17000 * MS)
 #define HANDOVER_EXCUSE_MAX (24000 * MS) /* The leader also allows for the previous owner's disk. */

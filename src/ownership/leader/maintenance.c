@@ -14,6 +14,7 @@
 #include "ownership/standing/contact.h"
 #include "ownership/standing/departure.h"
 #include "table/fallback.h"
+#include "table/format.h"
 #include "table/managed.h"
 #include "table/provider.h"
 #include "table/resting.h"
@@ -223,7 +224,7 @@ static bool is_check_unconfirmed(const struct core *core, int node, int slot, ti
     if (node == core->slot) {
         return has_bit(health_get_unconfirmed_checks(core), slot);
     }
-    if (beat->format >= 7) {
+    if (beat->format >= MAINTENANCE_EVIDENCE_FORMAT) {
         return has_bit(beat->unconfirmed, slot);
     }
     /* An older daemon reports only its verdicts, so a failure must have had the time to become one. */

@@ -4,6 +4,7 @@
  * meanwhile, it takes that time from a timestamp on its disk. */
 
 #include "ownership/leader/leader_private.h"
+#include "table/format.h"
 
 /*
  * The leader scans all VIPs for outages at this interval, which grows by SCAN_INTERVAL_PER_VIP_NS for each
@@ -17,7 +18,6 @@
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
 #define OUTAGE_GROUPING_MS 1000
-#define OUTAGE_FORMAT 3 /* the first format that has COMMAND_OUTAGE */
 
 int64_t core_get_unheld_since_ms(const struct core *core, int vip)
 {

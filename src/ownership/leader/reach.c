@@ -8,16 +8,11 @@
  */
 
 #include "ownership/leader/leader_private.h"
+#include "table/format.h"
 #include "table/lookup.h"
 
 _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");
 
-#define REACH_FORMAT 2 /* the first format whose heartbeats carry probe results */
-/*
- * From this data format on, a probe result can state that the owner replies at its own address but not at
- * the VIP.
- */
-#define COMPARISON_FORMAT 3
 /* The leader evaluates the probe results at this interval. */
 #define EVALUATION_INTERVAL_NS (500 * MS)
 /* A VIP that has been unreachable for this long is recorded in the table and the history. */

@@ -3,9 +3,8 @@
 #include "ownership/lease/acking_standbys.h"
 
 #include "ownership/lease/lease_private.h"
+#include "table/format.h"
 
-/* From this data format on, standbys also ack beside several voters, and heartbeats report their acks. */
-#define REPORTED_ACKS_FORMAT 8
 /* Every node sends its heartbeats to each acking standby, so only the next voter and one reserve are chosen.
  */
 #define CHOSEN_MAX 2

@@ -6,11 +6,8 @@
 #include "base/rule.h"
 #include "ownership/actions.h"
 #include "ownership/core_state.h"
+#include "table/format.h"
 #include "table/upgrade.h"
-
-/* From this data format on, every version of the daemon delays a planned stop until the voters have been
- * changed so that the remaining nodes keep a majority. */
-#define DEPARTURE_FORMAT 6
 
 /* ---------------------------------------------------------------- delay.c */
 

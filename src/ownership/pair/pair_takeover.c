@@ -5,6 +5,7 @@
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
 #include "ownership/pair/resignation.h"
+#include "table/format.h"
 
 /* After its start, a node gives the other one this long to connect before it asks the arbiter. */
 #define START_GRACE_NS (2000 * MS)
@@ -13,8 +14,6 @@
 #define PROBE_ROUND_MAX_NS (PAIR_PROBE_ROUND_MS * MS)
 #define PROBE_ROUNDS_PER_PROMISE 5
 #define ARBITER_RETRY_NS (1000 * MS)
-/* From this data format on, no node relies on the gateway after it has announced a restart. */
-#define FAILED_RESTART_FORMAT 8
 
 /* ---------------------------------------------------------------- What heartbeats say of takeovers */
 

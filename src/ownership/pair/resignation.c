@@ -4,8 +4,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/lease/epoch.h"
-
-#define RESIGNATION_FORMAT 8
+#include "table/format.h"
 
 static bool can_peer_hold_own_vips(const struct core *core, int peer)
 {

@@ -8,6 +8,7 @@
 #include "table/apply/apply.h"
 #include "table/detail.h"
 #include "table/first_probe.h"
+#include "table/format.h"
 #include "table/units.h"
 
 #define WORDS (VIPS_MAX / 64)
@@ -319,7 +320,7 @@ static void apply_with_checks(const struct apply *apply)
         return;
     }
     keep(apply);
-    if (wanted->source[0] != '\0' || apply->command->format < 2) {
+    if (wanted->source[0] != '\0' || apply->command->format < BULK_CHANGES_FORMAT) {
         apply_add_simple_history_event(apply, HISTORY_APPLY, wanted->source);
     }
     if (wanted->has_settings) {

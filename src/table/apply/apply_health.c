@@ -5,6 +5,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/format.h"
 #include "table/lookup.h"
 #include "table/target.h"
 
@@ -33,7 +34,7 @@ bool apply_validate_check(const struct apply *apply, const void *spec)
         target_parse(wanted->kind, wanted->target, &target) != NULL) {
         return refuse(apply, OUTCOME_INVALID, "check: the target to test is missing");
     }
-    if (apply->table->format < 2 && !is_ascii(wanted->target)) {
+    if (apply->table->format < UTF8_TARGETS_FORMAT && !is_ascii(wanted->target)) {
         return refuse(apply, OUTCOME_INVALID, "check: non-ASCII characters need data format 2: upgrade every node first");
     }
     if (apply->table->format < check_spec_get_min_format(wanted)) {

@@ -9,6 +9,7 @@
 #include "table/apply/apply.h"
 #include "table/detail.h"
 #include "table/fallback.h"
+#include "table/format.h"
 #include "table/refusal.h"
 #include "table/resting.h"
 #include "table/serving.h"
@@ -128,7 +129,7 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
         for (int i = 0; i < CHECKS_MAX; i++) {
             m->before.passing |= (apply->table->checks[i].passing >> step->node & 1) << i;
         }
-        if (apply->table->format >= 7) {
+        if (apply->table->format >= MAINTENANCE_EVIDENCE_FORMAT) {
             m->before.unknown = find_checks_without_result(apply->table, step->node);
         }
         for (size_t i = 0; i < NODE_FAULTS_N; i++) {
@@ -532,7 +533,7 @@ static void resume(const struct apply *apply, const struct maintenance_command *
         detail_set_error(apply->outcome, OUTCOME_UNSAFE, ERROR_COMMAND_RESULT_UNKNOWN, "it is not known whether the command for %s has finished", m->steps[m->at].name);
         return;
     }
-    if (m->state == MAINTENANCE_STOPPED && apply->table->format >= 7) {
+    if (m->state == MAINTENANCE_STOPPED && apply->table->format >= MAINTENANCE_EVIDENCE_FORMAT) {
         forget_unit_failures(apply);
     }
     enum step_state to = m->at == SLOT_NONE ? (enum step_state)STEP_STATES_N : again(m, c->again);

@@ -2,6 +2,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/format.h"
 #include "table/provider.h"
 
 /* L0; and a witness can never own. L3 (the last move is settled) is the leader's duty: what settles a move is heard,
@@ -64,7 +65,7 @@ uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32
         follow_pin(apply, vip, move);
         /* To where it is already: `prev` may still be unsettled and must not be lost. */
         if (vip->owner != move->to) {
-            vip->home = vip_home_after(vip, move, apply->table->format >= 2 && maintenance_has(&apply->table->maintenance, vip->owner));
+            vip->home = vip_home_after(vip, move, apply->table->format >= HOMES_FORMAT && maintenance_has(&apply->table->maintenance, vip->owner));
             apply_record_move(apply, vip, move);
         }
         done++;

@@ -9,6 +9,7 @@
 #include "table/condition.h"
 #include "table/detail.h"
 #include "table/fallback.h"
+#include "table/format.h"
 #include "table/lookup.h"
 #include "table/bgp.h"
 #include "table/defaults.h"
@@ -274,7 +275,7 @@ static void report_links(const struct apply *apply, int slot)
         !(stay_up(node->links, node->n_links, command->report.links, command->report.n_links) &&
           stay_up(command->report.links, command->report.n_links, node->links, node->n_links))) {
         apply_add_history_event(apply, HISTORY_LINKS, REASON_NEW, SLOT_NONE, slot, node->name);
-    } else if (apply->table->format >= 4 && apply->table->settings.bgp_as != 0 && loses_routers(node, command->report.links, command->report.n_links)) {
+    } else if (apply->table->format >= LOST_ROUTERS_FORMAT && apply->table->settings.bgp_as != 0 && loses_routers(node, command->report.links, command->report.n_links)) {
         apply_add_history_event(apply, HISTORY_LINKS, REASON_HEALTH, SLOT_NONE, slot, node->name);
     }
     bool is_reason = may_hold_now(node, command->report.links, command->report.n_links);
@@ -414,7 +415,7 @@ void apply_format(const struct apply *apply)
         return;
     }
     defaults_switch_format(table, format);
-    if (format >= 2) {
+    if (format >= SESSIONS_FORMAT) {
         apply_migrate_requests_to_sessions(apply);
     }
     apply_add_simple_history_event(apply, HISTORY_FORMAT, FORMAT_TEMP("%u", format));

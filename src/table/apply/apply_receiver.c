@@ -5,6 +5,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/format.h"
 #include "table/lookup.h"
 
 bool apply_validate_receiver(const struct apply *apply, const void *spec)
@@ -92,7 +93,7 @@ static void begin_delivery(const struct apply *apply, struct receiver *receiver,
 {
     bool has_new_events = item->end > receiver->told;
     /* Without new events, a message may report alerts, or that VIPs are held again after an outage. */
-    bool reports_recovery = apply->table->format >= 3 && receiver->unheld > 0;
+    bool reports_recovery = apply->table->format >= UNHELD_COUNT_FORMAT && receiver->unheld > 0;
 
     if (receiver->end != 0 || item->end > apply->table->n_history) {
         return;

@@ -7,6 +7,7 @@
 #include "table/branch.h"
 #include "table/fallback.h"
 #include "table/first_probe.h"
+#include "table/format.h"
 #include "table/provider.h"
 
 #include "table/history.h"
@@ -233,7 +234,7 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
 
 void apply_record_drain_time_and_user(const struct apply *apply, struct node *node)
 {
-    bool should_record = node->draining && apply->table->format >= 3;
+    bool should_record = node->draining && apply->table->format >= HISTORY_DETAILS_FORMAT;
 
     node->drained_ms = should_record ? apply->command->at_ms : 0;
     memset(node->drained_by, 0, sizeof node->drained_by);

@@ -5,6 +5,7 @@
 #include "table/apply/apply.h"
 
 #include "table/detail.h"
+#include "table/format.h"
 
 /*
  * Returns the stored result of a request, or NULL, in a cluster that still uses data format 1. That format
@@ -51,7 +52,7 @@ void apply_store_request_result(const struct apply *apply)
     if (command->request == 0 || apply->outcome->code == OUTCOME_STALE) {
         return;
     }
-    if (table->format >= 2) {
+    if (table->format >= SESSIONS_FORMAT) {
         store_result_in_session(apply);
         return;
     }
@@ -93,7 +94,7 @@ bool table_find_request_result(const struct table *table, uint64_t request, stru
     if (request == 0) {
         return false;
     }
-    if (table->format < 2) {
+    if (table->format < SESSIONS_FORMAT) {
         const struct dedup *entry = find_request_result_in_format1_ring(table, request);
 
         if (entry == NULL) {

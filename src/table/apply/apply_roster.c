@@ -6,6 +6,7 @@
 #include "table/apply/former.h"
 #include "table/detail.h"
 #include "table/fallback.h"
+#include "table/format.h"
 #include "table/managed.h"
 
 /* ------------------------------------------------------------------ roles */
@@ -227,7 +228,7 @@ void apply_node_set(const struct apply *apply)
         refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", node->name);
         return;
     }
-    if (apply->table->format >= 2 && command_node_is_so(node, command)) {
+    if (apply->table->format >= NODE_RENAMING_FORMAT && command_node_is_so(node, command)) {
         return;
     }
     if (moves) {

@@ -8,6 +8,7 @@
 #include "table/apply/apply.h"
 #include "table/defaults.h"
 #include "table/detail.h"
+#include "table/format.h"
 #include "table/timing.h"
 
 /* Starts a change to a new timing, and records it in the history. `node` is the node whose delay caused
@@ -23,7 +24,7 @@ static void start_timing_change(const struct apply *apply, const struct timing *
     change->open = true;
     change->is_for_restart = false;
     table->timing = *timing;
-    if (table->format >= 3 &&
+    if (table->format >= HISTORY_DETAILS_FORMAT &&
         timing_equal(timing, timing_get_step(timing_find_step_for_interval(timing->interval_ms)))) {
         TEXT_COPY(text, timing_get_step_name(timing->interval_ms));
     } else {
@@ -68,7 +69,8 @@ bool apply_store_settings(const struct apply *apply, const struct settings *sett
         keep_earlier_ceiling(apply, earlier_ceiling_ms);
     }
     bool has_fixed_timing = !timing_is_auto(settings) && settings->timing.interval_ms != 0;
-    if (table->format >= 2 && has_fixed_timing && !timing_equal(&table->timing, &settings->timing)) {
+    if (table->format >= TIMING_CHANGE_FORMAT && has_fixed_timing &&
+        !timing_equal(&table->timing, &settings->timing)) {
         table->settings.timing = settings->timing;
         start_timing_change(apply, &settings->timing, SLOT_NONE);
     }

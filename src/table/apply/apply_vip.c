@@ -6,6 +6,7 @@
 #include "table/apply/apply.h"
 #include "table/detail.h"
 #include "table/first_probe.h"
+#include "table/format.h"
 #include "table/lookup.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
@@ -235,7 +236,7 @@ static void pin_group(const struct apply *apply, int slot, int node)
         if (i == slot || !vip->used || vip->group != table->vips[slot].group) {
             continue;
         }
-        if (table->format >= 2 && node != SLOT_NONE) {
+        if (table->format >= GROUP_RETRY_FORMAT && node != SLOT_NONE) {
             apply_forget_refusal(vip, 1ull << node);
         }
         vip->settings.pinned = SLOT_NONE;
@@ -280,7 +281,7 @@ void apply_vip_set(const struct apply *apply)
         vip.first_probe = table->vips[slot].first_probe;
         apply_mark_table_changed(apply);
     }
-    uint32_t told = table->format >= 4 ? differing(table, slot, &vip, &command->vip_set.spec, command->vip_set.set) : command->vip_set.set;
+    uint32_t told = table->format >= CHANGED_ATTRIBUTES_FORMAT ? differing(table, slot, &vip, &command->vip_set.spec, command->vip_set.set) : command->vip_set.set;
     bool changed = set_apart(table, slot, &command->vip_set.spec, command->vip_set.set);
     if ((command->vip_set.set & VIP_SET_UNIT) != 0 && table->vips[slot].refused != vip.refused) {
         table->vips[slot].refused = vip.refused; /* Giving the same units again forgets where they have failed. */
@@ -297,7 +298,7 @@ void apply_vip_set(const struct apply *apply)
         apply_groups_forget(apply);
     }
     apply_record_vip_attribute_change(apply, REASON_MANUAL, &vip, was, told);
-    if ((told & VIP_SET_PINNED) != 0 && table->format >= 3) { /* from where to where; earlier formats do not tell it */
+    if ((told & VIP_SET_PINNED) != 0 && table->format >= HISTORY_DETAILS_FORMAT) { /* from where to where; earlier formats do not tell it */
         struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
         entry->from = pinned;
         entry->to = vip.settings.pinned;

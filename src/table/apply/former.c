@@ -3,8 +3,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
-
-#define FORMER_FORMAT 7
+#include "table/format.h"
 
 /* A node that is deleted or added. All sets are by slot. */
 struct member_change

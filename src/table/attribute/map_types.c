@@ -3,10 +3,8 @@
 #include <string.h>
 
 #include "table/attribute/type.h"
+#include "table/format.h"
 #include "table/timing.h"
-
-/* The first format version in which the heartbeat and lease times of a running cluster can be changed. */
-#define TIMING_CHANGE_FORMAT 2
 
 /* ------------------------------------------------------------------ sections */
 
