@@ -44,6 +44,7 @@ INVALID_VALUES = [
     ("vip", "source", "source", "source", WORDS),
     ("vip", "stateless", "stateless", "stateless", WORDS),
     ("vip", "source-subnet", "source-subnet", "source_subnet", WORDS),
+    *((kind, "managed-by", "managed-by", "managed_by", NAMES) for kind in ("vip", "check", "service")),
     ("vip", "bgp", "bgp", "bgp", WORDS),
     ("vip", "every-node", "every-node", "every_node", WORDS),
     ("vip", "community", "community", "community", ["1", "65536:1", "1:2:3:4", "a\tb", LONG]),
