@@ -26,7 +26,10 @@ void cluster_sort_names(const char *names[], size_t n)
 
 const char *cluster_vip_name(const struct table *table, const struct cluster_document *document, int slot)
 {
-    return document != NULL && document->has_vips ? document->vips[document->by_slot[slot]].item.spec.name : table->vips[slot].name;
+    if (document == NULL || !document->has_vips || object_is_managed(table, OBJECT_VIP, slot)) {
+        return table->vips[slot].name;
+    }
+    return document->vips[document->by_slot[slot]].item.spec.name;
 }
 
 const char *cluster_check_name(const struct table *table, const struct cluster_document *document, int slot)
