@@ -8,10 +8,8 @@ import gateways
 from cluster import CALM, Cluster, ip_batch, run, wait_until
 from gateways import ROUTER4, ROUTER6, add_default_routes
 from pairs import GATEWAY, Pair
-from releases import BUILD_S, build_vipd, finish_upgrade
+from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade
 from waits import eventually, stays
-
-RELEASE_0_7 = "9a853cd6"
 
 
 def get_pair(node):

@@ -15,7 +15,8 @@ from cluster import PATIENCE_S, TOP, run, wait_until
 
 RELEASE_0_5 = "8450897f"
 RELEASE_0_6 = "3db4ff18"
-LAST_RELEASE = "9a853cd6"  # CI builds only this one. A test that needs another has the marker `release`.
+RELEASE_0_7 = "9a853cd6"
+LAST_RELEASE = RELEASE_0_7  # CI builds only this one. A test that needs another has the marker `release`.
 BUILD_S = 1200  # A test may wait this long for the build, which has to share the processors with other tests.
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
