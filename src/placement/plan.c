@@ -404,7 +404,9 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     put_fixed(ret);
     for_undecided(ret, any, plan_exclude_doubting_nodes);
     for_undecided(ret, any, put_at_fallback_node);
-    for_undecided(ret, any, put_on_drained_node);
+    if (input->table->managed_index != 0) {
+        for_undecided(ret, any, put_on_drained_node);
+    }
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);
     for_undecided(ret, is_served_by_link, put_where_served);

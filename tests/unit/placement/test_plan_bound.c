@@ -12,6 +12,7 @@ static struct vip *add_vip_for_b(int owner, const char *manager)
 
     TEXT_COPY(texts.managed_by, manager);
     (void)table_set_vip_strings(&table, (int)(vip - table.vips), &texts, VIP_SET_MANAGED_BY);
+    table.managed_index = 1;
     vip->settings.nodes = 1u << B;
     return vip;
 }
