@@ -46,6 +46,7 @@
  * - The kind of check `dns`, and the key `standby` in `service.report`.
  * - `managed-by` for VIPs, services and checks, and the index of the last change of a managed object
  *   (changes.md).
+ * - `ports` for VIPs.
  * - One list of items for all kinds of object in `COMMAND_APPLY`.
  * - A code for BIRD's error in the report of a BGP session.
  * A node's own store also has the keys `abandoned-epoch`, `inherited-lease`, `quorum-alerts` and
