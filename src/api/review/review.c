@@ -56,11 +56,13 @@ static const struct group *find_group(const struct review *review, const char *n
 /* Describes a VIP of the table that stays as it is. */
 static struct vip_change describe_existing_vip(const struct table *table, int slot)
 {
+    static const struct vip_texts NO_TEXTS;
     const struct vip *vip = &table->vips[slot];
 
     return (struct vip_change){.name = vip->name,
                                .slot = slot,
                                .after = {.address = vip->address, .settings = vip->settings},
+                               .texts = &NO_TEXTS,
                                .hooks = table_vip_hooks(table, slot),
                                .group_name = vip->group != SLOT_NONE ? table->groups[vip->group].name : ""};
 }
