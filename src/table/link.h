@@ -6,6 +6,7 @@
 
 #include "base/addr.h"
 #include "table/enum_count.h"
+#include "table/format.h"
 #include "table/limits.h"
 
 /* An interface that a node reported. */
@@ -28,13 +29,13 @@ struct link
 /* Returns how many interfaces a node may report in a cluster of this format. */
 static inline unsigned links_limit(uint32_t format)
 {
-    return format >= 6 ? LINKS_MAX : LINKS_MAX_FORMAT_5;
+    return format >= MORE_LINKS_FORMAT ? LINKS_MAX : LINKS_MAX_FORMAT_5;
 }
 
 /* Returns how many entries a node may report in a cluster of this format, alternative names included. */
 static inline unsigned link_names_limit(uint32_t format)
 {
-    return format >= 6 ? LINK_NAMES_MAX : LINKS_MAX_FORMAT_5;
+    return format >= MORE_LINKS_FORMAT ? LINK_NAMES_MAX : LINKS_MAX_FORMAT_5;
 }
 
 /* Replaces the `*n_to` entries of `to` by the `n_from` entries of `from`, and zeroes the entries that
@@ -58,7 +59,19 @@ enum neighbor_bfd
     NEIGHBOR_BFD_UP,
 };
 
-/* A fault of a BGP session that vipd has found itself. BIRD's errors have no code. */
+/* The errors that BIRD reports for a session, as far as vipd tells them apart. These values are stored. */
+enum neighbor_error
+{
+    NEIGHBOR_ERROR_OTHER = 0, /* also if there is no error */
+    NEIGHBOR_ERROR_HOLD_TIMER_EXPIRED,
+    NEIGHBOR_ERROR_LOCAL_AS_REJECTED,
+    NEIGHBOR_ERROR_ROUTER_AS_MISMATCH,
+    NEIGHBOR_ERROR_CONNECTION_REFUSED,
+};
+#define NEIGHBOR_ERRORS_N 5
+ASSERT_ENUM_COUNT(neighbor_error, NEIGHBOR_ERRORS_N);
+
+/* A fault of a BGP session that vipd has found itself. */
 enum neighbor_fault
 {
     NEIGHBOR_FAULT_NONE = 0,
@@ -70,8 +83,6 @@ enum neighbor_fault
 };
 #define NEIGHBOR_FAULTS_N 6
 ASSERT_ENUM_COUNT(neighbor_fault, NEIGHBOR_FAULTS_N);
-
-#define NEIGHBOR_DETAILS_FORMAT 6
 
 /* What a node reports about a BGP session from NEIGHBOR_DETAILS_FORMAT on. In earlier formats all is zero. */
 struct neighbor_details
@@ -85,6 +96,7 @@ struct neighbor_details
     uint8_t multihop_ttl;   /* 0 for a router on the link */
     uint8_t bfd;            /* a value of enum neighbor_bfd */
     uint8_t fault;          /* a value of enum neighbor_fault, which `why` describes */
+    uint8_t error;          /* a value of enum neighbor_error, likewise; since NEIGHBOR_ERROR_FORMAT */
     bool is_gateway;        /* The node's file does not name the router; it is a default gateway. */
     bool is_restarting;     /* The router is in a graceful restart, and keeps the node's routes. */
     bool uses_host_daemon;  /* The host's own routing daemon has the session, and `up` is only assumed. */

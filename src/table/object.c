@@ -73,6 +73,7 @@ static const struct object_type TYPES[] = {
         .rows = SERVICE_ATTRIBUTES,
         .n_rows = &(const int){SERVICE_ATTRIBUTES_N},
         .spec_size = sizeof(struct service),
+        .can_be_renamed = true,
         .changed_offset = offsetof(struct service, changed),
         .manager_offset = offsetof(struct service, managed_by),
         .init = init_service,
@@ -94,6 +95,7 @@ static const struct object_type TYPES[] = {
         .rows = RECEIVER_ATTRIBUTES,
         .n_rows = &(const int){RECEIVER_KEYS_N},
         .spec_size = sizeof(struct receiver),
+        .can_be_renamed = true,
         .changed_offset = offsetof(struct receiver, changed),
         .init = init_receiver,
         .is_equal = are_receivers_equal,
@@ -152,6 +154,17 @@ int object_get_slots_end(const struct table *table, enum object_kind kind)
 const char *object_get_name(const struct table *table, enum object_kind kind, int slot)
 {
     return (const char *)table + TYPES[kind].first_name_offset + (size_t)slot * TYPES[kind].object_size;
+}
+
+void *object_claim_slot(struct table *table, enum object_kind kind, int slot)
+{
+    int end = slot + 1;
+
+    assert(slot >= 0 && slot < TYPES[kind].n_slots);
+    if (end > object_get_slots_end(table, kind)) {
+        memcpy((char *)table + TYPES[kind].end_offset, &end, sizeof end);
+    }
+    return (char *)table + TYPES[kind].first_name_offset + (size_t)slot * TYPES[kind].object_size;
 }
 
 bool object_exists(const struct table *table, enum object_kind kind, int slot)

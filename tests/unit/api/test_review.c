@@ -5,7 +5,9 @@
 #include "base/heap.h"
 #include "document/document.h"
 #include "table/format.h"
+#include "table/object_command.h"
 #include "table/service_text.h"
+#include "wire/command.h"
 
 #define YAML_SIZE 2048
 
@@ -357,6 +359,60 @@ static void test_each_attribute_has_the_same_effect_by_command_and_by_document(v
     }
 }
 
+/* Applies a change as a list of one item, after its way through the log. */
+static void apply_as_list(struct table *table, const struct object_change *change)
+{
+    static char bytes[4096];
+    static _Alignas(max_align_t) char scratch[4 * sizeof(struct object_item)];
+    struct command command = {.format = table->format};
+    struct command decoded;
+    struct object_item item;
+    struct outcome outcome;
+    size_t len;
+
+    object_command_write_as_list(&command, table, change, &item);
+    assert_int_equal(command_encode(&command, bytes, sizeof bytes, &len), 0);
+    assert_int_equal(command_decode(bytes, len, scratch, sizeof scratch, &decoded), 0);
+    table_apply(table, table->applied + 1, &decoded, &outcome);
+    assert_int_equal(outcome.code, OUTCOME_DONE);
+}
+
+static void test_a_list_of_one_item_has_the_effect_of_a_released_command(void **state)
+{
+    static const struct
+    {
+        enum object_kind kind;
+        const char *op;
+        const char *yaml;
+    } STEPS[] = {
+        {OBJECT_SERVICE, "service.add", "{name: x, set: {" POOL "}}"},
+        {OBJECT_NOTIFICATION, "notify.add", "{name: x, set: {exec: page}}"},
+        {OBJECT_SERVICE, "service.set", "{name: x, set: {sticky: client}}"},
+        {OBJECT_NOTIFICATION, "notify.set", "{name: x, set: {severity: critical}}"},
+        {OBJECT_SERVICE, "service.del", "{name: x}"},
+        {OBJECT_NOTIFICATION, "notify.del", "{name: x}"},
+    };
+    struct bench *by_command = open_bench();
+    struct bench *by_list = open_bench();
+
+    require(by_command, "apply", 0, "{vips: {" BASE_VIPS "}}");
+    require(by_list, "apply", 0, "{vips: {" BASE_VIPS "}}");
+    FOR_ALL(step, STEPS) {
+        require(by_command, step->op, 0, step->yaml);
+        struct object_change change = {.kind = step->kind,
+                                       .name = "x",
+                                       .spec = object_find(by_command->cluster->table, step->kind, "x")};
+        if (change.spec == NULL) {
+            change.is_deletion = true;
+            change.spec = object_find(by_list->cluster->table, step->kind, "x");
+        }
+        apply_as_list(by_list->cluster->table, &change);
+        assert_same_configuration(by_command, by_list);
+    }
+    close_bench(by_command);
+    close_bench(by_list);
+}
+
 /* ------------------------------------------------------------------ objections */
 
 static void test_what_one_way_has_accepted_gets_a_warning(void **state)
@@ -472,6 +528,7 @@ static void test_a_serving_vip_is_protected(void **state)
         {"unit: [ngnix.service]", "unit-not-permitted"},
         {"unit: [nginx.service, exporter.service]", "unit-not-permitted"},
         {"track: [uplnk]", "no-interface"},
+        {"attach: hclod", "program-not-installed"},
         {"bgp: true", "bgp-not-usable"},
     };
     char args[YAML_SIZE];
@@ -498,6 +555,30 @@ static void test_a_serving_vip_is_protected(void **state)
         assert_string_not_equal(reply_warnings, "");
         close_bench(bench);
     }
+}
+
+static void test_a_misspelt_hook_does_not_replace_one_that_works(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0,
+            "{groups: {g: {hooks: {after-take: Gate-way}}}, vips: {app: {" AT "group: g}}}");
+    cluster_pass(bench->cluster, 1000);
+    assert_int_equal(request(bench, "vip.set", 0, "{vips: [app], set: {hooks: {after-take: Gate-wy}}}"),
+                     CONTROL_UNSAFE);
+    assert_string_equal(bench->reply.cause, "program-not-installed");
+    assert_contains(bench->reply.error, "did you mean \"Gate-way\"?");
+    assert_true(bench->reply.retry && bench->reply.is_retry_brief);
+    assert_int_equal(request(bench, "apply", 0, "{groups: {g: {hooks: {after-take: Gate-wy}}}}"),
+                     CONTROL_UNSAFE);
+    assert_string_equal(bench->reply.cause, "program-not-installed");
+
+    require(bench, "vip.set", 0, "{vips: [app], set: {hooks: {after-release: later}}}");
+    assert_contains(reply_warnings, "cannot run its after-release hook yet");
+    require(bench, "vip.set", 0, "{vips: [app], set: {hooks: {after-release: Gate-way}}}");
+    assert_string_equal(reply_warnings, "");
+    require(bench, "vip.set", FORCE, "{vips: [app], set: {hooks: {after-take: Gate-wy}}}");
+    close_bench(bench);
 }
 
 static void test_a_node_without_a_report_may_have_any_unit(void **state)
@@ -841,6 +922,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_attribute_has_the_same_effect_by_command_and_by_document),
+        cmocka_unit_test(test_a_list_of_one_item_has_the_effect_of_a_released_command),
         cmocka_unit_test(test_what_one_way_has_accepted_gets_a_warning),
         cmocka_unit_test(test_a_filter_with_an_unknown_name),
         cmocka_unit_test(test_only_what_changes_is_reviewed),
@@ -848,6 +930,7 @@ int main(void)
         cmocka_unit_test(test_a_named_node_overrides_the_star),
         cmocka_unit_test(test_many_warnings_are_counted),
         cmocka_unit_test(test_a_serving_vip_is_protected),
+        cmocka_unit_test(test_a_misspelt_hook_does_not_replace_one_that_works),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
         cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
