@@ -679,6 +679,9 @@ int daemon_run(const struct config *config, const char *config_path)
     if (d->has_released_all) {
         owed_releases_settle(d->modules.owed_releases, storage_store(d->modules.storage));
     }
+    if (d->exit_status == DAEMON_UNWANTED && !storage_is_outdated(d->modules.storage)) {
+        manager_report_refused_data();
+    }
     storage_close(d->modules.storage);
     stop_workers(d);
     watchdog_stop(d->watchdog);

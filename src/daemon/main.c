@@ -26,6 +26,7 @@
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
 #include "io/process/resident.h"
+#include "table/format.h"
 
 #define OWN_PAGES (128 * 1024) /* bytes from which an allocation has pages of its own, which its end gives back */
 #define DEFAULT_CONFIG "/etc/vipd/vipd.yaml"
@@ -34,7 +35,7 @@
 static int help(void)
 {
     printf("usage: vipd [-c FILE] [--check | --credential | --recover [--yes NODES] |\n"
-           "                       --join NAME | --clean]\n\n"
+           "                       --join NAME | --clean | --formats]\n\n"
            "The daemon that keeps virtual IP addresses (VIPs) highly available. It runs on\n"
            "every node of a cluster. Use vipctl to manage it.\n\n"
            "  -c, --config FILE  node configuration file (default %s)\n"
@@ -48,6 +49,7 @@ static int help(void)
            "                     input (used by vipctl join)\n"
            "      --data DIR     with --join: the data directory for the node's credential\n"
            "      --clean        remove the VIPs and packet fence that a killed vipd left\n"
+           "      --formats      print the first and the last data format that vipd reads\n"
            "  -h, --help         show this help\n"
            "  -V, --version      show the version\n\n"
            "Signals:\n"
@@ -168,7 +170,7 @@ int main(int argc, char **argv)
         {"config", required_argument, NULL, 'c'}, {"check", no_argument, &check, 1},      {"credential", no_argument, &credential, 1},
         {"clean", no_argument, NULL, 'x'},        {"recover", no_argument, &recover, 1},  {"yes", required_argument, NULL, 'y'},
         {"join", required_argument, NULL, 'j'},   {"data", required_argument, NULL, 'd'}, {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'V'},      {0},
+        {"version", no_argument, NULL, 'V'},      {"formats", no_argument, NULL, 'f'},    {0},
     };
     const char *path = DEFAULT_CONFIG, *whom = NULL, *data = NULL, *yes = NULL;
     char error[CONFIG_ERROR_SIZE];
@@ -191,6 +193,9 @@ int main(int argc, char **argv)
             break;
         case 'x':
             return clean_all();
+        case 'f':
+            printf("%u %u\n", FORMAT_FIRST, FORMAT_LAST);
+            return 0;
         case 'h':
             return help();
         case 'V':

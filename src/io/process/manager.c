@@ -26,6 +26,11 @@ void manager_extend_stop_timeout(void)
     (void)sd_notify(0, "EXTEND_TIMEOUT_USEC=20000000");
 }
 
+void manager_report_refused_data(void)
+{
+    (void)sd_notify(0, "X_VIPD_DATA_REFUSED=1");
+}
+
 uint64_t manager_get_watchdog_timeout_us(void)
 {
     uint64_t timeout_us = 0;

@@ -14,6 +14,8 @@ void manager_ready(void);    /* Type=notify: start-up is over */
 void manager_stopping(void); /* orderly shutdown has begun */
 /* Gives the daemon another 20 seconds, the TimeoutStopSec= of its unit, to finish an orderly shutdown. */
 void manager_extend_stop_timeout(void);
+/* Reports that no version of vipd can use this data directory again. systemd ignores this, but vipd-kubernetes sets the data aside. */
+void manager_report_refused_data(void);
 
 /* Returns the unit's WatchdogSec=, or 0 if it has none. */
 uint64_t manager_get_watchdog_timeout_us(void);
