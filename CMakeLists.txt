@@ -69,6 +69,7 @@ include(src/io/raft/libraft.cmake)
 pkg_check_modules(MICROHTTPD IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka)
 pkg_check_modules(CURL IMPORTED_TARGET libcurl>=7.76)
+pkg_check_modules(JANSSON IMPORTED_TARGET jansson>=2.14)
 set(CRYPT crypt)
 set(unit_tests_by_default OFF)
 if(CMOCKA_FOUND AND NOT CMAKE_CROSSCOMPILING AND NOT VIPD_LIBFUZZER)
@@ -159,6 +160,15 @@ if(CURL_FOUND)
   add_dependencies(vipd vipd-notify)
 else()
   message(WARNING "notifications by mail and webhook are left out: libcurl is missing. ${prepare}")
+endif()
+
+# The program of the Helm chart's pods. The daemon knows nothing of Kubernetes.
+if(CURL_FOUND AND JANSSON_FOUND)
+  layer(kubernetes USES client PkgConfig::JANSSON PkgConfig::CURL)
+  add_executable(vipd-kubernetes src/kubernetes/main.c)
+  target_link_libraries(vipd-kubernetes PRIVATE kubernetes)
+else()
+  message(WARNING "the controller for Kubernetes is left out: libcurl or Jansson is missing. ${prepare}")
 endif()
 
 # The only program that runs as root: it starts and stops the systemd units that follow VIPs.

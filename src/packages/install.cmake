@@ -25,11 +25,14 @@ add_custom_command(OUTPUT libvipd.a DEPENDS table base libvipd_objects $<TARGET_
   COMMAND ${CMAKE_AR} rcsD libvipd.a libvipd.o)
 add_custom_target(libvipd_archive ALL DEPENDS libvipd.a)
 add_dependencies(manual libvipd libvipd_archive) # with vipd and vipctl, all that an installation needs
+if(TARGET vipd-kubernetes)
+  add_dependencies(manual vipd-kubernetes)
+endif()
 
 install(TARGETS vipd DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS vipctl DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(DIRECTORY DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd) # The packages take this folder, even if it is empty.
-foreach(program vipd-web vipd-notify vipd-https vipd-units) # vipctl and vipd look there, seen from themselves
+foreach(program vipd-web vipd-notify vipd-https vipd-units vipd-kubernetes) # vipctl and vipd look there, seen from themselves
   if(TARGET ${program})
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
   endif()

@@ -42,6 +42,7 @@ MAY_INCLUDE = {
     "units": {"base"},
     "cli": {"base", "import"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
+    "kubernetes": {"base", "table"},  # It uses the public library, and of the table only the limits.
 }
 for folder, others in {
     "io/process": (),
@@ -58,13 +59,14 @@ for folder, others in {
     "api": ("document",),
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
-MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "units", "web"}
+MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "units", "web", "kubernetes"}
 MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian, and nothing includes it.
 LAYERS = tuple(MAY_INCLUDE)
 # A folder of these layers may use those before it. The files in the layer's own folder may use all of them.
 FOLDER_ORDER = {
     "api": ("request", "events", "problems", "service", "vip", "cluster", "review", "document", "status", "notify", "dispatch"),
     "ownership": ("lease", "holder", "pair", "standing", "leader", "beat", "view"),
+    "kubernetes": ("support", "read", "decide", "client", "pod", "control"),
 }
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = FOLDER_ORDER | {
@@ -105,7 +107,8 @@ THIRD_PARTY = {
     r"systemd/sd-journal\.h": ("libsystemd's journal", None),
     r"systemd/sd-daemon\.h": ("libsystemd's readiness", re.compile(r"^(io/process/manager|units/main)\.c$")),
     r"systemd/sd-bus\.h": ("libsystemd's D-Bus client", re.compile(r"^(units/systemd|io/check/unit)\.c$")),
-    r"curl/.*": ("libcurl", re.compile(r"^notify/main\.c$")),
+    r"curl/.*": ("libcurl", re.compile(r"^(notify/main|kubernetes/client/api)\.c$")),
+    r"jansson\.h": ("Jansson", re.compile(r"^kubernetes/read/json\.h$")),
     r"openssl/.*": ("OpenSSL", re.compile(r"^(io/peers/(tls|tls_key|seal)\.c|https/(trust\.[ch]|exchange\.c))$")),
     r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence|balance)/[a-z_.]+$")),
 }

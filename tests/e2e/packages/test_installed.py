@@ -106,9 +106,10 @@ def test_the_installed_vipctl_finds_its_vipd(tmp_path):
 
 def test_copyright_file_names_every_linked_library():
     names = {"libc": "glibc", "libcrypt": "libxcrypt", "libcrypto": "OpenSSL", "libexpat": "Expat", "libsqlite3": "SQLite",
-             "libgnutls": "GnuTLS", "libm": "glibc", "libssl": "OpenSSL", "libyaml-0": "libyaml", "libz": "zlib"}  # fmt: skip
+             "libgnutls": "GnuTLS", "libjansson": "Jansson",
+             "libm": "glibc", "libssl": "OpenSSL", "libyaml-0": "libyaml", "libz": "zlib"}  # fmt: skip
     told_of = " ".join((PACKAGES / "debian/copyright").read_text().split())
-    for program in ("vipd", "vipctl", "vipd-web", "vipd-notify", "vipd-https", "libvipd.so"):
+    for program in ("vipd", "vipctl", "vipd-web", "vipd-notify", "vipd-https", "vipd-kubernetes", "libvipd.so"):
         if (BIN / program).exists():
             for library in re.findall(r"NEEDED.*\[(lib.+)\.so", run("readelf", "-d", BIN / program).stdout):
                 assert f" {names.get(library, library)} (" in told_of, f"{library}, which {program} loads"

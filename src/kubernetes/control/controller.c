@@ -1,0 +1,342 @@
+/* The controller's loop. A pass reads the cluster, makes the plans, and executes them. See controller.h. */
+
+#include "kubernetes/control/controller.h"
+
+#include <malloc.h>
+
+#include "kubernetes/control/configuration.h"
+#include "kubernetes/control/executor.h"
+#include "kubernetes/control/inspect.h"
+#include "kubernetes/control/members.h"
+#include "kubernetes/support/clock.h"
+#include "kubernetes/support/memory.h"
+#include "kubernetes/support/say.h"
+
+#define POLL_MS 20
+#define IDLE_POLL_MS 100
+#define PASS_INTERVAL_MS 2000
+#define PASS_GAP_MIN_MS 30
+#define FAILED_PASS_DELAY_MS 1000
+#define NETWORKS_INTERVAL_MS 10000
+#define LIST_GAP_MIN_MS 500
+
+/* Reading and planning take time in proportion to the number of Services. So a pass makes changes for some
+ * multiple of that time, and the whole work grows only in proportion too. Likewise for lists. */
+#define EXECUTION_MIN_MS 1000
+#define EXECUTION_FACTOR 8
+#define REST_FACTOR 3
+
+enum source_index
+{
+    SOURCE_SETTINGS,
+    SOURCE_PODS,
+    SOURCE_SLICES,
+    SOURCE_SERVICES,
+    SOURCES_N,
+};
+
+struct controller
+{
+    const struct environment *environment;
+    struct leadership *leadership;
+    struct api *api;
+    struct events events;
+    struct configuration configuration;
+    struct cluster cluster;
+
+    /* The following members are valid for one term, in which the Lease is renewed without a failure. */
+    struct source sources[SOURCES_N];
+    struct executor executor;
+    struct map podless_since;
+    uint64_t n_seen_changes;
+    uint64_t n_seen_lists;
+    uint64_t earliest_pass_ms;
+    uint64_t latest_pass_ms;
+    uint64_t members_digest;
+    uint64_t networks_ms;
+    bool needs_fresh_list;
+};
+
+char *controller_make_pods_path(void)
+{
+    return must_format("/api/v1/namespaces/%s/pods?labelSelector=%s&", api_get_namespace(),
+                       CHART_POD_SELECTOR);
+}
+
+/* ---------------------------------------------------------------- One pass */
+
+static const struct map *get_objects(const struct controller *controller, enum source_index source)
+{
+    return &controller->sources[source].cache.objects;
+}
+
+static void warn_of_idle_pods(struct controller *controller, const struct kube_settings *settings)
+{
+    static const char MESSAGE[] =
+        "A cluster of vipd has at most 64 nodes, so the other pods are idle. Choose the "
+        "nodes with the value nodeSelector";
+
+    /* A Warning that cannot be posted is tried again in the next pass. */
+    (void)events_post_warning(&controller->events, &settings->object, "TooManyNodes", 0, MESSAGE);
+}
+
+/* Returns whether the membership has changed. */
+static bool update_members(struct controller *controller, const struct kube_settings *settings,
+                           const struct kube_pod *const *pods, size_t n_pods)
+{
+    char founder[PUBLIC_KEY_SIZE];
+    struct membership_input input = {.pods = pods,
+                                     .n_pods = n_pods,
+                                     .cluster = &controller->cluster,
+                                     .founder = founder,
+                                     .has_quorum = true,
+                                     .document_sets_voters = settings->document_sets_voters};
+    struct membership_plan plan;
+    bool has_changed = false;
+
+    leadership_read(controller->leadership, controller->leadership->founder, founder, sizeof founder);
+    if (controller->cluster.n_members >= MEMBERSHIP_VOTERS && !inspect_voters(&input.n_voters)) {
+        return false;
+    }
+    members_track_pods(&controller->podless_since, &controller->cluster, pods, n_pods);
+    membership_plan(&input, &plan);
+    for (size_t i = 0; i < plan.n_changes && leadership_is_acting(controller->leadership); i++) {
+        has_changed |= members_change(&plan.changes[i], &controller->executor.refusals);
+    }
+    if (plan.n_idle_pods > 0) {
+        warn_of_idle_pods(controller, settings);
+    }
+    return has_changed;
+}
+
+static bool update_networks(struct controller *controller)
+{
+    uint64_t digest = 0;
+
+    FOR_FIRST(member, controller->cluster.members, controller->cluster.n_members) {
+        digest += cluster_digest_text(member->name) * (member->is_running ? 1 : 3);
+    }
+    bool is_recent = clock_now_ms() < controller->networks_ms + NETWORKS_INTERVAL_MS;
+    if (digest == controller->members_digest && is_recent && controller->cluster.networks.n_prefixes > 0) {
+        return true;
+    }
+    controller->members_digest = 0;
+    if (!inspect_networks(&controller->cluster)) {
+        return false;
+    }
+    controller->members_digest = digest;
+    controller->networks_ms = clock_now_ms();
+    return true;
+}
+
+static enum execution update_vips(struct controller *controller, const struct kube_settings *settings,
+                                  const struct kube_pod *const *pods, size_t n_pods, bool is_list_fresh)
+{
+    uint64_t begun_ms = clock_now_ms();
+    AUTO_FREE const struct kube_service **services =
+        map_list_values(get_objects(controller, SOURCE_SERVICES));
+    AUTO_FREE const struct kube_slice **slices = map_list_values(get_objects(controller, SOURCE_SLICES));
+    const struct plan_input input = {.services = services,
+                                     .n_services = get_objects(controller, SOURCE_SERVICES)->n_entries,
+                                     .slices = slices,
+                                     .n_slices = get_objects(controller, SOURCE_SLICES)->n_entries,
+                                     .pods = pods,
+                                     .n_pods = n_pods,
+                                     .pools = &controller->configuration.pools,
+                                     .cluster = &controller->cluster,
+                                     .is_class_only = settings->is_class_only,
+                                     .has_kube_proxy = settings->has_kube_proxy,
+                                     .is_list_fresh = is_list_fresh};
+    struct plan plan;
+
+    if (!update_networks(controller) || !inspect_objects(&controller->cluster)) {
+        return EXECUTION_INTERRUPTED;
+    }
+    executor_recall_pools(&controller->executor, &controller->cluster);
+    plan_make(&input, &plan);
+    controller->needs_fresh_list = plan.needs_fresh_list;
+
+    uint64_t planning_ms = clock_now_ms() - begun_ms;
+    uint64_t deadline_ms = clock_now_ms() + MAX(EXECUTION_MIN_MS, EXECUTION_FACTOR * planning_ms);
+    enum execution execution = executor_run(&controller->executor, &input, &plan, deadline_ms);
+    controller->earliest_pass_ms = clock_now_ms() + MIN(REST_FACTOR * planning_ms, PASS_INTERVAL_MS);
+    plan_clear(&plan);
+    return execution;
+}
+
+static enum execution run_pass(struct controller *controller, bool is_list_fresh)
+{
+    const struct map *pod_map = get_objects(controller, SOURCE_PODS);
+    AUTO_FREE const struct kube_pod **pods = map_list_values(pod_map);
+    AUTO_FREE const struct kube_settings **settings =
+        map_list_values(get_objects(controller, SOURCE_SETTINGS));
+    bool has_quorum = false;
+
+    if (get_objects(controller, SOURCE_SETTINGS)->n_entries == 0) {
+        say("the ConfigMap %s is missing, so nothing is changed", CHART_OBJECT_NAME);
+        return EXECUTION_INTERRUPTED;
+    }
+    if (!inspect_members(&controller->cluster, &has_quorum) || !has_quorum) {
+        return EXECUTION_INTERRUPTED;
+    }
+    if (!controller->environment->uses_host_daemon &&
+        update_members(controller, settings[0], pods, pod_map->n_entries)) {
+        controller->leadership->is_renewal_due = true;
+        if (!inspect_members(&controller->cluster, &has_quorum) || !has_quorum) {
+            return EXECUTION_INTERRUPTED;
+        }
+    }
+    if (!leadership_is_acting(controller->leadership) ||
+        !configuration_update(&controller->configuration, settings[0], controller->leadership,
+                              &controller->events)) {
+        return EXECUTION_INTERRUPTED;
+    }
+    return update_vips(controller, settings[0], pods, pod_map->n_entries, is_list_fresh);
+}
+
+/* ---------------------------------------------------------------- The loop */
+
+static uint64_t count_changes(const struct controller *controller)
+{
+    uint64_t n_changes = 0;
+
+    FOR_ALL(source, controller->sources) {
+        n_changes += source->cache.n_changes;
+    }
+    return n_changes;
+}
+
+static void run_pass_if_due(struct controller *controller)
+{
+    uint64_t n_lists = controller->sources[SOURCE_SERVICES].n_lists;
+    bool is_list_fresh = n_lists != controller->n_seen_lists;
+    bool has_news = count_changes(controller) != controller->n_seen_changes;
+
+    if (clock_now_ms() < (has_news ? controller->earliest_pass_ms : controller->latest_pass_ms)) {
+        return;
+    }
+    controller->n_seen_changes = count_changes(controller);
+    controller->n_seen_lists = n_lists;
+    controller->leadership->is_busy = true;
+    enum execution execution = leadership_is_acting(controller->leadership)
+                                   ? run_pass(controller, is_list_fresh)
+                                   : EXECUTION_INTERRUPTED;
+    controller->leadership->is_busy = false;
+
+    uint64_t now_ms = clock_now_ms();
+    switch (execution) {
+    case EXECUTION_COMPLETE:
+        events_end_pass(&controller->events);
+        controller->earliest_pass_ms = MAX(controller->earliest_pass_ms, now_ms + PASS_GAP_MIN_MS);
+        controller->latest_pass_ms = now_ms + PASS_INTERVAL_MS;
+        break;
+    case EXECUTION_OUT_OF_TIME:
+        controller->earliest_pass_ms = now_ms;
+        controller->latest_pass_ms = now_ms;
+        break;
+    case EXECUTION_INTERRUPTED:
+        controller->earliest_pass_ms = now_ms + FAILED_PASS_DELAY_MS;
+        controller->latest_pass_ms = controller->earliest_pass_ms;
+        break;
+    }
+}
+
+static void request_list_if_needed(struct controller *controller)
+{
+    struct source *services = &controller->sources[SOURCE_SERVICES];
+    uint64_t gap_ms = MAX(LIST_GAP_MIN_MS, REST_FACTOR * services->list_duration_ms);
+
+    if (controller->needs_fresh_list && clock_now_ms() >= services->listed_ms + gap_ms) {
+        controller->needs_fresh_list = false;
+        source_invalidate(services);
+    }
+}
+
+/* Returns whether all caches are current. */
+static bool advance_sources(struct controller *controller)
+{
+    bool are_current = !api_is_paused(controller->api);
+
+    request_list_if_needed(controller);
+    FOR_ALL(source, controller->sources) {
+        source_advance(source);
+        are_current = are_current && source->is_current;
+    }
+    if (!controller->sources[SOURCE_PODS].is_current) {
+        map_clear(&controller->podless_since, free);
+    }
+    return are_current;
+}
+
+static void begin_term(struct controller *controller)
+{
+    struct source *sources = controller->sources;
+    AUTO_FREE char *pods = controller_make_pods_path();
+    AUTO_FREE char *settings =
+        must_format("/api/v1/namespaces/%s/configmaps?fieldSelector=metadata.name%%3D%s&",
+                    api_get_namespace(), CHART_OBJECT_NAME);
+
+    source_init(&sources[SOURCE_SETTINGS], controller->api, &KUBE_SETTINGS, settings);
+    source_init(&sources[SOURCE_PODS], controller->api, &KUBE_POD, pods);
+    source_init(
+        &sources[SOURCE_SLICES], controller->api, &KUBE_SLICE,
+        "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&");
+    source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE,
+                "/api/v1/services?fieldSelector=spec.type%3DLoadBalancer&");
+    controller->executor = (struct executor){.api = controller->api,
+                                             .events = &controller->events,
+                                             .leadership = controller->leadership,
+                                             .services = &sources[SOURCE_SERVICES]};
+    controller->n_seen_changes = 0;
+    controller->n_seen_lists = 0;
+    controller->needs_fresh_list = false;
+}
+
+static void end_term(struct controller *controller)
+{
+    FOR_ALL(source, controller->sources) {
+        source_clear(source);
+    }
+    executor_clear(&controller->executor);
+    map_clear(&controller->podless_since, free);
+    cluster_clear_objects(&controller->cluster);
+    malloc_trim(0);
+}
+
+static _Noreturn void *run_controller(void *ud)
+{
+    struct controller *controller = ud;
+
+    for (;;) {
+        while (!leadership_is_acting(controller->leadership)) {
+            clock_sleep_ms(IDLE_POLL_MS);
+        }
+        begin_term(controller);
+        while (leadership_is_acting(controller->leadership)) {
+            if (advance_sources(controller)) {
+                run_pass_if_due(controller);
+            }
+            bool has_news = count_changes(controller) != controller->n_seen_changes;
+            api_poll(controller->api, has_news ? POLL_MS : IDLE_POLL_MS);
+        }
+        end_term(controller);
+    }
+}
+
+bool controller_start(const struct environment *environment, struct leadership *leadership)
+{
+    struct controller *controller = MUST_NEW(struct controller, 1);
+    pthread_t thread;
+
+    controller->environment = environment;
+    controller->leadership = leadership;
+    controller->api = api_new();
+    controller->events = (struct events){.api = controller->api, .node = environment->node};
+    int err = pthread_create(&thread, NULL, run_controller, controller);
+    if (err != 0) {
+        say("cannot start the controller's thread: %s", strerror(err));
+        api_free(controller->api);
+        free(controller);
+    }
+    return err == 0;
+}

@@ -1,0 +1,95 @@
+#ifndef VIPD_KUBERNETES_DECIDE_CLUSTER_H
+#define VIPD_KUBERNETES_DECIDE_CLUSTER_H
+
+/* The state of vipd's cluster, as far as the decisions depend on it. */
+
+#include "kubernetes/read/pod.h"
+#include "kubernetes/read/service.h"
+#include "table/limits.h"
+
+#define MANAGER "kubernetes" /* the value of `managed_by` */
+#define PROXY_CHECK_NAME "kube-proxy"
+#define MEMBER_PORT 7400
+
+struct member
+{
+    char name[NAME_SIZE];
+    struct endpoint endpoint;
+    char public_key[PUBLIC_KEY_SIZE]; /* "" if the cluster does not know it */
+    bool is_running;
+    bool is_removing;
+    bool is_witness;
+    uint64_t podless_ms; /* how long the API server has shown no pod on its Node */
+};
+
+/* The addresses that the members have on their interfaces, and their gateways. */
+struct networks
+{
+    struct prefix *prefixes;
+    size_t n_prefixes;
+    struct addr *gateways;
+    size_t n_gateways;
+};
+
+struct cluster_vip
+{
+    char name[NAME_SIZE];
+    struct addr addr;
+    bool is_managed; /* by this controller */
+    bool is_stateless;
+    uint64_t nodes;          /* Bit i stands for member i. With no bit, all members are allowed. */
+    uint64_t ports_digest;   /* cluster_digest_text() of its ports, separated by commas */
+    uint64_t checks_digest;  /* the sum of cluster_digest_text() over its required checks */
+    uint64_t pool_digest;    /* `digest` of the pool whose attributes it has got, or 0 if that is not known */
+    uint64_t set_attributes; /* Bit i is set if vipd_attribute() number i does not have its default. */
+    uint64_t false_attributes; /* those of them that are false */
+    char *trouble;             /* why it has not been served for some seconds, or NULL */
+    char *trouble_cause;
+};
+
+/* A service of vipd. One that the controller manages has one VIP and one port. */
+struct balancer
+{
+    char name[NAME_SIZE];
+    struct addr vip;
+    enum transport transport;
+    uint16_t port;
+    uint16_t check_port;
+    bool is_sticky;
+    struct endpoint backends[BACKENDS_MAX];
+    size_t n_backends;
+    struct prefix sources[SERVICE_ALLOW_MAX];
+    size_t n_sources;
+    bool is_managed;
+};
+
+enum proxy_check
+{
+    PROXY_CHECK_ABSENT,
+    PROXY_CHECK_UNUSED, /* The controller manages it, and no VIP requires it. */
+    PROXY_CHECK_PRESENT,
+};
+
+struct cluster
+{
+    struct member members[NODES_MAX];
+    size_t n_members;
+    struct networks networks;
+    struct cluster_vip *vips;
+    size_t n_vips;
+    struct balancer *balancers;
+    size_t n_balancers;
+    enum proxy_check proxy_check;
+};
+
+uint64_t cluster_digest_text(const char *text);
+
+/* Returns the index of the member with that name, or -1. */
+int cluster_find_member(const struct cluster *cluster, const char *name);
+
+/* Frees the VIPs and the balancers. */
+void cluster_clear_objects(struct cluster *cluster);
+
+void cluster_clear_networks(struct cluster *cluster);
+
+#endif

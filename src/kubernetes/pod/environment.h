@@ -1,0 +1,21 @@
+#ifndef VIPD_KUBERNETES_POD_ENVIRONMENT_H
+#define VIPD_KUBERNETES_POD_ENVIRONMENT_H
+
+/* What the chart tells a pod in its environment variables. */
+
+#include "kubernetes/decide/cluster.h"
+
+struct environment
+{
+    const char *pod;
+    const char *node;
+    char member[NAME_SIZE]; /* the Node's name in vipd */
+    struct addr address;    /* the Node's address when the container started */
+    const char *node_keys;  /* further keys of the node configuration file, as YAML */
+    bool uses_host_daemon;
+};
+
+/* Returns false after logging what is missing. */
+bool environment_read(struct environment *ret);
+
+#endif

@@ -1,0 +1,259 @@
+/* Reads Services and their annotations. See service.h. */
+
+#include "kubernetes/read/service.h"
+
+#include "base/buffer.h"
+#include "base/fnv.h"
+#include "kubernetes/read/words.h"
+#include "kubernetes/support/memory.h"
+
+#define SERVICES_LISTED_MAX 32768
+#define STATUS_ADDRESSES_MAX 256
+#define SOURCES_MAX 64
+#define POOL_NAME_MAX_LEN 253
+
+/* Returns the first annotation that is set, among vipd's own and MetalLB's two names for it, or "". */
+static const char *get_annotation_or_synonym(const json_t *json, const char *own, const char *metallb)
+{
+    static const char *const METALLB_PREFIXES[] = {"metallb.io/", "metallb.universe.tf/"};
+    const char *value = object_get_annotation(json, own);
+
+    FOR_ALL(prefix, METALLB_PREFIXES) {
+        char name[WORD_SIZE];
+
+        if (value[0] == '\0') {
+            value = object_get_annotation(json, text_format(name, sizeof name, "%s%s", *prefix, metallb));
+        }
+    }
+    return value;
+}
+
+static uint16_t get_port(const json_t *object, const char *key)
+{
+    json_int_t number = json_integer_value(json_object_get(object, key));
+
+    return number > 0 && number <= UINT16_MAX ? (uint16_t)number : 0;
+}
+
+int kube_port_compare(const void *a, const void *b)
+{
+    const struct kube_port *first = a;
+    const struct kube_port *second = b;
+
+    if (first->transport != second->transport) {
+        return first->transport < second->transport ? -1 : 1;
+    }
+    return first->port - second->port;
+}
+
+static bool read_port(const json_t *json, struct kube_port *ret)
+{
+    const char *protocol = json_get_text(json, "protocol");
+
+    *ret = (struct kube_port){.port = get_port(json, "port"), .node_port = get_port(json, "nodePort")};
+    if (streq(protocol, "UDP")) {
+        ret->transport = TRANSPORT_UDP;
+    } else if (streq(protocol, "SCTP")) {
+        ret->transport = TRANSPORT_SCTP;
+    } else if (!streq(protocol, "TCP") && protocol[0] != '\0') {
+        return false;
+    }
+    return ret->port != 0;
+}
+
+static bool read_ports(struct kube_service *service, const json_t *ports)
+{
+    service->ports = MUST_NEW(struct kube_port, json_array_size(ports));
+    FOR_JSON(port, ports) {
+        if (!read_port(port, &service->ports[service->n_ports++])) {
+            return false;
+        }
+    }
+    qsort(service->ports, service->n_ports, sizeof *service->ports, kube_port_compare);
+    return service->n_ports > 0;
+}
+
+static bool read_families(struct kube_service *service, const json_t *spec)
+{
+    const json_t *families = json_object_get(spec, "ipFamilies");
+
+    FOR_JSON(item, families) {
+        const char *name = json_is_string(item) ? json_string_value(item) : "";
+        if (!streq(name, "IPv4") && !streq(name, "IPv6")) {
+            return false;
+        }
+        int family = streq(name, "IPv6");
+        if (item == json_array_get(families, 0)) {
+            service->primary_family = family;
+        }
+        service->has_family[family] = true;
+    }
+    service->has_family[service->primary_family] = true;
+    service->is_one_family_enough = streq(json_get_text(spec, "ipFamilyPolicy"), "PreferDualStack");
+    return true;
+}
+
+/* Returns NULL, or a message that the caller frees. */
+static char *read_asked_addresses(struct kube_service *service, const char *list)
+{
+    char word[WORD_SIZE];
+    struct addr addr;
+
+    while (words_take_next(&list, ',', word)) {
+        if (addr_parse(word, &addr) != 0) {
+            return must_format("The Service asks for \"%s\", which is not an IP address", word);
+        }
+        if (!service->has_family[family_of(&addr)]) {
+            return must_format("The Service asks for %s, but spec.ipFamilies lacks IPv%d", word, addr.family);
+        }
+        if (service->asked[family_of(&addr)].family != 0) {
+            return must_format("The Service asks for more than one IPv%d address", addr.family);
+        }
+        service->asked[family_of(&addr)] = addr;
+    }
+    return NULL;
+}
+
+static void read_request(struct kube_service *service, const json_t *json, const json_t *spec)
+{
+    const char *addresses = get_annotation_or_synonym(json, "vipd/addresses", "loadBalancerIPs");
+    const char *pool = get_annotation_or_synonym(json, "vipd/pool", "address-pool");
+    const char *share = get_annotation_or_synonym(json, "vipd/share", "allow-shared-ip");
+
+    if (addresses[0] == '\0') {
+        addresses = json_get_text(spec, "loadBalancerIP");
+    }
+    if (addresses[0] != '\0') {
+        service->request_error = read_asked_addresses(service, addresses);
+    }
+    if (pool[0] != '\0') {
+        service->pool = must_exist(strndup(pool, POOL_NAME_MAX_LEN + 1));
+    }
+    if (share[0] != '\0') {
+        service->share_digest = fnv64_update(FNV64_OFFSET_BASIS, share, strlen(share)) | 1;
+    }
+}
+
+static void add_sources(struct kube_service *service, const char *list)
+{
+    char word[WORD_SIZE];
+    struct prefix prefix;
+
+    while (words_take_next(&list, ',', word)) {
+        if (service->n_sources == SOURCES_MAX || prefix_parse(word, &prefix, NULL) != 0) {
+            service->has_unusable_sources = true;
+            return;
+        }
+        *MUST_APPEND(service->sources, service->n_sources) = prefix_network(prefix);
+    }
+}
+
+static void read_sources(struct kube_service *service, const json_t *json, const json_t *spec)
+{
+    const json_t *ranges = json_object_get(spec, "loadBalancerSourceRanges");
+    const char *annotation =
+        object_get_annotation(json, "service.beta.kubernetes.io/load-balancer-source-ranges");
+
+    FOR_JSON(range, ranges) {
+        add_sources(service, json_is_string(range) ? json_string_value(range) : "");
+    }
+    if (json_array_size(ranges) == 0 && annotation[0] != '\0') {
+        add_sources(service, annotation);
+    }
+}
+
+static enum balance_wish read_balance_wish(const char *annotation)
+{
+    if (annotation[0] == '\0') {
+        return BALANCE_AS_POOL;
+    }
+    if (streq(annotation, "true")) {
+        return BALANCE_YES;
+    }
+    return streq(annotation, "false") ? BALANCE_NO : BALANCE_INVALID;
+}
+
+/* A status that cannot be read must not look like an empty one, because that would free its address. */
+static bool read_status(struct kube_service *service, const json_t *status)
+{
+    const json_t *balancer = json_object_get(status, "loadBalancer");
+    const json_t *ingress = json_object_get(balancer, "ingress");
+
+    if (!json_is_absent(status) && !json_is_object(status)) {
+        return false;
+    }
+    if (!json_is_absent(balancer) && !json_is_object(balancer)) {
+        return false;
+    }
+    if (!json_is_absent(ingress) && !json_is_array(ingress)) {
+        return false;
+    }
+    service->status = MUST_NEW(struct addr, MIN(json_array_size(ingress), STATUS_ADDRESSES_MAX));
+    FOR_JSON(entry, ingress) {
+        if (!json_is_object(entry)) {
+            return false;
+        }
+        /* An entry may have only a host name. */
+        if (service->n_status < STATUS_ADDRESSES_MAX &&
+            addr_parse(json_get_text(entry, "ip"), &service->status[service->n_status]) == 0) {
+            service->n_status++;
+        }
+    }
+    return true;
+}
+
+static enum kube_class read_class(const json_t *spec)
+{
+    const char *class = json_get_text(spec, "loadBalancerClass");
+
+    if (!streq(json_get_text(spec, "type"), "LoadBalancer")) {
+        return KUBE_CLASS_OTHER;
+    }
+    if (class[0] == '\0') {
+        return KUBE_CLASS_NONE;
+    }
+    return streq(class, SERVICE_CLASS) ? KUBE_CLASS_VIPD : KUBE_CLASS_OTHER;
+}
+
+static bool read_service(struct object *object, const json_t *json)
+{
+    struct kube_service *service = (struct kube_service *)object;
+    const json_t *spec = json_object_get(json, "spec");
+
+    if (json_get_text(spec, "type")[0] == '\0' || !read_status(service, json_object_get(json, "status"))) {
+        return false;
+    }
+    service->class = read_class(spec);
+    if (service->class == KUBE_CLASS_OTHER) {
+        return true;
+    }
+    if (!read_families(service, spec) || !read_ports(service, json_object_get(spec, "ports"))) {
+        return false;
+    }
+    read_request(service, json, spec);
+    read_sources(service, json, spec);
+    service->is_local = streq(json_get_text(spec, "externalTrafficPolicy"), "Local");
+    service->is_sticky = streq(json_get_text(spec, "sessionAffinity"), "ClientIP");
+    service->health_port = get_port(spec, "healthCheckNodePort");
+    service->balance = read_balance_wish(object_get_annotation(json, "vipd/balance"));
+    return true;
+}
+
+static void clear_service(struct object *object)
+{
+    struct kube_service *service = (struct kube_service *)object;
+
+    free(service->ports);
+    free(service->request_error);
+    free(service->pool);
+    free(service->sources);
+    free(service->status);
+}
+
+const struct object_kind KUBE_SERVICE = {
+    .name = "Service",
+    .size = sizeof(struct kube_service),
+    .n_max = SERVICES_LISTED_MAX,
+    .read = read_service,
+    .clear = clear_service,
+};

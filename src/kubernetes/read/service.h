@@ -1,0 +1,73 @@
+#ifndef VIPD_KUBERNETES_READ_SERVICE_H
+#define VIPD_KUBERNETES_READ_SERVICE_H
+
+/* A Service of Kubernetes. What vipd calls a service is a "balancer" in this program. */
+
+#include "kubernetes/read/object.h"
+
+#define SERVICE_CLASS "vipd/vip"
+
+enum transport
+{
+    TRANSPORT_TCP,
+    TRANSPORT_UDP,
+    TRANSPORT_SCTP,
+};
+
+struct kube_port
+{
+    enum transport transport;
+    uint16_t port;
+    uint16_t node_port; /* 0 if it has none */
+};
+
+enum kube_class
+{
+    KUBE_CLASS_NONE,
+    KUBE_CLASS_VIPD,
+    KUBE_CLASS_OTHER, /* It has another class, or is no load balancer. */
+};
+
+/* The value of the annotation vipd/balance. */
+enum balance_wish
+{
+    BALANCE_AS_POOL,
+    BALANCE_YES,
+    BALANCE_NO,
+    BALANCE_INVALID,
+};
+
+struct kube_service
+{
+    struct object object;
+    enum kube_class class;
+
+    bool has_family[FAMILIES_N];
+    int primary_family;
+    bool is_one_family_enough; /* PreferDualStack */
+    struct kube_port *ports;   /* in the order of kube_port_compare() */
+    size_t n_ports;
+
+    struct addr asked[FAMILIES_N]; /* The family is 0 where it asks for no address. */
+    char *request_error;           /* why the addresses that it asks for are invalid, or NULL */
+    char *pool;                    /* NULL unless it names one */
+    uint64_t share_digest;         /* 0 unless it may share its address */
+
+    bool is_local; /* externalTrafficPolicy */
+    bool is_sticky;
+    uint16_t health_port;
+    enum balance_wish balance;
+    struct prefix *sources; /* the clients that may connect; with none, all may */
+    size_t n_sources;
+    bool has_unusable_sources; /* They are invalid, or too many for a balancer. */
+
+    struct addr *status;
+    size_t n_status;
+};
+
+extern const struct object_kind KUBE_SERVICE;
+
+/* Orders two ports by their protocols, and then by their numbers. */
+int kube_port_compare(const void *a, const void *b);
+
+#endif

@@ -1,0 +1,327 @@
+/* Tests each rule of the controller's plan with an example. */
+
+#include "kubernetes/decide/ports.h"
+#include "kubernetes_bed.h"
+
+#define LAN "{'lan': {'addresses': ['10.0.1.1-10.0.1.3', 'fd00::100/127']}}"
+#define LOCAL "'externalTrafficPolicy': 'Local', 'healthCheckNodePort': 31000"
+#define DUAL(policy) "'ipFamilies': ['IPv4', 'IPv6'], 'ipFamilyPolicy': '" policy "DualStack'"
+#define BALANCE "'vipd/balance': 'true'"
+#define SHARE "'vipd/share': 'k', 'vipd/addresses': '10.0.1.2'"
+
+/* Returns a Service's addresses and the reasons of its Warnings, after the world has settled. */
+static const char *describe(struct world *world, const char *name)
+{
+    static char bytes[512];
+    struct buffer text = buffer_from_array(bytes, sizeof bytes);
+    const struct kube_service *service = *find_service(world, name);
+    CLEANUP(plan_clear) struct plan plan;
+
+    settle(world);
+    make_plan(world, true, &plan);
+    FOR_FIRST(addr, service->status, service->n_status) {
+        buffer_append(buffer_append_separator(&text, " "), ADDR_TEXT(addr));
+    }
+    FOR_FIRST(warning, plan.warnings, plan.n_warnings) {
+        if (warning->service == service) {
+            buffer_append(buffer_append_separator(&text, " "), warning->reason);
+        }
+    }
+    return bytes;
+}
+
+static const struct cluster_vip *find_vip(struct world *world, const char *name)
+{
+    settle(world);
+    FOR_FIRST(vip, world->cluster.vips, world->cluster.n_vips) {
+        if (streq(vip->name, name)) {
+            return vip;
+        }
+    }
+    return NULL;
+}
+
+static void give_status(struct kube_service *service, const char *address)
+{
+    struct addr addr = parse_addr(address);
+
+    set_status(service, &addr, 1);
+}
+
+static void test_what_a_new_service_gets(void **state)
+{
+    static const char *const ROWS[][3] = {
+        {"", "", "10.0.1.1"},
+        {"", "'loadBalancerClass': 'vipd/vip'", "10.0.1.1"},
+        {"", "'loadBalancerClass': 'other'", ""},
+        {"", "'ipFamilies': ['IPv6']", "fd00::100"},
+        {"", "'ipFamilies': ['IPv6', 'IPv4']", "fd00::100 10.0.1.1"},
+        {"", "'loadBalancerIP': '10.0.1.3'", "10.0.1.3"},
+        {"'vipd/addresses': '10.0.1.2'", "'loadBalancerIP': '10.0.1.3'", "10.0.1.2"},
+        {"'vipd/addresses': ' fd00::101 , 10.0.1.2'", DUAL("Require"), "10.0.1.2 fd00::101"},
+        {"'metallb.io/loadBalancerIPs': '10.0.2.1'", DUAL("Require"), "10.0.2.1 fd00::100"},
+        {"'metallb.universe.tf/address-pool': 'manual'", "", "10.0.2.0"},
+        {"'vipd/pool': 'manual'", DUAL("Prefer"), "10.0.2.0"},
+        {"'vipd/pool': 'manual'", DUAL("Require"), "PoolExhausted"},
+        {"'vipd/pool': 'low'", "", "10.0.0.4"},
+        {"'vipd/pool': 'high'", "", "10.0.0.255"},
+        {"'vipd/pool': 'none'", "", "AddressNotInPool"},
+        {"'vipd/pool': 'theirs'", "", "AddressNotInPool"},
+        {"'vipd/addresses': '10.0.3.1'", "", "AddressNotInPool"},
+        {"'vipd/addresses': '10.0.9.9'", "", "AddressNotInPool"},
+        {"'vipd/addresses': '10.0.1.1', 'vipd/pool': 'manual'", "", "AddressNotInPool"},
+        {"'vipd/addresses': '10.0.1.1,10.0.1.2'", "", "AddressNotInPool"},
+        {"'vipd/addresses': 'fd00::100'", "", "AddressNotInPool"},
+        {"'vipd/addresses': 'banana'", "", "AddressNotInPool"},
+        {"'vipd/addresses': '10.0.0.2'", "", "AddressInUse"},
+        {"'vipd/addresses': '10.0.0.0'", "", "AddressInUse"},
+        {"'vipd/addresses': '10.0.0.254'", "", "AddressInUse"},
+        {BALANCE, "", "10.0.1.1 NotBalanced"},
+        {BALANCE, LOCAL ", 'ports': [{'port': 80}]", "10.0.1.1 NotBalanced"},
+        {BALANCE, LOCAL ", 'ports': [{'port': 80, 'nodePort': 1, 'protocol': 'SCTP'}]",
+         "10.0.1.1 NotBalanced"},
+        {"'vipd/balance': 'yes'", LOCAL, "10.0.1.1 NotBalanced"},
+    };
+
+    FOR_ALL(row, ROWS) {
+        AUTO_WORLD struct world *world =
+            make_world("{'lan': {'addresses': ['10.0.1.1-10.0.1.3', 'fd00::100/127']},"
+                       " 'manual': {'addresses': '10.0.2.1/31', 'auto': false},"
+                       " 'low': {'addresses': ['10.0.0.0/29'], 'auto': false},"
+                       " 'high': {'addresses': ['10.0.0.254/31'], 'auto': false},"
+                       " 'theirs': {'addresses': ['10.0.3.1'], 'namespaces': ['other']}}");
+
+        put_service(world, "web", (*row)[0], (*row)[1]);
+        assert_string_equal(describe(world, "web"), (*row)[2]);
+        assert_int_equal(world->cluster.n_vips, world->services[0]->n_status);
+    }
+}
+
+static void test_a_status_comes_before_a_request_and_a_request_before_age(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "oldest", "", "");
+    put_service(world, "old", "", "");
+    put_service(world, "rival", "'vipd/addresses': '10.0.1.2'", "");
+    put_service(world, "asks", "'vipd/addresses': '10.0.1.1'", "");
+    give_status(put_service(world, "has", "", ""), "10.0.1.2");
+    assert_string_equal(describe(world, "has"), "10.0.1.2");
+    assert_string_equal(describe(world, "asks"), "10.0.1.1");
+    assert_string_equal(describe(world, "rival"), "AddressInUse");
+    assert_string_equal(describe(world, "oldest"), "10.0.1.3");
+    assert_string_equal(describe(world, "old"), "PoolExhausted");
+}
+
+static void test_a_service_is_renumbered_only_if_it_asks_and_can_be(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "web", "", "");
+    put_service(world, "other", "", "");
+    settle(world);
+    put_service(world, "web", "'vipd/addresses': '10.0.1.2'", "");
+    assert_string_equal(describe(world, "web"), "10.0.1.1 AddressInUse");
+    put_service(world, "web", "'vipd/pool': 'lan'", "");
+    set_pools(world, "{'lan': {'addresses': ['10.0.5.1']}}");
+    assert_string_equal(describe(world, "web"), "10.0.1.1 AddressNotInPool");
+    assert_int_equal(world->cluster.n_vips, 2);
+    put_service(world, "web", "'vipd/addresses': '10.0.5.1'", "");
+    assert_string_equal(describe(world, "web"), "10.0.5.1");
+    assert_string_equal(ADDR_TEXT(&find_vip(world, "ns.web")->addr), "10.0.5.1");
+    assert_int_equal(world->cluster.n_vips, 2);
+}
+
+static void test_only_a_fresh_list_deletes_a_vip_or_frees_its_address(void **state)
+{
+    AUTO_WORLD struct world *world = make_world("{'lan': {'addresses': ['10.0.1.1'], 'balance': true}}");
+    CLEANUP(plan_clear) struct plan plan;
+
+    put_service(world, "web", "", LOCAL);
+    set_pods(world, "web", "a");
+    settle(world);
+    delete_service(world, "web");
+    put_service(world, "asks", "'vipd/addresses': '10.0.1.1'", LOCAL);
+    put_service(world, "next", "", LOCAL);
+    make_plan(world, false, &plan);
+    assert_true(plan.needs_fresh_list);
+    assert_int_equal(count_changes(&plan) + plan.n_warnings, 0);
+    assert_string_equal(describe(world, "asks"), "10.0.1.1");
+    assert_int_equal(world->cluster.n_balancers, 0);
+}
+
+static void test_a_vip_whose_status_was_not_written_is_used_again(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "gone", "", "");
+    put_service(world, "web", "", "");
+    run_pass(world, true, false);
+    delete_service(world, "gone");
+    assert_string_equal(describe(world, "web"), "10.0.1.2");
+}
+
+static void test_vips_of_administrators_and_addresses_of_other_controllers_are_left_alone(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    *MUST_APPEND(world->cluster.vips, world->cluster.n_vips) =
+        (struct cluster_vip){.name = "ns.web", .addr = parse_addr("10.0.1.1")};
+    world->is_class_only = true;
+    give_status(put_service(world, "classless", "", ""), "10.0.1.2");
+    put_service(world, "web", "", "'loadBalancerClass': 'vipd/vip'");
+    assert_string_equal(describe(world, "web"), "10.0.1.3");
+    assert_int_equal(world->cluster.n_vips, 2);
+    assert_memory_equal(world->cluster.vips[1].name, "ns.web-", strlen("ns.web-"));
+}
+
+static void test_long_names_end_in_different_hashes(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, FORMAT_TEMP("%063d", 1), "", DUAL("Require"));
+    put_service(world, FORMAT_TEMP("%063d", 2), "", "");
+    settle(world);
+    assert_int_equal(world->cluster.n_vips, 3);
+    FOR_FIRST(vip, world->cluster.vips, 3) {
+        assert_ptr_equal(find_vip(world, vip->name), vip);
+        assert_int_equal(vip->name[NAME_MAX_LEN - 9], '-');
+    }
+}
+
+static void test_a_local_vip_follows_ready_pods_then_serving_ones_and_else_stays(void **state)
+{
+    static const struct
+    {
+        const char *pods;
+        uint64_t nodes;
+        const char *description;
+    } STEPS[] = {
+        {"", 0, "10.0.1.1"},
+        {"abC", 3, "10.0.1.1"},
+        {"Cz", 4, "10.0.1.1"},
+        {"", 4, "10.0.1.1"},
+        {"z", 4, "10.0.1.1 NoEligibleNode"},
+    };
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "web", "", LOCAL);
+    FOR_ALL(step, STEPS) {
+        set_pods(world, "web", step->pods);
+        assert_string_equal(describe(world, "web"), step->description);
+        assert_int_equal(find_vip(world, "ns.web")->nodes, step->nodes);
+    }
+    put_service(world, "web", "", "");
+    assert_int_equal(find_vip(world, "ns.web")->nodes, 0);
+}
+
+static void test_a_shared_address_has_all_ports_and_the_common_nodes(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "tcp", SHARE, LOCAL);
+    put_service(world, "udp", SHARE, LOCAL ", 'ports': [{'port': 80, 'protocol': 'UDP'}]");
+    put_service(world, "same", SHARE, "");
+    put_service(world, "keyless", "'vipd/addresses': '10.0.1.2'", "'ports': [{'port': 81}]");
+    set_pods(world, "tcp", "ab");
+    set_pods(world, "udp", "bc");
+    assert_string_equal(describe(world, "udp"), "10.0.1.2");
+    assert_string_equal(describe(world, "same"), "AddressInUse");
+    assert_string_equal(describe(world, "keyless"), "AddressInUse");
+    assert_int_equal(find_vip(world, "ns.tcp")->nodes, 2);
+    assert_int_equal(find_vip(world, "ns.tcp")->ports_digest, cluster_digest_text("80,80/udp"));
+    set_pods(world, "udp", "c");
+    assert_string_equal(describe(world, "udp"), "10.0.1.2 NoEligibleNode");
+    delete_service(world, "tcp");
+    assert_int_equal(find_vip(world, "ns.udp")->nodes, 4);
+}
+
+static void test_too_many_ports_open_the_narrowest_gaps(void **state)
+{
+    struct kube_port ports[OPEN_PORTS_MAX + 2];
+    const struct kube_service service = {.ports = ports, .n_ports = LENGTH(ports)};
+
+    for (uint16_t i = 0; i < LENGTH(ports); i++) {
+        ports[i] = (struct kube_port){.port = i < 3 ? (uint16_t)(1 + i * i) : (uint16_t)(100 * i)};
+    }
+    AUTO_FREE char *text = ports_format(&(const struct kube_service *){&service}, 1);
+    assert_memory_equal(text, "1-5,300,400,", strlen("1-5,300,400,"));
+}
+
+static void test_balancers_follow_the_pods_and_respect_the_limit(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "web", BALANCE,
+                LOCAL
+                ", 'sessionAffinity': 'ClientIP', 'loadBalancerSourceRanges': ['10.9.0.1/16', 'fd09::/64']");
+    set_pods(world, "web", "aC");
+    assert_int_equal(find_vip(world, "ns.web")->nodes, 0);
+    set_pods(world, "web", "");
+    settle(world);
+    const struct balancer *balancer = world->cluster.balancers;
+    assert_string_equal(balancer->name, "ns.web.80");
+    assert_true(balancer->is_sticky && balancer->check_port == 31000);
+    assert_true(balancer->n_backends == 2 && balancer->n_sources == 1);
+    assert_string_equal(ENDPOINT_TEXT(&balancer->backends[1]), "10.0.0.3:30080");
+    assert_string_equal(PREFIX_TEXT(&balancer->sources[0]), "10.9.0.0/16");
+
+    while (world->cluster.n_balancers < SERVICES_MAX) {
+        TEXT_COPY(MUST_APPEND(world->cluster.balancers, world->cluster.n_balancers)->name, "admin");
+    }
+    put_service(world, "late", BALANCE, LOCAL);
+    set_pods(world, "late", "b");
+    assert_string_equal(describe(world, "late"), "10.0.1.2 NotBalanced");
+    assert_string_equal(describe(world, "web"), "10.0.1.1");
+    assert_int_equal(find_vip(world, "ns.late")->nodes, 2);
+}
+
+static void test_an_invalid_or_overlapping_pool_keeps_its_former_definition(void **state)
+{
+    static const char *const INVALID[] = {
+        "[]",
+        "{'lan': 7}",
+        "{'lan': {}}",
+        "{'lan': {'addresses': ['10.0.1.9-10.0.1.5']}}",
+        "{'lan': {'addresses': ['10.0.1.5-fd00::1']}}",
+        "{'lan': {'addresses': ['10.0.1.0/33']}}",
+        "{'lan': {'addresses': ['100.0.0.1-200.0.0.1']}}",
+        "{'lan': {'addresses': ['10.0.7.1'], 'auto': 'no'}}",
+        "{'lan': {'addresses': ['10.0.7.1'], 'autoAssign': false}}",
+        "{'lan': {'addresses': ['10.0.7.1'], 'prefix-length': 64}}",
+        "{'lan': {'addresses': ['10.0.7.1'], 'vip': {'name': 'x'}}}",
+        "{'lan': {'addresses': ['10.0.1.1-10.0.1.3', 'fd00::100/127']}, 'a': {'addresses': ['10.0.0.0/23']}}",
+        "{'lan': {'addresses': ['10.0.7.1']}, 'a': {'addresses': ['10.0.7.1']}}",
+        "{'lan': {}, 'a': {'addresses': ['10.0.1.1']}}",
+    };
+
+    FOR_ALL(pools, INVALID) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+
+        set_pools(world, *pools);
+        assert_true(world->pools.n_errors > 0);
+        assert_int_equal(world->pools.n_items, 1);
+        put_service(world, "web", "'vipd/pool': 'lan'", "");
+        assert_string_equal(describe(world, "web"), "10.0.1.1");
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_what_a_new_service_gets),
+        cmocka_unit_test(test_a_status_comes_before_a_request_and_a_request_before_age),
+        cmocka_unit_test(test_a_service_is_renumbered_only_if_it_asks_and_can_be),
+        cmocka_unit_test(test_only_a_fresh_list_deletes_a_vip_or_frees_its_address),
+        cmocka_unit_test(test_a_vip_whose_status_was_not_written_is_used_again),
+        cmocka_unit_test(test_vips_of_administrators_and_addresses_of_other_controllers_are_left_alone),
+        cmocka_unit_test(test_long_names_end_in_different_hashes),
+        cmocka_unit_test(test_a_local_vip_follows_ready_pods_then_serving_ones_and_else_stays),
+        cmocka_unit_test(test_a_shared_address_has_all_ports_and_the_common_nodes),
+        cmocka_unit_test(test_too_many_ports_open_the_narrowest_gaps),
+        cmocka_unit_test(test_balancers_follow_the_pods_and_respect_the_limit),
+        cmocka_unit_test(test_an_invalid_or_overlapping_pool_keeps_its_former_definition),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
