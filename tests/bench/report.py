@@ -145,6 +145,10 @@ def kept_table(rows):
     return ["Request to", "Instructions"], [[row["way"], row["instructions"]] for row in rows]
 
 
+def kubernetes_table(rows):
+    return ["Measurement", "Result"], [[row["what"], row["value"]] for row in rows]
+
+
 def comparison_table(results):
     """Returns the README's table: the main outages, surviving connections and split brains."""
     systems = list_systems(results["split-brain"]["rows"])
@@ -269,7 +273,7 @@ TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_b
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
-          "renewal": renewal_table, "routes": routes_table, "release": release_table}  # fmt: skip
+          "renewal": renewal_table, "routes": routes_table, "release": release_table, "kubernetes": kubernetes_table}  # fmt: skip
 
 
 def list_tables(part, result):

@@ -3,6 +3,7 @@
 import math
 
 import kept
+import kubernetes
 import outage
 import release
 
@@ -74,7 +75,8 @@ def compare_instructions(rows):
     ]
 
 
-COMPARISONS = {"outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
+COMPARISONS = {"kubernetes": kubernetes.compare,
+               "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
                "kept": compare_kept_costs}  # fmt: skip
 

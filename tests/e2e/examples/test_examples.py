@@ -41,7 +41,7 @@ SAYS = {
 TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases
 REPEATING = ["active-active", "dual-stack", "pair", "three-nodes", "two-nodes-witness"]  # Other tests in CI cover what these show.
-ELSEWHERE = ["container", "monitoring", "patroni"]  # test_container.py and so on
+ELSEWHERE = ["container", "kubernetes", "monitoring", "patroni"]  # test_container.py and so on
 # A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
 # A node of a pair that loses its lease while the other node is off does not get it back.
 # A unit is stopped when its node loses the lease.

@@ -1,0 +1,32 @@
+{{/* The controller finds its pods by this label. */}}
+{{- define "vipd.selector" -}}
+app.kubernetes.io/name: vipd
+{{- end }}
+
+{{- define "vipd.labels" -}}
+{{ include "vipd.selector" . }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
+{{- end }}
+
+{{/* Returns a value as YAML. It may be a map, or the text that --set-file has read. */}}
+{{- define "vipd.yaml" -}}
+{{- if kindIs "string" . }}{{ . }}{{ else if . }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{- define "vipd.validate" -}}
+{{- if not (has .Values.daemon (list "pod" "host")) }}
+{{- fail "daemon must be pod or host" }}
+{{- end }}
+{{- range $key := list "classOnly" "kubeProxy" }}
+{{- if not (kindIs "bool" (index $.Values $key)) }}
+{{- fail (printf "%s must be true or false" $key) }}
+{{- end }}
+{{- end }}
+{{- $node := include "vipd.yaml" .Values.node | fromYaml }}
+{{- range $key := list "cluster" "node" "listen" "data" "key-file" "peers" "join" "control" "control-group" }}
+{{- if hasKey $node $key }}
+{{- fail (printf "node cannot have the key %s, which the pod sets itself" $key) }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,38 @@
+# docs/recipes/kubernetes-services.md describes these values.
+
+# The addresses for Services. A change restarts nothing.
+#   lan: {addresses: [10.0.0.200-10.0.0.250, "2001:db8::200/120"]}
+#   public: {addresses: [192.0.2.0/28], auto: false, namespaces: [ingress], vip: {bgp: true}}
+pools: {}
+
+# src/packages/image builds the image. The default tag is the chart's version.
+image:
+  repository: localhost/vipd
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# With true, Services without a loadBalancerClass are left to another controller.
+classOnly: false
+
+# With false, a node may hold addresses although kube-proxy does not answer there.
+kubeProxy: true
+
+# With host, the pods run only the controller, and use the vipd that their hosts run.
+daemon: pod
+
+# A cluster document, which is applied when it changes (docs/reference/cluster-document.md).
+cluster: {}
+
+# Further keys of the node configuration file, such as bgp (docs/reference/configuration.md).
+node: {}
+
+nodeSelector: {}
+affinity: {}
+tolerations:
+  - operator: Exists
+podAnnotations: {}
+
+# Set no CPU limit, because a throttled daemon loses its addresses.
+resources:
+  requests: {cpu: 50m, memory: 64Mi}

@@ -1,0 +1,133 @@
+"""vipd in Kubernetes with real pods: a failover beside that of a plain stateless VIP, and the addresses of many Services.
+
+Both failovers are measured in turn by the same witness, as in outage.py, while the lab's API server is off."""
+
+import contextlib
+import random
+import time
+from statistics import median
+
+import outage
+from programs import CALM_S, TOP, clusters, sleep_until, witnesses
+
+# programs has put the harness on the path.
+import kernel
+import pods
+
+IN_PODS, PLAIN = "Failover in pods, ms", "Failover of a plain stateless VIP, ms"
+SIZES = [250, 1000]
+DAEMON = ["vipd", "-c", "/run/vipd-pod/vipd.yaml"]
+CONTROLLER = ["vipd-kubernetes", "control"]
+PING = ["ping", "-n", "-D", "-i", "0.002"]
+BIG_POOL = {"big": {"addresses": ["10.77.16.0/20"]}}
+
+
+def measure_gap_ms(netns, address, strike):
+    """Returns the longest time without a reply to pings, from the fault until the replies go on."""
+    with open(TOP / "build" / f"ping-{netns}.log", "w+") as log:
+        ping = witnesses.spawn(["ip", "netns", "exec", netns, *PING, address], first=True, stdout=log)
+        try:
+            time.sleep(0.3 + random.uniform(0, 0.02))
+            struck = time.time()
+            strike()
+            time.sleep(2)
+        finally:
+            ping.terminate()
+            ping.wait()
+        log.seek(0)
+        times = [float(line[1:].partition("]")[0]) for line in log if "bytes from" in line]
+    (TOP / "build" / f"ping-{netns}.log").unlink()
+    assert times and times[-1] > struck + 1, f"{address} does not answer again"
+    return 1000 * max(later - earlier for earlier, later in zip(times, times[1:]) if later > struck)
+
+
+def fail_over_in_pods(lab, address):
+    """Pulls a follower's cable and kills its daemon, as outage.py does for a power loss."""
+    rows = lab.rows("node")
+    victim = random.choice([name for name, row in rows.items() if not row["leader"]])
+    lab.vipctl("vip", "move", address, "--to", victim, "--wait")
+    time.sleep(outage.EARLIER_PROMISES_S)
+    gap_ms = measure_gap_ms(lab.client, address, lambda: lab.pull_cable(victim))
+    lab.on(victim, "kill", "-KILL", lab.find_pids(victim, DAEMON)[0])
+    clusters.ip("-n", f"{lab.folder.name}-lan", "link", "set", f"p-{victim}", "up")
+    lab.wait_members("abc")
+    return gap_ms
+
+
+def fail_over_plainly(system):
+    owner = system.ready("power")
+    gap_ms = measure_gap_ms(system.cluster.client, system.vip.partition("/")[0], lambda: system.strike("power", owner))
+    system.heal()
+    return gap_ms
+
+
+def measure_failovers(lab, rounds):
+    lab.helm_upgrade(cluster={"settings": {"hold-down": {"max": "0s"}}})
+    lab.expose("web")
+    address = lab.wait_addresses("web")[0]
+    clusters.wait_until(lambda: lab.list_holders(address), "a node holds the address")
+    lab.power_off("api")
+    gaps = {IN_PODS: [], PLAIN: []}
+    with contextlib.closing(outage.Vipd("auto", is_stateless=True)) as plain:
+        for _ in range(rounds):
+            healed = time.monotonic()
+            gaps[PLAIN].append(fail_over_plainly(plain))
+            sleep_until(healed + CALM_S)
+            gaps[IN_PODS].append(fail_over_in_pods(lab, address))
+    lab.power_on("api")
+    lab.delete("services", "web")
+    for what, values in gaps.items():
+        print(f"  {what}: {', '.join(f'{ms:.0f}' for ms in values)}", flush=True)
+    return [{"what": what, "value": median(values)} for what, values in gaps.items()]
+
+
+def count_services(lab, is_counted):
+    return sum(map(is_counted, lab.list("services", query="fieldSelector=spec.type=LoadBalancer")))
+
+
+def read_peak_mb(lab):
+    node = lab.find_controller()
+    status = lab.on(node, "cat", f"/proc/{lab.find_pids(node, CONTROLLER)[0]}/status").stdout
+    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+
+def measure_services(lab, size):
+    """The Services exist before their pool does, so the time is the controller's, and not that of their creation."""
+    lab.helm_upgrade(pools={}, classOnly=True)
+    for number in range(size):
+        lab.expose(f"s{number}", selector=None, allocateLoadBalancerNodePorts=False)
+    lab.helm_upgrade(wait=False, pools=BIG_POOL)
+    begun = time.monotonic()
+    # The oldest Services come first, and a tie goes by the name.
+    last = max(lab.list("services"), key=lambda each: (each["metadata"]["creationTimestamp"], each["metadata"]["name"]))["metadata"]["name"]
+    clusters.wait_until(lambda: lab.read_addresses(last), "the last Service has its address", timeout=pods.SLOW_S, every=0.1)
+    seconds = time.monotonic() - begun
+    assert count_services(lab, lambda each: bool(each["status"]["loadBalancer"])) == size
+    clusters.wait_until(lambda: sum(len(kernel.addresses(f"{lab.folder.name}-{node}")) for node in "abc") > size, "the VIPs are held",
+                        every=1)
+    rows = [{"what": f"{size:,} Services get their addresses, s", "value": seconds, "size": size},
+            {"what": f"Peak memory of the controller with {size:,} Services, MB", "value": read_peak_mb(lab)}]
+    for number in range(size):
+        lab.delete("services", f"s{number}")
+    clusters.wait_until(lambda: lab.vipctl("vip", "list") == [], "the VIPs are deleted", timeout=pods.SLOW_S, every=1)
+    return rows
+
+
+def measure(rounds):
+    obstacle = pods.find_obstacle()
+    if obstacle:
+        raise SystemExit(obstacle)
+    with contextlib.closing(pods.Lab()) as lab:
+        rows = measure_failovers(lab, 3 * rounds)
+        return rows + [row for size in SIZES for row in measure_services(lab, size)]
+
+
+def compare(rows):
+    values = {row["what"]: row["value"] for row in rows}
+    few, many = (row for row in rows if "size" in row)
+    return [
+        ("Failover in pods without the API server, to a plain stateless VIP", values[IN_PODS] / values[PLAIN], 1.2),
+        (f"Time for each of {many['size']:,} Services, to that for each of {few['size']}",
+         many["value"] / many["size"] / (few["value"] / few["size"]), 1.2),
+        ("Peak memory of the controller, MB", rows[-1]["value"], 50),
+    ]

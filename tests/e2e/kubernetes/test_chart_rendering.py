@@ -1,0 +1,88 @@
+"""Renders the Helm chart. This needs no Kubernetes."""
+
+import json
+
+import pytest
+import yaml
+
+from cluster import VIPD, run
+from pods import CHART, HELM
+
+pytestmark = pytest.mark.skipif(not HELM.exists(), reason="conda-forge's kubernetes-helm is missing: tests/install helm")
+
+
+def render_text(**values):
+    return run(HELM, "template", "vipd", CHART, "-n", "lb", "-f", "-", input=json.dumps(values), check=False)
+
+
+def render(**values):
+    done = render_text(**values)
+    assert done.returncode == 0, done.stderr
+    return {each["kind"]: each for each in yaml.safe_load_all(done.stdout) if each}
+
+
+def get_pod(objects):
+    return objects["DaemonSet"]["spec"]["template"]["spec"]
+
+
+def list_rights(role):
+    return {(resource, *rule.get("resourceNames", []), verb) for rule in role["rules"] for resource in rule["resources"]
+            for verb in rule["verbs"]}
+
+
+def test_the_defaults():
+    objects = render()
+    daemons, pod = objects["DaemonSet"]["spec"], get_pod(objects)
+    [container] = pod["containers"]
+    assert set(objects) == {"ConfigMap", "DaemonSet", "ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"}
+    assert daemons["updateStrategy"]["rollingUpdate"] == {"maxSurge": 1, "maxUnavailable": 0} and daemons["minReadySeconds"] == 5
+    assert pod["hostNetwork"] and pod["tolerations"] == [{"operator": "Exists"}]
+    assert {volume["hostPath"]["path"] for volume in pod["volumes"] if "hostPath" in volume} == {"/var/lib/vipd-kubernetes", "/run/vipd"}
+    assert container["image"] == f"localhost/vipd:{run(VIPD, '--version').stdout.split()[1]}"
+    assert container["securityContext"]["capabilities"] == {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "BPF", "SYS_NICE", "IPC_LOCK"]}
+    assert not {"livenessProbe", "ports"} & set(container) and "limits" not in container["resources"]
+
+
+def test_the_rights():
+    objects = render()
+    assert list_rights(objects["ClusterRole"]) == {
+        ("services", "list"), ("services", "watch"), ("services/status", "patch"), ("endpointslices", "list"),
+        ("endpointslices", "watch"), ("events", "create")}
+    assert {right for right in list_rights(objects["Role"])
+            if right[0] == "secrets"} == {("secrets", "create"), ("secrets", "vipd", "get"), ("secrets", "vipd", "update")}
+
+
+def test_pools_and_the_cluster_document_restart_nothing():
+    pools = {"lan": {"addresses": ["10.0.0.200-10.0.0.250", "2001:db8::200/120"], "vip": {"bgp": True}}}
+    document = {"voters": {"count": 3}, "settings": {"bgp": {"as": 4200000000}}}
+    objects = render(pools=pools, cluster=document, classOnly=True, kubeProxy=False)
+    data = objects["ConfigMap"]["data"]
+    assert objects["DaemonSet"] == render()["DaemonSet"]
+    assert (json.loads(data["pools"]), yaml.safe_load(data["cluster"])) == (pools, document)
+    assert (data["clusterSetsVoters"], data["classOnly"], data["kubeProxy"]) == ("true", "true", "false")
+    assert render(cluster="settings: {}\n")["ConfigMap"]["data"]["cluster"] == "settings: {}\n"
+
+
+def test_the_values_of_the_pods():
+    usual = {"nodeSelector": {"lb": "yes"}, "tolerations": [{"key": "x"}], "affinity": {"nodeAffinity": {}}}
+    objects = render(node={"bgp": {"neighbors": ["10.0.0.1"]}}, image={"repository": "r/v", "tag": 1, "pullPolicy": "Never"},
+                     podAnnotations={"a": "b"}, **usual)
+    pod = get_pod(objects)
+    [container] = pod["containers"]
+    assert {key: pod[key] for key in usual} == usual and objects["DaemonSet"]["spec"]["template"]["metadata"]["annotations"] == {"a": "b"}
+    assert (container["image"], container["imagePullPolicy"]) == ("r/v:1", "Never")
+    assert [yaml.safe_load(each["value"]) for each in container["env"]
+            if each["name"] == "VIPD_NODE_KEYS"] == [{"bgp": {"neighbors": ["10.0.0.1"]}}]
+
+
+def test_with_the_hosts_daemon_the_pod_has_no_data_and_no_secret():
+    objects = render(daemon="host")
+    assert "secrets" not in str(objects["Role"]) and "vipd-kubernetes'" not in str(get_pod(objects)["volumes"])
+    assert "NET_ADMIN" not in str(objects["DaemonSet"])
+
+
+@pytest.mark.parametrize("values, complaint",
+                         [({"daemon": "both"}, "daemon"), ({"node": {"listen": "x"}}, "listen"), ({"classOnly": "no"}, "classOnly")])
+def test_invalid_values_are_refused(values, complaint):
+    done = render_text(**values)
+    assert done.returncode != 0 and complaint in done.stderr

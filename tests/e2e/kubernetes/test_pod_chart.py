@@ -1,0 +1,257 @@
+"""The life of the chart's cluster with real pods: its nodes, its updates, and the faults of its surroundings."""
+
+import json
+import shutil
+
+import pytest
+
+import pod_fixtures
+from cluster import BIN
+from faulty_api import faulty_api
+from pods import NAMESPACE, SLOW_S, talk
+from waits import after, eventually, stays
+
+pytestmark = [pytest.mark.release, pytest.mark.exclusive, pytest.mark.limit(1200)]
+lab, the_lab = pod_fixtures.lab, pod_fixtures.the_lab
+DAEMON = ["vipd", "-c", "/run/vipd-pod/vipd.yaml"]
+CONTROLLER = ["vipd-kubernetes", "control"]
+
+
+def read_keys(lab, node=None):
+    return {name: row["public_key"] for name, row in lab.rows("node", node).items()}
+
+
+def read_moves(lab):
+    return {name: (row["owner"], row["moved"]) for name, row in lab.rows("vip").items()}
+
+
+def read_secret(lab):
+    return (lab.get("secrets", "vipd", NAMESPACE) or {}).get("data")
+
+
+def wait_replaced(lab, node, old_key, asked):
+    eventually(lambda: read_keys(lab, asked).get(node), lambda key: key not in (None, old_key), f"a new key of {node}", timeout=SLOW_S,
+               every=0.5)
+
+
+def test_one_installation_founds_one_cluster(lab):
+    """The Secret of the former cluster is still there."""
+    old_secret = read_secret(lab)
+    lab.helm_uninstall()
+    for node in lab.nodes:
+        shutil.rmtree(lab.data(node))
+    lab.helm_upgrade()
+    keys = read_keys(lab)
+    assert {pod["spec"]["nodeName"]: pod["metadata"]["annotations"]["vipd/public-key"] for pod in lab.list("pods", NAMESPACE)} == keys
+    assert all(read_keys(lab, node) == keys for node in "abc") and read_secret(lab) != old_secret
+    lab.serve("web")
+
+
+def test_an_uninstallation_leaves_nothing_and_a_new_one_continues_the_cluster(lab):
+    address, keys = lab.serve("web", annotations={"vipd/balance": "true"}, externalTrafficPolicy="Local"), read_keys(lab)
+    assert lab.on("a", "bpftool", "net", "show", "dev", "eth0").stdout.count("id ") + len(lab.list_holders(address)) > 0
+    lab.helm_uninstall()
+    stays(lambda: lab.list_holders(address), [])
+    for node in "abc":
+        assert "vipd" not in lab.on(node, "sh", "-c", "nft list tables; tc filter show dev eth0 ingress; ps -e").stdout
+    lab.delete("secrets", "vipd", NAMESPACE)
+    lab.helm_upgrade()
+    assert read_keys(lab) == keys
+    lab.wait_answer(address)
+
+
+def test_an_update_moves_no_vip_and_breaks_no_connection(lab, say):
+    plain = lab.serve("plain", externalTrafficPolicy="Local")
+    balanced = lab.serve("balanced", annotations={"vipd/balance": "true"}, externalTrafficPolicy="Local")
+    daemons = {node: lab.find_pids(node, DAEMON) for node in "abc"}
+    with lab.connections(plain, 12) as kept, lab.connections(balanced, 12) as spread:
+        assert lab.vipctl("vip", "move", "default.plain", "--wait")
+        moves = read_moves(lab)
+        with lab.traffic(plain) as answers, lab.traffic(balanced) as more_answers:
+            lab.helm_upgrade(node={"log": "info"})
+            lab.wait_rolled_out()
+        assert all(lab.find_pids(node, DAEMON) != daemons[node] for node in "abc")
+        assert read_moves(lab) == moves and all(talk(client) for client in [*kept, *spread])
+    say(f"{(answers + more_answers).count(None)} of {len(answers + more_answers)} new connections failed")
+    assert None not in answers + more_answers
+
+
+@pytest.mark.parametrize("script, complaint", [
+    ('[ "$1" != --formats ] || exec echo 1 2', "reads only 1 to 2"),
+    ('[ "$1" != -c ] || exit 1', "the old pod takes over again"),
+], ids=["too-old", "crashes"])
+def test_an_update_to_a_broken_image_leaves_the_old_pods_in_charge(lab, tmp_path, script, complaint):
+    (tmp_path / "vipd").write_text(f'#!/bin/sh\n{script}\nexec real-vipd "$@"\n')
+    (tmp_path / "vipd").chmod(0o755)
+    shutil.copy(BIN / "vipd", tmp_path / "real-vipd")
+    lab.lab("image", "broken", tmp_path / "vipd", tmp_path / "real-vipd", BIN / "vipctl", BIN / "vipd-kubernetes")
+    addresses = [lab.serve(name) for name in ("one", "two", "three")]
+    moves, old_pods = read_moves(lab), {pod["metadata"]["name"] for pod in lab.list("pods", NAMESPACE)}
+    lab.helm_upgrade(wait=False, image={"repository": "localhost/broken", "tag": "1", "pullPolicy": "Never"})
+    eventually(lab.read_logs, lambda logs: complaint in logs, every=0.5)
+    stays(lambda: old_pods <= {pod["metadata"]["name"] for pod in lab.list("pods", NAMESPACE)}, until=after(15), every=1)
+    lab.wait_members("abc")
+    assert read_moves(lab) == moves and all(lab.ask(address) for address in addresses)
+
+
+def test_the_supervisor_restarts_what_ends_or_hangs(lab):
+    address, node = lab.serve("web"), lab.find_controller()
+    daemon = lab.find_pids(node, DAEMON)[0]
+    lab.on(node, "kill", "-KILL", *lab.find_pids(node, CONTROLLER))
+    lab.serve("second")
+    assert lab.find_pids(node, DAEMON)[0] == daemon
+    lab.power_off("api")
+    for signal in ("-KILL", "-STOP"):
+        lab.on(node, "kill", signal, daemon)
+        daemon = eventually(lambda: lab.find_pids(node, DAEMON), lambda pids: pids and daemon not in pids, every=0.3)[0]
+        lab.wait_members("abc", node)
+    lab.wait_answer(address)
+    lab.power_on("api")
+    assert {pod["status"]["containerStatuses"][0]["restartCount"] for pod in lab.list("pods", NAMESPACE)
+            if pod["spec"]["nodeName"] == node} <= {0, 1}
+
+
+def test_addresses_fail_over_without_the_api_server_and_without_a_quorum(lab):
+    address = lab.serve("web", externalTrafficPolicy="Local")
+    lab.power_off("api")
+    for _ in range(2):
+        [holder] = eventually(lambda: lab.list_holders(address), lambda holders: len(holders) == 1)
+        lab.power_off(holder)
+        lab.wait_answer(address)
+
+
+def test_a_lost_secret_makes_no_second_cluster(lab):
+    secret, keys = read_secret(lab), read_keys(lab)
+    lab.delete("secrets", "vipd", NAMESPACE)
+    eventually(lambda: read_secret(lab), secret, every=0.3)
+    lab.power_off("a")
+    lab.power_off("b")
+    lab.power_off("c")
+    lab.delete("secrets", "vipd", NAMESPACE)
+    shutil.rmtree(lab.folder / "c")
+    lab.power_on("c")
+    eventually(lab.read_logs, lambda logs: "waits to be added" in logs.partition("/c/log")[2], timeout=SLOW_S, every=0.5)
+    stays(lambda: (read_secret(lab), lab.find_pids("c", DAEMON)), (None, []), until=after(40), every=1)
+    lab.power_on("a")
+    lab.power_on("b")
+    wait_replaced(lab, "c", keys["c"], "a")
+    lab.wait_members("abc")
+    assert read_secret(lab) == secret and read_keys(lab)["a"] == keys["a"]
+
+
+def test_nodes_join_and_are_deleted(lab, say):
+    address = lab.serve("web")
+    try:
+        lab.power_on("d")
+        lab.power_on("e")
+        lab.wait_members("abcde")
+        eventually(lambda: lab.vipctl("settings")["voters"]["count"], 5)
+        lab.power_off("d")
+        lab.power_on("d", 44)
+        eventually(lambda: lab.rows("node")["d"]["address"], "10.77.0.44:7400", timeout=SLOW_S, every=0.5)
+        lab.wait_members("abcde")
+    finally:
+        for node in set(lab.nodes) & set("de"):
+            lab.power_off(node)
+            lab.delete("nodes", node, None)
+            shutil.rmtree(lab.folder / node)
+    lab.wait_members("abc")
+    lab.vipctl("settings", "set", "voters.count=3")
+    lab.wait_answer(address)
+
+
+def test_a_reinstalled_damaged_or_removed_node_starts_as_a_new_one(lab):
+    keys = read_keys(lab)
+    lab.reinstall("c")
+    wait_replaced(lab, "c", keys["c"], "a")
+    lab.wait_members("abc")
+    lab.power_off("b")
+    (lab.data("b") / "data/vipd.db").write_bytes(b"damaged" * 9999)
+    lab.power_on("b")
+    wait_replaced(lab, "b", keys["b"], "a")
+    lab.wait_members("abc")
+    assert list(lab.data("b").glob("set-aside-*/vipd.db"))
+    assert lab.vipctl("node", "remove", "a", "--force", node="b")
+    wait_replaced(lab, "a", keys["a"], "b")
+    lab.wait_members("abc")
+
+
+def test_a_node_of_a_pair_is_reinstalled(lab):
+    absent = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "NotIn", "values": ["c"]}]}
+    lab.helm_upgrade(affinity={"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [absent]}}})
+    lab.wait_members("ab")
+    address, keys = lab.serve("web"), read_keys(lab)
+    lab.reinstall("b")
+    wait_replaced(lab, "b", keys["b"], "a")
+    lab.wait_members("ab")
+    lab.wait_answer(address)
+    lab.serve("second")
+
+
+def test_ipvs_mode_is_reported(lab):
+    [pod] = [pod["metadata"]["name"] for pod in lab.list("pods", NAMESPACE) if pod["spec"]["nodeName"] == "a"]
+    lab.on("a", "ip", "link", "add", "kube-ipvs0", "type", "bridge")
+    try:
+        lab.wait_event(pod, "UnsupportedProxyMode", "pods", NAMESPACE)
+    finally:
+        lab.on("a", "ip", "link", "del", "kube-ipvs0")
+
+
+def make_list(items=(), **metadata):
+    return json.dumps({"kind": "ServiceList", "metadata": {"resourceVersion": "1", **metadata}, "items": items})
+
+
+def answer_services(list_reply, watch_reply=(500, "")):
+    def fault(handler):
+        if not handler.path.startswith("/api/v1/services?"):
+            return False
+        handler.reply(*(watch_reply if "watch=" in handler.path else list_reply(handler.path) if callable(list_reply) else list_reply))
+        return True
+
+    return fault
+
+
+GONE = json.dumps({"type": "ERROR", "object": {"kind": "Status", "code": 410}})
+FAULTS = {
+    "error": answer_services((500, json.dumps({"kind": "Status", "code": 500})), (200, GONE)),
+    "forbidden": answer_services((403, json.dumps({"kind": "Status", "code": 403}))),
+    "html": answer_services((200, "<html>Please log in</html>"), (200, "<html>")),
+    "another kind": answer_services((200, "{}")),
+    "truncated": answer_services((200, make_list()[:-1])),
+    "second page fails": answer_services(lambda path: (410, "") if "continue=" in path else (200, make_list(**{"continue": "x"}))),
+    "endless pages": answer_services((200, make_list(**{"continue": "x"}))),
+    "oversized": answer_services((200, make_list([{"x": "y" * 30_000_000}])), (200, '{"type": "ADDED", "object": [' + "{}," * 9_000_000)),
+    "malformed": answer_services((200, make_list([{"metadata": 7}]))),
+}
+
+
+def read_peak_mb(lab, node):
+    status = lab.on(node, "cat", f"/proc/{lab.find_pids(node, CONTROLLER)[0]}/status").stdout
+    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+
+def test_nothing_changes_while_the_api_server_misbehaves(lab, say):
+    address = lab.serve("web")
+    moves = read_moves(lab)
+    with faulty_api(lab) as api:
+        def list_times():
+            return [at for at, _, path in api.requests
+                    if path.startswith("/api/v1/services?") and "watch=" not in path and "continue=" not in path]
+
+        eventually(list_times)
+        for name, fault in FAULTS.items():
+            api.set_fault(fault)
+            stays(lambda: read_moves(lab), moves, f"the same VIPs after: {name}", until=lambda: len(list_times()) >= 2, every=0.3)
+            assert lab.ask(address)
+        api.set_fault(answer_services((429, json.dumps({"kind": "Status"}), {"Retry-After": "12"})))
+        first, second = eventually(list_times, lambda times: len(times) >= 2)[:2]
+        assert second - first >= 12
+        lab.delete("services", "web")
+        lab.expose("new", loadBalancerIP="10.77.1.60")
+        stays(lambda: read_moves(lab), moves, until=after(3))
+        api.set_fault(None)
+        lab.wait_answer(lab.wait_addresses("new")[0])
+        eventually(lambda: set(lab.rows("vip")), {"default.new"})
+        peak_mb = read_peak_mb(lab, lab.find_controller())
+    say(f"the controller's peak was {peak_mb:.0f} MB")
+    assert peak_mb < 50
