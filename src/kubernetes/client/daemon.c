@@ -102,13 +102,14 @@ enum daemon_outcome daemon_change(const char *op, const json_t *args, struct vip
     switch (vipd_reply_code(reply)) {
     case VIPD_USAGE:
         return DAEMON_INVALID;
+    case VIPD_NOT_FOUND:
+        return DAEMON_NOT_FOUND;
     case VIPD_NO_QUORUM:
     case VIPD_TIMEOUT:
         return DAEMON_UNAVAILABLE;
     case VIPD_DONE:
     case VIPD_FAILED:
     case VIPD_UNSAFE:
-    case VIPD_NOT_FOUND:
     case VIPD_CONFLICT:
         break;
     }

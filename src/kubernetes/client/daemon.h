@@ -33,6 +33,7 @@ enum daemon_outcome
 {
     DAEMON_DONE,
     DAEMON_INVALID,     /* The request makes no sense. */
+    DAEMON_NOT_FOUND,   /* It names an object that does not exist. */
     DAEMON_REFUSED,     /* It may succeed after some other change. */
     DAEMON_UNAVAILABLE, /* There is no daemon, no quorum or no answer. */
 };

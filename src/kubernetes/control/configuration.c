@@ -13,31 +13,47 @@
 #define RETRY_MS 5000
 #define PIECE_LEN_MAX 32768
 
+/* Asks the daemon whether it would add a VIP with these attributes. It takes the ownership of `vip`. */
+static enum daemon_outcome try_attributes(json_t *vip, int family, char ret_message[DAEMON_MESSAGE_SIZE])
+{
+    /* The pool's own addresses could be refused for other reasons. These are for documentation. */
+    static const char *const ADDRESSES[FAMILIES_N] = {"203.0.113.113/32", "2001:db8:113::113/128"};
+
+    json_object_set_new(must_exist(vip), "address", json_string(ADDRESSES[family]));
+    AUTO_JSON json_t *args = must_exist(json_pack("{s:[o]}", "vips", vip));
+    return daemon_change("vip.add", args, (struct vipd_options){.dry_run = true, .force = true}, ret_message);
+}
+
+static enum daemon_outcome try_checks(const struct pool *pool, char ret_message[DAEMON_MESSAGE_SIZE])
+{
+    FOR_JSON(check, pool->checks) {
+        if (streq(json_string_value(check), PROXY_CHECK_NAME)) {
+            continue;
+        }
+        enum daemon_outcome outcome = try_attributes(json_pack("{s:[O]}", "require", check), 0, ret_message);
+        if (outcome == DAEMON_NOT_FOUND) {
+            return DAEMON_INVALID;
+        }
+        if (outcome == DAEMON_INVALID || outcome == DAEMON_UNAVAILABLE) {
+            return outcome;
+        }
+    }
+    return DAEMON_DONE;
+}
+
 /* Only the daemon knows the values that a VIP's attributes can have. `ud` is set if it does not answer. */
 static char *test_pool(void *ud, const struct pool *pool)
 {
     bool *has_daemon_failed = ud;
-    struct prefix address = {.addr = pool->ranges[0].first, .len = addr_bits(&pool->ranges[0].first)};
-    json_t *vip = must_exist(json_copy(pool->attributes));
     char message[DAEMON_MESSAGE_SIZE];
+    enum daemon_outcome outcome = try_checks(pool, message);
 
-    json_object_set_new(vip, "address", json_string(PREFIX_TEXT(&address)));
-    AUTO_JSON json_t *args = must_exist(json_pack("{s:[o]}", "vips", vip));
-    if (json_object_size(pool->attributes) == 1 && json_is_boolean(json_object_get(vip, "stateless"))) {
-        return NULL;
+    if (outcome == DAEMON_DONE) {
+        outcome = try_attributes(json_copy(pool->attributes), family_of(&pool->ranges[0].first), message);
     }
-    switch (daemon_change("vip.add", args, (struct vipd_options){.dry_run = true, .force = true}, message)) {
-    case DAEMON_UNAVAILABLE:
-        *has_daemon_failed = true;
-        return must_copy(message);
-    case DAEMON_INVALID:
-        /* The daemon also calls the address of a node invalid, and a pool may begin with one. */
-        return strstr(message, ADDR_TEXT(&address.addr)) == NULL ? must_format("vip: %s", message) : NULL;
-    case DAEMON_DONE:
-    case DAEMON_REFUSED:
-        break;
-    }
-    return NULL;
+    *has_daemon_failed = *has_daemon_failed || outcome == DAEMON_UNAVAILABLE;
+    return outcome == DAEMON_INVALID || outcome == DAEMON_UNAVAILABLE ? must_format("vip: %s", message)
+                                                                      : NULL;
 }
 
 static bool update_pools(struct configuration *configuration, const struct kube_settings *settings)

@@ -123,6 +123,7 @@ static bool make_change(struct run *run, const struct change *change)
         refusals_forget(refusals, key);
         return true;
     case DAEMON_INVALID:
+    case DAEMON_NOT_FOUND:
     case DAEMON_REFUSED:
         report_refusal(run, change, refusals_record(refusals, key, digest, message));
         break;

@@ -201,7 +201,7 @@ static void plan_port(struct balancers *balancers, const struct claim *claim,
         bool has_older_user = *is_wanted;
 
         *is_wanted = true;
-        /* A service cannot be without backends, so it keeps its nodes while there are no pods. */
+        /* A service cannot be without backends, so it keeps its nodes while no pod serves. */
         FOR_FIRST(backend, existing->backends, members == 0 ? existing->n_backends : 0) {
             add_backend(&wanted, &backend->addr, port->node_port);
         }
@@ -238,14 +238,16 @@ bool balancers_plan_service(struct balancers *balancers, const struct claim *cla
                      "The annotation vipd/balance must be \"true\" or \"false\". The Service stays balanced");
         effective.balance = BALANCE_YES;
     }
-    uint64_t members = endpoints_get(planner, service, family_of(&claim->addr)).serving;
+    struct endpoints endpoints = endpoints_get(planner, service, family_of(&claim->addr));
+    uint64_t members = endpoints.serving;
     const char *obstacle = find_obstacle(balancers, claim, &effective, members);
     if (obstacle != NULL) {
         planner_warn(planner, service, REASON_NOT_BALANCED, "The Service is not balanced on %s, because %s",
                      ADDR_TEXT(&claim->addr), obstacle);
         return false;
     }
-    FOR_FIRST(port, service->ports, service->n_ports) {
+    /* A Service without pods is normal, whereas vipd reports an outage if all backends of a service fail. */
+    FOR_FIRST(port, service->ports, endpoints.has_pods ? service->n_ports : 0) {
         plan_port(balancers, claim, service, port, members);
     }
     return true;

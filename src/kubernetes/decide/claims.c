@@ -53,15 +53,15 @@ struct prefix claims_get_prefix(const struct planner *planner, const struct pool
     const struct networks *networks = &planner->input->cluster->networks;
     struct prefix result = {.addr = *addr};
 
+    /* In a pool with both families, a length above 32 is for IPv6, and any other is for IPv4. */
+    if (pool->prefix_len != 0 && (pool->prefix_len > 32) == (addr->family == 6)) {
+        result.len = pool->prefix_len;
+        return result;
+    }
     FOR_FIRST(prefix, networks->prefixes, networks->n_prefixes) {
         if (prefix_is_subnet(prefix) && prefix_contains(prefix, addr)) {
             result.len = MAX(result.len, prefix->len);
         }
-    }
-    /* In a pool with both families, a length above 32 is for IPv6, and any other is for IPv4. */
-    bool fits_family = (pool->prefix_len > 32) == (addr->family == 6);
-    if (result.len == 0 && fits_family) {
-        result.len = pool->prefix_len;
     }
     if (result.len == 0) {
         result.len = addr_bits(addr);

@@ -76,6 +76,7 @@ static void add_slice(struct planner *planner, const struct kube_slice *slice)
         return;
     }
     struct endpoints *endpoints = &of_families[slice->family];
+    endpoints->has_pods = endpoints->has_pods || slice->has_endpoints;
     FOR_FIRST(node, slice->nodes, slice->n_nodes) {
         uint64_t bit = endpoints_get_member_bit(planner, node->name);
 

@@ -25,7 +25,8 @@ struct endpoints
 {
     uint64_t ready;
     uint64_t serving; /* It includes `ready`. */
-    bool has_any;     /* also on other Nodes */
+    bool has_any;     /* Some pod serves, perhaps on another Node. */
+    bool has_pods;    /* Some pod exists, and may have connections even if it does not serve. */
 };
 
 struct planner

@@ -49,6 +49,7 @@ static bool read_slice(struct object *object, const json_t *json)
     }
     slice->service = must_copy(service);
     slice->family = streq(type, "IPv6");
+    slice->has_endpoints = json_array_size(endpoints) > 0;
     slice->nodes = MUST_NEW(struct slice_node, json_array_size(endpoints));
     FOR_JSON(endpoint, endpoints) {
         read_endpoint(slice, endpoint);

@@ -16,6 +16,7 @@ struct kube_slice
     struct object object;
     char *service; /* the Service's name, or NULL if the slice has no Service or no IP addresses */
     int family;
+    bool has_endpoints; /* It counts those that do not serve, too. */
     struct slice_node *nodes;
     size_t n_nodes;
 };

@@ -181,6 +181,7 @@ class Lab:
 
     def helm_uninstall(self):
         self.lab("helm", "uninstall", "vipd", "-n", NAMESPACE, "--ignore-not-found")
+        self.values = {}
         eventually(lambda: self.list("pods", NAMESPACE), [], "no pod of the chart", timeout=SLOW_S, every=0.5)
 
     def is_rolled_out(self):

@@ -188,6 +188,43 @@ def test_a_node_of_a_pair_is_reinstalled(lab):
     lab.serve("second")
 
 
+def test_the_controller_uses_the_hosts_own_daemons(lab):
+    """The hosts' daemons have other names than their Nodes, and their directory is deleted at a restart, as under systemd."""
+    peers = {f"host-{node}": f"10.77.0.{number}:7400" for number, node in enumerate("abc", 1)}
+    script = f"setsid {BIN}/vipd -c /var/lib/own.yaml >>/var/log/own.log 2>&1 &"
+
+    def stop_daemon(node):
+        for pid in lab.find_pids(node, [str(BIN / "vipd"), "-c", "/var/lib/own.yaml"]):
+            lab.on(node, "kill", pid, check=False)
+        eventually(lambda: lab.find_pids(node, [str(BIN / "vipd"), "-c", "/var/lib/own.yaml"]), [], every=0.2)
+        lab.on(node, "rm", "-r", "/run/vipd")
+
+    lab.helm_uninstall()
+    try:
+        for node, name in zip("abc", peers):
+            config = {"cluster": "own", "node": name, "listen": peers[name], "peers": peers, "control-group": "0",
+                      "control": "/run/vipd/control.sock", "data": "/var/lib/own", "key-file": "/var/lib/own.key"}
+            (lab.folder / node / "lib/own.yaml").write_text(json.dumps(config))
+            lab.on(node, "sh", "-c", f"umask 077; echo {'5a' * 32} >/var/lib/own.key; {script}")
+        lab.wait_members(peers)
+        for node in "abc":
+            lab.on(node, "sh", "-c", "chown -R 65534:65534 /run/vipd; chmod 750 /run/vipd")
+        lab.helm_upgrade(daemon="host")
+        lab.deploy("solo", "b")
+        lab.serve("solo", app="solo", externalTrafficPolicy="Local")
+        assert lab.rows("vip")["default.solo"]["nodes"] == ["host-b"]
+        for node in "abc":
+            stop_daemon(node)
+            lab.on(node, "sh", "-c", script)
+            lab.wait_members(peers)
+        lab.serve("web")
+    finally:
+        lab.helm_uninstall()
+        for node in "abc":
+            stop_daemon(node)
+            shutil.rmtree(lab.folder / node / "lib/own")
+
+
 def test_ipvs_mode_is_reported(lab):
     [pod] = [pod["metadata"]["name"] for pod in lab.list("pods", NAMESPACE) if pod["spec"]["nodeName"] == "a"]
     lab.on("a", "ip", "link", "add", "kube-ipvs0", "type", "bridge")

@@ -104,6 +104,7 @@ def test_local_keeps_the_clients_address_and_follows_the_pods(lab):
         fetch = ["curl", "-so", "/dev/null", "-w", "%{http_code}", f"http://{node}:{health_port}/healthz"]
         eventually(lambda: lab.on("client", *fetch, check=False).stdout, status)
     assert lab.vipctl("status")["problems"] == []
+    assert lab.vipctl("vip", "move", address, "--to", "b")  # A pin must not keep the VIP from following the pods.
     with lab.connect(address, 53, udp=True) as flow:
         eventually(lambda: talk(flow), lambda answer: answer and answer[0] == "b")
         lab.delete("deployments", "solo-b")
@@ -207,8 +208,9 @@ def test_pools_by_name_and_namespace_with_chosen_nodes_and_interfaces(lab):
 @pytest.mark.parametrize("pools", [
     {"lan": {"addresses": ["10.77.1.99-10.77.1.10"]}},
     {"lan": {**POOLS["lan"], "vip": {"conflict": "surrender"}}},
+    {"lan": {**POOLS["lan"], "vip": {"require": ["no-such-check"]}}},
     {**POOLS, "inside": {"addresses": ["10.77.1.0/28"]}},
-], ids=["range", "attribute", "overlap"])
+], ids=["range", "attribute", "check", "overlap"])
 def test_an_invalid_pool_changes_nothing(lab, pools):
     address = lab.serve("old")
     lab.delete("events", namespace=NAMESPACE)

@@ -259,6 +259,12 @@ static void test_balancers_follow_the_pods_and_respect_the_limit(void **state)
     assert_int_equal(find_vip(world, "ns.web")->nodes, 0);
     set_pods(world, "web", "");
     settle(world);
+    assert_int_equal(world->cluster.n_balancers, 0);
+    set_pods(world, "web", "aC");
+    settle(world);
+    set_pods(world, "web", "z");
+    settle(world);
+    set_pods(world, "web", "aC");
     const struct balancer *balancer = world->cluster.balancers;
     assert_string_equal(balancer->name, "ns.web.80");
     assert_true(balancer->is_sticky && balancer->check_port == 31000);
