@@ -18,6 +18,7 @@
 #define PASS_GAP_MIN_MS 30
 #define FAILED_PASS_DELAY_MS 1000
 #define NETWORKS_INTERVAL_MS 10000
+#define NETWORKS_AGE_FOR_NEW_VIPS_MS 500
 #define LIST_GAP_MIN_MS 500
 
 /* Reading and planning take time in proportion to the number of Services. So a pass makes changes for some
@@ -109,14 +110,14 @@ static bool update_members(struct controller *controller, const struct kube_sett
     return has_changed;
 }
 
-static bool update_networks(struct controller *controller)
+static bool update_networks(struct controller *controller, uint64_t max_age_ms)
 {
     uint64_t digest = 0;
 
     FOR_FIRST(member, controller->cluster.members, controller->cluster.n_members) {
         digest += cluster_digest_text(member->name) * (member->is_running ? 1 : 3);
     }
-    bool is_recent = clock_now_ms() < controller->networks_ms + NETWORKS_INTERVAL_MS;
+    bool is_recent = clock_now_ms() < controller->networks_ms + max_age_ms;
     if (digest == controller->members_digest && is_recent && controller->cluster.networks.n_prefixes > 0) {
         return true;
     }
@@ -126,6 +127,26 @@ static bool update_networks(struct controller *controller)
     }
     controller->members_digest = digest;
     controller->networks_ms = clock_now_ms();
+    return true;
+}
+
+/* Returns false if the daemon fails. */
+static bool make_current_plan(struct controller *controller, const struct plan_input *input, struct plan *ret)
+{
+    if (!update_networks(controller, NETWORKS_INTERVAL_MS) || !inspect_objects(&controller->cluster)) {
+        return false;
+    }
+    executor_recall_pools(&controller->executor, &controller->cluster);
+    plan_make(input, ret);
+    if (ret->n_new_vips == 0) {
+        return true;
+    }
+    /* A node may have got one of these addresses since its interfaces were read. */
+    plan_clear(ret);
+    if (!update_networks(controller, NETWORKS_AGE_FOR_NEW_VIPS_MS)) {
+        return false;
+    }
+    plan_make(input, ret);
     return true;
 }
 
@@ -149,11 +170,9 @@ static enum execution update_vips(struct controller *controller, const struct ku
                                      .is_list_fresh = is_list_fresh};
     struct plan plan;
 
-    if (!update_networks(controller) || !inspect_objects(&controller->cluster)) {
+    if (!make_current_plan(controller, &input, &plan)) {
         return EXECUTION_INTERRUPTED;
     }
-    executor_recall_pools(&controller->executor, &controller->cluster);
-    plan_make(&input, &plan);
     controller->needs_fresh_list = plan.needs_fresh_list;
 
     uint64_t planning_ms = clock_now_ms() - begun_ms;

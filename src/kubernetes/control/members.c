@@ -75,7 +75,7 @@ bool members_change(const struct membership_change *change, struct map *refusals
 {
     struct member_request request = make_request(change);
     AUTO_JSON json_t *args = must_exist(request.args);
-    AUTO_FREE char *key = must_format("%s %s", request.op, change->name);
+    AUTO_FREE char *key = must_format("%s%s%s", request.op, change->name[0] != '\0' ? " " : "", change->name);
     char message[DAEMON_MESSAGE_SIZE];
 
     if (refusals_find_pending(refusals, key, 0) != NULL) {

@@ -294,6 +294,9 @@ static void record_daemon_exit(struct keeper *keeper, int wait_status)
     say("vipd has ended with %s", program_describe_end(wait_status, end));
     identity_read(&identity);
     keeper->is_key_current = identity.has_database;
+    if (!identity.has_database) {
+        descriptors_clear(&service->descriptors);
+    }
     keeper->has_left_addresses = WIFSIGNALED(wait_status) || keeper->state == KEEPER_HANDING_OVER;
     if (keeper->state == KEEPER_ON_TRIAL && !keeper->is_shutting_down) {
         give_daemon_back(keeper);

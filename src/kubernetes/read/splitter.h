@@ -10,7 +10,7 @@
 
 /* etcd stores at most 1.5 MiB for an object. The number of values bounds the memory of the parsed object. */
 #define SPLITTER_OBJECT_BYTES_MAX (4u << 20)
-#define SPLITTER_OBJECT_VALUES_MAX 65536u
+#define SPLITTER_OBJECT_VALUES_MAX 131072u
 
 /* Receives an object, which is valid during the call. Returns NULL, or why the object is rejected. */
 typedef const char *splitter_object_fn(void *ud, json_t *object);

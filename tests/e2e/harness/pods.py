@@ -247,6 +247,8 @@ class Lab:
         """Creates a Service, and returns its first address when its first port answers."""
         self.expose(name, **options)
         address = self.wait_addresses(name)[0]
+        # The client may still know a node's MAC address from an earlier test, and every node's kube-proxy would answer.
+        eventually(lambda: self.list_holders(address), what=f"a holder of {address}", every=0.1)
         port = describe_ports(options.get("ports", [80]))[0]
         self.wait_answer(address, port["port"], udp=port["protocol"] == "UDP")
         return address

@@ -2,14 +2,17 @@
 
 import json
 import shutil
+import types
 
 import pytest
 
 import pod_fixtures
+import tcx_programs
 from cluster import BIN
 from faulty_api import faulty_api
-from pods import NAMESPACE, SLOW_S, talk
+from pods import CLIENT, NAMESPACE, SLOW_S, talk
 from waits import after, eventually, stays
+from witness import spawn
 
 pytestmark = [pytest.mark.release, pytest.mark.exclusive, pytest.mark.limit(1200)]
 lab, the_lab = pod_fixtures.lab, pod_fixtures.the_lab
@@ -27,6 +30,12 @@ def read_moves(lab):
 
 def read_secret(lab):
     return (lab.get("secrets", "vipd", NAMESPACE) or {}).get("data")
+
+
+def has_fence(lab, node):
+    host = types.SimpleNamespace(netns=f"{lab.folder.name}-{node}")
+    has_tcx = tcx_programs.kernel_supports_tcx() and tcx_programs.list_program_ids(host)
+    return bool(has_tcx) or "bpf" in lab.on(node, "tc", "filter", "show", "dev", "eth0", "ingress").stdout
 
 
 def wait_replaced(lab, node, old_key, asked):
@@ -49,11 +58,10 @@ def test_one_installation_founds_one_cluster(lab):
 
 def test_an_uninstallation_leaves_nothing_and_a_new_one_continues_the_cluster(lab):
     address, keys = lab.serve("web", annotations={"vipd/balance": "true"}, externalTrafficPolicy="Local"), read_keys(lab)
-    assert lab.on("a", "bpftool", "net", "show", "dev", "eth0").stdout.count("id ") + len(lab.list_holders(address)) > 0
+    assert all(has_fence(lab, node) for node in "abc")
     lab.helm_uninstall()
     stays(lambda: lab.list_holders(address), [])
-    for node in "abc":
-        assert "vipd" not in lab.on(node, "sh", "-c", "nft list tables; tc filter show dev eth0 ingress; ps -e").stdout
+    assert not any(has_fence(lab, node) or lab.find_pids(node, DAEMON) for node in "abc")
     lab.delete("secrets", "vipd", NAMESPACE)
     lab.helm_upgrade()
     assert read_keys(lab) == keys
@@ -96,19 +104,19 @@ def test_an_update_to_a_broken_image_leaves_the_old_pods_in_charge(lab, tmp_path
 
 def test_the_supervisor_restarts_what_ends_or_hangs(lab):
     address, node = lab.serve("web"), lab.find_controller()
-    daemon = lab.find_pids(node, DAEMON)[0]
+    daemon, supervisor = lab.find_pids(node, DAEMON)[0], lab.find_pids(node, ["vipd-kubernetes"])
     lab.on(node, "kill", "-KILL", *lab.find_pids(node, CONTROLLER))
     lab.serve("second")
     assert lab.find_pids(node, DAEMON)[0] == daemon
     lab.power_off("api")
     for signal in ("-KILL", "-STOP"):
-        lab.on(node, "kill", signal, daemon)
-        daemon = eventually(lambda: lab.find_pids(node, DAEMON), lambda pids: pids and daemon not in pids, every=0.3)[0]
+        old = lab.find_pids(node, DAEMON)  # The second one is the daemon's launcher.
+        lab.on(node, "kill", signal, old[0])
+        eventually(lambda: lab.find_pids(node, DAEMON), lambda pids: len(pids) == 2 and not set(pids) & set(old), every=0.3)
         lab.wait_members("abc", node)
     lab.wait_answer(address)
     lab.power_on("api")
-    assert {pod["status"]["containerStatuses"][0]["restartCount"] for pod in lab.list("pods", NAMESPACE)
-            if pod["spec"]["nodeName"] == node} <= {0, 1}
+    assert lab.find_pids(node, ["vipd-kubernetes"]) == supervisor
 
 
 def test_addresses_fail_over_without_the_api_server_and_without_a_quorum(lab):
@@ -223,6 +231,37 @@ def test_the_controller_uses_the_hosts_own_daemons(lab):
         for node in "abc":
             stop_daemon(node)
             shutil.rmtree(lab.folder / node / "lib/own")
+
+
+ROUTER = """router id 10.77.0.250;
+protocol device {}
+protocol kernel { ipv4 { export where source = RTS_BGP; }; }
+template bgp node { local as 65000; ipv4 { import all; export none; }; }
+""" + "".join(f"protocol bgp n{number} from node {{ neighbor 10.77.0.{number} as 65100; }}\n" for number in (1, 2, 3))
+
+
+@pytest.mark.skipif(shutil.which("bird") is None, reason="BIRD is not installed")
+def test_an_address_is_announced_by_bgp(lab, tmp_path):
+    """The client's host is the router."""
+    (tmp_path / "bird.conf").write_text(ROUTER)
+    lab.lab("image", "routed", BIN / "vipd", BIN / "vipctl", BIN / "vipd-kubernetes", shutil.which("bird"))
+    values = {"image": {"repository": "localhost/routed", "tag": "1", "pullPolicy": "Never"}, "node": {"bgp": {"neighbors": [CLIENT]}},
+              "pools": {"far": {"addresses": ["192.0.2.8/30"], "vip": {"bgp": True}}}, "cluster": {"settings": {"bgp": {"as": 65100}}}}
+    router = spawn(["ip", "netns", "exec", lab.client, "bird", "-f", "-c", tmp_path / "bird.conf", "-s", tmp_path / "bird.ctl"])
+    try:
+        lab.helm_upgrade(**values)
+        lab.wait_rolled_out()
+        assert lab.serve("web") == "192.0.2.8"
+        lab.helm_upgrade(podAnnotations={"round": "2"}, **values)
+        lab.wait_rolled_out()
+        lab.wait_answer("192.0.2.8")
+        lab.delete("services", "web")
+        eventually(lambda: lab.vipctl("vip", "list"), [])
+        lab.helm_upgrade(**{**values, "cluster": {"settings": {}}})
+        eventually(lambda: lab.vipctl("settings")["bgp"]["as"], 0)
+    finally:
+        router.terminate()
+        router.wait()
 
 
 def test_ipvs_mode_is_reported(lab):

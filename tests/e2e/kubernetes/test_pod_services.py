@@ -232,19 +232,20 @@ def test_a_service_keeps_an_address_whose_pool_is_deleted_or_whose_annotation_is
 
 
 def test_addresses_of_nodes_administrators_and_strangers(lab):
-    lab.vipctl("vip", "add", "10.77.0.4/16", "--name", "default.web")
+    assert lab.vipctl("vip", "add", "10.77.5.1/16", "--name", "default.web")
     try:
-        lab.helm_upgrade(pools={"low": {"addresses": ["10.77.0.0/29", f"{CLIENT}/32"]}, "far": {"addresses": ["192.0.2.1"], "auto": False}})
+        low = ["10.77.0.0/30", "10.77.5.1-10.77.5.2", f"{CLIENT}/32"]
+        lab.helm_upgrade(pools={"low": {"addresses": low}, "far": {"addresses": ["192.0.2.1"], "auto": False}})
         lab.expose("far", annotations={"vipd/pool": "far"})
         assert "no-interface" in lab.wait_event("far", "AddressNotHeld") and lab.read_addresses("far") == []
-        assert lab.serve("web") == "10.77.0.5"
+        assert lab.serve("web") == "10.77.5.2"
         assert [name for name in lab.rows("vip") if name.startswith("default.web-")]
         lab.expose("node", loadBalancerIP="10.77.0.2")
         lab.wait_event("node", "AddressInUse")
         lab.expose("stranger", loadBalancerIP=CLIENT)
         assert "address-conflict" in lab.wait_event("stranger", "AddressNotHeld") and lab.list_holders(CLIENT) == []
     finally:
-        lab.vipctl("vip", "del", "10.77.0.4")
+        lab.vipctl("vip", "del", "10.77.5.1")
 
 
 def test_a_migration_from_metallb_edits_no_service(lab):
