@@ -47,6 +47,11 @@ def wait_redundant(host):
     wait_until(is_redundant, "the cluster is healthy", every=0.3)
 
 
+def wait_for_own_verdict(host):
+    """A pair cannot record a failure, so its table may still have the verdict from before the host's power cut."""
+    wait_until(lambda: "health check passes" in host.read_journal("--boot", "VIPD_MSG_ID=check-passes"), f"{host.name} has run its check")
+
+
 def run_block(host, block):
     """Runs a block of the page, and returns its output. A command with "# prints WORD" is repeated until it does."""
     if "<<" in block:
@@ -78,15 +83,18 @@ def test_every_step_of_the_tutorial_works():
             boot(host)
         for step in steps:
             if step["power"] == "off":
-                wait_redundant(hosts["third"])
+                wait_redundant(hosts["lb1"])
                 hosts[step["host"]].power_off()
             elif step["power"] == "on":
                 boot(hosts[step["host"]])
-                wait_redundant(hosts["third"])
+                wait_for_own_verdict(hosts[step["host"]])
+                wait_redundant(hosts["lb1"])
             else:
                 for name in re.findall(r"`(\w+)`", step["hosts"]):
                     output = run_block(hosts[name], step["block"].replace("TOKEN", token or ""))
-                    if "vipctl init" in step["block"]:
+                    if re.search("vipctl (init|invite)", step["block"]):
                         token = re.search(r"vipd1:\S+", output)[0]
+                    if "vipctl init" in step["block"]:
                         # On a busy machine, a short lease would move the VIP between two steps.
                         hosts[name].vipctl("settings", "set", "timing=wan")
+        assert [row["name"] for row in hosts["third"].vipctl("node", "list") if row["witness"]] == ["third"]
