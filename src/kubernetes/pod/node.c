@@ -54,7 +54,8 @@ bool node_write_config(const struct environment *environment, const struct enrol
 static bool run_with_trial_config(const struct environment *environment, const char *option,
                                   char ret_output[OUTPUT_SIZE])
 {
-    const char *const argv[] = {"vipd", option, "-c", TRIAL_CONFIG_FILE, NULL};
+    static const char CONFIG[] = TRIAL_CONFIG_FILE;
+    const char *const argv[] = {"vipd", option, "-c", CONFIG, NULL};
 
     if (!files_write(TRIAL_KEY_FILE, TRIAL_KEY) ||
         !write_config(TRIAL_CONFIG_FILE, TRIAL_KEY_FILE, environment, &(struct enrolment){0})) {

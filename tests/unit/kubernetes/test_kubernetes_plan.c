@@ -241,7 +241,7 @@ static void test_too_many_ports_open_the_narrowest_gaps(void **state)
     struct kube_port ports[OPEN_PORTS_MAX + 2];
     const struct kube_service service = {.ports = ports, .n_ports = LENGTH(ports)};
 
-    for (uint16_t i = 0; i < LENGTH(ports); i++) {
+    for (size_t i = 0; i < LENGTH(ports); i++) {
         ports[i] = (struct kube_port){.port = i < 3 ? (uint16_t)(1 + i * i) : (uint16_t)(100 * i)};
     }
     AUTO_FREE char *text = ports_format(&(const struct kube_service *){&service}, 1);
