@@ -202,5 +202,8 @@ def test_failed_image_build_leaves_no_partial_file(tmp_path):
     said = run_packaging_script("image", tmp_path, code=0, **env)
     assert "podman has loaded the image as vipd:latest" in said and "docker could not load the image: no daemon" in said
     assert (packages / "vipd-image.tar").read_text() == "image\n"
-    assert (tmp_path / "image.log").read_text() == "--include=libc6,libuv1,systemd-standalone-sysusers,iproute2\n"
+    assert (tmp_path / "image.log").read_text() == "--include=libc6,libuv1,systemd-standalone-sysusers,iproute2,bird2\n"
+    archive = packages / "vipd-image-archive.tar"
+    assert '"RepoTags": ["localhost/vipd:1"]' in run("tar", "-xOf", archive, "manifest.json").stdout
+    assert run("tar", "-xOf", archive, "layer.tar").stdout == "image\n"
     assert "USER vipd" in (stubs / "podman.said").read_text() and not list(scratch.iterdir()) and not list(packages.glob("*.part"))
