@@ -152,9 +152,9 @@ json_t *requests_define_balancer(const struct balancer_change *change)
 json_t *requests_add_proxy_check(void)
 {
     /* kube-proxy's rules outlast its restart, so the check fails only after 30 s. */
-    return must_exist(json_pack("{s:s, s:{s:s, s:i, s:i, s:s}}", "name", PROXY_CHECK_NAME, "check", "http",
-                                "http://127.0.0.1:10256/healthz", "every_ms", 1000, "fall", 31, "managed-by",
-                                MANAGER));
+    return must_exist(json_pack("{s:s, s:{s:s, s:i, s:i, s:i, s:s}}", "name", PROXY_CHECK_NAME, "check",
+                                "http", "http://127.0.0.1:10256/healthz", "every_ms", 1000, "fall", 31,
+                                "rise", 1, "managed-by", MANAGER));
 }
 
 json_t *requests_patch_status(const struct status_change *change)

@@ -310,13 +310,10 @@ static void record_daemon_exit(struct keeper *keeper, int wait_status)
 
 void keeper_record_exit(struct keeper *keeper, pid_t pid, int wait_status)
 {
-    char end[PROGRAM_END_SIZE];
-
     if (pid == keeper->service.program.pid) {
         record_daemon_exit(keeper, wait_status);
     } else if (pid == keeper->bird.pid) {
-        say("bird has ended with %s", program_describe_end(wait_status, end));
-        program_record_exit(&keeper->bird);
+        bird_record_exit(&keeper->bird, wait_status);
     }
 }
 

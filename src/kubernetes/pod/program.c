@@ -15,7 +15,6 @@
 #include "kubernetes/support/say.h"
 
 #define FIRST_PASSED_FD 3
-#define EXIT_NOT_EXECUTED 127
 #define RUN_TIMEOUT_MS 20000
 #define HEALTHY_RUN_MS 10000
 

@@ -5,6 +5,8 @@
 
 #include "kubernetes/pod/descriptors.h"
 
+#define EXIT_NOT_EXECUTED 127
+
 /* A child that is started again whenever it has ended. A zeroed one may start at once. */
 struct program
 {
