@@ -150,6 +150,10 @@ def instructions_table(rows):
     return ["Instructions per", "Way", "Last release", "Now"], [[units[row["what"]], row["way"], row["before"], row["now"]] for row in rows]
 
 
+def kubernetes_table(rows):
+    return ["Measurement", "Result"], [[row["what"], row["value"]] for row in rows]
+
+
 def comparison_table(results):
     """Returns the README's table: the main outages, surviving connections and split brains."""
     systems = list_systems(results["split-brain"]["rows"])
@@ -275,7 +279,7 @@ TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_b
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
           "instructions": instructions_table,
-          "renewal": renewal_table, "routes": routes_table, "release": release_table}  # fmt: skip
+          "renewal": renewal_table, "routes": routes_table, "release": release_table, "kubernetes": kubernetes_table}  # fmt: skip
 
 
 def list_tables(part, result):

@@ -4,6 +4,7 @@ import math
 
 import instructions
 import kept
+import kubernetes
 import services
 import outage
 import release
@@ -86,7 +87,8 @@ def compare_with_last_release(rows):
     ]
 
 
-COMPARISONS = {"outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
+COMPARISONS = {"kubernetes": kubernetes.compare,
+               "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
                "kept": compare_kept_costs, "instructions": compare_with_last_release}  # fmt: skip
 

@@ -106,9 +106,10 @@ def test_the_installed_vipctl_finds_its_vipd(tmp_path):
 
 def test_copyright_file_names_every_linked_library():
     names = {"libc": "glibc", "libcrypt": "libxcrypt", "libcrypto": "OpenSSL", "libexpat": "Expat", "libsqlite3": "SQLite",
-             "libgnutls": "GnuTLS", "libm": "glibc", "libssl": "OpenSSL", "libyaml-0": "libyaml", "libz": "zlib"}  # fmt: skip
+             "libgnutls": "GnuTLS", "libjansson": "Jansson",
+             "libm": "glibc", "libssl": "OpenSSL", "libyaml-0": "libyaml", "libz": "zlib"}  # fmt: skip
     told_of = " ".join((PACKAGES / "debian/copyright").read_text().split())
-    for program in ("vipd", "vipctl", "vipd-web", "vipd-notify", "vipd-https", "libvipd.so"):
+    for program in ("vipd", "vipctl", "vipd-web", "vipd-notify", "vipd-https", "vipd-kubernetes", "libvipd.so"):
         if (BIN / program).exists():
             for library in re.findall(r"NEEDED.*\[(lib.+)\.so", run("readelf", "-d", BIN / program).stdout):
                 assert f" {names.get(library, library)} (" in told_of, f"{library}, which {program} loads"
@@ -201,5 +202,8 @@ def test_failed_image_build_leaves_no_partial_file(tmp_path):
     said = run_packaging_script("image", tmp_path, code=0, **env)
     assert "podman has loaded the image as vipd:latest" in said and "docker could not load the image: no daemon" in said
     assert (packages / "vipd-image.tar").read_text() == "image\n"
-    assert (tmp_path / "image.log").read_text() == "--include=libc6,libuv1,systemd-standalone-sysusers,iproute2\n"
+    assert (tmp_path / "image.log").read_text() == "--include=libc6,libuv1,systemd-standalone-sysusers,iproute2,bird2\n"
+    archive = packages / "vipd-image-archive.tar"
+    assert '"RepoTags": ["localhost/vipd:1"]' in run("tar", "-xOf", archive, "manifest.json").stdout
+    assert run("tar", "-xOf", archive, "layer.tar").stdout == "image\n"
     assert "USER vipd" in (stubs / "podman.said").read_text() and not list(scratch.iterdir()) and not list(packages.glob("*.part"))
