@@ -277,6 +277,16 @@ static uint64_t find_serving_candidates(const struct plan *plan, int unit)
     return holders == 0 ? 0 : holders & plan_candidates(plan, unit);
 }
 
+static bool has_link_holdings(const struct plan_input *input)
+{
+    for (int node = 0; input->link_holdings != NULL && node < NODES_MAX; node++) {
+        if (input->link_holdings[node] != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_served_by_link(const struct plan *plan, int unit)
 {
     return find_serving_candidates(plan, unit) != 0;
@@ -409,7 +419,9 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     }
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);
-    for_undecided(ret, is_served_by_link, put_where_served);
+    if (has_link_holdings(input)) {
+        for_undecided(ret, is_served_by_link, put_where_served);
+    }
     for_undecided(ret, is_at_rest, put_staying);
     for_undecided(ret, any, put_pinned);
     for_undecided(ret, is_drawn, put_drawn);

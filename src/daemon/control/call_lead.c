@@ -135,14 +135,22 @@ static int make_command(struct call *call, const struct api_view *view, struct v
  */
 static void add_request_to_command(const struct call *call, struct command *command, void **ret_notes)
 {
-    size_t len;
-
     command->request = call->request.id;
     api_pack_note(&call->note, ret_notes, &command->answer_size);
     command->answer = *ret_notes;
-    if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
-        command->answer_size = 0; /* Without the details, a repeated request gets only the outcome. */
+}
+
+/* Encodes the command as command_encode() does. If it is too long, it loses the details for its reply, so
+ * that a repeated request gets only the outcome. */
+static int encode_to_fit(struct command *command, void *bytes, size_t size, size_t *ret_len)
+{
+    int err = command_encode(command, bytes, size, ret_len);
+
+    if (err != -EMSGSIZE) {
+        return err;
     }
+    command->answer_size = 0;
+    return command_encode(command, bytes, size, ret_len);
 }
 
 static void submit_command(struct call_leader *leader, struct call *call, const struct command *command)
@@ -182,7 +190,7 @@ static void make_command_in_child(void *ud, struct call *call, const struct api_
         return;
     }
     add_request_to_command(call, &command, &notes);
-    if (command_encode(&command, payload, COMMAND_BYTES_MAX, &call->command_len) != 0) {
+    if (encode_to_fit(&command, payload, COMMAND_BYTES_MAX, &call->command_len) != 0) {
         api_refuse(arena, ret, ERROR_FILE_ERROR, NULL, "the change could not be written");
         return;
     }
@@ -262,6 +270,8 @@ static void process_change_without_fork(struct call_leader *leader, struct call 
         return;
     }
     add_request_to_command(call, &command, &notes);
+    size_t len;
+    (void)encode_to_fit(&command, NULL, 0, &len); /* Any other error recurs when the command is proposed. */
     if (call->request.dry_run) {
         /* A real change can still fail when it is applied, so a dry run applies it to a copy of the table. */
         call->note.effects = api_trial(view, &command, &call->note_arena, &call->trial);
