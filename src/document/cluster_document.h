@@ -19,6 +19,13 @@ struct wanted_vip
     const struct document_node *at; /* its map; ->key is its name */
 };
 
+/* A VIP as a request gives it. */
+struct given_vip
+{
+    uint32_t set; /* enum vip_set */
+    struct vip_spec spec;
+};
+
 struct wanted_group
 {
     struct group group;
@@ -52,6 +59,7 @@ struct cluster_document
     struct wanted_group groups[GROUPS_MAX];
     uint32_t n_vips;
     struct wanted_vip vips[VIPS_MAX]; /* in the order of their names once read */
+    struct vip_texts texts[VIPS_MAX]; /* the strings of those VIPs that have any, in the order of the document */
     uint16_t by_slot[VIPS_MAX]; /* index into vips of the VIP that has or gets the slot */
     struct wanted_section sections[OBJECT_PLAIN_KINDS_N];
     /* by cluster_judge(): what is to be changed */
@@ -66,7 +74,7 @@ struct cluster_document
 NODISCARD int cluster_read(struct cluster_reader *reader);
 NODISCARD int cluster_judge(struct cluster_reader *reader);
 
-/* One object of a map, which may be what a request gives: then reader->into is NULL. What the map leaves out stays as it is. `into`: a struct vip_item (one to
+/* One object of a map, which may be what a request gives: then reader->into is NULL. What the map leaves out stays as it is. `into`: a struct given_vip (one to
  * be changed has its address; `set` becomes which attributes were given), check_spec, service, receiver, cluster_settings. */
 typedef int cluster_reads(struct cluster_reader *reader, const struct document_node *map, void *into);
 int cluster_read_vip(struct cluster_reader *reader, const struct document_node *map, void *into);

@@ -8,6 +8,7 @@
 
 #include "document/cluster_read_private.h"
 
+#include "table/compact_spec.h"
 #include "table/vip_texts.h"
 #include "table/upgrade.h"
 #include "table/vmac.h"
@@ -54,7 +55,7 @@ static int check_vmacs(struct cluster_reader *reader)
     char text[VMAC_TEXT_SIZE];
 
     for (uint32_t i = 0; i < into->n_vips; i++) {
-        const struct vip_spec *a = &into->vips[i].item.spec;
+        const struct compact_vip_spec *a = &into->vips[i].item.spec;
 
         if (a->settings.vmac == 0) {
             continue;
@@ -64,7 +65,7 @@ static int check_vmacs(struct cluster_reader *reader)
                 "the address ends in 0, which is not a valid virtual router ID: expected an ID from 1 to %d", VMAC_MAX);
         }
         for (uint32_t k = 0; k < i; k++) {
-            const struct vip_spec *b = &into->vips[k].item.spec;
+            const struct compact_vip_spec *b = &into->vips[k].item.spec;
 
             if (vmac_addresses_conflict(&a->address.addr, &a->settings, &b->address.addr, &b->settings)) {
                 return config_refuse(&reader->config, cluster_place(into->vips[i].at, "vmac"),
@@ -80,7 +81,7 @@ static int check_vmacs(struct cluster_reader *reader)
 static int check_managed_vips(struct cluster_reader *reader, const struct wanted_vip *vip)
 {
     const struct table *table = reader->table;
-    const struct vip_spec *spec = &vip->item.spec;
+    const struct compact_vip_spec *spec = &vip->item.spec;
     int slot = table_vip_by_addr(table, &spec->address.addr);
 
     if (object_is_managed(table, OBJECT_VIP, slot)) {
@@ -280,7 +281,9 @@ static void changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
 
     item->set = attribute_get_bits_in_format(table->format);
     if (table->vips[item->slot].used) {
-        item->set = find_changed_attributes(table, item->slot, &item->spec);
+        const struct vip_spec wanted = vip_spec_expand(&item->spec);
+
+        item->set = find_changed_attributes(table, item->slot, &wanted);
     }
     if (item->set != 0) {
         struct vip_item *to = &into->items[into->changes.n_vips++];
@@ -367,10 +370,12 @@ static int resolve_vips(struct cluster_reader *reader)
         if (err != 0) {
             return err;
         }
-        err = cluster_settle_apart(reader, vip->at, &vip->item.spec, vip->item.slot);
+        struct vip_spec spec = vip_spec_expand(&vip->item.spec);
+        err = cluster_settle_apart(reader, vip->at, &spec, vip->item.slot);
         if (err != 0) {
             return err;
         }
+        vip->item.spec.settings = spec.settings;
     }
     return 0;
 }

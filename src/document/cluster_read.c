@@ -8,6 +8,7 @@
 #include "document/cluster_read_private.h"
 
 #include "table/arbiter.h"
+#include "table/compact_spec.h"
 #include "table/defaults.h"
 #include "table/format.h"
 #include "table/route.h"
@@ -347,7 +348,7 @@ static int settle_vip(struct config_reader *reader, const struct document_node *
 
 int cluster_read_vip(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
-    struct vip_item *item = into;
+    struct given_vip *item = into;
     struct vip_spec *spec = &item->spec;
     const struct document_node *values[ATTRIBUTES_MAX];
     struct config_key keys[ATTRIBUTES_MAX];
@@ -390,23 +391,21 @@ static int parse_vips(struct config_reader *reader, const struct document_node *
         return config_refuse(reader, value, "%d VIPs: expected at most %d", value->n, VIPS_MAX);
     }
     FOR_VALUES(item, value) {
-        struct wanted_vip *vip = &into->vips[into->n_vips];
+        struct vip_spec spec = {.settings = vip_settings_default()};
 
-        memset(vip, 0, sizeof *vip);
-        vip->at = item;
-        vip->item.spec.settings = vip_settings_default();
-        int err = cluster_read_item(reader, item, "VIP", "{address: 10.0.0.50/24},", vip->item.spec.name);
+        int err = cluster_read_item(reader, item, "VIP", "{address: 10.0.0.50/24},", spec.name);
         if (err != 0) {
             return err;
         }
-        err = config_read_map(reader, item, keys, n, &vip->item.spec, NULL);
+        err = config_read_map(reader, item, keys, n, &spec, NULL);
         if (err != 0) {
             return err;
         }
-        err = settle_vip(reader, item, &vip->item.spec);
+        err = settle_vip(reader, item, &spec);
         if (err != 0) {
             return err;
         }
+        into->vips[into->n_vips] = (struct wanted_vip){.item.spec = vip_spec_compact(&spec, &into->texts[into->n_vips]), .at = item};
         into->n_vips++;
     }
     qsort(into->vips, into->n_vips, sizeof into->vips[0], compare_names);

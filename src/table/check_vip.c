@@ -4,6 +4,7 @@
 
 #include "table/apply/apply.h"
 #include "table/attribute/type.h"
+#include "table/compact_spec.h"
 #include "table/detail.h"
 #include "table/route.h"
 #include "table/vmac.h"
@@ -219,7 +220,8 @@ bool check_vip_item(const struct apply *apply, const struct vip_item *item)
     if (!vip->used && !check_vip_address(apply, &item->spec.address)) {
         return false;
     }
-    if (!check_vip_attributes(apply, &item->spec, set)) {
+    const struct vip_spec spec = vip_spec_expand(&item->spec);
+    if (!check_vip_attributes(apply, &spec, set)) {
         return false;
     }
     if (!check_vip_zone(apply, &item->spec.address.addr, &vip->settings, &item->spec.settings, set)) {
@@ -233,5 +235,9 @@ bool check_vip_item(const struct apply *apply, const struct vip_item *item)
 
 bool check_vip_item_apart(const struct apply *apply, const struct vip_item *item)
 {
-    return (item->set & VIP_SET_APART) == 0 || check_vip_apart(apply, &item->spec, item->slot);
+    if ((item->set & VIP_SET_APART) == 0) {
+        return true;
+    }
+    const struct vip_spec spec = vip_spec_expand(&item->spec);
+    return check_vip_apart(apply, &spec, item->slot);
 }

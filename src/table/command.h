@@ -175,12 +175,23 @@ static inline uint32_t vip_set_select_configuration(uint32_t set)
     return set & ~(uint32_t)VIP_SET_PINNED;
 }
 
+/* A struct vip_spec in a list of thousands. Its strings would be three quarters of its size, and most VIPs have none (compact_spec.h). */
+struct compact_vip_spec
+{
+    char name[NAME_SIZE];
+    struct prefix address;
+    char group[NAME_SIZE];
+    struct vip_settings settings;
+    struct hook hooks[HOOK_POINTS_N];
+    const struct vip_texts *texts; /* NULL if all are empty */
+};
+
 /* One VIP of a COMMAND_APPLY. */
 struct vip_item
 {
     uint16_t slot; /* free: it is added, and every attribute is given; else it is changed */
     uint32_t set;  /* enum vip_set */
-    struct vip_spec spec;
+    struct compact_vip_spec spec;
 };
 
 /* One node of a COMMAND_APPLY. */

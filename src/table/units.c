@@ -142,7 +142,8 @@ bool units_validate_for_document(const struct apply *apply)
             name = apply->table->vips[item->slot].name;
         }
         bitset_assign(replaced, item->slot, true);
-        if (!validate_and_count_vip_units(apply, &census, name, item->spec.texts.unit)) {
+        if (!validate_and_count_vip_units(apply, &census, name,
+                                          item->spec.texts != NULL ? item->spec.texts->unit : "")) {
             return false;
         }
     }

@@ -12,7 +12,7 @@
 
 /* Memory that is enough to decode any command. */
 #define COMMAND_SCRATCH_BYTES \
-    (VIPS_MAX * (sizeof(struct vip_item) + sizeof(struct move)) + GROUPS_MAX * sizeof(struct group) + NODES_MAX * sizeof(struct node_item) + \
+    (VIPS_MAX * (sizeof(struct vip_item) + sizeof(struct vip_texts) + sizeof(struct move)) + GROUPS_MAX * sizeof(struct group) + NODES_MAX * sizeof(struct node_item) + \
      (size_t)OBJECT_ITEMS_MAX * sizeof(struct object_item) + LINK_NAMES_MAX * sizeof(struct link) + \
      ALERTS_MAX * sizeof(struct alert) + 128)
 

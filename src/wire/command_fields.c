@@ -2,6 +2,7 @@
 
 #include "wire/command_fields.h"
 
+#include "table/compact_spec.h"
 #include "wire/objects.h"
 #include "wire/table_fields.h"
 
@@ -263,6 +264,34 @@ static void unpack_maintenance_nodes(struct unpacker *unpacker, void *ret)
     }
 }
 
+static void pack_compact_vip_spec(struct packer *packer, const void *from)
+{
+    const struct vip_spec spec = vip_spec_expand(from);
+
+    pack_vip_spec(packer, &spec);
+}
+
+/* The VIP's strings get their own part of the scratch memory. */
+static void unpack_compact_vip_spec(struct unpacker *unpacker, void *ret)
+{
+    struct compact_vip_spec *compact = ret;
+    struct vip_spec spec = {0};
+    struct vip_texts *texts = NULL;
+
+    unpack_vip_spec(unpacker, &spec);
+    if (unpacker->failed || unpacker->scratch->only_check) {
+        return;
+    }
+    if (!vip_texts_are_empty(&spec.texts)) {
+        texts = fields_allocate_items(unpacker->scratch, 1, sizeof *texts);
+        if (texts == NULL) {
+            unpacker->failed = true;
+            return;
+        }
+    }
+    *compact = vip_spec_compact(&spec, texts);
+}
+
 /* clang-format off */
 static FIELDS(MAINTENANCE_FIELDS,
     UINT_UPTO(maintenance_command, op, MAINTENANCE_OPS_N - 1),
@@ -301,7 +330,7 @@ static FIELDS(APPLY_CHECK,
 static FIELDS(APPLY_VIP,
     VIP(vip_item, slot),
     OTHER(vip_item, set, attribute_set),
-    OTHER(vip_item, spec, vip_spec));
+    OTHER(vip_item, spec, compact_vip_spec));
 
 static FIELDS(APPLY_NODE,
     NODE(node_item, node),

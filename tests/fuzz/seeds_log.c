@@ -9,6 +9,7 @@
 #include "seeds.h"
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
+#include "table/compact_spec.h"
 #include "table/format.h"
 #include "table/service_text.h"
 #include "table/zone.h"
@@ -240,7 +241,8 @@ static void document(const char *name)
                                   .group = "front",
                                   .settings = {.enabled = true,
                                   .pinned = SLOT_NONE}};
-    const struct vip_item item = {.slot = 20, .set = attribute_get_bits_in_format(table.format), .spec = spec};
+    struct vip_texts texts;
+    const struct vip_item item = {.slot = 20, .set = attribute_get_bits_in_format(table.format), .spec = vip_spec_compact(&spec, &texts)};
     const struct object_item check = {.slot = 5, .spec.check = {.name = "db", .kind = CHECK_TCP, .target = "[::1]:5432", .every_ms = 1000,
                                                          .timeout_ms = 1000, .fall = 1, .rise = 1, .weight = 7}};
     const struct move gone = {.vip = 0, .to = SLOT_NONE, .reason = REASON_DELETED, .moved = table.vips[0].moved};

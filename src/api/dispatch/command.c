@@ -76,7 +76,7 @@ static bool require_free_name(const struct api_call *call, const char *name, int
 /* Parses one item of a "vip.add" request into *ret. Returns false after rejecting the request. */
 static bool parse_new_vip(const struct api_call *call, const struct value *given, struct vip_spec *ret)
 {
-    struct vip_item item;
+    struct given_vip item;
 
     memset(&item, 0, sizeof item);
     item.spec.settings = vip_settings_default();
@@ -149,7 +149,7 @@ bool api_change_vip(const struct api_call *call, struct command *command)
         api_reject(call, ERROR_NOTHING_TO_CHANGE, "vipctl vip set --help lists the attributes that you can change", "no attribute to change was given");
         return false;
     }
-    struct vip_item item = { .spec = command->vip_set.spec };
+    struct given_vip item = { .spec = command->vip_set.spec };
     item.spec.address = call->table->vips[slot].address;
     bool good = api_parse_attributes(call, command->vip_set.name, set, cluster_read_vip, &item);
     command->vip_set.spec = item.spec;

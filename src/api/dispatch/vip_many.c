@@ -15,6 +15,7 @@
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "placement/plan.h"
+#include "table/compact_spec.h"
 #include "table/format.h"
 #include "wire/value.h"
 
@@ -133,15 +134,15 @@ bool api_change_group(const struct api_call *call, struct command *command)
         if (vip->group != group) {
             continue;
         }
-        struct vip_item item = {.slot = (uint16_t)slot,
-                                .spec = {.address = vip->address, .settings = vip_settings_default()}};
+        struct given_vip item = {.spec = {.address = vip->address, .settings = vip_settings_default()}};
         memcpy(item.spec.settings.dev, vip->settings.dev, sizeof item.spec.settings.dev);
         if (!api_parse_attributes(call, vip->name, set, cluster_read_vip, &item)) {
             return false;
         }
         if (item.spec.settings.stateless != vip->settings.stateless) {
             memset(item.spec.name, 0, sizeof item.spec.name); /* The parser names a link-local VIP. */
-            items[n_items++] = item;
+            items[n_items++] = (struct vip_item){
+                .slot = (uint16_t)slot, .set = item.set, .spec = vip_spec_compact(&item.spec, NULL)};
         }
     }
     command->type = COMMAND_APPLY;

@@ -9,6 +9,7 @@
 #include "api/request/object.h"
 #include "document/cluster_document.h"
 #include "table/attribute/attribute.h"
+#include "table/compact_spec.h"
 #include "wire/value.h"
 
 #define CHANGES_MAX 1000 /* rows of a diff */
@@ -54,7 +55,7 @@ static struct value *push(const struct api_call *call, struct value *list, const
 static void push_vip(const struct api_call *call, struct value *list, const struct cluster_document *document, const struct vip_item *item)
 {
     bool is_new = !call->table->vips[item->slot].used;
-    struct vip_spec now, wanted = item->spec;
+    struct vip_spec now, wanted = vip_spec_expand(&item->spec);
 
     if (!is_new) {
         cluster_spec(call->table, item->slot, &now);

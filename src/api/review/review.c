@@ -6,6 +6,7 @@
 
 #include "api/request/refusal.h"
 #include "api/review/rules.h"
+#include "table/compact_spec.h"
 #include "table/object_command.h"
 #include "table/stateless.h"
 #include "table/vip_texts.h"
@@ -208,7 +209,9 @@ static bool review_vips(struct review *review, struct vip_pass *pass)
         return true;
     }
     FOR_FIRST(item, command->apply.vips, command->apply.n_vips) {
-        if (!review_vip_item(review, item->slot, &item->spec, item->set, pass)) {
+        const struct vip_spec spec = vip_spec_expand(&item->spec);
+
+        if (!review_vip_item(review, item->slot, &spec, item->set, pass)) {
             return false;
         }
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
+#include "table/compact_spec.h"
 #include "table/detail.h"
 #include "table/first_probe.h"
 #include "table/format.h"
@@ -318,28 +319,30 @@ void apply_vip_set(const struct apply *apply)
 
 bool apply_vip_insert(const struct apply *apply, const struct vip_item *item)
 {
-    struct vip vip = new_vip(apply, &item->spec);
+    const struct vip_spec spec = vip_spec_expand(&item->spec);
+    struct vip vip = new_vip(apply, &spec);
 
     if (!check_vip_address(apply, &item->spec.address)) {
         return false; /* another item has it, too */
     }
-    assign(apply, &vip, &item->spec, item->set & ~(uint32_t)(VIP_SET_APART | VIP_SET_NAME));
+    assign(apply, &vip, &spec, item->set & ~(uint32_t)(VIP_SET_APART | VIP_SET_NAME));
     set_text(vip.name, sizeof vip.name, item->spec.name);
     insert(apply->table, item->slot, &vip);
-    (void)set_apart(apply->table, item->slot, &item->spec, item->set);
+    (void)set_apart(apply->table, item->slot, &spec, item->set);
     return true;
 }
 
 bool apply_vip_change(const struct apply *apply, const struct vip_item *item)
 {
+    const struct vip_spec spec = vip_spec_expand(&item->spec);
     struct table *table = apply->table;
     struct vip vip = table->vips[item->slot];
 
-    assign(apply, &vip, &item->spec, item->set);
+    assign(apply, &vip, &spec, item->set);
     if ((item->set & VIP_SET_NAME) != 0) {
         set_text(vip.name, sizeof vip.name, item->spec.name);
     }
-    bool changed = set_apart(table, item->slot, &item->spec, item->set);
+    bool changed = set_apart(table, item->slot, &spec, item->set);
     if (same_attributes(&table->vips[item->slot], &vip) && !changed) {
         return false;
     }

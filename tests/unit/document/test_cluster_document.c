@@ -434,7 +434,7 @@ static struct node_item some_nodes[3];
 static void some_vips(struct apply_command *ret)
 {
     for (int i = 0; i < (int)ret->n_vips; i++) {
-        struct vip_spec *spec = &some_items[i].spec;
+        struct compact_vip_spec *spec = &some_items[i].spec;
         char address[64];
 
         some_items[i] = (struct vip_item){.slot = (uint16_t)i, .set = VIP_SET_ALL};

@@ -1,6 +1,7 @@
 /* The replicated table: documents, repeated requests, history. */
 
 #include "table_bed.h"
+#include "table/compact_spec.h"
 #include "table_digest.h"
 
 /* ------------------------------------------------------------------ documents */
@@ -24,7 +25,9 @@ static struct command document_of(uint32_t n_vips, uint32_t n_deletes)
 
 static void doc_item(int i, int slot, const char *name, const char *address, uint32_t set)
 {
-    doc_items[i] = (struct vip_item){.slot = (uint16_t)slot, .set = set, .spec = spec_of(address)};
+    const struct vip_spec spec = spec_of(address);
+
+    doc_items[i] = (struct vip_item){.slot = (uint16_t)slot, .set = set, .spec = vip_spec_compact(&spec, NULL)};
     strcpy(doc_items[i].spec.name, name);
 }
 

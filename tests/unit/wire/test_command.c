@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "table/format.h"
+#include "table/compact_spec.h"
 #include "table/service_text.h"
 #include "table/upgrade.h"
 #include "wire/command.h"
@@ -38,6 +39,7 @@ static void fill(char *text, size_t size, char with)
 }
 
 static struct vip_item vip_items[2];
+static struct vip_texts vip_texts[2];
 static struct object_item check_items[2];
 static struct group groups[1];
 
@@ -254,8 +256,8 @@ static struct command sample(enum command_type type)
                                                       .timeout_ms = 10, .fall = 100, .rise = 1, .weight = 65535, .scope = CHECK_SCOPE_NODE}};
         command.apply.n_vips = 2;
         command.apply.vips = vip_items;
-        vip_items[0] = (struct vip_item){.slot = 3, .set = VIP_SET_ALL, .spec = mem.specs[0]};
-        vip_items[1] = (struct vip_item){.slot = VIPS_MAX - 1, .set = VIP_SET_LEN, .spec = mem.specs[1]};
+        vip_items[0] = (struct vip_item){.slot = 3, .set = VIP_SET_ALL, .spec = vip_spec_compact(&mem.specs[0], &vip_texts[0])};
+        vip_items[1] = (struct vip_item){.slot = VIPS_MAX - 1, .set = VIP_SET_LEN, .spec = vip_spec_compact(&mem.specs[1], &vip_texts[1])};
         command.apply.n_deletes = 3;
         command.apply.deletes = mem.moves;
         command.apply.n_groups = 1;

@@ -13,6 +13,7 @@
 
 #include "table/attribute/type.h"
 #include "table/command.h"
+#include "table/compact_spec.h"
 #include "wire/command.h"
 #include "table/format.h"
 #include "table/service_text.h"
@@ -301,6 +302,7 @@ static void random_reached(struct command *command)
 static void random_document(struct command *command, struct move *moves, uint32_t n, const struct vip_spec *specs)
 {
     static struct vip_item items[3];
+    static struct vip_texts texts[3];
     static struct group groups[1];
     static struct object_item check;
     static char text[64];
@@ -308,7 +310,7 @@ static void random_document(struct command *command, struct move *moves, uint32_
     for (uint32_t i = 0; i < n; i++) {
         bool used;
 
-        items[i] = (struct vip_item){.slot = (uint16_t)below(25), .set = VIP_SET_ALL, .spec = specs[i]};
+        items[i] = (struct vip_item){.slot = (uint16_t)below(25), .set = VIP_SET_ALL, .spec = vip_spec_compact(&specs[i], &texts[i])};
         used = table.vips[items[i].slot].used;
         if (used) {
             items[i].spec.address = table.vips[items[i].slot].address;
