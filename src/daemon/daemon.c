@@ -45,6 +45,7 @@ struct daemon
     unsigned hand_over_looks;
     struct timer fence_timer; /* It runs while a restart waits for the packet fence. */
     unsigned n_fence_polls;
+    bool is_open; /* The start has opened every module. */
     bool has_just_joined; /* The event loop was stopped, so that the start can continue. */
     bool has_released_all; /* The daemon has closed, and leaves no VIP to a later process. */
     int exit_status;
@@ -105,7 +106,7 @@ static void close_all(void *ud)
     struct daemon *d = ud;
     const struct modules *modules = &d->modules;
 
-    if (d->exit_status == DAEMON_UNWANTED) {
+    if (d->is_open && d->exit_status == DAEMON_UNWANTED) {
         notifications_resolve_before_leaving(modules->notifications);
     }
     set_phase(d, PHASE_CLOSED);
@@ -343,6 +344,7 @@ static int open_member(struct daemon *d)
     if (!is_member) {
         bootstrap_begin(modules->bootstrap);
     }
+    d->is_open = true;
     return 0;
 }
 

@@ -814,9 +814,6 @@ void notifications_free(struct notifications *notifications)
 
 void notifications_resolve_before_leaving(struct notifications *notifications)
 {
-    if (notifications->context->core == NULL) {
-        return; /* The start has failed. */
-    }
     quorum_alert_resolve_before_leaving(notifications->quorum_alert);
     owed_resolutions_send_all(notifications->owed_resolutions);
 }

@@ -389,12 +389,15 @@ static void announce_loss(struct quorum_alert *alert, uint64_t now_ms)
 
 void quorum_alert_resolve_before_leaving(struct quorum_alert *alert)
 {
-    struct api_view view = view_make(alert->view, true);
-
     if (!alert->has_loaded) {
         load_open_alerts(alert);
     }
     abandon_announcements(alert);
+    store_open_alerts(alert);
+    if (alert->stored == 0) {
+        return;
+    }
+    struct api_view view = view_make(alert->view, true);
     view_use_stored_state(alert->view, &view);
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
         struct alert_delivery *delivery = &alert->deliveries[slot];
