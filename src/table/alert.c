@@ -68,8 +68,32 @@ static void add_alert(struct alerts *alerts, const struct alert *observed)
     memset(alert->announced, 0, sizeof alert->announced);
 }
 
+static bool have_same_labels(const struct alert *a, const struct alert *b)
+{
+    return streq(a->name, b->name) && streq(a->cause, b->cause) && a->severity == b->severity &&
+           a->subject_kind == b->subject_kind && streq(a->subject, b->subject) && streq(a->node, b->node) &&
+           streq(a->backend, b->backend);
+}
+
+/* An object that replaces another one of its name has a new key. Receivers know only the labels, so the
+ * resolution of the old object's alert would end the new one. The new alert therefore continues the old one.
+ */
+static void inherit_ended_alert(struct alerts *alerts, const struct alert *observed)
+{
+    FOR_FIRST(alert, alerts->items, alerts->n) {
+        if (alert->ended_ms != 0 && have_same_labels(alert, observed)) {
+            alert->key = observed->key;
+            alert->observer_id = observed->observer_id;
+            return;
+        }
+    }
+}
+
 void alerts_update(struct alerts *alerts, const struct alert *observed)
 {
+    if (observed->ended_ms == 0 && alerts_find(alerts, observed->key) == NULL) {
+        inherit_ended_alert(alerts, observed);
+    }
     const struct alert *found = alerts_find(alerts, observed->key);
 
     if (found == NULL) {

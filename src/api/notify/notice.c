@@ -620,7 +620,8 @@ struct notice *notice_compose_repetition(const struct api_view *view, const stru
     } else {
         notice_collect_open_alerts(notice);
     }
-    if (notice->n_items == 0 && notice->down == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0) {
+    if (notice->n_items == 0 && notice->down == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0 &&
+        notice->n_quorum_nodes == 0) {
         free(notice);
         return NULL;
     }

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "api/events/event.h"
 #include "api/notify/alert_list.h"
 #include "api/notify/alert_rules.h"
 
@@ -149,6 +150,41 @@ static uint64_t find_nodes_with_lost_alerts(const struct api_view *view)
     return has_return ? nodes : 0;
 }
 
+static bool has_quorum_returned_lately(const struct api_view *view)
+{
+    FOR_ENTRIES_BEFORE(entry, view->table, view->table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
+        bool is_reportable = entry->took_ms >= alert_rules_get(PROBLEM_NO_QUORUM)->delay_s * 1000;
+
+        if (entry->kind == HISTORY_OUTAGE && entry->no_majority && is_reportable) {
+            return entry->at_ms > view->wall_ms - RETURN_PERIOD_MS;
+        }
+    }
+    return false;
+}
+
+/* Only the node that has reported a lost quorum knows of its alert, and it may never run again. */
+static void collect_possible_reporters_of_quorum(struct notice *notice)
+{
+    const struct api_view *view = notice->view;
+
+    if (!has_quorum_returned_lately(view)) {
+        return;
+    }
+    FOR_EACH_NODE(slot, node, view->table) {
+        notice->quorum_nodes[notice->n_quorum_nodes] = node->name;
+        notice->n_quorum_nodes++;
+    }
+    FOR_ENTRIES_BEFORE(entry, view->table, view->table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
+        bool is_recent_removal =
+            entry->kind == HISTORY_NODE_GONE && entry->at_ms > view->wall_ms - RETURN_PERIOD_MS;
+
+        if (is_recent_removal && notice->n_quorum_nodes < LENGTH(notice->quorum_nodes)) {
+            notice->quorum_nodes[notice->n_quorum_nodes] = entry->subject;
+            notice->n_quorum_nodes++;
+        }
+    }
+}
+
 void notice_collect_open_alerts(struct notice *notice)
 {
     const struct alerts *alerts = &notice->view->table->alerts;
@@ -158,6 +194,7 @@ void notice_collect_open_alerts(struct notice *notice)
         return;
     }
     notice->cleared_nodes = find_nodes_with_lost_alerts(notice->view);
+    collect_possible_reporters_of_quorum(notice);
     for (int severity = SEVERITY_CRITICAL; severity >= SEVERITY_WARNING; severity--) {
         FOR_FIRST(alert, alerts->items, alerts->n) {
             if (alert->severity == (enum severity)severity && alert->ended_ms == 0 &&

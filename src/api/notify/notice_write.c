@@ -241,12 +241,16 @@ static struct value *make_alert(const struct api_call *call, struct value *label
                      format_rfc3339_time(call, end_ms), "", make_fingerprint(call, labels));
 }
 
+static struct value *make_quorum_labels(const struct api_call *call, const char *node, enum severity severity)
+{
+    return value_row(call->arena, "alertname %s, cluster %s, node %s, severity %s", "VipdNoQuorum",
+                     call->table->cluster, node, severity_text(severity));
+}
+
 static struct value *make_quorum_alert(const struct api_call *call, const struct notice *notice,
                                        enum severity severity, int64_t skew_ms)
 {
-    struct value *labels =
-        value_row(call->arena, "alertname %s, cluster %s, node %s, severity %s", "VipdNoQuorum",
-                  call->table->cluster, call->daemon->node, severity_text(severity));
+    struct value *labels = make_quorum_labels(call, call->daemon->node, severity);
     struct value *annotations =
         value_row(call->arena, "summary %s, description %s", notice->title, notice->text.bytes);
     int64_t at_ms = call->view->wall_ms - (notice->over ? skew_ms : 0);
@@ -312,6 +316,15 @@ static struct value *make_end_of_node_failure(const struct api_call *call, int n
     return make_alert(call, labels, annotations, call->view->wall_ms - skew_ms, true, true);
 }
 
+static struct value *make_end_of_lost_quorum(const struct api_call *call, const char *node,
+                                             enum severity severity, int64_t skew_ms)
+{
+    struct value *annotations = value_row(call->arena, "summary %s", "the cluster has a quorum");
+
+    return make_alert(call, make_quorum_labels(call, node, severity), annotations,
+                      call->view->wall_ms - skew_ms, true, true);
+}
+
 /* Returns whether the item at `index` starts a problem that a later item of the same notification ends. */
 static bool is_problem_ended_by_later_item(const struct notice *notice, unsigned index)
 {
@@ -349,6 +362,10 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     }
     FOR_BITS(node, notice->cleared_nodes) {
         value_push(call->arena, alerts, make_end_of_node_failure(call, node, skew_ms));
+    }
+    FOR_FIRST(node, notice->quorum_nodes, notice->n_quorum_nodes) {
+        value_push(call->arena, alerts, make_end_of_lost_quorum(call, *node, SEVERITY_CRITICAL, skew_ms));
+        value_push(call->arena, alerts, make_end_of_lost_quorum(call, *node, SEVERITY_WARNING, skew_ms));
     }
     for (unsigned i = 0; i < notice->n_alerts; i++) {
         value_push(call->arena, alerts, make_stored_alert(call, notice, notice->alerts[i], skew_ms));

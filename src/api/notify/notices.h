@@ -55,6 +55,10 @@ struct notice
     bool has_warned;        /* The lost quorum has also been reported with the lower severity. */
     bool resolves;          /* The message ends its alerts. Otherwise it announces them. */
     uint64_t cleared_nodes; /* A repetition resolves the failures of these nodes, in case any is firing. */
+    /* It also resolves the lost quorum of these nodes, in case one has reported it and then failed for good.
+     */
+    unsigned n_quorum_nodes;
+    const char *quorum_nodes[2 * NODES_MAX];
     unsigned n_alerts;
     const struct alert *alerts[ALERTS_MAX]; /* They point into the table, and the critical ones come first. */
     unsigned n_items;

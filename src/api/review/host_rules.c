@@ -36,6 +36,10 @@ static const struct host_need ATTACH_NEED = {VIP_SET_ATTACH, INVENTORY_PROGRAMS,
 static const struct host_need HOOK_NEED = {VIP_SET_HOOKS, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
                                            "has the program", INSTALL_PROGRAM};
 
+static const struct host_need CHECK_NEED = {VIP_SET_CHECKS, INVENTORY_CHECK_PROGRAMS,
+                                            ERROR_PROGRAM_NOT_INSTALLED, "has the program",
+                                            "install the program in checks-dir on each node"};
+
 /* These attach programs come with vipd, and need not be in hooks-dir. */
 static const char *const INCLUDED_PROVIDERS[] = {"aws-route", "hcloud"};
 
@@ -175,6 +179,33 @@ static bool review_hook(struct review *review, const struct vip_change *vip, enu
                               FORMAT_TEMP("would lose its %s hook", hook_point_text(point)));
 }
 
+/* A check whose program is missing fails everywhere. That stops the VIP only if the check then releases it.
+ */
+static bool review_new_checks(struct review *review, const struct vip_change *vip)
+{
+    if (vip->slot == SLOT_NONE || (vip->changed & VIP_SET_CHECKS) == 0 ||
+        !review_is_vip_serving(review, vip)) {
+        return true;
+    }
+    const struct table *result = review_get_result(review);
+    if (result == NULL) {
+        return true;
+    }
+    FOR_BITS(slot, vip->after.settings.checks & ~review->table->vips[vip->slot].settings.checks) {
+        const struct check_spec *check = &result->checks[slot].spec;
+
+        if (check->kind != CHECK_EXEC) {
+            continue;
+        }
+        enum objection_level level = check->release ? OBJECTION_REFUSES : OBJECTION_WARNS;
+        const char *effect = check->release ? "would stop serving" : "cannot pass its checks yet";
+        if (!review_needed_name(review, vip, &CHECK_NEED, check->target, level, effect)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip)
 {
     FOR_ALL(need, HOST_NEEDS) {
@@ -187,10 +218,11 @@ bool review_host_needs_of_vip(struct review *review, const struct vip_change *vi
             return false;
         }
     }
-    return review_attach_program(review, vip);
+    return review_new_checks(review, vip) && review_attach_program(review, vip);
 }
 
-/* Returns the keyword from which a program's name differs only in case or punctuation, or NULL. */
+/* Returns the keyword from which a program's name differs only in case, punctuation or a typing error, or
+ * NULL. */
 static const char *find_mistyped_arbiter_keyword(const char *program)
 {
     static const char *const KEYWORDS[] = {ARBITER_AUTO_WORD, "gateway", "none"};
@@ -202,12 +234,7 @@ static const char *find_mistyped_arbiter_keyword(const char *program)
             letters[len++] = (char)tolower((unsigned char)*program);
         }
     }
-    FOR_ALL(keyword, KEYWORDS) {
-        if (streq(*keyword, letters)) {
-            return *keyword;
-        }
-    }
-    return NULL;
+    return near_name(letters, KEYWORDS, LENGTH(KEYWORDS));
 }
 
 static bool is_program_on_any_node(const struct review *review, const char *program)
@@ -223,6 +250,12 @@ static bool is_program_on_any_node(const struct review *review, const char *prog
     return false;
 }
 
+/* These programs come with vipd, and need not be in hooks-dir. */
+static bool is_included_arbiter(const char *program)
+{
+    return streq(program, "shared-folder") || streq(program, "etcd");
+}
+
 bool review_arbiter(struct review *review)
 {
     static const struct objection MISTYPED = {
@@ -232,6 +265,12 @@ bool review_arbiter(struct review *review)
         .attribute = "arbiter",
         .hint = "if you mean a program of that name, install it in hooks-dir first, or use --force",
     };
+    static const struct objection MISSING = {
+        .level = OBJECTION_WARNS,
+        .cause = ERROR_PROGRAM_NOT_INSTALLED,
+        .section = "settings",
+        .attribute = "arbiter",
+    };
     const struct settings *settings = review_get_settings(review);
     const char *program = settings->arbiter;
 
@@ -239,8 +278,17 @@ bool review_arbiter(struct review *review)
         return true;
     }
     const char *keyword = find_mistyped_arbiter_keyword(program);
-    if (keyword == NULL || streq(keyword, program) || is_program_on_any_node(review, program)) {
+    if ((keyword != NULL && streq(keyword, program)) || is_included_arbiter(program) ||
+        is_program_on_any_node(review, program)) {
         return true;
+    }
+    if (keyword == NULL) {
+        return review->table->format < INVENTORY_FORMAT ||
+               review_object(
+                   review, &MISSING,
+                   "no node has the arbiter \"%s\" in hooks-dir yet; without it, the failure of either node "
+                   "of a pair takes all exclusive VIPs down",
+                   program);
     }
     return review_object(
         review, &MISTYPED,

@@ -119,7 +119,8 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_ATTACH) != 0 && vip_is_attached(&vip->after);
-    pass->has_host_needs |= (vip->changed & (VIP_SET_HOOKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
+    pass->has_host_needs |=
+        (vip->changed & (VIP_SET_HOOKS | VIP_SET_GROUP | VIP_SET_CHECKS)) != 0 && vip->slot != SLOT_NONE;
     pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
     pass->closes_ports |= (vip->changed & VIP_SET_PORTS) != 0 && vip->texts->ports[0] != '\0';
     return pass->rule(review, vip);

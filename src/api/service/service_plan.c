@@ -288,14 +288,16 @@ static enum kept classify_how_many_vips_and_ports_remain(const struct service *b
     return MAX(vips, ports);
 }
 
-static const struct service *find_service_by_creation_index(const struct table *table, uint64_t created)
+/* Returns the service in `slot`, unless it is another one than that of the creation index. The index alone
+ * is not enough, because the services of one document share it. */
+static const struct service *find_same_service(const struct table *table, int slot, uint64_t created)
 {
-    FOR_FIRST(service, table->services, table->services_end) {
-        if (service->name[0] != '\0' && service->created == created) {
-            return service;
-        }
+    const struct service *service = &table->services[slot];
+
+    if (slot >= table->services_end || service->name[0] == '\0' || service->created != created) {
+        return NULL;
     }
-    return NULL;
+    return service;
 }
 
 /*
@@ -357,7 +359,7 @@ struct value *api_predict_change_effects_on_services(const struct api_call *call
         if (current->name[0] == '\0') {
             continue;
         }
-        const struct service *changed = find_service_by_creation_index(after, current->created);
+        const struct service *changed = find_same_service(after, slot, current->created);
         if (changed == NULL) {
             uint64_t n_open = count_service_connections(call, slot);
             add_service_effect_row(

@@ -179,7 +179,10 @@ static bool refused(struct core *core, const struct event *event, time_ns now, s
         int vip = overview_left_nowhere(core, drained, now, &core->lead.scratch, core->lead.moves);
         if (vip != SLOT_NONE) {
             const struct check *role = role_find_check_held_by(core->table, drained);
-            if (role != NULL && has_bit(table_checks_of(core->table, &core->table->vips[vip]), (int)(role - core->table->checks))) {
+            if (c->type == COMMAND_NODE_REMOVE && core->table->nodes[drained].status != NODE_ADMITTED) {
+                TEXT_PRINT(detail, "%.50s is down, and no other node can hold VIP %.50s now, so it stays without a node after the removal",
+                           core->table->nodes[drained].name, core->table->vips[vip].name);
+            } else if (role != NULL && has_bit(table_checks_of(core->table, &core->table->vips[vip]), (int)(role - core->table->checks))) {
                 TEXT_PRINT(detail, "draining %.36s would leave VIP %.36s without a node: first move the role of check %.36s",
                            core->table->nodes[drained].name, core->table->vips[vip].name, role->spec.name);
             } else {

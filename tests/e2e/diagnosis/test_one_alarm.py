@@ -220,6 +220,29 @@ def test_a_node_that_learns_of_its_removal_resolves_its_page():
         eventually(list_quorum_states, ["firing", "resolved"])
 
 
+@pytest.mark.release
+def test_the_leader_resolves_the_page_of_a_node_that_has_died_since():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, b, c = cluster
+        cluster.add_vip(cluster.vip4(0))
+        a.vipctl("notify", "add", "alerts", "--webhook", f"{WEB}/api/v2/alerts")
+        index = a.vipctl("status")["index"]
+        wait_until(lambda: all(control.ask(node.control, "daemon")["index"] >= index for node in cluster), "all have stored the receiver")
+
+        def list_states_of_page():
+            page = {"alertname": "VipdNoQuorum", "node": "a", "severity": "critical"}
+            alerts = [alert for message in list_messages(received, "/api/v2/alerts") for alert in message]
+            return [alert["status"] for alert in alerts if page.items() <= alert["labels"].items()]
+
+        b.kill()
+        c.kill()
+        eventually(list_states_of_page, ["firing"])
+        a.kill()
+        b.start()
+        c.start()
+        eventually(lambda: list_states_of_page()[-1], "resolved")
+
+
 def test_a_stall_that_the_lease_tolerates_is_no_warning():
     with Cluster(1, CALM) as cluster:
         cluster["a"].extra["log"] = "info"

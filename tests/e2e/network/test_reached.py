@@ -54,7 +54,8 @@ def client_can_ping(cluster, address):
 
 
 def list_event_kinds(cluster, name):
-    return [row["kind"] for row in cluster.any().rows("history", "--vip", name)]
+    """An outage is recorded only if the fault lasts, and then after its end, so it is left out."""
+    return [row["kind"] for row in cluster.any().rows("history", "--vip", name) if row["kind"] != "outage"]
 
 
 def test_healthy_vips_are_reported_as_reachable(cluster):

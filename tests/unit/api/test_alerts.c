@@ -120,6 +120,22 @@ static void test_renamed_vip_is_resolved_with_the_labels_that_were_sent(void **s
     assert_all_is_resolved(*state);
 }
 
+static void test_alert_of_a_replaced_node_continues_that_of_its_predecessor(void **state)
+{
+    struct alerts *alerts = &((struct story *)*state)->cluster->table->alerts;
+    struct alert alert = {.key = 1, .name = "VipdNodeDown", .node = "b", .receivers = 1};
+
+    alerts_update(alerts, &alert);
+    assert_true(alerts_begin_announcement(alerts, 0, 1));
+    alert.ended_ms = 1;
+    alerts_update(alerts, &alert);
+    alert.key = 2;
+    alert.ended_ms = 0;
+    alerts_update(alerts, &alert);
+    assert_false(alerts_get_backlog(alerts, 0).has_ended);
+    assert_non_null(alerts_find(alerts, 2));
+}
+
 static void test_outage_that_changes_its_cause_pages_once(void **state)
 {
     assert_matches(receive_after(*state, "limit c web; fail_check c; wait 5s", &first), "critical firing: *");
@@ -275,6 +291,7 @@ int main(void)
         cmocka_unit_test(test_each_cause_has_a_severity_or_is_silent),
         STORY_TEST(test_page_is_resolved_under_its_key_while_a_warning_lasts),
         STORY_TEST(test_renamed_vip_is_resolved_with_the_labels_that_were_sent),
+        STORY_TEST(test_alert_of_a_replaced_node_continues_that_of_its_predecessor),
         STORY_TEST(test_outage_that_changes_its_cause_pages_once),
         STORY_TEST(test_short_outage_pages_nobody),
         STORY_TEST(test_overdue_move_is_an_outage),
