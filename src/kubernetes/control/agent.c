@@ -136,6 +136,7 @@ static void release_lease(struct agent *agent)
     uint64_t deadline_ms = clock_now_ms() + PASS_END_TIMEOUT_MS;
 
     leadership->acting_until_ms = 0;
+    leadership->n_interruptions++;
     if (!agent->is_holder) {
         return;
     }
@@ -166,6 +167,9 @@ static void update_lease(struct agent *agent)
     leadership_write(leadership, leadership->recorded_document, DOCUMENT_DIGEST_SIZE,
                      lease_get_annotation(&agent->lease, LEASE_ANNOTATION_DOCUMENT));
     leadership->acting_until_ms = outcome == LEASE_HELD ? begun_ms + LEASE_ACTING_MS : 0;
+    if (outcome != LEASE_HELD) {
+        leadership->n_interruptions++;
+    }
     if (outcome == LEASE_HELD && !agent->is_holder) {
         say("this pod runs the controller");
         agent->is_holder = true;

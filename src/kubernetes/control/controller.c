@@ -327,12 +327,17 @@ static _Noreturn void *run_controller(void *ud)
     struct controller *controller = ud;
 
     for (;;) {
-        while (!leadership_is_acting(controller->leadership)) {
+        unsigned n_interruptions = controller->leadership->n_interruptions;
+
+        if (!leadership_is_acting(controller->leadership)) {
             clock_sleep_ms(IDLE_POLL_MS);
+            continue;
         }
         begin_term(controller);
-        while (leadership_is_acting(controller->leadership)) {
-            if (advance_sources(controller)) {
+        /* A renewal that is merely late keeps the caches, or a slow API server would never see all lists end.
+         */
+        while (controller->leadership->n_interruptions == n_interruptions) {
+            if (advance_sources(controller) && leadership_is_acting(controller->leadership)) {
                 run_pass_if_due(controller);
             }
             bool has_news = count_changes(controller) != controller->n_seen_changes;

@@ -13,8 +13,9 @@
 struct leadership
 {
     atomic_uint_least64_t acting_until_ms;
-    atomic_bool is_busy;        /* The controller may be making a change. */
-    atomic_bool is_renewal_due; /* The controller has changed what the Lease's annotations say. */
+    atomic_uint n_interruptions; /* It counts the rounds in which the Lease was not renewed. */
+    atomic_bool is_busy;         /* The controller may be making a change. */
+    atomic_bool is_renewal_due;  /* The controller has changed what the Lease's annotations say. */
 
     pthread_mutex_t lock; /* It protects the following members. */
     char founder[PUBLIC_KEY_SIZE];
