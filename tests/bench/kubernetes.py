@@ -1,14 +1,17 @@
 """vipd in Kubernetes with real pods: a failover beside that of a plain stateless VIP, and the addresses of many Services.
 
-Both failovers are measured in turn by the same witness, as in outage.py, while the lab's API server is off."""
+Both failovers are measured in turn and in the same way, while the lab's API server is off."""
 
+import concurrent.futures
 import contextlib
+import os
 import random
+import socket
 import time
 from statistics import median
 
 import outage
-from programs import CALM_S, TOP, clusters, sleep_until, witnesses
+from programs import CALM_S, clusters, sleep_until
 
 # programs has put the harness on the path.
 import kernel
@@ -18,25 +21,33 @@ IN_PODS, PLAIN = "Failover in pods, ms", "Failover of a plain stateless VIP, ms"
 SIZES = [250, 1000]
 DAEMON = ["vipd", "-c", "/run/vipd-pod/vipd.yaml"]
 CONTROLLER = ["vipd-kubernetes", "control"]
-PING = ["ping", "-n", "-D", "-i", "0.002"]
+ECHO_REQUEST = bytes([8, 0, 0xF7, 0xFF, 0, 0, 0, 0])
 BIG_POOL = {"big": {"addresses": ["10.77.16.0/20"]}}
 
 
+def record_replies(address, seconds):
+    """Sends an ICMP echo request every millisecond, and returns the times of the replies. ping slows down when replies stop."""
+    replies, end = [], time.monotonic() + seconds
+    os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+    with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP) as icmp:
+        icmp.connect((address, 0))
+        while time.monotonic() < end:
+            icmp.send(ECHO_REQUEST)
+            time.sleep(0.001)
+            with contextlib.suppress(BlockingIOError):
+                while icmp.recv(128, socket.MSG_DONTWAIT):
+                    replies.append(time.monotonic())
+    return replies
+
+
 def measure_gap_ms(netns, address, strike):
-    """Returns the longest time without a reply to pings, from the fault until the replies go on."""
-    with open(TOP / "build" / f"ping-{netns}.log", "w+") as log:
-        ping = witnesses.spawn(["ip", "netns", "exec", netns, *PING, address], first=True, stdout=log)
-        try:
-            time.sleep(0.3 + random.uniform(0, 0.02))
-            struck = time.time()
-            strike()
-            time.sleep(2)
-        finally:
-            ping.terminate()
-            ping.wait()
-        log.seek(0)
-        times = [float(line[1:].partition("]")[0]) for line in log if "bytes from" in line]
-    (TOP / "build" / f"ping-{netns}.log").unlink()
+    """Returns the longest time without a reply, from the fault until the replies go on."""
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        recording = threads.submit(kernel.inside, netns, lambda: record_replies(address, 2))
+        time.sleep(0.3 + random.uniform(0, 0.02))
+        struck = time.monotonic()
+        strike()
+        times = recording.result()
     assert times and times[-1] > struck + 1, f"{address} does not answer again"
     return 1000 * max(later - earlier for earlier, later in zip(times, times[1:]) if later > struck)
 
@@ -96,10 +107,10 @@ def measure_services(lab, size):
     lab.helm_upgrade(pools={}, classOnly=True)
     for number in range(size):
         lab.expose(f"s{number}", selector=None, allocateLoadBalancerNodePorts=False)
+    # The oldest Services come first, and a tie goes by the name.
+    _, last = max((each["metadata"]["creationTimestamp"], each["metadata"]["name"]) for each in lab.list("services"))
     lab.helm_upgrade(wait=False, pools=BIG_POOL)
     begun = time.monotonic()
-    # The oldest Services come first, and a tie goes by the name.
-    last = max(lab.list("services"), key=lambda each: (each["metadata"]["creationTimestamp"], each["metadata"]["name"]))["metadata"]["name"]
     clusters.wait_until(lambda: lab.read_addresses(last), "the last Service has its address", timeout=pods.SLOW_S, every=0.1)
     seconds = time.monotonic() - begun
     assert count_services(lab, lambda each: bool(each["status"]["loadBalancer"])) == size

@@ -42,12 +42,12 @@ struct controller
     struct leadership *leadership;
     struct api *api;
     struct events events;
+    struct executor executor;
     struct configuration configuration;
     struct cluster cluster;
 
     /* The following members are valid for one term, in which the Lease is renewed without a failure. */
     struct source sources[SOURCES_N];
-    struct executor executor;
     struct map podless_since;
     uint64_t n_seen_changes;
     uint64_t n_seen_lists;
@@ -302,10 +302,6 @@ static void begin_term(struct controller *controller)
         "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&");
     source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE,
                 "/api/v1/services?fieldSelector=spec.type%3DLoadBalancer&");
-    controller->executor = (struct executor){.api = controller->api,
-                                             .events = &controller->events,
-                                             .leadership = controller->leadership,
-                                             .services = &sources[SOURCE_SERVICES]};
     controller->n_seen_changes = 0;
     controller->n_seen_lists = 0;
     controller->needs_fresh_list = false;
@@ -356,6 +352,10 @@ bool controller_start(const struct environment *environment, struct leadership *
     controller->leadership = leadership;
     controller->api = api_new();
     controller->events = (struct events){.api = controller->api, .node = environment->node};
+    controller->executor = (struct executor){.api = controller->api,
+                                             .events = &controller->events,
+                                             .leadership = leadership,
+                                             .services = &controller->sources[SOURCE_SERVICES]};
     int err = pthread_create(&thread, NULL, run_controller, controller);
     if (err != 0) {
         say("cannot start the controller's thread: %s", strerror(err));

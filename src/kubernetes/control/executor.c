@@ -341,18 +341,34 @@ static bool are_vips_present(const struct run *run, const struct status_change *
     return true;
 }
 
-static void announce_addresses(struct run *run, const struct status_change *change)
+/* Returns false if the API server has failed. */
+static bool announce_addresses(const struct run *run, const struct kube_service *service)
 {
     char bytes[KEY_SIZE];
     struct buffer message = buffer_from_array(bytes, sizeof bytes);
 
-    buffer_print(&message, "The Service has got %s", ADDR_TEXT(&change->addresses[0]));
-    if (change->n_addresses > 1) {
-        buffer_print(&message, " and %s", ADDR_TEXT(&change->addresses[1]));
+    buffer_print(&message, "The Service has got %s", ADDR_TEXT(&service->status[0]));
+    if (service->n_status > 1) {
+        buffer_print(&message, " and %s", ADDR_TEXT(&service->status[1]));
     }
-    if (!run->have_events_failed) {
-        run->have_events_failed = !events_post_normal(run->executor->events, &change->service->object,
-                                                      REASON_ADDRESS_ASSIGNED, bytes);
+    return events_post_normal(run->executor->events, &service->object, REASON_ADDRESS_ASSIGNED, bytes);
+}
+
+/* These events wait until all statuses are written, because each takes as long as a status. */
+static void announce_assignments(struct run *run)
+{
+    struct executor *executor = run->executor;
+    AUTO_FREE char **uids = map_list_values(&executor->unannounced);
+    size_t n_uids = executor->unannounced.n_entries;
+
+    for (size_t i = 0; i < n_uids && !run->have_events_failed && may_continue(run); i++) {
+        const struct kube_service *service = map_get(&executor->services->cache.objects, uids[i]);
+
+        if (service != NULL && service->n_status > 0 && !announce_addresses(run, service)) {
+            run->have_events_failed = true;
+            return;
+        }
+        free(map_remove(&executor->unannounced, uids[i]));
     }
 }
 
@@ -393,7 +409,7 @@ static void patch_status(struct run *run, const struct status_change *change)
     }
     refusals_forget(&executor->refusals, service->uid);
     cache_defer(&executor->services->cache, patched);
-    announce_addresses(run, change);
+    free(map_put(&executor->unannounced, service->uid, must_copy(service->uid)));
 }
 
 static void patch_statuses(struct run *run)
@@ -439,7 +455,8 @@ enum execution executor_run(struct executor *executor, const struct plan_input *
     if (plan->deletes_proxy_check && may_continue(&run)) {
         delete_by_name(&run, "check.del", PROXY_CHECK_NAME);
     }
-    cache_apply_deferred(&executor->services->cache);
+    cache_apply_deferred(&executor->services->cache); /* The plan's Services are invalid from here on. */
+    announce_assignments(&run);
     if (run.is_cache_stale) {
         source_invalidate(executor->services);
     }

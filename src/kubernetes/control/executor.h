@@ -17,6 +17,7 @@ struct executor
     struct source *services;
 
     struct map refusals;
+    struct map unannounced;  /* the uids of the Services that still lack the event AddressAssigned */
     struct map pool_digests; /* By address, it has the digest of the pool whose attributes a VIP has got. */
 };
 
@@ -35,6 +36,7 @@ void executor_recall_pools(struct executor *executor, struct cluster *cluster);
 enum execution executor_run(struct executor *executor, const struct plan_input *input,
                             const struct plan *plan, uint64_t deadline_ms);
 
+/* Forgets what another holder of the Lease may change. */
 void executor_clear(struct executor *executor);
 
 #endif
