@@ -4,6 +4,7 @@
 /* The kinds of named objects in the table (docs/design/changes.md#kinds-of-object). An object's slot is its
  * index in the table's array for its kind. */
 
+#include "table/format.h"
 #include "table/table.h"
 
 struct apply;
@@ -11,7 +12,8 @@ struct attribute;
 
 enum object_kind
 {
-    /* The plain kinds come first. A change replaces the whole definition of such an object. */
+    /* The plain kinds come first, and their values are stored. A change replaces the whole definition of such
+     * an object. */
     OBJECT_CHECK = 0,
     OBJECT_SERVICE,
     OBJECT_NOTIFICATION,
@@ -25,6 +27,9 @@ enum object_kind
 
 /* No plain kind has more slots. */
 #define OBJECT_PLAIN_SLOTS_MAX MAX(SERVICES_MAX, MAX(CHECKS_MAX, RECEIVERS_MAX))
+
+/* No COMMAND_APPLY has more items of plain kinds. */
+#define OBJECT_ITEMS_MAX (OBJECT_PLAIN_KINDS_N * 2 * OBJECT_PLAIN_SLOTS_MAX)
 
 /* Declares `kind`, and moves it over the plain kinds. */
 #define FOR_PLAIN_KINDS(kind) for (enum object_kind kind = 0; kind < OBJECT_PLAIN_KINDS_N; kind++)
@@ -69,6 +74,7 @@ struct object_type
 
     /* Only plain kinds have the remaining members. A `spec` is the kind's member of union object_spec. */
     size_t spec_size;
+    bool can_be_renamed;   /* This needs a table command of the kind's own (object_command.h). */
     size_t changed_offset; /* the offset in the object's struct of the log index of its last change */
     size_t manager_offset; /* the offset in `spec` of the attribute `managed-by`, or 0 if the kind lacks it */
     void (*init)(union object_spec *ret);
@@ -94,6 +100,10 @@ int object_get_slots_end(const struct table *table, enum object_kind kind);
 
 /* Returns the name in a slot. For every kind except nodes, that is also the start of the object's struct. */
 const char *object_get_name(const struct table *table, enum object_kind kind, int slot);
+
+/* Returns the struct in a slot of a plain kind or a group, for the caller to fill. The end of the used slots
+ * then lies beyond it. */
+void *object_claim_slot(struct table *table, enum object_kind kind, int slot);
 
 bool object_exists(const struct table *table, enum object_kind kind, int slot);
 

@@ -2,6 +2,8 @@
 
 #include "wire/command_fields.h"
 
+#include "table/compact_spec.h"
+#include "wire/objects.h"
 #include "wire/table_fields.h"
 
 /* clang-format off */
@@ -262,6 +264,34 @@ static void unpack_maintenance_nodes(struct unpacker *unpacker, void *ret)
     }
 }
 
+static void pack_compact_vip_spec(struct packer *packer, const void *from)
+{
+    const struct vip_spec spec = vip_spec_expand(from);
+
+    pack_vip_spec(packer, &spec);
+}
+
+/* The VIP's strings get their own part of the scratch memory. */
+static void unpack_compact_vip_spec(struct unpacker *unpacker, void *ret)
+{
+    struct compact_vip_spec *compact = ret;
+    struct vip_spec spec = {0};
+    struct vip_texts *texts = NULL;
+
+    unpack_vip_spec(unpacker, &spec);
+    if (unpacker->failed || unpacker->scratch->only_check) {
+        return;
+    }
+    if (!vip_texts_are_empty(&spec.texts)) {
+        texts = fields_allocate_items(unpacker->scratch, 1, sizeof *texts);
+        if (texts == NULL) {
+            unpacker->failed = true;
+            return;
+        }
+    }
+    *compact = vip_spec_compact(&spec, texts);
+}
+
 /* clang-format off */
 static FIELDS(MAINTENANCE_FIELDS,
     UINT_UPTO(maintenance_command, op, MAINTENANCE_OPS_N - 1),
@@ -300,7 +330,7 @@ static FIELDS(APPLY_CHECK,
 static FIELDS(APPLY_VIP,
     VIP(vip_item, slot),
     OTHER(vip_item, set, attribute_set),
-    OTHER(vip_item, spec, vip_spec));
+    OTHER(vip_item, spec, compact_vip_spec));
 
 static FIELDS(APPLY_NODE,
     NODE(node_item, node),
@@ -337,7 +367,8 @@ static void unpack_previous_revision_document(struct unpacker *unpacker, void *r
 }
 
 /* clang-format off */
-#define OBJECTS(kind, ...) POINTER(apply_command, objects[kind].items, objects[kind].n, __VA_ARGS__)
+/* Older formats have a list for each kind of object. */
+#define OBJECTS(kind, ...) POINTER(apply_command, objects[kind].items, objects[kind].n, __VA_ARGS__, .until = OBJECT_ITEMS_FORMAT - 1)
 
 static FIELDS(APPLY_FIELDS,
     UINT(apply_command, revision),
@@ -351,7 +382,8 @@ static FIELDS(APPLY_FIELDS,
     POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE),
     ITEM_OTHER(previous_revision_document),
     OBJECTS(OBJECT_SERVICE, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
-    OBJECTS(OBJECT_NOTIFICATION, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
+    OBJECTS(OBJECT_NOTIFICATION, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2),
+    ITEM_OTHER(object_items, .since = OBJECT_ITEMS_FORMAT));
 
 static FIELDS(APPLY,
     PART(command, apply, APPLY_FIELDS),

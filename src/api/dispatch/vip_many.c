@@ -15,13 +15,9 @@
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "placement/plan.h"
+#include "table/compact_spec.h"
+#include "table/format.h"
 #include "wire/value.h"
-
-/*
- * From this data format on, one request can change several VIPs, because a COMMAND_APPLY without a document
- * name creates no history event of its own. With older formats, clients send a request for each VIP.
- */
-#define FORMAT_WITH_BULK_CHANGES 2
 
 /* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting
  * the request. */
@@ -31,7 +27,7 @@ typedef bool get_settings_fn(const struct api_call *call, int slot, struct vip_s
  * that. Returns NULL after rejecting the request. */
 static const struct value *get_first_requested_vip(const struct api_call *call)
 {
-    return api_get_vips_arg(call, call->table->format >= FORMAT_WITH_BULK_CHANGES ? API_VIPS_MAX : 1);
+    return api_get_vips_arg(call, call->table->format >= BULK_CHANGES_FORMAT ? API_VIPS_MAX : 1);
 }
 
 /* Saves the names of the VIPs that already have the wanted settings, so that the reply can list them. */
@@ -138,15 +134,15 @@ bool api_change_group(const struct api_call *call, struct command *command)
         if (vip->group != group) {
             continue;
         }
-        struct vip_item item = {.slot = (uint16_t)slot,
-                                .spec = {.address = vip->address, .settings = vip_settings_default()}};
+        struct given_vip item = {.spec = {.address = vip->address, .settings = vip_settings_default()}};
         memcpy(item.spec.settings.dev, vip->settings.dev, sizeof item.spec.settings.dev);
         if (!api_parse_attributes(call, vip->name, set, cluster_read_vip, &item)) {
             return false;
         }
         if (item.spec.settings.stateless != vip->settings.stateless) {
             memset(item.spec.name, 0, sizeof item.spec.name); /* The parser names a link-local VIP. */
-            items[n_items++] = item;
+            items[n_items++] = (struct vip_item){
+                .slot = (uint16_t)slot, .set = item.set, .spec = vip_spec_compact(&item.spec, NULL)};
         }
     }
     command->type = COMMAND_APPLY;

@@ -10,9 +10,11 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/problems/hook.h"
+#include "api/problems/service_limits.h"
 #include "api/problems/without_quorum.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
+#include "table/format.h"
 #include "table/keeping.h"
 #include "table/vip_texts.h"
 #include "wire/value.h"
@@ -23,9 +25,6 @@
  */
 #define FREE_DISK_MIN_BYTES ((uint64_t)16 << 20)
 #define FREE_DISK_AMPLE_BYTES ((uint64_t)256 << 20)
-
-/* From this data format on, a node can report LINKS_MAX interfaces instead of LINKS_MAX_FORMAT_5. */
-#define FORMAT_WITH_MORE_LINKS 6
 
 #define LISTED_SILENT_NODES_MAX 8
 #define SUGGESTED_NODES_MAX 2
@@ -458,7 +457,7 @@ static void diagnose_too_many_interfaces(const struct api_call *call, const stru
     if (!report->links_full) {
         return;
     }
-    if (call->table->format >= FORMAT_WITH_MORE_LINKS) {
+    if (call->table->format >= MORE_LINKS_FORMAT) {
         /*
          * A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit
          * into the report, and there is no problem.
@@ -640,6 +639,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
         diagnose_lost_quorum(&call);
     }
     diagnose_host_network(&call);
+    api_diagnose_service_limits(&call);
     diagnose_packet_fence(&call);
     diagnose_unclosed_ports(&call);
     diagnose_dropped_vip_packets(&call);
