@@ -7,6 +7,7 @@
 #include "api/events/event.h"
 #include "api/notify/alert_list.h"
 #include "api/notify/alert_rules.h"
+#include "ownership/standing/standing.h"
 
 #define ALERT_ITEMS_MAX (NOTICE_ITEMS_MAX / 2) /* The other lines are left to events. */
 #define RETURN_PERIOD_MS 120000                /* This allows for several repetitions. */
@@ -166,13 +167,16 @@ static bool has_quorum_returned_lately(const struct api_view *view)
 static void collect_possible_reporters_of_quorum(struct notice *notice)
 {
     const struct api_view *view = notice->view;
+    bool has_returned = has_quorum_returned_lately(view);
 
-    if (!has_quorum_returned_lately(view)) {
-        return;
-    }
     FOR_EACH_NODE(slot, node, view->table) {
-        notice->quorum_nodes[notice->n_quorum_nodes] = node->name;
-        notice->n_quorum_nodes++;
+        if (has_returned || !standing_has_heard_node(view->core, slot)) {
+            notice->quorum_nodes[notice->n_quorum_nodes] = node->name;
+            notice->n_quorum_nodes++;
+        }
+    }
+    if (!has_returned) {
+        return;
     }
     FOR_ENTRIES_BEFORE(entry, view->table, view->table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
         bool is_recent_removal =

@@ -119,3 +119,8 @@ uint64_t standing_get_reported_failures(const struct core *core, int node)
     }
     return last->checks == core->table->checks_index ? last->failing : 0;
 }
+
+bool standing_has_heard_node(const struct core *core, int node)
+{
+    return node == core->slot || core->hearing[node].heard != 0;
+}

@@ -53,4 +53,7 @@ bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now);
  * change. */
 uint64_t standing_get_reported_failures(const struct core *core, int node);
 
+/* Returns whether this process has ever received a heartbeat of the node, or is that node. */
+bool standing_has_heard_node(const struct core *core, int node);
+
 #endif
