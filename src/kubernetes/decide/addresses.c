@@ -75,8 +75,9 @@ static void claim_status_address(struct planner *planner, const struct kube_serv
     if (claim->pool == NULL) {
         planner_warn(
             planner, service, REASON_ADDRESS_NOT_IN_POOL,
-            "The Service keeps %s, which is in no pool, but changes no longer reach its VIP. Add the "
-            "address to a pool, or ask for another with the annotation vipd/addresses",
+            "The Service keeps %s, which is in no pool, so the address no longer follows its pods or ports, "
+            "and can stop answering. Add the address to a valid pool, or ask for another with the annotation "
+            "vipd/addresses",
             ADDR_TEXT(&claim->addr));
     } else if (claim->other_use != NULL) {
         planner_warn(planner, service, REASON_ADDRESS_IN_USE, "%s is %s", ADDR_TEXT(&claim->addr),

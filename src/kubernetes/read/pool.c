@@ -79,8 +79,8 @@ static char *read_ranges(struct pool *pool, json_t *value)
         const char *text = json_string_value(item);
 
         if (!parse_range(text, range)) {
-            return must_format("\"%.100s\" is neither a prefix nor a range such as 10.0.0.200-10.0.0.250",
-                               text);
+            return must_format(
+                "\"%.100s\" is neither a prefix nor an ascending range such as 10.0.0.200-10.0.0.250", text);
         }
         if (!is_unicast_range(range)) {
             return must_format("%.100s includes addresses that no host can have", text);
