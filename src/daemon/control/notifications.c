@@ -21,6 +21,7 @@
 /* The leader looks for problems at this interval, which grows by SCAN_INTERVAL_PER_VIP_US for each VIP. */
 #define SCAN_INTERVAL_MS 500u
 #define SCAN_INTERVAL_PER_VIP_US 100u
+#define AWAITED_SCANS_MAX 2 /* The changes of one scan are in the table by the next. */
 /*
  * The time limit for analysing which further node failures the cluster survives. If the analysis takes
  * longer, the message leaves it out.
@@ -63,6 +64,7 @@ struct receiver_state
     uint64_t proposed_ms;
 
     /* The gathering of the next message. */
+    uint8_t n_awaited_scans; /* A new receiver's first message waits for the alerts that concern it. */
     uint64_t n_events_seen;  /* how many events of the table's history have been examined */
     uint64_t alerts_seen;    /* the log index of the last change of the alerts that has been examined */
     uint64_t page_due_ms;    /* when a new critical alert is sent, or 0 if there is none */
@@ -150,8 +152,16 @@ static bool has_receivers(const struct table *table)
     return false;
 }
 
+static void count_awaited_scan(struct notifications *notifications, bool has_changes)
+{
+    FOR_ALL(state, notifications->receivers) {
+        state->n_awaited_scans = has_changes && state->n_awaited_scans > 0 ? state->n_awaited_scans - 1 : 0;
+    }
+}
+
 static void stop_watching_alerts(struct notifications *notifications)
 {
+    count_awaited_scan(notifications, false);
     if (notifications->watch != NULL) {
         alert_watch_reset(notifications->watch);
     }
@@ -180,6 +190,7 @@ static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
     struct api_view view = view_make_with_diagnostics(notifications->view, false);
 
     alert_watch_scan(watch, &view);
+    count_awaited_scan(notifications, watch->n_changes > 0);
     if (watch->n_changes > 0) {
         const struct command command = {
             .type = COMMAND_DELIVERY,
@@ -537,7 +548,9 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
         child_abandon(state->child);
         *state = (struct receiver_state){.notifications = state->notifications,
                                          .created_index = created_index,
+                                         .n_awaited_scans = AWAITED_SCANS_MAX,
                                          .n_events_seen = receiver->told};
+        state->notifications->next_scan_ms = 0;
     }
     if (created_index == 0 || state->update.what != DELIVERY_NONE || state->child) {
         return false;
@@ -545,6 +558,9 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
     if (receiver->end == 0) {
         state->foreign_since_ms = 0;
         state->is_sender_idle = false;
+        if (state->n_awaited_scans > 0) {
+            return false;
+        }
         if (!gather_events(state, now_ms)) {
             return repeat_firing_alerts(state, now_ms);
         }

@@ -243,6 +243,19 @@ def test_the_leader_resolves_the_page_of_a_node_that_has_died_since():
         eventually(lambda: list_states_of_page()[-1], "resolved")
 
 
+def test_the_first_message_to_a_new_receiver_has_the_outages_that_last():
+    with Cluster(1, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        node = cluster["a"]
+        cluster.add_vip(cluster.vip4(0), "--name", "web")
+        node.vipctl("notify", "add", "earlier", "--webhook", f"{WEB}/earlier", "--severity", "critical")
+        node.vipctl(*DEAD_CHECK)
+        node.vipctl("vip", "set", "web", "--require", "app")
+        eventually(lambda: list_states(received, "/earlier"), ["critical firing"])
+        node.vipctl("notify", "add", "later", "--webhook", f"{WEB}/later", "--severity", "critical")
+        node.vipctl("notify", "test", "later")
+        assert eventually(lambda: list_states(received, "/later"))[0] == "critical firing"
+
+
 def test_a_stall_that_the_lease_tolerates_is_no_warning():
     with Cluster(1, CALM) as cluster:
         cluster["a"].extra["log"] = "info"
