@@ -241,6 +241,8 @@ def test_options_documents_and_requests_reject_invalid_values_alike(node, tmp_pa
                 re.sub(rf"^vipctl: {re.escape(str(path))}:\d+:\d+: ", "", applied.stderr.splitlines()[0]) if applied.stderr else None,
                 re.sub(rf"^({re.escape(key)}|{key.replace('-', '_')}|{asked})[^ :]*: ", "", reply.get("error") or "") or None,
             ]
+            if key == "managed-by":  # A document is refused for this key, whatever its value.
+                assert "cannot contain a managed object" in said.pop(1)
             n += 1
             if None in said or len({sentence[:200] for sentence in said}) != 1 or said[0].startswith("vipctl"):
                 wrong.append((kind, key, text[:40], *(str(sentence)[:160] for sentence in said)))
