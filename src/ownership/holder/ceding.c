@@ -91,7 +91,7 @@ int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *add
     if (vip == SLOT_NONE || !bit_get(core->link.governed, (unsigned)vip)) {
         return SLOT_NONE;
     }
-    int owner = core->table->vips[vip].owner;
+    int owner = (int)core->table->vips[vip].owner;
     if (owner == core->slot) {
         return ceding_blocks_vip(core, (unsigned)vip) ? core->ceding.bidder - 1 : SLOT_NONE;
     }
