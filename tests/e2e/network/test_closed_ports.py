@@ -62,11 +62,17 @@ class Site:
             server.listen()
         return server
 
+    def wait_until_client_follows(self, vip):
+        """A move is complete before the client has seen its announcement, and datagrams to the former holder are lost."""
+        with self.listen(self.holder.netns, vip, OPEN, UDP) as server, self.open_socket(self.cluster.client, vip, UDP) as client:
+            wait_until(lambda: client.sendto(b"first", (vip, OPEN)) and is_readable(server), "the client reaches the holder", every=0.1)
+
     def flush(self, vip):
         """Returns when the holder has handled the client's earlier packets."""
         with self.listen(self.holder.netns, vip, OPEN, UDP) as server, self.open_socket(self.cluster.client, vip, UDP) as client:
             client.sendto(b"last", (vip, OPEN))
-            assert server.recv(16) == b"last"
+            while server.recv(16) != b"last":
+                pass  # A datagram of wait_until_client_follows() may arrive late.
 
     def is_open(self, vip, port, protocol, data=b"request", has_options=False, server_port=None):
         with (
@@ -259,6 +265,8 @@ def test_services_and_kept_connections_work_through_a_move():
         for vip in VIPS:
             cluster.move(vip, b)
         site.holder = b
+        for vip in VIPS:
+            site.wait_until_client_follows(vip)
 
         def is_reply_delivered():
             servers[UDP].sendto(b"reply", sender)
