@@ -221,8 +221,7 @@ bool review_host_needs_of_vip(struct review *review, const struct vip_change *vi
     return review_new_checks(review, vip) && review_attach_program(review, vip);
 }
 
-/* Returns the keyword from which a program's name differs only in case, punctuation or a typing error, or
- * NULL. */
+/* Returns the keyword from which a program's name differs only in case or punctuation, or NULL. */
 static const char *find_mistyped_arbiter_keyword(const char *program)
 {
     static const char *const KEYWORDS[] = {ARBITER_AUTO_WORD, "gateway", "none"};
@@ -234,7 +233,12 @@ static const char *find_mistyped_arbiter_keyword(const char *program)
             letters[len++] = (char)tolower((unsigned char)*program);
         }
     }
-    return near_name(letters, KEYWORDS, LENGTH(KEYWORDS));
+    FOR_ALL(keyword, KEYWORDS) {
+        if (streq(*keyword, letters)) {
+            return *keyword;
+        }
+    }
+    return NULL;
 }
 
 static bool is_program_on_any_node(const struct review *review, const char *program)

@@ -27,7 +27,7 @@ def test_a_missing_program_is_refused_if_it_would_stop_a_vip_and_is_a_warning_ot
         assert code == DONE and "primry" in text
         code, text = try_change("settings", "set", "arbiter=nfss")
         assert code == DONE and "no node has the arbiter" in text
-        assert try_change("settings", "set", "arbiter=atuo")[0] == UNSAFE
+        assert try_change("settings", "set", "arbiter=my-gateway")[0] == DONE  # A program's name may resemble a keyword.
 
 
 def test_a_dry_run_tells_the_services_of_one_document_apart():
