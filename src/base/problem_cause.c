@@ -196,6 +196,9 @@ static const char *const CAUSES[] = {
     /** A policy routing table leads through the interface of a VIP with services, but no rule selects it by
        the VIP's address. This is a note. */
     [PROBLEM_ROUTING_TABLE_UNSELECTED] = "routing-table-unselected",
+    /** A node has a layer 3 tunnel, through which services reach neither clients nor backends. This is a
+       note. */
+    [PROBLEM_TUNNEL_NOT_BALANCED] = "tunnel-not-balanced",
     /** A service's only backend is a port that this node publishes for a container, so clients on the node
        cannot use it. This is a note. */
     [PROBLEM_PUBLISHED_PORT_ALONE] = "published-port-alone",

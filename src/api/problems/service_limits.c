@@ -45,6 +45,23 @@ static void diagnose_routes(const struct api_call *call, const struct service_li
     }
 }
 
+static void diagnose_tunnel(const struct api_call *call, const struct service_limits *limits)
+{
+    if (limits->tunnel[0] == '\0') {
+        return;
+    }
+    add_note(call,
+             api_format(call,
+                        "interface %s of node %s has no Ethernet header, so services ignore its packets",
+                        limits->tunnel, call->daemon->node),
+             (struct finding){
+                 .cause = PROBLEM_TUNNEL_NOT_BALANCED,
+                 .effect = "while the node holds a VIP, its services work for no client or backend behind "
+                           "that interface",
+                 .advice = "if there are any, end the tunnel on a router, or run a proxy on the VIP",
+             });
+}
+
 static const char *describe_published_backend(const struct api_call *call,
                                               const struct published_backend *backend,
                                               const char *circumstance)
@@ -82,6 +99,7 @@ void api_diagnose_service_limits(const struct api_call *call)
 
     if (limits != NULL) {
         diagnose_routes(call, limits);
+        diagnose_tunnel(call, limits);
         diagnose_published_ports(call, limits);
     }
 }

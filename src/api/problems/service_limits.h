@@ -24,6 +24,8 @@ struct service_limits
     uint32_t unselected_table;
     struct addr unselected_vip;
 
+    char tunnel[NAME_SIZE]; /* an interface without an Ethernet header, or "" */
+
     struct published_backend only_backend; /* Its service has no backend on another host. */
     struct published_backend proxied;      /* A process listens at its port too. */
 };

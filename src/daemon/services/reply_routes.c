@@ -3,7 +3,9 @@
 #include "daemon/services/reply_routes.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "io/net/mirror.h"
 #include "table/vip_texts.h"
 
 #define DIAGNOSED_VIPS_MAX 64
@@ -44,6 +46,19 @@ static void free_job_routes(struct read_routes_job *job)
     job->routes = NULL;
 }
 
+/* Returns the name of an interface that is up and has no Ethernet address, or "". */
+static const char *find_tunnel(const struct mirror *mirror)
+{
+    static const uint8_t NO_MAC[sizeof mirror->links[0].mac];
+
+    FOR_MIRROR_LINKS(link, mirror) {
+        if (link->up && !link->loopback && memcmp(link->mac, NO_MAC, sizeof NO_MAC) == 0) {
+            return link->name;
+        }
+    }
+    return "";
+}
+
 static void on_routes_read(void *ud)
 {
     struct reply_routes *routes = ud;
@@ -59,6 +74,7 @@ static void on_routes_read(void *ud)
         limits->exceeded_routes_max = found->has_overflowed ? BALANCE_ROUTES_MAX : 0;
         limits->unselected_table = routes->read.unselected_table;
         limits->unselected_vip = routes->read.unselected_vip;
+        TEXT_COPY(limits->tunnel, find_tunnel(netlink_mirror(routes->context->netlink)));
         datapath_record_error_if_failed(routes->datapath, balance_set_routes(balance, found));
     }
     free_job_routes(&routes->read);

@@ -1,6 +1,8 @@
 """Tests that `vipctl doctor` names the setups in which a service delivers less than the kernel's own NAT would."""
 
+import fcntl
 import socket
+import struct
 
 import kernel
 from cluster import Cluster, ip_batch
@@ -9,6 +11,14 @@ from reported import list_findings
 from waits import eventually
 
 VIP, ELSEWHERE, CONTAINER = "10.77.1.1", "10.77.0.250", "10.17.0.2"
+TUNSETIFF, IFF_TUN = 0x400454CA, 1
+
+
+def open_tunnel(name):
+    """Creates a tun device, which exists until the returned file is closed."""
+    tunnel = open("/dev/net/tun", "r+b", buffering=0)
+    fcntl.ioctl(tunnel, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TUN))
+    return tunnel
 
 
 def expect_notes(node, cause, count):
@@ -32,6 +42,18 @@ def test_doctor_names_routes_that_replies_cannot_follow():
         expect_notes(a, "too-many-routes", 1)
         ip_batch(["route flush table 200"], a.netns)
         expect_notes(a, "too-many-routes", 0)
+
+
+def test_doctor_names_a_tunnel():
+    with Cluster(1) as cluster:
+        a = cluster.start().wait_formed()["a"]
+        cluster.add_vip(f"{VIP}/16")
+        a.vipctl("service", "add", "web", "--vip", VIP, "--port", str(PORT), "--to", ELSEWHERE)
+        with kernel.inside(a.netns, lambda: open_tunnel("vpn0")):
+            ip_batch(["link set vpn0 up"], a.netns)
+            [note] = expect_notes(a, "tunnel-not-balanced", 1)
+            assert "vpn0" in note["text"]
+        expect_notes(a, "tunnel-not-balanced", 0)
 
 
 def test_doctor_names_published_ports_that_local_clients_cannot_use():
