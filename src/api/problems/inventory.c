@@ -1,6 +1,7 @@
 /* Writes and reads the lists of what a node's host has. See inventory.h. */
 
 #include "api/problems/inventory.h"
+#include "base/near.h"
 #include "table/format.h"
 
 static const char *const REPORT_KEYS[] = {
@@ -90,4 +91,27 @@ bool inventory_contains(const struct inventory *inventory, const char *name)
         }
     }
     return false;
+}
+
+struct shortage api_find_shortage(const struct api_call *call, uint64_t nodes, enum inventory_list list,
+                                  const char *name)
+{
+    struct shortage shortage = {0};
+
+    FOR_BITS(node, nodes) {
+        struct inventory inventory;
+
+        if (call->table->nodes[node].status != NODE_ADMITTED) {
+            continue;
+        }
+        if (!api_get_inventory(call, node, list, &inventory) || inventory_contains(&inventory, name)) {
+            shortage.others |= UINT64_C(1) << node;
+            continue;
+        }
+        shortage.lacking |= UINT64_C(1) << node;
+        if (shortage.similar == NULL) {
+            shortage.similar = near_name(name, inventory.names, inventory.n);
+        }
+    }
+    return shortage;
 }

@@ -33,4 +33,22 @@ bool api_get_inventory(const struct api_call *call, int node, enum inventory_lis
 
 bool inventory_contains(const struct inventory *inventory, const char *name);
 
+/* Where a name is missing. Nodes that are down are in neither set. */
+struct shortage
+{
+    uint64_t lacking;    /* These nodes are known to lack the name. */
+    uint64_t others;     /* These nodes have it, or their lists are unknown. */
+    const char *similar; /* a similar name that a node in `lacking` has, or NULL */
+};
+
+/* Looks for `name` in one list of each of `nodes`. */
+struct shortage api_find_shortage(const struct api_call *call, uint64_t nodes, enum inventory_list list,
+                                  const char *name);
+
+/* Returns whether one of `nodes` is up, and all that are up are known to lack the name. */
+static inline bool shortage_affects_all(const struct shortage *shortage, uint64_t nodes)
+{
+    return (shortage->lacking & nodes) != 0 && (shortage->others & nodes) == 0;
+}
+
 #endif

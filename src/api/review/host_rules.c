@@ -36,52 +36,33 @@ static const struct host_need ATTACH_NEED = {VIP_SET_ATTACH, INVENTORY_PROGRAMS,
 static const struct host_need HOOK_NEED = {VIP_SET_HOOKS, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
                                            "has the program", INSTALL_PROGRAM};
 
-static const struct host_need CHECK_NEED = {VIP_SET_CHECKS, INVENTORY_CHECK_PROGRAMS,
-                                            ERROR_PROGRAM_NOT_INSTALLED, "has the program",
-                                            "install the program in checks-dir on each node"};
-
 /* These attach programs come with vipd, and need not be in hooks-dir. */
 static const char *const INCLUDED_PROVIDERS[] = {"aws-route", "hcloud"};
 
-bool review_is_vip_serving(const struct review *review, const struct vip_change *vip)
+bool review_is_slot_serving(const struct review *review, int slot)
 {
     const struct api_call *call = review->call;
     char why[API_EXPLANATION_SIZE];
     struct condition fault;
 
-    if (vip->slot == SLOT_NONE || !vip->after.settings.enabled) {
-        return false;
-    }
-    return api_get_vip_state(call->view, vip->slot, why) == VIP_HELD &&
-           !serving_find_condition(review->table, vip->slot, &fault) &&
-           !core_units_fail(call->core, vip->slot);
+    return api_get_vip_state(call->view, slot, why) == VIP_HELD &&
+           !serving_find_condition(review->table, slot, &fault) && !core_units_fail(call->core, slot);
 }
 
-/* Returns whether all of the VIP's nodes are known to lack `name`. A node that is down is left out, unless
- * all are. If so, *ret_similar is a similar name that one of them has, or NULL. */
+bool review_is_vip_serving(const struct review *review, const struct vip_change *vip)
+{
+    return vip->slot != SLOT_NONE && vip->after.settings.enabled && review_is_slot_serving(review, vip->slot);
+}
+
+/* Returns whether all of the VIP's nodes are known to lack `name`. If so, *ret_similar is a similar name that
+ * one of them has, or NULL. */
 static bool do_all_nodes_lack(const struct review *review, const struct vip_change *vip,
                               enum inventory_list list, const char *name, const char **ret_similar)
 {
-    const char *similar = NULL;
-    bool is_any_node_up = false;
+    const struct shortage shortage = api_find_shortage(review->call, vip->nodes, list, name);
 
-    FOR_BITS(node, vip->nodes) {
-        struct inventory inventory;
-
-        if (review->table->nodes[node].status != NODE_ADMITTED) {
-            continue;
-        }
-        if (!api_get_inventory(review->call, node, list, &inventory) ||
-            inventory_contains(&inventory, name)) {
-            return false;
-        }
-        is_any_node_up = true;
-        if (similar == NULL) {
-            similar = near_name(name, inventory.names, inventory.n);
-        }
-    }
-    *ret_similar = similar;
-    return is_any_node_up;
+    *ret_similar = shortage.similar;
+    return shortage_affects_all(&shortage, vip->nodes);
 }
 
 /* Objects at `level` if all nodes lack the name. `effect` continues "VIP NAME ...". */
@@ -179,33 +160,6 @@ static bool review_hook(struct review *review, const struct vip_change *vip, enu
                               FORMAT_TEMP("would lose its %s hook", hook_point_text(point)));
 }
 
-/* A check whose program is missing fails everywhere. That stops the VIP only if the check then releases it.
- */
-static bool review_new_checks(struct review *review, const struct vip_change *vip)
-{
-    if (vip->slot == SLOT_NONE || (vip->changed & VIP_SET_CHECKS) == 0 ||
-        !review_is_vip_serving(review, vip)) {
-        return true;
-    }
-    const struct table *result = review_get_result(review);
-    if (result == NULL) {
-        return true;
-    }
-    FOR_BITS(slot, vip->after.settings.checks & ~review->table->vips[vip->slot].settings.checks) {
-        const struct check_spec *check = &result->checks[slot].spec;
-
-        if (check->kind != CHECK_EXEC) {
-            continue;
-        }
-        enum objection_level level = check->release ? OBJECTION_REFUSES : OBJECTION_WARNS;
-        const char *effect = check->release ? "would stop serving" : "cannot pass its checks yet";
-        if (!review_needed_name(review, vip, &CHECK_NEED, check->target, level, effect)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip)
 {
     FOR_ALL(need, HOST_NEEDS) {
@@ -218,7 +172,7 @@ bool review_host_needs_of_vip(struct review *review, const struct vip_change *vi
             return false;
         }
     }
-    return review_new_checks(review, vip) && review_attach_program(review, vip);
+    return review_attach_program(review, vip);
 }
 
 /* Returns the keyword from which a program's name differs only in case or punctuation, or NULL. */

@@ -22,10 +22,11 @@ struct vip_pass
     bool has_stateless;
     bool changes_references; /* A VIP may newly refer to a managed object, or has another manager. */
     bool has_host_needs;     /* A VIP gets units, tracked interfaces or programs. */
+    bool changes_checks;     /* An existing VIP may get other checks. */
     bool closes_ports;
 };
 
-static uint64_t find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
+uint64_t review_find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
 {
     uint64_t nodes = 0;
 
@@ -112,15 +113,15 @@ static bool may_join_configuration_and_managed_objects(const struct table *table
 static bool review_vip(struct review *review, struct vip_change *vip, struct vip_pass *pass)
 {
     vip->group = find_group(review, vip->group_name);
-    vip->nodes = find_allowed_nodes(review->table, &vip->after.settings);
+    vip->nodes = review_find_allowed_nodes(review->table, &vip->after.settings);
     pass->regroups |= vip->group_name[0] != '\0' && (vip->changed & (VIP_SET_GROUP | VIP_SET_APART)) != 0;
     pass->keeps_apart |= vip->after.settings.n_apart > 0;
     pass->has_stateless |= vip->after.settings.stateless;
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
     pass->has_host_needs |= (vip->changed & VIP_SET_ATTACH) != 0 && vip_is_attached(&vip->after);
-    pass->has_host_needs |=
-        (vip->changed & (VIP_SET_HOOKS | VIP_SET_GROUP | VIP_SET_CHECKS)) != 0 && vip->slot != SLOT_NONE;
+    pass->has_host_needs |= (vip->changed & (VIP_SET_HOOKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
+    pass->changes_checks |= (vip->changed & (VIP_SET_CHECKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
     pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
     pass->closes_ports |= (vip->changed & VIP_SET_PORTS) != 0 && vip->texts->ports[0] != '\0';
     return pass->rule(review, vip);
@@ -273,6 +274,27 @@ static bool may_refer_to_managed_objects(const struct review *review, const stru
     return pass->changes_references || (review->document != NULL && has_managed_objects);
 }
 
+static bool does_object_need_file(enum object_kind kind, const union object_spec *spec)
+{
+    return (kind == OBJECT_CHECK && review_check_needs_file(&spec->check)) ||
+           (kind == OBJECT_SERVICE && review_check_needs_file(&spec->service.check));
+}
+
+static bool may_need_other_files(const struct review *review, const struct vip_pass *pass)
+{
+    const struct command *command = review->command;
+    struct object_change change;
+
+    if (object_command_read(command, &change)) {
+        return !change.is_deletion && does_object_need_file(change.kind, change.spec);
+    }
+    if (command->type == COMMAND_APPLY) {
+        return pass->changes_checks || command->apply.n_groups > 0 ||
+               command->apply.objects[OBJECT_CHECK].n > 0 || command->apply.objects[OBJECT_SERVICE].n > 0;
+    }
+    return pass->changes_checks;
+}
+
 static bool apply_rules(struct review *review)
 {
     struct vip_pass pass = {.rule = review_network_of_vip};
@@ -293,9 +315,17 @@ static bool apply_rules(struct review *review)
     if (pass.closes_ports && !review_open_ports(review)) {
         return false;
     }
-    /* --force overrides this rule, so it follows the ones that tell the user what cannot be done at all. */
+    /* --force overrides these rules, so they follow the ones that tell the user what cannot be done at all.
+     */
     pass.rule = review_host_needs_of_vip;
     if (pass.has_host_needs && !review_vips(review, &pass)) {
+        return false;
+    }
+    if (may_need_other_files(review, &pass) && !review_files_of_checks(review)) {
+        return false;
+    }
+    pass.rule = review_ports_of_vip;
+    if (pass.closes_ports && !review_vips(review, &pass)) {
         return false;
     }
     review_bgp_settings(review);

@@ -27,17 +27,29 @@ static inline struct objection make_vip_objection(const struct vip_change *vip, 
         .level = level, .cause = cause, .section = "vips", .name = vip->name, .attribute = attribute};
 }
 
+/* Returns the nodes that are allowed to hold a VIP with these settings. */
+uint64_t review_find_allowed_nodes(const struct table *table, const struct vip_settings *settings);
+
 /* Objects if the nodes of the VIP lack an interface or a router for it, or if it is their gateway. */
 bool review_network_of_vip(struct review *review, const struct vip_change *vip);
 
 /* Warns of settings whose change interrupts the BGP sessions. */
 void review_bgp_settings(struct review *review);
 
+/* Returns whether the VIP in `slot` serves its clients now. */
+bool review_is_slot_serving(const struct review *review, int slot);
+
 /* Returns whether the VIP serves its clients now, and is meant to go on doing so after the change. */
 bool review_is_vip_serving(const struct review *review, const struct vip_change *vip);
 
 /* Objects if the VIP gets a unit, a tracked interface or a program that its nodes do not have. */
 bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip);
+
+/* Returns whether a check needs a program or a CA file in checks-dir. */
+bool review_check_needs_file(const struct check_spec *check);
+
+/* Objects if a check of a serving VIP, or of its backends, gets a file that the VIP's nodes do not have. */
+bool review_files_of_checks(struct review *review);
 
 /* Objects if a mistyped keyword would be taken for the name of an arbiter program. */
 bool review_arbiter(struct review *review);
@@ -56,5 +68,8 @@ bool review_stateless_vips(struct review *review);
 
 /* Objects if the VIPs list too many ports. */
 bool review_open_ports(struct review *review);
+
+/* Objects if a serving VIP would keep none of its open ports. */
+bool review_ports_of_vip(struct review *review, const struct vip_change *vip);
 
 #endif

@@ -581,6 +581,77 @@ static void test_a_misspelt_hook_does_not_replace_one_that_works(void **state)
     close_bench(bench);
 }
 
+static struct bench *open_bench_with_check_program(void)
+{
+    struct bench *bench = open_bench();
+
+    bench->cluster->daemon.check_listing = "probe";
+    peer_report = make_value(bench, "{check_programs: [probe]}");
+    return bench;
+}
+
+static void test_a_misspelt_file_does_not_break_a_check_that_is_in_use(void **state)
+{
+    static const char *const MISTAKES[][2] = {
+        {"check.set", "{name: c, check: {exec: prob}}"},
+        {"check.add", "{name: d, check: {exec: prob, scope: node, all-failed: release}}"},
+        {"check.set", "{name: c, check: {http: \"https://10.0.0.1/\", ca: prob}}"},
+        {"vip.set", "{vips: [app], set: {require: [c, broken]}}"},
+        {"apply", "{groups: {g: {require: [broken]}}}"},
+        {"apply",
+         "{checks: {c: {exec: prob, all-failed: release}, broken: {exec: prob, all-failed: release}}}"},
+    };
+
+    FOR_ALL(mistake, MISTAKES) {
+        struct bench *bench = open_bench_with_check_program();
+
+        require(bench, "apply", 0, "{vips: {app: {" AT "group: g}}}");
+        cluster_pass(bench->cluster, 1000);
+        require(bench, "check.add", 0, "{name: broken, check: {exec: prob, all-failed: release}}");
+        require(bench, "check.add", 0, "{name: c, check: {exec: probe, all-failed: release}}");
+        require(bench, "vip.set", 0, "{vips: [app], set: {require: [c]}}");
+        assert_string_equal(reply_warnings, "");
+        request(bench, (*mistake)[0], 0, (*mistake)[1]);
+        assert_contains(bench->reply.error, "would stop serving");
+        assert_string_equal(bench->reply.cause, "program-not-installed");
+        assert_contains(bench->reply.error, "did you mean \"probe\"?");
+        require(bench, (*mistake)[0], FORCE, (*mistake)[1]);
+        close_bench(bench);
+    }
+}
+
+static void test_a_misspelt_check_is_refused_only_where_it_stops_a_service(void **state)
+{
+    struct bench *bench = open_bench_with_check_program();
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    cluster_pass(bench->cluster, 1000);
+    require(bench, "service.add", 0, "{name: s, set: {vips: [app], ports: [\"80\"], to: [10.0.0.21]}}");
+    assert_int_equal(
+        request(bench, "service.set", 0, "{name: s, set: {all-failed: refuse, check: {exec: prob}}}"),
+        CONTROL_UNSAFE);
+    require(bench, "service.set", DRY_RUN, "{name: s, set: {check: {exec: prob}}}");
+    assert_contains(reply_warnings, "cannot pass its checks yet");
+    require(bench, "check.add", 0, "{name: d, check: {exec: prob, scope: node}}");
+    assert_contains(reply_warnings, "cannot pass its checks yet");
+    close_bench(bench);
+}
+
+static void test_a_serving_vip_keeps_one_of_its_ports(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    cluster_pass(bench->cluster, 1000);
+    require(bench, "vip.set", 0, "{vips: [app], set: {ports: [53/udp, 8000-8099]}}");
+    assert_int_equal(request(bench, "vip.set", 0, "{vips: [app], set: {ports: [\"53\"]}}"), CONTROL_UNSAFE);
+    assert_int_equal(request(bench, "apply", 0, "{vips: {app: {" AT "ports: [8100]}}}"), CONTROL_UNSAFE);
+    require(bench, "vip.set", DRY_RUN, "{vips: [app], set: {ports: [\"8099\"]}}");
+    require(bench, "vip.set", FORCE, "{vips: [app], set: {ports: [\"53\"]}}");
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    close_bench(bench);
+}
+
 static void test_a_node_without_a_report_may_have_any_unit(void **state)
 {
     struct bench *bench = open_bench();
@@ -931,6 +1002,9 @@ int main(void)
         cmocka_unit_test(test_many_warnings_are_counted),
         cmocka_unit_test(test_a_serving_vip_is_protected),
         cmocka_unit_test(test_a_misspelt_hook_does_not_replace_one_that_works),
+        cmocka_unit_test(test_a_misspelt_file_does_not_break_a_check_that_is_in_use),
+        cmocka_unit_test(test_a_misspelt_check_is_refused_only_where_it_stops_a_service),
+        cmocka_unit_test(test_a_serving_vip_keeps_one_of_its_ports),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
         cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
