@@ -70,11 +70,22 @@ static void warn(struct run *run, const struct kube_service *service, const char
 
 /* ---------------------------------------------------------------- Requests to the daemon */
 
+/* Returns the verb for an operation such as "vip.add". */
+static const char *get_verb(const char *op)
+{
+    const char *action = strchr(op, '.') + 1;
+
+    if (streq(action, "add")) {
+        return "add";
+    }
+    return streq(action, "del") ? "delete" : "change";
+}
+
 /* The first refusal is often a race, such as with the release of a deleted VIP's address. */
 static void report_refusal(struct run *run, const struct change *change, const struct refusal *refusal)
 {
     AUTO_FREE char *message =
-        must_format("vipd refuses %s for %s: %s", change->op, change->subject, refusal->message);
+        must_format("vipd refuses to %s %s: %s", get_verb(change->op), change->subject, refusal->message);
 
     if (refusal->count < 2) {
         return;

@@ -57,6 +57,10 @@ static json_t *make_vip_set(const struct vip_change *change, json_t *attributes)
 
 json_t *requests_change_vip(const struct plan_input *input, const struct vip_change *change)
 {
+    if (change->pool == NULL) {
+        return make_vip_set(
+            change, must_exist(json_pack("{s:o}", "nodes", list_members(input->cluster, change->nodes))));
+    }
     return make_vip_set(change, describe_placement(input, change));
 }
 

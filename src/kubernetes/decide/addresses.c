@@ -73,12 +73,11 @@ static void claim_status_address(struct planner *planner, const struct kube_serv
 
     claim->other_use = claims_find_other_use(planner, &claim->addr);
     if (claim->pool == NULL) {
-        planner_warn(
-            planner, service, REASON_ADDRESS_NOT_IN_POOL,
-            "The Service keeps %s, which is in no pool, so the address no longer follows its pods or ports, "
-            "and can stop answering. Add the address to a valid pool, or ask for another with the annotation "
-            "vipd/addresses",
-            ADDR_TEXT(&claim->addr));
+        planner_warn(planner, service, REASON_ADDRESS_NOT_IN_POOL,
+                     "The Service keeps %s, which is in no pool, so a change of its ports has no effect. Add "
+                     "the address "
+                     "to a valid pool, or ask for another with the annotation vipd/addresses",
+                     ADDR_TEXT(&claim->addr));
     } else if (claim->other_use != NULL) {
         planner_warn(planner, service, REASON_ADDRESS_IN_USE, "%s is %s", ADDR_TEXT(&claim->addr),
                      claim->other_use);
@@ -319,6 +318,9 @@ static void assign_to_service(struct assignment work)
 {
     const struct kube_service *service = work.service;
 
+    if (service->annotation_error != NULL) {
+        planner_warn(work.planner, service, REASON_UNKNOWN_ANNOTATION, "%s", service->annotation_error);
+    }
     if (service->request_error != NULL) {
         planner_warn(work.planner, service, REASON_ADDRESS_NOT_IN_POOL, "%s", service->request_error);
         return;

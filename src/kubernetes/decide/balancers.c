@@ -222,6 +222,13 @@ static bool has_managed_balancer(const struct cluster *cluster, const struct cla
     return balancer != NULL && balancer->is_managed;
 }
 
+/* Without a pool, a Service stays as it is. */
+static bool is_balanced_by_default(const struct cluster *cluster, const struct claim *claim,
+                                   const struct kube_service *service)
+{
+    return claim->pool != NULL ? claim->pool->is_balanced : has_managed_balancer(cluster, claim, service);
+}
+
 bool balancers_plan_service(struct balancers *balancers, const struct claim *claim,
                             const struct kube_service *service)
 {
@@ -229,7 +236,8 @@ bool balancers_plan_service(struct balancers *balancers, const struct claim *cla
     struct kube_service effective = *service;
 
     if (service->balance == BALANCE_NO ||
-        (service->balance == BALANCE_AS_POOL && !claim->pool->is_balanced)) {
+        (service->balance == BALANCE_AS_POOL &&
+         !is_balanced_by_default(planner->input->cluster, claim, service))) {
         return false;
     }
     if (service->balance == BALANCE_INVALID &&
@@ -265,7 +273,8 @@ void balancers_finish(struct balancers *balancers)
         if (!balancer->is_managed || balancers->is_wanted[i] || claim == NULL) {
             continue;
         }
-        if (planner_is_served(claim) || (planner_is_unused(claim) && planner->input->is_list_fresh)) {
+        if (planner_is_served(claim) || planner_is_orphaned(claim) ||
+            (planner_is_unused(claim) && planner->input->is_list_fresh)) {
             *MUST_APPEND(planner->plan->deleted_balancers, planner->plan->n_deleted_balancers) = balancer;
         }
     }

@@ -18,6 +18,7 @@
 #define REASON_NO_ELIGIBLE_NODE "NoEligibleNode"
 #define REASON_ADDRESS_NOT_HELD "AddressNotHeld"
 #define REASON_NOT_BALANCED "NotBalanced"
+#define REASON_UNKNOWN_ANNOTATION "UnknownAnnotation"
 
 struct plan_input
 {
@@ -39,7 +40,7 @@ struct vip_change
 {
     const struct cluster_vip *vip;      /* NULL for a new VIP */
     const struct kube_service *service; /* the first of its Services */
-    const struct pool *pool;
+    const struct pool *pool;            /* If it is NULL, only `nodes` changes. */
     struct prefix address;
     char name[NAME_SIZE];
     uint64_t nodes;

@@ -31,6 +31,12 @@ bool planner_is_served(const struct claim *claim)
     return claim->n_holders > 0 && claim->pool != NULL && claim->other_use == NULL;
 }
 
+bool planner_is_orphaned(const struct claim *claim)
+{
+    return claim->n_holders > 0 && claim->pool == NULL && claim->other_use == NULL && claim->vip != NULL &&
+           claim->vip->is_managed;
+}
+
 bool planner_is_unused(const struct claim *claim)
 {
     return claim->vip != NULL && claim->vip->is_managed && claim->n_holders == 0 && !claim->is_left_alone;

@@ -51,6 +51,9 @@ struct claim *planner_get_claim(struct planner *planner, const struct addr *addr
 /* Returns whether the controller keeps a VIP with this address, and keeps it up to date. */
 bool planner_is_served(const struct claim *claim);
 
+/* Returns whether a Service has a managed VIP with this address, although the address is in no pool. */
+bool planner_is_orphaned(const struct claim *claim);
+
 /* Returns whether the address has a managed VIP that no Service uses. */
 bool planner_is_unused(const struct claim *claim);
 

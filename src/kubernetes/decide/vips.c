@@ -119,17 +119,12 @@ static void warn_of_misplaced_pods(struct planner *planner, const struct claim *
     }
 }
 
-/* Returns the members that may hold the VIP, or ALL_MEMBERS. Returns 0 if the pool permits none. */
-static uint64_t choose_nodes(struct planner *planner, struct balancers *balancers, const struct claim *claim)
+/* Plans the balancers of the address's Services, and returns which of `permitted` the others leave. */
+static struct eligibility follow_pods(struct planner *planner, struct balancers *balancers,
+                                      const struct claim *claim, uint64_t permitted)
 {
-    uint64_t permitted = get_members_of_pool(planner, claim->pool);
-    uint64_t current = claim->vip != NULL ? claim->vip->nodes & permitted : 0;
     struct eligibility eligible = {.ready = permitted, .serving = permitted};
 
-    if (permitted == 0) {
-        warn_holders(planner, claim, "none of its pool's nodes is a member");
-        return 0;
-    }
     for (size_t i = 0; i < claim->n_holders; i++) {
         const struct kube_service *service = claim->holders[i];
         struct endpoints endpoints = endpoints_get(planner, service, family_of(&claim->addr));
@@ -142,14 +137,38 @@ static uint64_t choose_nodes(struct planner *planner, struct balancers *balancer
             narrow_to_pods(&eligible, endpoints);
         }
     }
+    if (eligible.has_pods && eligible.serving == 0) {
+        warn_of_misplaced_pods(planner, claim);
+    }
+    return eligible;
+}
+
+/* Returns the members with the best pods, or 0 if no member has any. */
+static uint64_t get_members_with_pods(const struct eligibility *eligible)
+{
+    if (!eligible->has_pods) {
+        return 0;
+    }
+    return eligible->ready != 0 ? eligible->ready : eligible->serving;
+}
+
+/* Returns the members that may hold the VIP, or ALL_MEMBERS. Returns 0 if the pool permits none. */
+static uint64_t choose_nodes(struct planner *planner, struct balancers *balancers, const struct claim *claim)
+{
+    uint64_t permitted = get_members_of_pool(planner, claim->pool);
+    uint64_t current = claim->vip != NULL ? claim->vip->nodes & permitted : 0;
+
+    if (permitted == 0) {
+        warn_holders(planner, claim, "none of its pool's nodes is a member");
+        return 0;
+    }
+    const struct eligibility eligible = follow_pods(planner, balancers, claim, permitted);
+    uint64_t with_pods = get_members_with_pods(&eligible);
     if (!eligible.follows_pods) {
         return permitted;
     }
-    if (eligible.has_pods && eligible.serving != 0) {
-        return eligible.ready != 0 ? eligible.ready : eligible.serving;
-    }
-    if (eligible.has_pods) {
-        warn_of_misplaced_pods(planner, claim);
+    if (with_pods != 0) {
+        return with_pods;
     }
     return current != 0 ? current : permitted;
 }
@@ -224,6 +243,26 @@ static void plan_served_address(struct planner *planner, struct balancers *balan
     *MUST_APPEND(plan->changed_vips, plan->n_changed_vips) = wanted;
 }
 
+/*
+ * A VIP in no pool keeps its attributes, but must not stay on a node that its pods have left. The lost pool
+ * may have excluded some nodes, so the VIP gets further ones only if none of its own has a pod.
+ */
+static void plan_orphaned_address(struct planner *planner, struct balancers *balancers,
+                                  const struct claim *claim)
+{
+    const struct eligibility eligible = follow_pods(planner, balancers, claim, ALL_MEMBERS);
+    uint64_t with_pods = get_members_with_pods(&eligible);
+    uint64_t kept = with_pods & claim->vip->nodes;
+    uint64_t nodes = kept != 0 ? kept : with_pods;
+
+    warn_if_not_held(planner, claim);
+    if (nodes == 0 || nodes == claim->vip->nodes) {
+        return;
+    }
+    *MUST_APPEND(planner->plan->changed_vips, planner->plan->n_changed_vips) = (struct vip_change){
+        .vip = claim->vip, .service = claim->holders[0], .address.addr = claim->addr, .nodes = nodes};
+}
+
 void vips_plan(struct planner *planner)
 {
     struct balancers *balancers = balancers_new(planner);
@@ -234,6 +273,8 @@ void vips_plan(struct planner *planner)
 
         if (planner_is_served(claim)) {
             plan_served_address(planner, balancers, claim);
+        } else if (planner_is_orphaned(claim)) {
+            plan_orphaned_address(planner, balancers, claim);
         } else if (planner_is_unused(claim) && planner->input->is_list_fresh) {
             *MUST_APPEND(plan->deleted_vips, plan->n_deleted_vips) = claim->vip;
         } else if (planner_is_unused(claim)) {

@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/fnv.h"
+#include "base/near.h"
 #include "kubernetes/read/words.h"
 #include "kubernetes/support/memory.h"
 
@@ -134,6 +135,30 @@ static void read_request(struct kube_service *service, const json_t *json, const
     }
 }
 
+/* Returns NULL, or a message that the caller frees. */
+static char *find_unknown_annotation(const json_t *json)
+{
+    static const char PREFIX[] = "vipd/";
+    static const char *const KNOWN[] = {"addresses", "balance", "pool", "share"};
+    json_t *annotations = json_object_get(json_object_get(json, "metadata"), "annotations");
+    char suggestion[NEAR_HINT_SIZE];
+    const char *name;
+    const json_t *value;
+
+    json_object_foreach(annotations, name, value) {
+        if (strncmp(name, PREFIX, strlen(PREFIX)) != 0) {
+            continue;
+        }
+        const char *word = name + strlen(PREFIX);
+        const char *nearest = near_name(word, KNOWN, LENGTH(KNOWN));
+        if (nearest == NULL || !streq(nearest, word)) {
+            return must_format("The annotation %.100s is unknown, and has no effect%s", name,
+                               near_hint(nearest, '"', suggestion));
+        }
+    }
+    return NULL;
+}
+
 static void add_sources(struct kube_service *service, const char *list)
 {
     char word[WORD_SIZE];
@@ -232,6 +257,7 @@ static bool read_service(struct object *object, const json_t *json)
     }
     read_request(service, json, spec);
     read_sources(service, json, spec);
+    service->annotation_error = find_unknown_annotation(json);
     service->is_local = streq(json_get_text(spec, "externalTrafficPolicy"), "Local");
     service->is_sticky = streq(json_get_text(spec, "sessionAffinity"), "ClientIP");
     service->health_port = get_port(spec, "healthCheckNodePort");
@@ -245,6 +271,7 @@ static void clear_service(struct object *object)
 
     free(service->ports);
     free(service->request_error);
+    free(service->annotation_error);
     free(service->pool);
     free(service->sources);
     free(service->status);

@@ -197,6 +197,15 @@ def test_a_node_of_a_pair_is_reinstalled(lab):
     lab.serve("second")
 
 
+def test_a_single_node_serves_addresses(lab):
+    lab.helm_uninstall()
+    for node in lab.nodes:
+        shutil.rmtree(lab.data(node))
+    lab.helm_upgrade(nodeSelector={"kubernetes.io/hostname": "a"})
+    lab.wait_members("a")
+    assert lab.list_holders(lab.serve("web")) == ["a"]
+
+
 def test_the_controller_uses_the_hosts_own_daemons(lab):
     """The hosts' daemons have other names than their Nodes, and their directory is deleted at a restart, as under systemd."""
     peers = {f"host-{node}": f"10.77.0.{number}:7400" for number, node in enumerate("abc", 1)}

@@ -231,6 +231,16 @@ def test_a_service_keeps_an_address_whose_pool_is_deleted_or_whose_annotation_is
     assert lab.serve("new") == "10.77.4.1" and lab.read_addresses("web") == [address] and lab.ask(address)
 
 
+def test_a_local_address_follows_its_pods_without_a_pool(lab):
+    lab.deploy("solo", "a")
+    address = lab.serve("solo", app="solo", **LOCAL)
+    lab.helm_upgrade(pools={"other": {"addresses": ["10.77.4.1"]}})
+    lab.wait_event("solo", "AddressNotInPool")
+    lab.deploy("solo", "b")
+    lab.delete("deployments", "solo-a")
+    eventually(lambda: ask_many(lab, address, 3), {"b"})
+
+
 def test_addresses_of_nodes_administrators_and_strangers(lab):
     assert lab.vipctl("vip", "add", "10.77.5.1/16", "--name", "default.web")
     try:

@@ -76,6 +76,9 @@ static void test_what_a_new_service_gets(void **state)
         {"'vipd/addresses': '10.0.0.2'", "", "AddressInUse"},
         {"'vipd/addresses': '10.0.0.0'", "", "AddressInUse"},
         {"'vipd/addresses': '10.0.0.254'", "", "AddressInUse"},
+        {"'vipd/adresses': '10.0.1.2'", "", "10.0.1.1 UnknownAnnotation"},
+        {"'vipd/Pool': 'manual'", "", "10.0.1.1 UnknownAnnotation"},
+        {"'example.org/pool': 'manual'", "", "10.0.1.1"},
         {BALANCE, "", "10.0.1.1 NotBalanced"},
         {BALANCE, LOCAL ", 'ports': [{'port': 80}]", "10.0.1.1 NotBalanced"},
         {BALANCE, LOCAL ", 'ports': [{'port': 80, 'nodePort': 1, 'protocol': 'SCTP'}]",
@@ -215,6 +218,27 @@ static void test_a_local_vip_follows_ready_pods_then_serving_ones_and_else_stays
     assert_int_equal(find_vip(world, "ns.web")->nodes, 0);
 }
 
+static void test_an_address_in_no_pool_follows_its_pods(void **state)
+{
+    AUTO_WORLD struct world *world =
+        make_world("{'lan': {'addresses': ['10.0.1.1-10.0.1.3'], 'balance': true}}");
+
+    put_service(world, "plain", "'vipd/balance': 'false'", LOCAL);
+    put_service(world, "balanced", "", LOCAL);
+    set_pods(world, "plain", "a");
+    set_pods(world, "balanced", "a");
+    settle(world);
+    set_pools(world, "{}");
+    set_pods(world, "plain", "ab");
+    assert_int_equal(find_vip(world, "ns.plain")->nodes, 1);
+    set_pods(world, "plain", "bc");
+    set_pods(world, "balanced", "c");
+    assert_int_equal(find_vip(world, "ns.plain")->nodes, 6);
+    assert_string_equal(describe(world, "plain"), "10.0.1.1 AddressNotInPool");
+    assert_int_equal(world->cluster.n_balancers, 1);
+    assert_string_equal(ENDPOINT_TEXT(&world->cluster.balancers[0].backends[0]), "10.0.0.3:30080");
+}
+
 static void test_a_shared_address_has_all_ports_and_the_common_nodes(void **state)
 {
     AUTO_WORLD struct world *world = make_world(LAN);
@@ -323,6 +347,7 @@ int main(void)
         cmocka_unit_test(test_vips_of_administrators_and_addresses_of_other_controllers_are_left_alone),
         cmocka_unit_test(test_long_names_end_in_different_hashes),
         cmocka_unit_test(test_a_local_vip_follows_ready_pods_then_serving_ones_and_else_stays),
+        cmocka_unit_test(test_an_address_in_no_pool_follows_its_pods),
         cmocka_unit_test(test_a_shared_address_has_all_ports_and_the_common_nodes),
         cmocka_unit_test(test_too_many_ports_open_the_narrowest_gaps),
         cmocka_unit_test(test_balancers_follow_the_pods_and_respect_the_limit),

@@ -217,10 +217,12 @@ static inline size_t count_changes(const struct plan *plan)
 
 static inline void apply_vip_change(struct cluster_vip *vip, const struct vip_change *change)
 {
-    AUTO_JSON json_t *checks = vips_list_checks(change->pool, true);
-
-    TEXT_COPY(vip->name, change->name);
     vip->nodes = change->nodes;
+    if (change->pool == NULL) {
+        return;
+    }
+    AUTO_JSON json_t *checks = vips_list_checks(change->pool, true);
+    TEXT_COPY(vip->name, change->name);
     vip->ports_digest = cluster_digest_text(change->ports != NULL ? change->ports : "");
     vip->checks_digest = 0;
     FOR_JSON(check, checks) {
