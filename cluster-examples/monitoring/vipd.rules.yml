@@ -53,6 +53,15 @@ groups:
           summary: "Cluster {{ $labels.cluster }} has no quorum: all VIPs may be down"
           action: "vipctl doctor on any node; start the nodes that are down, or repair the network between them"
 
+      # A node without a quorum has no vipd_vip_outage for the VIPs that it does not hold, unless they are disabled.
+      - alert: VipDownWithoutQuorum
+        expr: (max by (cluster, vip) (vipd_vip_held) == 0 unless max by (cluster, vip) (vipd_vip_outage)) and on (cluster) max by (cluster) (vipd_quorum) == 0
+        for: 5s
+        labels: {severity: page}
+        annotations:
+          summary: "No node reports that it holds VIP {{ $labels.vip }}, and the cluster has no quorum"
+          action: "vipctl status on any node"
+
       - alert: VipdServedWithoutQuorum
         expr: max by (cluster) (vipd_quorum) == 0 and max by (cluster) (vipd_served_without_quorum) == 1
         for: 1m

@@ -255,6 +255,16 @@ int slot_named(const void *first, size_t n, size_t size, const char *name)
     return SLOT_NONE;
 }
 
+bool table_has_receivers(const struct table *table)
+{
+    FOR_ALL(receiver, table->receivers) {
+        if (receiver->name[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 int table_receiver_by_name(const struct table *table, const char *name)
 {
     return SLOT_NAMED(table->receivers, name);

@@ -450,6 +450,7 @@ int table_check_by_name(const struct table *table, const char *name);
 
 int table_service_by_name(const struct table *table, const char *name);
 int table_receiver_by_name(const struct table *table, const char *name);
+bool table_has_receivers(const struct table *table);
 /* A service of the VIP, or NULL. */
 const struct service *table_service_of_vip(const struct table *table, int vip);
 

@@ -23,6 +23,7 @@
 #define ITEM_VIP_NAMES_MAX 8 /* the most VIPs that one line of a notification names */
 #define LISTED_OWNERS_MAX 20 /* If more VIPs than this are held, a notification omits their owners. */
 #define NOTICE_BODY_SIZE 16384
+#define NAMED_DOUBTS_MAX 16
 
 /* Appends a VIP to the list in item->text, as "web (10.1.0.50)". A VIP whose name is its address appears
  * once. */
@@ -542,22 +543,50 @@ static bool is_held_by_other_member(const struct api_view *view, int slot,
            has_bit(owners, vip->owner);
 }
 
-enum severity notice_get_quorum_severity(const struct api_view *view, const struct answered_owners *answered)
+bool notice_find_vips_in_doubt(const struct api_view *view, const struct answered_owners *answered,
+                               uint64_t ret[VIPS_MAX / 64])
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(view, &arena);
     struct served_scan scan;
+    bool has_any = false;
 
+    memset(ret, 0, VIPS_MAX / 8);
     api_begin_served_scan(&call, &scan);
     FOR_VIPS(slot, vip, view->table) {
         if (!vip->settings.enabled || is_held_by_other_member(view, slot, answered)) {
             continue;
         }
         if (api_judge_served(&call, &scan, slot).state != SERVED_YES) {
-            return SEVERITY_CRITICAL;
+            bitset_assign(ret, slot, true);
+            has_any = true;
         }
     }
-    return SEVERITY_WARNING;
+    return has_any;
+}
+
+static void name_doubted_vips(struct notice *notice, const uint64_t *doubted)
+{
+    const struct table *table = notice->view->table;
+    struct buffer names = buffer_from_array(notice->doubted_vips, sizeof notice->doubted_vips);
+    unsigned n_vips = 0;
+
+    FOR_VIPS(slot, vip, table) {
+        if (!bitset_test(doubted, slot) || !notice_filter_matches_vip(table, notice->receiver, slot)) {
+            continue;
+        }
+        if (n_vips < NAMED_DOUBTS_MAX) {
+            buffer_append(buffer_append_separator(&names, ", "), vip->name);
+        }
+        n_vips++;
+    }
+    if (n_vips > NAMED_DOUBTS_MAX) {
+        buffer_print(&names, ", and %u more", n_vips - NAMED_DOUBTS_MAX);
+    }
+    if (n_vips > 0) {
+        buffer_print(&notice->text, "  %s may be down: %s\n", n_vips == 1 ? "This VIP" : "These VIPs",
+                     notice->doubted_vips);
+    }
 }
 
 struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
@@ -577,6 +606,11 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     TEXT_PRINT(notice->incident, "%.40s-%.40s-quorum-%ju", cluster, receiver->name, view->daemon->id);
     TEXT_PRINT(notice->id, "%.110s-%jd-%d%s", notice->incident, message->since_ms, message->is_over,
                message->severity == SEVERITY_WARNING ? "-warning" : "");
+    if (message->n_updates > 0) {
+        size_t len = strlen(notice->id);
+
+        snprintf(notice->id + len, sizeof notice->id - len, "-%u", message->n_updates);
+    }
     buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
                  CLOCK_TEXT(message->since_ms, "%T"), node);
     if (message->has_left) {
@@ -590,6 +624,7 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
         write_current_problems(notice, &notice->text);
     } else {
         TEXT_PRINT(notice->title, "[%s] node %s has no quorum: VIPs may be down", cluster, node);
+        name_doubted_vips(notice, message->doubted_vips);
         write_current_problems(notice, &notice->text);
     }
     buffer_print(&notice->text, "\nFor details, run vipctl status on %s\n", node);

@@ -251,8 +251,8 @@ static struct value *make_quorum_alert(const struct api_call *call, const struct
                                        enum severity severity, int64_t skew_ms)
 {
     struct value *labels = make_quorum_labels(call, call->daemon->node, severity);
-    struct value *annotations =
-        value_row(call->arena, "summary %s, description %s", notice->title, notice->text.bytes);
+    struct value *annotations = value_row(call->arena, "summary %s, description %s, vips %s?", notice->title,
+                                          notice->text.bytes, notice->doubted_vips);
     int64_t at_ms = call->view->wall_ms - (notice->over ? skew_ms : 0);
 
     return make_alert(call, labels, annotations, at_ms, notice->over, true);

@@ -49,11 +49,12 @@ struct notice
     char incident[NOTICE_ID_SIZE]; /* the same for a message and its resolution, or "" */
     char title[NOTICE_TITLE_SIZE];
     enum severity severity;
-    bool over;              /* true if all problems that the message reports have ended */
-    bool test;              /* true if the message contains a test event */
-    bool is_about_quorum;   /* true if the message only reports the sender's own quorum */
-    bool has_warned;        /* The lost quorum has also been reported with the lower severity. */
-    bool resolves;          /* The message ends its alerts. Otherwise it announces them. */
+    bool over;            /* true if all problems that the message reports have ended */
+    bool test;            /* true if the message contains a test event */
+    bool is_about_quorum; /* true if the message only reports the sender's own quorum */
+    bool has_warned;      /* The lost quorum has also been reported with the lower severity. */
+    char doubted_vips[NOTICE_ITEM_TEXT_SIZE]; /* the names of the VIPs that may be down for that reason */
+    bool resolves;                            /* The message ends its alerts. Otherwise it announces them. */
     uint64_t cleared_nodes; /* A repetition resolves the failures of these nodes, in case any is firing. */
     /* It also resolves the lost quorum of these nodes, in case one has reported it and then failed for good.
      */
@@ -102,8 +103,10 @@ struct notice *notice_compose_lost_resolution(const struct api_view *view, const
 /* What a node without a quorum says to one receiver. */
 struct quorum_message
 {
-    int64_t since_ms;       /* the Unix time at which the node lost its quorum */
-    enum severity severity; /* for a resolution, that of the last message */
+    int64_t since_ms;             /* the Unix time at which the node lost its quorum */
+    enum severity severity;       /* for a resolution, that of the last message */
+    const uint64_t *doubted_vips; /* for a critical announcement, the result of notice_find_vips_in_doubt() */
+    uint32_t n_updates;           /* the earlier critical messages about this loss */
     bool is_over;
     bool has_warned; /* A critical message has followed a warning. */
     bool has_left;   /* The message is a resolution, because the node is no longer a member. */
@@ -116,8 +119,10 @@ struct answered_owners
     uint64_t of_stateless;
 };
 
-/* Returns how severe it is that this node has no quorum. */
-enum severity notice_get_quorum_severity(const struct api_view *view, const struct answered_owners *answered);
+/* Fills `ret` with the set of VIPs that may be down while this node has no quorum. Returns whether there are
+ * any, which makes the loss of the quorum critical. */
+bool notice_find_vips_in_doubt(const struct api_view *view, const struct answered_owners *answered,
+                               uint64_t ret[VIPS_MAX / 64]);
 
 /* Composes the message that this node has no quorum, or has one again. The result is as for
  * notice_compose_message(). */

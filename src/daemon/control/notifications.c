@@ -142,16 +142,6 @@ static void set_pending_delivery_update(struct receiver_state *state, enum deliv
 
 /* ---------------------------------------------------------------- Alerts */
 
-static bool has_receivers(const struct table *table)
-{
-    FOR_ALL(receiver, table->receivers) {
-        if (receiver->name[0] != '\0') {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void count_awaited_scan(struct notifications *notifications, bool has_changes)
 {
     FOR_ALL(state, notifications->receivers) {
@@ -174,7 +164,7 @@ static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
     const struct table *table = context->table;
 
     if (table->format < ALERTS_FORMAT || !core_has_quorum(context->core, daemon_now()) ||
-        (!has_receivers(table) && table->alerts.n == 0)) {
+        (!table_has_receivers(table) && table->alerts.n == 0)) {
         stop_watching_alerts(notifications);
         return false;
     }

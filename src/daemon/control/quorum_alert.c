@@ -13,6 +13,7 @@
 #define SURVEY_DELAY_MS 4000u /* The replies of earlier surveys have expired when the alert is due. */
 #define TURN_MS 4000u         /* how long a node waits for the report of another sender */
 #define REPORT_INTERVAL_MS 1000u
+#define UPDATE_INTERVAL_MS 10000u /* VIPs that fail in this time after a page share one update. */
 #define REPORT_ARENA_BYTES 8192
 #define RETRY_FIRST_MS 5000u
 #define RETRY_MAX_MS 600000u
@@ -34,6 +35,9 @@ struct alert_delivery
     bool has_warned;
     bool has_paged;
     enum severity delivered;       /* that of the last message about this loss, or SEVERITY_INFO */
+    uint32_t n_doubted;            /* the value of the alert's `n_doubted` at the last critical message */
+    uint32_t n_doubted_in_message; /* the same for `message` */
+    uint32_t n_pages;              /* the critical messages about this loss */
     struct quorum_message message; /* the one that `child` is delivering */
     struct child *child;
     uint32_t n_failures;
@@ -59,10 +63,13 @@ struct quorum_alert
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
-    uint32_t n_connected; /* members */
-    uint64_t returned_ms; /* when a member's return last postponed the message, or 0 */
-    bool has_loaded;      /* The store has been read. */
-    uint64_t stored;      /* the value of STORE_KEY */
+    uint32_t n_connected;                 /* members */
+    uint64_t returned_ms;                 /* when a member's return last postponed the message, or 0 */
+    bool has_loaded;                      /* The store has been read. */
+    uint64_t stored;                      /* the value of STORE_KEY */
+    uint64_t doubted[VIPS_MAX / 64];      /* the VIPs that may be down now */
+    uint64_t ever_doubted[VIPS_MAX / 64]; /* those that have been in `doubted` during this loss */
+    uint32_t n_doubted;                   /* the size of `ever_doubted` */
     struct alert_delivery deliveries[RECEIVERS_MAX];
     struct alert_report reports[RECEIVERS_MAX];
 };
@@ -168,21 +175,35 @@ static void on_program_ended(void *ud, const struct child_result *result)
         delivery->has_warned = false;
         delivery->has_paged = false;
         delivery->delivered = SEVERITY_INFO;
+        delivery->n_pages = 0;
     } else {
         note_possible_arrival(delivery);
         delivery->delivered = delivery->message.severity;
+        delivery->n_doubted = delivery->n_doubted_in_message;
+        if (delivery->delivered == SEVERITY_CRITICAL) {
+            delivery->n_pages++;
+            delivery->next_attempt_ms = daemon_now_ms() + UPDATE_INTERVAL_MS;
+        }
     }
     delivery->n_failures = 0;
     log_write(LOG_NOTIFY, "notification=%s", delivery->name);
 }
 
-static enum severity get_severity(struct quorum_alert *alert)
+/* Updates the sets of the VIPs that may be down, and returns how severe the loss of the quorum is now. */
+static enum severity judge_vips(struct quorum_alert *alert)
 {
     const struct answered_owners answered = holder_survey_get_answered_owners(alert->survey);
     struct api_view view = view_make(alert->view, true);
 
     view_use_stored_state(alert->view, &view);
-    return notice_get_quorum_severity(&view, &answered);
+    if (!notice_find_vips_in_doubt(&view, &answered, alert->doubted)) {
+        return SEVERITY_WARNING;
+    }
+    for (size_t i = 0; i < LENGTH(alert->doubted); i++) {
+        alert->n_doubted += (uint32_t)__builtin_popcountll(alert->doubted[i] & ~alert->ever_doubted[i]);
+        alert->ever_doubted[i] |= alert->doubted[i];
+    }
+    return SEVERITY_CRITICAL;
 }
 
 static void send_message(struct quorum_alert *alert, int slot, enum severity severity, bool is_over)
@@ -197,8 +218,11 @@ static void send_message(struct quorum_alert *alert, int slot, enum severity sev
     }
     delivery->message = (struct quorum_message){.since_ms = alert->lost_wall_ms,
                                                 .severity = severity,
+                                                .doubted_vips = alert->doubted,
+                                                .n_updates = is_over ? 0 : delivery->n_pages,
                                                 .is_over = is_over,
                                                 .has_warned = delivery->has_warned && delivery->has_paged};
+    delivery->n_doubted_in_message = alert->n_doubted;
     AUTO_FREE struct notice *notice =
         notice_compose_quorum_message(&view, &view.table->receivers[slot], &delivery->message);
     if (notice == NULL) {
@@ -323,7 +347,14 @@ static void send_next_resolution(struct quorum_alert *alert)
     }
 }
 
-/* A warning is followed by a page if a VIP stops being served. */
+/* A warning is followed by a page if a VIP stops being served. A page is updated if a further VIP does. */
+static bool has_news(const struct quorum_alert *alert, const struct alert_delivery *delivery,
+                     enum severity severity)
+{
+    return severity > delivery->delivered ||
+           (severity == SEVERITY_CRITICAL && alert->n_doubted > delivery->n_doubted);
+}
+
 static void send_next_announcement(struct quorum_alert *alert, const struct table *table)
 {
     enum severity severity = SEVERITY_INFO;
@@ -332,17 +363,16 @@ static void send_next_announcement(struct quorum_alert *alert, const struct tabl
         struct alert_delivery *delivery = find_idle_delivery(alert, table, slot);
         const struct receiver *receiver = &table->receivers[slot];
 
-        if (delivery == NULL || delivery->delivered == SEVERITY_CRITICAL ||
-            daemon_now_ms() < delivery->next_attempt_ms) {
+        if (delivery == NULL || daemon_now_ms() < delivery->next_attempt_ms) {
             continue;
         }
         if (!is_sender(alert, table, slot) || !selects_any_vip(table, receiver)) {
             continue;
         }
         if (severity == SEVERITY_INFO) {
-            severity = get_severity(alert);
+            severity = judge_vips(alert);
         }
-        if (severity > delivery->delivered && severity >= receiver->severity) {
+        if (has_news(alert, delivery, severity) && severity >= receiver->severity) {
             send_message(alert, slot, severity, false);
             return;
         }
@@ -424,16 +454,6 @@ void quorum_alert_resolve_before_leaving(struct quorum_alert *alert)
     store_open_alerts(alert);
 }
 
-static bool has_receivers(struct quorum_alert *alert)
-{
-    FOR_ALL(receiver, view_get_stored_table(alert->view)->receivers) {
-        if (receiver->name[0] != '\0') {
-            return true;
-        }
-    }
-    return false;
-}
-
 void quorum_alert_poll(struct quorum_alert *alert)
 {
     const struct context *context = alert->context;
@@ -458,10 +478,13 @@ void quorum_alert_poll(struct quorum_alert *alert)
         alert->lost_ms = now_ms;
         alert->lost_wall_ms = daemon_wall_ms();
         alert->n_connected = UINT32_MAX;
+        memset(alert->ever_doubted, 0, sizeof alert->ever_doubted);
+        alert->n_doubted = 0;
     } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
         announce_loss(alert, now_ms);
     }
-    if (alert->lost_ms != 0 && now_ms >= alert->lost_ms + SURVEY_DELAY_MS && has_receivers(alert)) {
+    if (alert->lost_ms != 0 && now_ms >= alert->lost_ms + SURVEY_DELAY_MS &&
+        table_has_receivers(view_get_stored_table(alert->view))) {
         holder_survey_poll(alert->survey, view_get_stored_table(alert->view));
     }
     store_open_alerts(alert);

@@ -5,12 +5,14 @@ The sequences of messages for other faults are in tests/unit/api/test_alerts.c."
 import contextlib
 import json
 import re
+import socket
 import time
 
 import pytest
 
 import browser as chromium
 import control
+import kernel
 import scenes
 from cluster import CALM, VIPCTL, Cluster, wait_until
 from fault_reports import expect_page
@@ -197,6 +199,29 @@ def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
         wait_until(lambda: time.time() * 1000 > a.vipctl("vip", "show", "db")["state_since_ms"] + 1500, "that is long enough for a record")
         b.start()
         eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])
+
+
+def test_the_page_about_a_lost_quorum_names_the_vips_that_are_down():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, b, c = cluster
+        cluster.add_vip(cluster.vip4(0), "--name", "web", "--stateless", "yes", "--nodes", "a")
+        cluster.add_vip(cluster.vip4(1), "--name", "db", "--nodes", "a")
+        with kernel.inside(a.netns, lambda: socket.create_server(("127.0.0.1", 81), backlog=socket.SOMAXCONN)):
+            a.vipctl("check", "add", "app", "--tcp", "127.0.0.1:81")
+            a.vipctl("vip", "set", "web", "--require", "app")
+            a.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+            index = a.vipctl("status")["index"]
+            wait_until(lambda: control.ask(a.control, "daemon")["index"] >= index, "a has stored the receiver")
+
+            def list_pages():
+                messages = [message for message in list_messages(received, "/pager") if "-quorum-" in message["groupKey"]]
+                return [(message["groupKey"], message["alerts"][0]["annotations"]["vips"]) for message in messages]
+
+            b.kill()
+            c.kill()
+            [(key, vips)] = eventually(list_pages)
+            assert vips == "db"
+        eventually(list_pages, [(key, "db"), (key, "web, db")])
 
 
 def test_a_node_that_learns_of_its_removal_resolves_its_page():

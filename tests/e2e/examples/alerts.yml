@@ -83,6 +83,21 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{alertname="VipdNoMajority"}', value: 1}, {labels: '{alertname="VipdNoLeader"}', value: 1}]
 
+  - name: the majority is lost; db is down, web is stateless and held, and old is disabled
+    interval: 15s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x4 0x8'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="db"}', values: '1x4 0x8'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="db"}', values: '0x4 stale'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="web"}', values: '1x13'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="web"}', values: '0x13'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="old"}', values: '0x13'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="old"}', values: '0x13'}
+    promql_expr_test:
+      - expr: count by (alertname, vip) (ALERTS{alertstate="firing", vip!=""})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="VipDownWithoutQuorum", vip="db"}', value: 1}]
+
   - name: the majority is lost, but all VIPs are stateless and served
     interval: 15s
     input_series:

@@ -174,9 +174,11 @@ static inline void report_assert_notification(struct story *story, const struct 
         assert_null(row->notification);
         return;
     }
+    uint64_t doubted[VIPS_MAX / 64];
+    bool is_critical = notice_find_vips_in_doubt(&view, &(struct answered_owners){0}, doubted);
     const struct quorum_message lost = {.since_ms = view.wall_ms,
-                                        .severity =
-                                            notice_get_quorum_severity(&view, &(struct answered_owners){0})};
+                                        .severity = is_critical ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                                        .doubted_vips = doubted};
     struct notice *notice = view.local ? notice_compose_quorum_message(&view, receiver, &lost)
                                        : notice_compose_message(&view, receiver);
     assert_non_null(notice);

@@ -21,7 +21,6 @@ OUTAGE_S, PAGE_S = 15, 30  # A longer outage than the first must be paged within
 RESOLUTION_S = 150  # After many messages, vipd gathers for a minute, and an announcement may come first.
 SAMPLE_S = 0.2
 WEB_PORT, PAGER_PORT, UNUSED_SMTP_PORT = 7480, 5001, 5002
-QUORUM_ALERTS = {"VipdNoQuorum", "VipdNoMajority", "VipdNoLeader"}  # These say that all VIPs may be down.
 RECORDS = {"VipdMoved", "VipdOutage", "VipdEvent", "VipdTest", "VipdSplitBrain", "VipdChangesSaved"}  # They expire, and have no end.
 WEB_UNIT = """[Service]
 ExecStart=/opt/vipd/bin/vipctl web --listen {address}:{port} --certificate /etc/site/web.pem --key /etc/site/web.key \\
@@ -36,7 +35,7 @@ class Pager:
     def __init__(self, name, file, severity):
         self.name, self.file, self.severity = name, file, severity
         self.n_read = 0
-        self.pages = []  # Each is a dict with an alert's labels, and the times at which it began and ended.
+        self.pages = []  # Each is a dict with an alert's labels, and the times at which it began, named each VIP, and ended.
         self.open_groups = set()
 
     def read_new_messages(self, now):
@@ -55,14 +54,17 @@ class Pager:
         for alert in alerts:
             page = next((page for page in self.pages if page["labels"] == alert["labels"] and page["end"] == math.inf), None)
             if alert["status"] == "firing" and page is None:
-                self.pages.append({"labels": alert["labels"], "start": now, "end": math.inf})
-            elif alert["status"] == "resolved" and page is not None:
+                page = {"labels": alert["labels"], "start": now, "end": math.inf, "vips": {}}
+                self.pages.append(page)
+            if alert["status"] == "firing":
+                for vip in [alert["labels"].get("vip"), *alert["annotations"].get("vips", "").split(", ")]:
+                    page["vips"].setdefault(vip, now)
+            elif page is not None:
                 page["end"] = now
 
     def has_paged(self, vip, start, end):
         """Returns whether a page about the VIP was open at some time between the two."""
-        pages = [page for page in self.pages if page["labels"].get("vip") == str(vip) or page["labels"]["alertname"] in QUORUM_ALERTS]
-        return any(page["start"] <= end and page["end"] >= start for page in pages)
+        return any(page["vips"].get(str(vip), math.inf) <= end and page["end"] >= start for page in self.pages)
 
 
 class MonitoredSite(Site):
@@ -156,7 +158,7 @@ class PagingReferee(Referee):
                 self._report("paging", vip, f"{pager.name} got no page for the outage of {vip} from {start:.0f} s to {last:.0f} s")
 
     def _check_pages_have_reasons(self, pager):
-        has_lost_quorum = self.site.query("min_over_time(vipd_quorum[1d]) == 0")
+        has_lost_quorum = self.site.query("min_over_time(max(vipd_quorum)[1h:1s]) == 0")
         for page in pager.pages:
             labels = page["labels"]
             vips = [vip for vip in self.site.plan.all_vips if labels.get("vip") in (None, str(vip))]
