@@ -11,7 +11,6 @@ import services
 from programs import clusters
 
 IPVS = "IPVS, NAT"
-OPERATIONS = ipvs.OPERATIONS | {"stream": 200}  # Streams of 40 MB vary by 5 %, which is more than the target allows.
 
 
 def count_instructions(rounds):
@@ -19,7 +18,7 @@ def count_instructions(rounds):
     bed = ipvs.IpvsBench()
     try:
         ways = {way: bed.ways[way] for way in services.VIPD_WAYS} | {IPVS: (ipvs.MASQUERADING, services.NFT_PORT)}
-        return [(what, way, ipvs.count_instructions(bed, *at, what, rounds, OPERATIONS)) for what in OPERATIONS for way, at in ways.items()]
+        return [(what, way, ipvs.count_instructions(bed, *at, what, rounds)) for what in ipvs.OPERATIONS for way, at in ways.items()]
     finally:
         bed.close()
 

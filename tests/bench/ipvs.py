@@ -55,11 +55,10 @@ class IpvsBench(services.ServiceBench):
             run_in(netns, "ipvsadm", "-a", "-t", at, "-r", f"{host}:{services.NFT_PORT}", method)
 
 
-def count_instructions(bed, address, port, what, rounds, operations=OPERATIONS):
-    command = [program("traffic"), "cost", address, port, what, operations[what]]
+def count_instructions(bed, address, port, what, rounds):
+    command = [program("traffic"), "cost", address, port, what, OPERATIONS[what]]
     found = [json.loads(run_in(bed.cluster.client, *command)) for _ in range(rounds)]
-    # A stream uses the mean, because a megabyte may already be buffered when the client reads it.
-    return median(one["mean_ns" if what == "stream" else "p10_ns"] for one in found)
+    return median(one["p10_ns"] for one in found)
 
 
 def measure_instruction_costs(bed, rounds):

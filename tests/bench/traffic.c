@@ -76,6 +76,10 @@ struct connection
 };
 
 static struct connection connections[FDS_MAX];
+/* A stream is a series of replies of this size. The cost of an endless one depends on how its window grows.
+ */
+#define MEGABYTE 1000000
+
 static char buffer[BUFFER_SIZE];
 static int fds_end, epoll_fd;
 
@@ -133,11 +137,15 @@ static void send_without_blocking(int fd, const void *bytes, size_t size)
 
 /* The following functions implement the server. */
 
-static void send_stream_until_peer_closes(int fd)
+static void send_megabyte(int fd)
 {
-    while (send(fd, buffer, sizeof buffer, MSG_NOSIGNAL) > 0) {
+    for (size_t n_left = MEGABYTE; n_left > 0;) {
+        ssize_t n_sent = send(fd, buffer, n_left < sizeof buffer ? n_left : sizeof buffer, MSG_NOSIGNAL);
+        if (n_sent <= 0) {
+            return; /* The next read finds the end of the connection. */
+        }
+        n_left -= (size_t)n_sent;
     }
-    close_connection(fd);
 }
 
 static void process_data_from_client(int fd, const char *bytes, size_t size)
@@ -149,8 +157,8 @@ static void process_data_from_client(int fd, const char *bytes, size_t size)
         c->due_ms = c->kind == DOWNLOAD ? get_time_ms() : 0;
     }
     c->bytes += size;
-    if (c->kind == STREAMING) {
-        send_stream_until_peer_closes(fd);
+    if (size && c->kind == STREAMING) {
+        send_megabyte(fd);
     } else if (size && (c->kind == PING || c->kind == IDLE)) {
         send_without_blocking(fd, bytes, size);
     } else if (size && c->kind == SLOW) {
@@ -401,10 +409,11 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
     const char hello[MESSAGE_SIZE + 1] = {
         /* The first request follows the byte that selects the kind of connection. */
         streams ? STREAMING : PING};
+    size_t reply_size = streams ? MEGABYTE : MESSAGE_SIZE;
     if (!connects) {
         fd = connect_from_source_address("0.0.0.0", to);
-        send_without_blocking(fd, hello, streams ? 1 : sizeof hello);
-        receive_exactly(fd, MESSAGE_SIZE);
+        send_without_blocking(fd, hello, sizeof hello);
+        receive_exactly(fd, reply_size);
     }
     if (strcmp(what, "later") == 0) {
         printf("ready\n");
@@ -417,10 +426,10 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
         if (connects) {
             fd = connect_from_source_address("0.0.0.0", to);
             send_without_blocking(fd, hello, sizeof hello);
-        } else if (!streams) {
+        } else {
             send_without_blocking(fd, &since, MESSAGE_SIZE);
         }
-        receive_exactly(fd, streams ? 1000000 : MESSAGE_SIZE);
+        receive_exactly(fd, reply_size);
         if (connects) {
             (void)close(fd);
         }
