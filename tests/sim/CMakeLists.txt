@@ -113,7 +113,7 @@ foreach(row
     "most_pair             ${most} --auto --reach --pair --seeds 1..12"
     "most_pair_takeovers   ${most} --auto --pair --takeovers --seeds 1..18"
     "most_stateless        ${most} --auto --reach --stateless --seeds 1..8"
-    "stateless_takeovers   --stateless --takeovers --faults 30 --seeds 1..20"
+    "stateless_takeovers   --stateless --takeovers --faults 30 --seeds 14..33"
     "takeovers_answers     --takeovers --answers --faults 60 --seeds 1..20"
     "faulty                --faulty --auto --answers --maintenance --reach --faults 30 --seeds 3..5"
     "loss                  --loss 10 --seconds 20 --auto --answers --maintenance --reach --seeds 1..2"
