@@ -44,7 +44,7 @@ def measure_gap_ms(netns, address, strike):
     """Returns the longest time without a reply, from the fault until the replies go on."""
     with concurrent.futures.ThreadPoolExecutor() as threads:
         recording = threads.submit(kernel.inside, netns, lambda: record_replies(address, 2))
-        time.sleep(0.3 + random.uniform(0, 0.02))
+        time.sleep(0.3 + random.uniform(0, 0.02))  # The fault comes after the first replies, at any moment between two heartbeats.
         struck = time.monotonic()
         strike()
         times = recording.result()
@@ -57,7 +57,7 @@ def fail_over_in_pods(lab, address):
     rows = lab.rows("node")
     victim = random.choice([name for name, row in rows.items() if not row["leader"]])
     lab.vipctl("vip", "move", address, "--to", victim, "--wait")
-    time.sleep(outage.EARLIER_PROMISES_S)
+    time.sleep(outage.EARLIER_PROMISES_S)  # No command shows when the voters' longer promises have expired.
     gap_ms = measure_gap_ms(lab.client, address, lambda: lab.pull_cable(victim))
     lab.on(victim, "kill", "-KILL", lab.find_pids(victim, DAEMON)[0])
     clusters.ip("-n", f"{lab.folder.name}-lan", "link", "set", f"p-{victim}", "up")
