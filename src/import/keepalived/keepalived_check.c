@@ -318,6 +318,13 @@ static void reverse_counts(struct import *import, const struct ka_tracked *track
 
     check->rise = check->fall;
     check->fall = rise;
+    if (check->weight != 0) {
+        import_add_note(
+            import, IMPORT_WARNING, tracked->at, tracked->name,
+            "this check fails wherever the test succeeds, and vipd reports an outage if a VIP's only checks "
+            "fail on every node. If that is your normal state, let the VIP also require a check of its "
+            "application");
+    }
     if (tracked->kind == TRACKED_SCRIPT) {
         import_add_note(
             import, IMPORT_WARNING, tracked->at, tracked->name,
