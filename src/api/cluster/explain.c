@@ -104,12 +104,16 @@ static void put_candidates(const struct api_call *call, struct value *result, in
 static void put_checks(const struct api_call *call, struct value *result, const struct vip *vip)
 {
     struct value *rows = value_array(call->arena);
+    uint64_t admitted = 0; /* The results of the other nodes are outdated. */
 
+    FOR_EACH_NODE(slot, node, call->table) {
+        admitted |= (uint64_t)(node->status == NODE_ADMITTED) << slot;
+    }
     FOR_BITS(at, table_checks_of(call->table, vip)) {
         const struct check *check = &call->table->checks[at];
         value_push(call->arena, rows,
                    value_row(call->arena, "name %s, required %d, passes %p, fails %p", check->spec.name, check->spec.weight == 0,
-                             api_list_node_names(call, check->passing), api_list_node_names(call, check->failing)));
+                             api_list_node_names(call, check->passing & admitted), api_list_node_names(call, check->failing & admitted)));
     }
     value_fill(call->arena, result, "checks %p", rows);
 }

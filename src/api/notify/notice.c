@@ -599,6 +599,7 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     if (notice == NULL) {
         return NULL;
     }
+    count_vips_by_state(notice);
     notice->is_about_quorum = true;
     notice->severity = message->severity;
     notice->over = message->is_over;

@@ -17,10 +17,9 @@ void api_add_quorum_finding(const struct api_call *call, const char *message, co
         corrected.effect =
             "Every VIP is stateless, and is being served. The configuration cannot be changed now.";
     } else if (stateless_is_used(call->table)) {
-        corrected.effect = api_format(call,
-                                      "%s That applies to exclusive VIPs. A stateless VIP needs only a node "
-                                      "that is healthy and not drained.",
-                                      finding->effect);
+        corrected.effect = api_format(
+            call, "A stateless VIP needs only a node that is healthy and not drained. For exclusive VIPs: %s",
+            finding->effect);
     }
     api_add_finding(call, message, &corrected);
 }
