@@ -5,9 +5,8 @@
 #include "table/format.h"
 
 static const char *const REPORT_KEYS[] = {
-    [INVENTORY_UNITS] = "permitted_units",
-    [INVENTORY_PROGRAMS] = "programs",
-    [INVENTORY_CHECK_PROGRAMS] = "check_programs",
+    [INVENTORY_UNITS] = "permitted_units",         [INVENTORY_PROGRAMS] = "programs",
+    [INVENTORY_CHECK_PROGRAMS] = "check_programs", [INVENTORY_CHECK_FILES] = "check_files",
     [INVENTORY_INTERFACES] = "interfaces",
 };
 _Static_assert(LENGTH(REPORT_KEYS) == INVENTORY_INTERFACES + 1, "each list has a key");
@@ -28,12 +27,15 @@ static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_li
     case INVENTORY_CHECK_PROGRAMS:
         source = daemon->check_listing;
         break;
+    case INVENTORY_CHECK_FILES:
+        source = daemon->check_file_listing;
+        break;
     case INVENTORY_INTERFACES:
         get_names = daemon->interfaces;
         source = daemon->interfaces_ud;
         break;
     }
-    if (get_names == NULL || (list == INVENTORY_CHECK_PROGRAMS && source == NULL)) {
+    if (get_names == NULL || source == NULL) {
         return false;
     }
     ret->n = get_names(source, ret->names, LENGTH(ret->names));

@@ -12,8 +12,9 @@
 enum inventory_list
 {
     INVENTORY_UNITS = 0,      /* the systemd units that root has permitted */
-    INVENTORY_PROGRAMS,       /* the files in hooks-dir */
-    INVENTORY_CHECK_PROGRAMS, /* the files in checks-dir */
+    INVENTORY_PROGRAMS,       /* the executable files in hooks-dir */
+    INVENTORY_CHECK_PROGRAMS, /* the executable files in checks-dir */
+    INVENTORY_CHECK_FILES,    /* the readable files in checks-dir */
     INVENTORY_INTERFACES,
 };
 

@@ -1,4 +1,4 @@
-/* Reviews whether the hosts have the files that health checks name. A check whose program or CA file is
+/* Reviews the changes of health checks that can stop a serving VIP. A check whose program or CA file is
  * missing fails on every node. */
 
 #include "api/problems/inventory.h"
@@ -9,6 +9,7 @@
 struct needed_file
 {
     const char *name; /* "" if the check needs none */
+    bool is_program;
     struct shortage shortage;
     struct objection objection;
 };
@@ -23,15 +24,18 @@ static struct needed_file describe_needed_file(const struct review *review, cons
 {
     struct needed_file file = {
         .name = get_file_of_check(check),
+        .is_program = check->kind == CHECK_EXEC,
         .objection = {.level = stops_service ? OBJECTION_REFUSES : OBJECTION_WARNS,
                       .cause = ERROR_PROGRAM_NOT_INSTALLED,
-                      .hint = "install the file in checks-dir on each node, or use --force to do it anyway",
+                      .hint = "install the file on each node, check its mode, or use --force to do it anyway",
                       .may_end_soon = true}, /* The next report of a node may have the name. */
     };
 
     if (file.name[0] != '\0') {
         const uint64_t nodes = review_find_allowed_nodes(review->table, &(struct vip_settings){0});
-        file.shortage = api_find_shortage(review->call, nodes, INVENTORY_CHECK_PROGRAMS, file.name);
+        enum inventory_list list = file.is_program ? INVENTORY_CHECK_PROGRAMS : INVENTORY_CHECK_FILES;
+
+        file.shortage = api_find_shortage(review->call, nodes, list, file.name);
     }
     return file;
 }
@@ -54,8 +58,9 @@ static bool object_to_file(struct review *review, const struct needed_file *file
     char suggestion[NEAR_HINT_SIZE];
 
     return review_object(review, &file->objection,
-                         "VIP %s %s, because none of its nodes has \"%s\" in checks-dir%s", vip->name,
-                         stops_service ? "would stop serving" : "cannot pass its checks yet", file->name,
+                         "VIP %s %s, because none of its nodes can %s \"%s\" in checks-dir%s", vip->name,
+                         stops_service ? "would stop serving" : "cannot pass its checks yet",
+                         file->is_program ? "execute" : "read", file->name,
                          near_hint(file->shortage.similar, '"', suggestion));
 }
 
@@ -66,7 +71,7 @@ static bool is_vip_subject_to_check(const struct table *table, const struct vip 
 
 /* A failing check stops a VIP only if it then releases the VIP. One VIP stands for all that have the check.
  */
-static bool review_check(struct review *review, const struct table *result, int check)
+static bool review_file_of_check(struct review *review, const struct table *result, int check)
 {
     const struct check_spec *spec = &result->checks[check].spec;
     struct needed_file file = describe_needed_file(review, spec, spec->release && spec->weight == 0);
@@ -84,6 +89,29 @@ static bool review_check(struct review *review, const struct table *result, int 
             is_vip_subject_to_check(result, &result->vips[slot], check) &&
             would_vip_lack_file(review, result, slot, &file)) {
             return object_to_file(review, &file, vip);
+        }
+    }
+    return true;
+}
+
+/* Nobody knows yet whether a new address, port or path is right. */
+static bool warn_of_new_target(struct review *review, const struct table *result, int check)
+{
+    const struct check_spec *before = &review->table->checks[check].spec;
+    const struct check_spec *after = &result->checks[check].spec;
+    const struct objection objection = {
+        .level = OBJECTION_WARNS, .cause = ERROR_UNSAFE, .section = "checks", .name = after->name};
+
+    if (!after->release || after->weight != 0 || !streq(before->name, after->name) ||
+        (before->kind == after->kind && streq(before->target, after->target))) {
+        return true;
+    }
+    FOR_VIPS(slot, vip, review->table) {
+        if (is_vip_subject_to_check(review->table, vip, check) && review_is_slot_serving(review, slot)) {
+            return review_object(review, &objection,
+                                 "VIP %s goes down if check %s fails on all its nodes; verify the new target "
+                                 "with vipctl check show %s",
+                                 vip->name, after->name, after->name);
         }
     }
     return true;
@@ -108,7 +136,7 @@ static bool review_service(struct review *review, const struct table *result, co
     return true;
 }
 
-bool review_files_of_checks(struct review *review)
+bool review_checks(struct review *review)
 {
     const struct table *result = review_get_result(review);
 
@@ -116,7 +144,10 @@ bool review_files_of_checks(struct review *review)
         return true;
     }
     for (int check = 0; check < CHECKS_MAX; check++) {
-        if (result->checks[check].spec.name[0] != '\0' && !review_check(review, result, check)) {
+        if (result->checks[check].spec.name[0] == '\0') {
+            continue;
+        }
+        if (!review_file_of_check(review, result, check) || !warn_of_new_target(review, result, check)) {
             return false;
         }
     }
@@ -128,7 +159,7 @@ bool review_files_of_checks(struct review *review)
     return true;
 }
 
-bool review_check_needs_file(const struct check_spec *check)
+bool review_may_object_to_check(const struct check_spec *check)
 {
-    return get_file_of_check(check)[0] != '\0';
+    return check->release || get_file_of_check(check)[0] != '\0';
 }

@@ -29,12 +29,12 @@ static const struct host_need HOST_NEEDS[] = {
      "create the interface first"},
 };
 
-#define INSTALL_PROGRAM "install the program in hooks-dir on each node"
+#define INSTALL_PROGRAM "install an executable file in hooks-dir on each node"
 
 static const struct host_need ATTACH_NEED = {VIP_SET_ATTACH, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
-                                             "has the program", INSTALL_PROGRAM};
+                                             "can execute the program", INSTALL_PROGRAM};
 static const struct host_need HOOK_NEED = {VIP_SET_HOOKS, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
-                                           "has the program", INSTALL_PROGRAM};
+                                           "can execute the program", INSTALL_PROGRAM};
 
 /* These attach programs come with vipd, and need not be in hooks-dir. */
 static const char *const INCLUDED_PROVIDERS[] = {"aws-route", "hcloud"};

@@ -1,6 +1,9 @@
 /* Reviews the open ports of VIPs (docs/design/ports.md). */
 
+#include <string.h>
+
 #include "api/review/rules.h"
+#include "base/buffer.h"
 #include "table/open_ports.h"
 #include "table/vip_texts.h"
 
@@ -29,45 +32,61 @@ bool review_open_ports(struct review *review)
     return true;
 }
 
-static bool has_port_in(const char *list, const struct open_ports *wanted)
+static bool is_port_listed(const char *list, uint8_t protocol, unsigned port, unsigned *ret_last)
 {
     struct open_ports ports;
 
     while (open_ports_parse_next(&list, &ports)) {
-        if (ports.protocol == wanted->protocol && ports.range.first <= wanted->range.last &&
-            wanted->range.first <= ports.range.last) {
+        if (ports.protocol == protocol && ports.range.first <= port && port <= ports.range.last) {
+            *ret_last = ports.range.last;
             return true;
         }
     }
     return false;
 }
 
-static bool have_common_port(const char *first, const char *second)
+static bool is_range_listed(const char *list, const struct open_ports *wanted)
+{
+    unsigned last = 0;
+
+    for (unsigned port = wanted->range.first; port <= wanted->range.last; port = last + 1) {
+        if (!is_port_listed(list, wanted->protocol, port, &last)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Appends the items of the list `before` of which the list `after` lacks a port. */
+static void append_closed_ports(struct buffer *text, const char *before, const char *after)
 {
     struct open_ports ports;
 
-    while (open_ports_parse_next(&first, &ports)) {
-        if (has_port_in(second, &ports)) {
-            return true;
+    for (const char *item = before; open_ports_parse_next(&before, &ports); item = before) {
+        if (!is_range_listed(after, &ports)) {
+            buffer_append_bytes(buffer_append_separator(text, ","), item, strcspn(item, ","));
         }
     }
-    return false;
 }
 
+/* This is no refusal, because vipd does not know which ports the clients use. The change may as well be the
+ * repair of an earlier mistake. */
 bool review_ports_of_vip(struct review *review, const struct vip_change *vip)
 {
-    if ((vip->changed & VIP_SET_PORTS) == 0 || vip->slot == SLOT_NONE) {
-        return true;
-    }
-    const char *before = table_get_vip_string(review->table, &review->table->vips[vip->slot], VIP_SET_PORTS);
-    const char *after = vip->texts->ports;
-    /* vipd does not know which ports the clients use while all are open. */
-    if (before[0] == '\0' || after[0] == '\0' || have_common_port(before, after) ||
+    if ((vip->changed & VIP_SET_PORTS) == 0 || vip->texts->ports[0] == '\0' ||
         !review_is_vip_serving(review, vip)) {
         return true;
     }
-    struct objection objection = make_vip_objection(vip, OBJECTION_REFUSES, ERROR_UNSAFE, "ports");
-    objection.hint = "the list replaces the earlier one, so name all ports, or use --force to do it anyway";
-    return review_object(review, &objection, "VIP %s would close all ports that it lists now (%s)", vip->name,
-                         before);
+    const struct objection objection = make_vip_objection(vip, OBJECTION_WARNS, ERROR_UNSAFE, "ports");
+    const char *before = table_get_vip_string(review->table, &review->table->vips[vip->slot], VIP_SET_PORTS);
+    char closed[sizeof vip->texts->ports] = "";
+    struct buffer text = buffer_from_array(closed, sizeof closed);
+
+    append_closed_ports(&text, before, vip->texts->ports);
+    if (closed[0] == '\0') {
+        return true;
+    }
+    return review_object(review, &objection,
+                         "VIP %s no longer lists %s, so its clients can connect only to %s", vip->name,
+                         closed, vip->texts->ports);
 }

@@ -274,19 +274,19 @@ static bool may_refer_to_managed_objects(const struct review *review, const stru
     return pass->changes_references || (review->document != NULL && has_managed_objects);
 }
 
-static bool does_object_need_file(enum object_kind kind, const union object_spec *spec)
+static bool may_object_to_check_of(enum object_kind kind, const union object_spec *spec)
 {
-    return (kind == OBJECT_CHECK && review_check_needs_file(&spec->check)) ||
-           (kind == OBJECT_SERVICE && review_check_needs_file(&spec->service.check));
+    return (kind == OBJECT_CHECK && review_may_object_to_check(&spec->check)) ||
+           (kind == OBJECT_SERVICE && review_may_object_to_check(&spec->service.check));
 }
 
-static bool may_need_other_files(const struct review *review, const struct vip_pass *pass)
+static bool may_break_checks(const struct review *review, const struct vip_pass *pass)
 {
     const struct command *command = review->command;
     struct object_change change;
 
     if (object_command_read(command, &change)) {
-        return !change.is_deletion && does_object_need_file(change.kind, change.spec);
+        return !change.is_deletion && may_object_to_check_of(change.kind, change.spec);
     }
     if (command->type == COMMAND_APPLY) {
         return pass->changes_checks || command->apply.n_groups > 0 ||
@@ -321,7 +321,7 @@ static bool apply_rules(struct review *review)
     if (pass.has_host_needs && !review_vips(review, &pass)) {
         return false;
     }
-    if (may_need_other_files(review, &pass) && !review_files_of_checks(review)) {
+    if (may_break_checks(review, &pass) && !review_checks(review)) {
         return false;
     }
     pass.rule = review_ports_of_vip;

@@ -45,11 +45,12 @@ bool review_is_vip_serving(const struct review *review, const struct vip_change 
 /* Objects if the VIP gets a unit, a tracked interface or a program that its nodes do not have. */
 bool review_host_needs_of_vip(struct review *review, const struct vip_change *vip);
 
-/* Returns whether a check needs a program or a CA file in checks-dir. */
-bool review_check_needs_file(const struct check_spec *check);
+/* Returns whether review_checks() can object to this check, which saves a copy of the table for others. */
+bool review_may_object_to_check(const struct check_spec *check);
 
-/* Objects if a check of a serving VIP, or of its backends, gets a file that the VIP's nodes do not have. */
-bool review_files_of_checks(struct review *review);
+/* Objects if a check of a serving VIP, or of its backends, gets a file that the VIP's nodes do not have.
+ * Warns if a check that would release such a VIP gets another target. */
+bool review_checks(struct review *review);
 
 /* Objects if a mistyped keyword would be taken for the name of an arbiter program. */
 bool review_arbiter(struct review *review);
@@ -69,7 +70,7 @@ bool review_stateless_vips(struct review *review);
 /* Objects if the VIPs list too many ports. */
 bool review_open_ports(struct review *review);
 
-/* Objects if a serving VIP would keep none of its open ports. */
+/* Warns if a serving VIP loses a port that it lists. */
 bool review_ports_of_vip(struct review *review, const struct vip_change *vip);
 
 #endif

@@ -40,6 +40,7 @@ struct view_source
     struct listing *permitted_units;
     struct listing *programs;
     struct listing *check_programs;
+    struct listing *check_files;
     uint64_t told_leader, told_ms, told_hash; /* of this node's last report */
     struct node_report
     {
@@ -55,9 +56,10 @@ struct view_source *view_source_new(const struct context *context, const struct 
 
     r->context = context;
     r->deps = *deps;
-    r->permitted_units = listing_new(context, UNITS_PERMIT_DIR);
-    r->programs = listing_new(context, context->config->hooks_dir);
-    r->check_programs = listing_new(context, context->config->checks_dir);
+    r->permitted_units = listing_new(context, UNITS_PERMIT_DIR, F_OK);
+    r->programs = listing_new(context, context->config->hooks_dir, X_OK);
+    r->check_programs = listing_new(context, context->config->checks_dir, X_OK);
+    r->check_files = listing_new(context, context->config->checks_dir, R_OK);
     return r;
 }
 
@@ -69,6 +71,7 @@ void view_source_free(struct view_source *r)
     listing_free(r->permitted_units);
     listing_free(r->programs);
     listing_free(r->check_programs);
+    listing_free(r->check_files);
     free(r->stored_core);
     free(r);
 }
@@ -258,6 +261,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .unit_listing = r->permitted_units,
         .program_listing = r->programs,
         .check_listing = r->check_programs,
+        .check_file_listing = r->check_files,
         .list_files = listing_get_names,
         .dead_link = dev[0] && !netlink_is_up(r->context->netlink, dev) && !core_has_quorum(r->context->core, daemon_now()) ? dev : NULL,
         .lacks_carrier = dev[0] && !netlink_is_up(r->context->netlink, dev) && device_is_enabled(dev),
@@ -336,6 +340,7 @@ void view_send_report(struct view_source *r)
     listing_refresh(r->permitted_units);
     listing_refresh(r->programs);
     listing_refresh(r->check_programs);
+    listing_refresh(r->check_files);
     if (!leader) {
         r->told_leader = 0;
         return;

@@ -30,12 +30,15 @@ struct listing
 
     struct job job;
     const char *path;       /* the job's input */
+    int mode;               /* the job's input */
     struct name_list found; /* the job's output */
 };
 
 /* Returns false if the names do not fit. */
-static bool append_entries(struct name_list *list, const char *entries, size_t len)
+static bool append_entries(struct listing *listing, int dir_fd, const char *entries, size_t len)
 {
+    struct name_list *list = &listing->found;
+
     for (size_t offset = 0; offset < len;) {
         const char *name = entries + offset + offsetof(struct dirent64, d_name);
         size_t size = strlen(name) + 1;
@@ -43,7 +46,7 @@ static bool append_entries(struct name_list *list, const char *entries, size_t l
 
         memcpy(&entry_len, entries + offset + offsetof(struct dirent64, d_reclen), sizeof entry_len);
         offset += entry_len;
-        if (name[0] == '.') {
+        if (name[0] == '.' || (listing->mode != F_OK && faccessat(dir_fd, name, listing->mode, 0) != 0)) {
             continue;
         }
         if (size > sizeof list->bytes - list->len) {
@@ -71,7 +74,7 @@ static void read_directory(void *data)
     ssize_t len;
     do {
         len = getdents64(fd, entries, sizeof entries);
-    } while (len > 0 && append_entries(list, entries, (size_t)len));
+    } while (len > 0 && append_entries(listing, fd, entries, (size_t)len));
     list->is_complete = len == 0;
     close(fd);
 }
@@ -84,12 +87,13 @@ static void store_names(void *ud)
     listing->listed_ms = listing->queued_ms;
 }
 
-struct listing *listing_new(const struct context *context, const char *path)
+struct listing *listing_new(const struct context *context, const char *path, int mode)
 {
     struct listing *listing = daemon_alloc(sizeof *listing);
 
     listing->context = context;
     listing->path = path;
+    listing->mode = mode;
     listing->job = (struct job){.work = read_directory, .data = listing, .done = store_names, .ud = listing};
     return listing;
 }

@@ -3,12 +3,15 @@
 
 /* Keeps a recent list of the names in a directory, which a worker reads. */
 
+#include <unistd.h>
+
 #include "daemon/context.h"
 
 struct listing;
 
-/* Returns a listing of the directory `path`, which must outlast it. */
-struct listing *listing_new(const struct context *context, const char *path);
+/* Returns a listing of the directory `path`, which must outlast it. It has the files that the daemon may
+ * access in `mode`, as for access(). */
+struct listing *listing_new(const struct context *context, const char *path, int mode);
 
 /* Frees the listing. The workers must have been stopped. */
 void listing_free(struct listing *listing);

@@ -10,7 +10,8 @@ def test_a_missing_program_is_refused_if_it_would_stop_a_vip_and_is_a_warning_ot
     with Cluster(1, CALM) as cluster:
         checks = cluster.folder / "checks.d"
         checks.mkdir(mode=0o755)
-        (checks / "primary").touch()
+        (checks / "primary").touch(mode=0o755)
+        (checks / "draft").touch(mode=0o644)
         cluster["a"].extra["checks-dir"] = checks
         node = cluster.start().wait_formed()["a"]
         cluster.add_vip(cluster.vip4(0), "--name", "web")
@@ -23,6 +24,8 @@ def test_a_missing_program_is_refused_if_it_would_stop_a_vip_and_is_a_warning_ot
 
         _, text = eventually(lambda: try_change("vip", "set", "web", "--require", "strict"), lambda result: result[0] == UNSAFE, every=0.2)
         assert 'did you mean "primary"' in text
+        node.vipctl("check", "set", "strict", "--exec", "draft")
+        eventually(lambda: try_change("vip", "set", "web", "--require", "strict")[0], UNSAFE, every=0.2)
         code, text = try_change("vip", "set", "web", "--require", "lenient")
         assert code == DONE and "primry" in text
         code, text = try_change("settings", "set", "arbiter=nfss")

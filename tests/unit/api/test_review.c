@@ -586,7 +586,8 @@ static struct bench *open_bench_with_check_program(void)
     struct bench *bench = open_bench();
 
     bench->cluster->daemon.check_listing = "probe";
-    peer_report = make_value(bench, "{check_programs: [probe]}");
+    bench->cluster->daemon.check_file_listing = "probe";
+    peer_report = make_value(bench, "{check_programs: [probe], check_files: [probe]}");
     return bench;
 }
 
@@ -637,18 +638,35 @@ static void test_a_misspelt_check_is_refused_only_where_it_stops_a_service(void 
     close_bench(bench);
 }
 
-static void test_a_serving_vip_keeps_one_of_its_ports(void **state)
+static void test_closing_a_listed_port_gets_a_warning(void **state)
 {
     struct bench *bench = open_bench();
 
     require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
     cluster_pass(bench->cluster, 1000);
     require(bench, "vip.set", 0, "{vips: [app], set: {ports: [53/udp, 8000-8099]}}");
-    assert_int_equal(request(bench, "vip.set", 0, "{vips: [app], set: {ports: [\"53\"]}}"), CONTROL_UNSAFE);
-    assert_int_equal(request(bench, "apply", 0, "{vips: {app: {" AT "ports: [8100]}}}"), CONTROL_UNSAFE);
-    require(bench, "vip.set", DRY_RUN, "{vips: [app], set: {ports: [\"8099\"]}}");
-    require(bench, "vip.set", FORCE, "{vips: [app], set: {ports: [\"53\"]}}");
+    assert_string_equal(reply_warnings, "");
+    require(bench, "vip.set", DRY_RUN, "{vips: [app], set: {ports: [\"53\", 8000-8098]}}");
+    assert_contains(reply_warnings, "no longer lists 53/udp,8000-8099, so");
+    require(bench, "apply", DRY_RUN, "{vips: {app: {" AT "ports: [53, 8000-8099]}}}");
+    assert_contains(reply_warnings, "no longer lists 53/udp, so");
+    require(bench, "vip.set", 0, "{vips: [app], set: {ports: [53/udp, 8000-8049, 8050-9000]}}");
+    assert_string_equal(reply_warnings, "");
+    close_bench(bench);
+}
+
+static void test_a_new_target_of_a_releasing_check_gets_a_warning(void **state)
+{
+    struct bench *bench = open_bench();
+
     require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    cluster_pass(bench->cluster, 1000);
+    require(bench, "check.add", 0,
+            "{name: c, check: {tcp: \"127.0.0.1:80\", all-failed: release, scope: node}}");
+    require(bench, "check.set", 0, "{name: c, check: {fall: 5}}");
+    assert_string_equal(reply_warnings, "");
+    require(bench, "check.set", DRY_RUN, "{name: c, check: {tcp: \"127.0.0.1:8\"}}");
+    assert_contains(reply_warnings, "VIP app goes down if check c fails on all its nodes");
     close_bench(bench);
 }
 
@@ -1004,7 +1022,8 @@ int main(void)
         cmocka_unit_test(test_a_misspelt_hook_does_not_replace_one_that_works),
         cmocka_unit_test(test_a_misspelt_file_does_not_break_a_check_that_is_in_use),
         cmocka_unit_test(test_a_misspelt_check_is_refused_only_where_it_stops_a_service),
-        cmocka_unit_test(test_a_serving_vip_keeps_one_of_its_ports),
+        cmocka_unit_test(test_closing_a_listed_port_gets_a_warning),
+        cmocka_unit_test(test_a_new_target_of_a_releasing_check_gets_a_warning),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
         cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
