@@ -235,6 +235,26 @@ static void avoid_other_nodes(const struct context *context, const struct servic
     }
 }
 
+/* Returns the backends on nodes that have probably lost their leases, which the table cannot record without a
+ * quorum. With a quorum, silence proves nothing, because not all nodes exchange heartbeats. */
+static uint32_t find_backends_on_lost_nodes(const struct context *context, const struct service *service)
+{
+    const time_ns now = daemon_now();
+    uint32_t backends = 0;
+
+    if (core_has_quorum(context->core, now)) {
+        return 0;
+    }
+    for (int i = 0; i < service->n_backends; i++) {
+        int node = table_node_by_addr(context->table, &service->backends[i].at.addr);
+
+        if (node != SLOT_NONE && core_node_state(context->core, node, now) == NODE_STATE_DOWN) {
+            backends |= UINT32_C(1) << i;
+        }
+    }
+    return backends;
+}
+
 /* Returns the backends in `chosen` without the fenced ones, unless an address family would then have none. */
 static uint32_t avoid_fenced_backends(const struct service *service, uint32_t chosen, uint32_t fenced)
 {
@@ -255,7 +275,11 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
     const struct context *context = maps->context;
     const struct service *service = &context->table->services[slot];
     const struct service_health health = backends_get_service_health(maps->backends, slot);
-    uint32_t fenced = backends_get_fenced(maps->backends, slot);
+    /* SNAT reaches a backend on a lost node. Mode direct has no such way, so it prefers the other backends.
+     */
+    uint32_t lost = find_backends_on_lost_nodes(context, service);
+    bool is_direct = service->mode == SERVICE_DIRECT;
+    uint32_t fenced = backends_get_fenced(maps->backends, slot) | (is_direct ? lost : 0);
     uint32_t taking_new_flows =
         avoid_fenced_backends(service, service_select_backends_for_new_flows(service, &health, NULL), fenced);
     uint32_t keeping_flows = service_select_backends_keeping_flows(service, &health);
@@ -271,7 +295,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
             .is_working = !has_bit(health.failing | fenced, i),
-            .node = is_forwarding_node(context->table, &backend->at.addr),
+            .node = is_forwarding_node(context->table, &backend->at.addr) && (is_direct || !has_bit(lost, i)),
             .own = own ? *own : (struct addr){0},
         };
         if (has_vip_held_by_link(context, service)) {

@@ -1,8 +1,9 @@
 """Tests long leases: while no further voter may fail, an owner keeps its VIPs when the majority is lost."""
 
-from cluster import CALM, FAILED, UNSAFE, Cluster, wait_until
+from cluster import CALM, FAILED, UNSAFE, Cluster, run, wait_until
 from pairs import Pair
-from waits import stays
+from service_probes import serve_folder
+from waits import eventually, stays
 
 
 def get_status_text(node):
@@ -34,6 +35,25 @@ def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
             cluster.wait_formed()
             witness.assert_single()
         stays(lambda: "lease-lost" not in a.log_text())
+
+
+def test_a_service_still_reaches_the_backend_on_a_node_that_has_lost_its_lease():
+    """Without a quorum, nobody records that b is fenced, and its backend passes the owner's check."""
+    with Cluster(3, CALM) as cluster:
+        a, b, _ = cluster
+        vip = lose_one_voter(cluster, "10m")
+        (cluster.folder / "site").mkdir()
+        (cluster.folder / "site" / "index.html").write_text("served")
+        serve_folder(b.netns, "8080", cluster.folder / "site")
+        a.vipctl("service", "add", "site", "--vip", vip, "--port", "80", "--to", f"{b.ip4}:8080", "--wait")
+
+        def fetch_page():
+            return run("ip", "netns", "exec", cluster.client, "curl", "-sm", "2", f"http://{vip.partition('/')[0]}/", check=False).stdout
+
+        eventually(fetch_page, "served")
+        cluster.isolate("b")
+        wait_until(lambda: "lease-lost" in b.log_text(), "b has lost its lease")
+        wait_until(lambda: fetch_page() == "served", "the backend serves again")
 
 
 def test_a_long_lease_ends():
