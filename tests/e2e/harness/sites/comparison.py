@@ -8,6 +8,8 @@ from sites.plan import WITNESS
 
 # The two checks of a server run up to 2 s apart, and a request that is lost during a failover takes another second.
 LAG_MAX_S = 5
+# If a server breaks while the two addresses are on different hosts, only one of them has to wait for a check. That takes up to 7 s.
+LONE_LAG_MAX_S = 8
 VERDICT_S = 20  # By then keepalived has failed over, and the stateless VIP has followed it or has exceeded LAG_MAX_S.
 
 
@@ -41,6 +43,7 @@ class Comparison:
         self.drained = set()
         self.since = self.clock.now  # The rule has applied without interruption from this time on.
         self.step_start = self.clock.now
+        self.lag_max_s = LAG_MAX_S
         self.boots = {}  # It has the boot of each node that could serve when the step began.
 
     def _list_candidates(self):
@@ -60,6 +63,8 @@ class Comparison:
         self._update_drained()
         self.step_start = self.clock.now
         self.since = min(self.since, self.step_start)
+        are_apart = self._list_holders(self.vip) != self._list_holders(self.site.plan.keepalived_vip)
+        self.lag_max_s = LONE_LAG_MAX_S if step.is_fault_of_vip and are_apart else LAG_MAX_S
         self.boots = {name: self.site.hosts[name].process for name in self._list_candidates() if name != step.silenced_node}
 
     def _has_rule_applied_throughout(self, step):
@@ -72,8 +77,8 @@ class Comparison:
     def _measure_lag_s(self):
         return measure_lag_s(self.client.outages, self.reference.outages, self.since)
 
-    def _list_holders(self):
-        return [name for name in self.state.reachable if name != WITNESS and self.site.network[name].has(self.vip.address)]
+    def _list_holders(self, vip):
+        return [name for name in self.state.reachable if name != WITNESS and self.site.network[name].has(vip.address)]
 
     def judge_step(self, step):
         """Waits until the step has had its effect on both addresses. Returns the texts of the violations."""
@@ -88,16 +93,17 @@ class Comparison:
             return []
 
         def is_decided():
-            return self._measure_lag_s() > LAG_MAX_S or (self.client.is_served and self.client.served_at > end + step.effect_s)
+            return self._measure_lag_s() > self.lag_max_s or (self.client.is_served and self.client.served_at > end + step.effect_s)
 
         self.clock.wait(is_decided, VERDICT_S)
         outages = (client.measure_longest_outage(self.step_start) for client in (self.client, self.reference))
         print("  {} down {:.1f} s, keepalived down {:.1f} s".format(self.vip, *outages))
         violations = []
         lag_s = self._measure_lag_s()
-        if lag_s > LAG_MAX_S:
+        if lag_s > self.lag_max_s:
             violations.append(f"keepalived has served the client for {lag_s:.0f} s in which {self.vip} has not")
+        if lag_s > LAG_MAX_S:
             self.since = self.clock.now
-        if not self.state.are_rooms_split and not self.clock.wait(lambda: len(self._list_holders()) <= 1, LAG_MAX_S):
-            violations.append(f"{' and '.join(self._list_holders())} share a link, and keep holding {self.vip}")
+        if not self.state.are_rooms_split and not self.clock.wait(lambda: len(self._list_holders(self.vip)) <= 1, LAG_MAX_S):
+            violations.append(f"{' and '.join(self._list_holders(self.vip))} share a link, and keep holding {self.vip}")
         return violations
