@@ -4,6 +4,7 @@ Both failovers are measured in turn and in the same way, while the lab's API ser
 
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import random
 import socket
@@ -18,7 +19,7 @@ import kernel
 import pods
 
 IN_PODS, PLAIN = "Failover in pods, ms", "Failover of a plain stateless VIP, ms"
-SIZES = [250, 1000]
+SIZES = [250, 1000, 2000]
 DAEMON = ["vipd", "-c", "/run/vipd-pod/vipd.yaml"]
 CONTROLLER = ["vipd-kubernetes", "control"]
 ECHO_REQUEST = bytes([8, 0, 0xF7, 0xFF, 0, 0, 0, 0])
@@ -135,10 +136,10 @@ def measure(rounds):
 
 def compare(rows):
     values = {row["what"]: row["value"] for row in rows}
-    few, many = (row for row in rows if "size" in row)
+    sizes = [row for row in rows if "size" in row]
     return [
         ("Failover in pods without the API server, to a plain stateless VIP", values[IN_PODS] / values[PLAIN], 1.2),
-        (f"Time for each of {many['size']:,} Services, to that for each of {few['size']}",
-         many["value"] / many["size"] / (few["value"] / few["size"]), 1.2),
+        *((f"Time for each of {many['size']:,} Services, to that for each of {few['size']:,}",
+           many["value"] / many["size"] / (few["value"] / few["size"]), 1.2) for few, many in itertools.pairwise(sizes)),
         ("Peak memory of the controller, MB", rows[-1]["value"], 50),
     ]

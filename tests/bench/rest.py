@@ -22,6 +22,7 @@ SETTLE_S = 180
 QUIET_S = 3
 QUIET_MAX_S = 45
 REFRESH_S = 2 / 30  # frames a second for one VIP: two each 60 s, with room
+FOLLOW_UPS_S = 90  # A node repeats a burst of many announcements three times, between its refreshes.
 LOOK_S = 2
 # An idle daemon tests its disk at most once in ten seconds: one page, and those of inodes. A log entry takes many times as much.
 TEST_WRITE_BYTES = 4 * resource.getpagesize()
@@ -97,7 +98,7 @@ def wakeups(pid):
     )
 
 
-def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
+def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default", awaits_follow_ups=False):
     with clusters.Cluster(nodes, separate=True, profile=timing) as cluster:
         cluster.start().wait_formed(timeout=SETTLE_S)
         started = time.monotonic()
@@ -106,6 +107,8 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default"):
             cluster.any().vipctl("vip", "add", *[cluster.vip4(i) for i in range(vips)], *preference, "--no-probe",
                                  "--timeout", f"{BATCH_S - 20}s", timeout=BATCH_S)
         clusters.wait_until(lambda: held(cluster) == vips, "all held", timeout=SETTLE_S)
+        if awaits_follow_ups:
+            time.sleep(FOLLOW_UPS_S)  # Nothing shows their end, and their rate resembles that of the refreshes.
         assert vips != 1 or cluster.wait_held(cluster.vip4(0)) == [cluster.leader()]
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
             clusters.wait_until(lambda: quiet(cluster, vips), "quiet", timeout=max(quiet_s, clusters.PATIENCE_S))
