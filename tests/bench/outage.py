@@ -21,7 +21,6 @@ DEADLINE_S = 20
 FAILURES_MAX = 3  # rounds that do not come to their end
 EARLIER_PROMISES_S = 0.25
 STALL_S = 0.7
-FORGETTING_S = 75  # The owner of stateless VIPs remembers a stall for about a minute.
 HOST_STALLS_S, STALL_GAP_S = [0.01, 0.02, 0.03, 0.04], 0.1
 EXCLUSIVE, STATELESS = "vipd, auto", "vipd, stateless"
 PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalived would take over at once.
@@ -52,9 +51,7 @@ class Vipd(System):
     # The faults that a daemon survives come last, because it remembers them as stalls.
     FAULTS = ["drain", "SIGTERM", "killed", *POWER_LOSSES, "partitioned", "deaf", "stopped"]
 
-    def __init__(self, profile, is_stateless=False, calm_from=0):
-        """No power loss comes before the time `calm_from`."""
-        self.calm_from = calm_from
+    def __init__(self, profile, is_stateless=False):
         self.name, self.is_stateless = STATELESS if is_stateless else f"vipd, {profile}", is_stateless
         self.interval_s = 0.1 if profile == "default" else 0.02
         self.cluster = clusters.Cluster(NODES, profile=profile).start().wait_formed()
@@ -67,8 +64,6 @@ class Vipd(System):
 
     def wait_until_settled(self, fault):
         """A voter that has just started delays a failover by the longest possible promise. It gets no short lease yet, either."""
-        if fault in POWER_LOSSES:
-            sleep_until(self.calm_from)
         if self.cluster.profile != "auto":
             sleep_until(self.started + 0.6)
         else:
@@ -298,10 +293,9 @@ def measure(rounds):
     def count_rounds(faults):
         return {fault: rounds * POWER_LOSSES.get(fault, 1) for fault in faults}
 
-    calm_from = time.monotonic() + FORGETTING_S  # The start of all systems at once stalls the machine.
     return side_by_side([
         lambda: measure_system(lambda: Vipd("auto"), dict.fromkeys(Vipd.FAULTS, rounds), pool_size=2),
-        lambda: measure_system(lambda: Vipd("auto", is_stateless=True, calm_from=calm_from), count_rounds(Vipd.FAULTS), pool_size=5),
+        lambda: measure_system(lambda: Vipd("auto", is_stateless=True), count_rounds(Vipd.FAULTS), pool_size=5),
         lambda: measure_system(lambda: Keepalived(None), dict.fromkeys(Keepalived.FAULTS, rounds), pool_size=2),
         lambda: measure_system(lambda: Keepalived(0.02), count_rounds(Keepalived.FAULTS)),
     ])  # fmt: skip
