@@ -88,6 +88,7 @@ X(FENCE_WITNESS, LOG_INFO, "this witness runs without a packet fence, which it d
 X(FENCE_LINK, LOG_WARN, "the packet fence is not fully effective on an interface", "no VIP is placed on an interface without the packet fence; run vipctl doctor")
 X(PEER_UP, LOG_INFO, "connected to peer", "")
 X(PEER_DOWN, LOG_INFO, "lost the connection to peer", "")
+X(RESTART_TOO_SLOW, LOG_WARN, "the next vipd process could not replace the packet fence on all interfaces in time, so this restart moves the VIPs to other nodes, as a stop does", "to keep the VIPs on this node in a restart, run vipd under systemd or with CAP_SYS_ADMIN")
 X(STORE, LOG_ERROR, "cannot read or write the data directory", "check the disk; this node takes no part in the cluster until vipd is restarted")
 X(NETLINK, LOG_WARN, "problem with this host's network configuration", "")
 X(BIRD_CONFIG, LOG_WARN, "BIRD rejects its configuration file, and keeps the previous one", "correct the file that bgp.include names; vipd will retry")

@@ -7,6 +7,7 @@
 #include "daemon/daemon.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -24,6 +25,7 @@
 #include "io/process/pages.h"
 #include "io/process/priority.h"
 #include "io/process/watchdog.h"
+#include "table/timing.h"
 
 struct daemon
 {
@@ -210,6 +212,23 @@ static void begin_restart(struct daemon *d)
     }
 }
 
+/* The rest of a restart's lease is for the exit of this process and the start of the next one. */
+#define FENCE_REPLACEMENT_MAX_MS (TIMING_RESTART_MS * 3 / 4)
+
+/* Returns whether another node could serve the VIPs, and the next process would be too slow to keep them up. */
+static bool is_restart_too_slow(const struct daemon *d)
+{
+    if (attachment_get_restart_ms(d->modules.attachment) <= FENCE_REPLACEMENT_MAX_MS) {
+        return false;
+    }
+    FOR_BITS(slot, core_usable(d->context.core, daemon_now())) {
+        if (slot != context_own_slot(&d->context)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 #define FENCE_POLL_MS 20
 #define FENCE_POLLS_MAX 500 /* The whole restart must fit into the unit's TimeoutStopSec. */
 
@@ -226,6 +245,11 @@ static void restart_when_fenced(void *ud)
         timer_start(&d->fence_timer, restart_when_fenced, FENCE_POLL_MS);
         return;
     }
+    if (is_restart_too_slow(d)) {
+        log_write(LOG_RESTART_TOO_SLOW, "estimate_ms=%" PRIu64, attachment_get_restart_ms(d->modules.attachment));
+        begin_shutdown(d);
+        return;
+    }
     begin_restart(d);
 }
 
@@ -237,6 +261,7 @@ static void on_successor_tested(void *ud, bool can_take_over)
         return;
     }
     if (can_take_over) {
+        attachment_prepare_restart(d->modules.attachment);
         restart_when_fenced(d);
     } else {
         begin_shutdown(d);

@@ -50,6 +50,7 @@ struct attachment_round
     bool begins; /* The node takes no VIP until this first round has ended, so the round leaves slow steps to the next one. */
     bool allows_downgrade;
     bool look; /* at some of the others, too */
+    bool estimates_restart;
     _Atomic bool is_aborted; /* The daemon is exiting. The loop sets this flag while the round runs. */
 
     /* Each round updates these for the next one. */
@@ -60,6 +61,7 @@ struct attachment_round
     /* Output */
     struct place seen[LINKS_MAX], others[OTHERS_PER_ROUND]; /* of the wanted all, of others those with something to tell */
     unsigned n_seen, n_others;
+    uint64_t restart_ms; /* See attachment_get_restart_ms(). */
 };
 
 /* The job that checks whether an earlier process's packet fence is still in force on every interface. */
@@ -79,6 +81,8 @@ struct attachment
     bool has_attached_fence; /* The first round has ended. */
     bool is_round_outdated; /* The pending round was queued before the last attachment_begin(). */
     bool again, anew;
+    bool estimates_restart;
+    uint64_t restart_ms;
     unsigned n_kept; /* programs that the service manager has */
     bool serves; /* the last round had the programs of services */
     char last_error[LAST_ERROR_SIZE];
@@ -87,6 +91,9 @@ struct attachment
     struct attachment_round round;
     struct earlier_fence_check earlier_check;
 };
+
+/* The next process is started like this one, so it gets the programs' descriptors if this one could. */
+static bool successor_gets_descriptors;
 
 /* ---------------------------------------------------------------- the worker's */
 
@@ -222,6 +229,19 @@ static void visit_all(struct attachment_round *round, const struct if_nameindex 
     round->turn += round->look ? OTHERS_PER_ROUND : 0;
 }
 
+/* Returns the time that the first round of a process without the programs' descriptors would take. */
+static uint64_t estimate_restart_ms(const struct fence *fence, const struct if_nameindex *all, unsigned n)
+{
+    unsigned n_programs = 0;
+
+    FOR_FIRST(interface, all, n) {
+        if (!fence_try_exempt(fence, interface->if_name, true)) {
+            n_programs += tcx_count_programs((int)interface->if_index);
+        }
+    }
+    return tcx_estimate_slow_replacements_ms(n_programs);
+}
+
 static void go_round(void *data)
 {
     struct attachment_round *round = data;
@@ -239,6 +259,7 @@ static void go_round(void *data)
         round->visited = visited;
         round->n_visited = n;
     }
+    round->restart_ms = round->estimates_restart ? estimate_restart_ms(round->fence, all, n) : 0;
     if (all) {
         if_freenameindex(all);
     }
@@ -262,6 +283,7 @@ static void prepare(struct attachment *attachment)
 
     round->balance = attachment->balance;
     round->begins = !attachment->has_attached_fence;
+    round->estimates_restart = attachment->estimates_restart;
     round->links = attachment->links;
     round->n_links = attachment->n_links;
     const struct table *table = attachment->context->table;
@@ -293,6 +315,7 @@ static void keep_programs(struct attachment *attachment)
 
 void attachment_inherit(void)
 {
+    successor_gets_descriptors = manager_is_present() || tcx_may_open_programs();
     for (unsigned i = 0; i < PROGRAMS_KEPT; i++) {
         int fd = manager_kept(KEPT[i]);
         if (fd >= 0) {
@@ -308,6 +331,7 @@ static bool take(struct attachment *attachment)
     bool changed = attachment->n_links != round->n_seen;
     attachment->last_error[0] = 0;
     attachment->serves = round->balance && !attachment->anew;
+    attachment->restart_ms = round->restart_ms;
     FOR_FIRST(other, round->others, round->n_others) {
         log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", other->dev, other->why);
     }
@@ -379,6 +403,20 @@ void attachment_start_full_round(struct attachment *attachment)
     attachment->anew = true;
     attachment->serves = false;
     attachment_start_round(attachment, false);
+}
+
+void attachment_prepare_restart(struct attachment *attachment)
+{
+    if (successor_gets_descriptors) {
+        return;
+    }
+    attachment->estimates_restart = true;
+    attachment_start_round(attachment, false);
+}
+
+uint64_t attachment_get_restart_ms(const struct attachment *attachment)
+{
+    return attachment->restart_ms;
 }
 
 void attachment_set_balance(struct attachment *attachment, struct balance *balance)

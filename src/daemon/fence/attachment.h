@@ -55,6 +55,15 @@ void attachment_start_round(struct attachment *attachment, bool checks_others);
 /* Starts a pass over all interfaces, because there are new eBPF programs to attach. */
 void attachment_start_full_round(struct attachment *attachment);
 
+/* Starts a pass that computes attachment_get_restart_ms(), if that can be more than 0. */
+void attachment_prepare_restart(struct attachment *attachment);
+
+/*
+ * Returns how long the next process will wait for the kernel while it replaces the eBPF programs. The result
+ * is 0 if that process will have their descriptors, and until the pass of attachment_prepare_restart() ends.
+ */
+uint64_t attachment_get_restart_ms(const struct attachment *attachment);
+
 /* Sets the load balancer's eBPF programs, which later passes attach. NULL means that there are none. */
 void attachment_set_balance(struct attachment *attachment, struct balance *balance);
 

@@ -7,8 +7,8 @@
  *
  * A program that is attached without a BPF link stays when its process ends. So this module keeps a
  * registry of vipd's programs, including those of previous runs of the daemon. A program whose descriptor
- * the registry has is replaced in one quick step. Every other change of a hook waits for an RCU grace period,
- * which is several milliseconds, and holds the kernel's rtnl lock meanwhile.
+ * the registry has is replaced in one quick step. Every other change of a hook may wait for an RCU grace
+ * period, which is several milliseconds, and holds the kernel's rtnl lock meanwhile.
  *
  * All functions act on the network namespace of the calling thread. Only one thread may use them at a time.
  */
@@ -64,6 +64,16 @@ bool tcx_repeat_replacements(int ifindex);
 
 /* Returns whether a packet fence of any run of the daemon is first on both sides of an interface. */
 bool tcx_is_fence_first(int ifindex);
+
+/* Returns the number of registered programs on both sides of an interface. */
+unsigned tcx_count_programs(int ifindex);
+
+/* Returns how long a process without their descriptors would need to replace that many programs. The
+ * function measures the kernel's waits, which takes about 50 ms. */
+uint64_t tcx_estimate_slow_replacements_ms(unsigned n_programs);
+
+/* Returns whether the kernel gives this process the descriptor of any program, which needs CAP_SYS_ADMIN. */
+bool tcx_may_open_programs(void);
 
 /* Detaches all registered programs of a kind. Returns 0, even if there are none, or a negative errno. */
 NODISCARD int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind);

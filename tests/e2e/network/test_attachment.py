@@ -183,6 +183,21 @@ def test_restart_without_a_descriptor_store_loses_no_ping():
             with assert_no_ping_is_lost(node.cluster):
                 restart_unprivileged(node)
         assert attached.list_kinds(node, "eth0") == attached.list_kinds(node, "veth39") == ["fence"]
+        assert node.has(VIP)
+
+
+@needs_tcx
+@pytest.mark.exclusive
+def test_restart_that_would_outlast_the_lease_moves_the_vips_first():
+    """Without the descriptors, the next daemon would wait for the kernel at least twice on each of these interfaces."""
+    with hold_vip(start_unprivileged, n_nodes=3) as node:
+        netns = add_namespace(node.cluster, "pods")
+        ip_batch([f"link add cali{i} up type veth peer name cali{i} netns {netns}" for i in range(120)], node.netns)
+        wait_for_pass_over_interfaces(node)
+        with node.cluster.witness(VIP, period_ms=50, ping_ms=5) as witness:
+            wait_until(lambda: witness.of(VIP).ping_seqs, "a ping is answered")
+            restart_unprivileged(node)
+            assert witness.of(VIP).ping_outage_ms() < 2000
 
 
 @needs_tcx
