@@ -27,6 +27,7 @@ says() { grep "$1" "$2" || { cat "$2"; false; }; } # TEXT FILE
 here() { ip -br addr show dev br0 | grep -q "$vip/"; }
 there() { vipctl -s /run/vipd-b/control.sock vip list | grep -q ' [bc] *held '; }
 owned_by() { vipctl vip list | grep -q " $1 *held "; }
+is_up() { vipctl node list | grep -Eq "^$1 +up "; }
 all_up() { [ "$(vipctl node list | grep -Ec '^[abc] +up ')" = 3 ]; }
 main_pid() { systemctl show -P MainPID vipd; }
 runs_anew() { [ "$(main_pid)" -ne 0 ] && [ "$(main_pid)" -ne "$1" ] && systemctl -q is-active vipd; }
@@ -53,6 +54,7 @@ done
 check 'nothing runs before there is a configuration' not systemctl -q is-active vipd
 check 'vipctl init' vipctl init --cluster vm --address 10.99.0.1
 check 'starts the unit, which says when it is ready' systemctl -q is-active vipd
+install -m 0600 /dev/null /run/token
 others_join() {
     local node
     for node in b c; do
@@ -86,7 +88,7 @@ check 'behind the kernel fence' grep -q 'packet fence: kernel' <(vipctl status -
 check "exposure $(exposure) of 10 at most 3" awk -v e="$(exposure)" 'BEGIN {exit !(e > 0 && e <= 3)}'
 # a container may have no memory controller
 if grep -q memory /sys/fs/cgroup/cgroup.controllers; then check 'none of it is ever swapped' never_swapped; fi
-check 'doctor has nothing to say' not grep -v '^ok' <(vipctl doctor)
+check 'doctor has nothing to say' not grep -Ev '^(ok| )' <(vipctl doctor) # A long finding continues on indented lines.
 
 # docs/operate/web.md
 answer_of() { exec 3<>/dev/tcp/127.0.0.1/7480 && printf 'GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' "$1" >&3 && cat <&3; }
@@ -362,7 +364,8 @@ try_package() { # NAME INSTALL-COMMAND UPGRADE-COMMAND REMOVE-COMMAND
     check "$1 is installed" sh -c "$2"
     hash -r
     check 'vipctl init starts its unit' vipctl init --address 10.99.0.1
-    soon 'a VIP is added' vipctl vip add "$vip/24" --name web --wait --timeout 60s
+    soon 'its node is up' is_up a
+    check 'a VIP is added' vipctl vip add "$vip/24" --name web --wait --timeout 60s
     pid=$(main_pid) before=$(moves)
     check "$1 is upgraded" sh -c "$3"
     soon 'the daemon is restarted' runs_anew "$pid"
