@@ -60,7 +60,7 @@ X(TICKLED, LOG_INFO, "sent tickle ACKs to the clients of a VIP's previous owner,
 X(TICKLE_FAILED, LOG_WARN, "tickle ACKs cannot be sent to all clients, so idle clients may not notice a failover", "these clients notice it when they next send data or time out")
 X(RESET_FAILED, LOG_WARN, "could not reset all connections of VIPs that are leaving this node", "the remaining clients notice the move when they time out")
 X(CONNTRACK_FAILED, LOG_WARN, "could not delete the conntrack entries of UDP flows to VIPs that have moved", "if a program on this host cannot reach a VIP, run: conntrack -D -p udp -d ADDRESS")
-X(READD, LOG_WARN, "another program removed a VIP from its interface; vipd is adding it again", "")
+X(READD, LOG_WARN, "another program removed a VIP from its interface, or its lifetime ended; vipd is adding it again", "")
 X(INTRUDER, LOG_WARN, "another program added another node's VIP to this host; the host does not answer for the address, and vipd is removing it", "look for a tool that has the address in its configuration")
 X(ADDR_FAILED, LOG_ERROR, "could not add or remove an address, route or rule", "")
 X(KEYS, LOG_NOTE, "this node's cluster keys have changed", "")

@@ -212,8 +212,8 @@ static void begin_restart(struct daemon *d)
     }
 }
 
-/* The rest of a restart's lease is for the exit of this process and the start of the next one. */
-#define FENCE_REPLACEMENT_MAX_MS (TIMING_RESTART_MS * 3 / 4)
+/* The other half of a restart's lease is for the start of the next process, which a busy host slows down. */
+#define FENCE_REPLACEMENT_MAX_MS (TIMING_RESTART_MS / 2)
 
 /* Returns whether another node could serve the VIPs, and the next process would be too slow to keep them up. */
 static bool is_restart_too_slow(const struct daemon *d)

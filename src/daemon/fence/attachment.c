@@ -22,6 +22,7 @@
 #define OVERTAKEN_MAX 3 /* then somebody does it each time, and the fence is in force for half of the time */
 #define CALM_ROUNDS 10 /* until it counts again */
 #define PROGRAMS_KEPT 8
+#define BALANCER_LOAD_MS 400 /* A busy host needs this long to verify the load balancer's programs. */
 #define LAST_ERROR_SIZE 192
 #define OTHERS_PER_ROUND 16 /* that carry no VIPs and have it already: of containers a host may have hundreds */
 
@@ -229,17 +230,17 @@ static void visit_all(struct attachment_round *round, const struct if_nameindex 
     round->turn += round->look ? OTHERS_PER_ROUND : 0;
 }
 
-/* Returns the time that the first round of a process without the programs' descriptors would take. */
-static uint64_t estimate_restart_ms(const struct fence *fence, const struct if_nameindex *all, unsigned n)
+/* Returns the time that a process without the programs' descriptors would need to replace them. */
+static uint64_t estimate_restart_ms(const struct attachment_round *round, const struct if_nameindex *all, unsigned n)
 {
     unsigned n_programs = 0;
 
     FOR_FIRST(interface, all, n) {
-        if (!fence_try_exempt(fence, interface->if_name, true)) {
+        if (!fence_try_exempt(round->fence, interface->if_name, true)) {
             n_programs += tcx_count_programs((int)interface->if_index);
         }
     }
-    return tcx_estimate_slow_replacements_ms(n_programs);
+    return (uint64_t)n_programs * TCX_SLOW_REPLACEMENT_MS + (round->balance ? BALANCER_LOAD_MS : 0);
 }
 
 static void go_round(void *data)
@@ -259,7 +260,7 @@ static void go_round(void *data)
         round->visited = visited;
         round->n_visited = n;
     }
-    round->restart_ms = round->estimates_restart ? estimate_restart_ms(round->fence, all, n) : 0;
+    round->restart_ms = round->estimates_restart ? estimate_restart_ms(round, all, n) : 0;
     if (all) {
         if_freenameindex(all);
     }

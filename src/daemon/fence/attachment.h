@@ -59,7 +59,7 @@ void attachment_start_full_round(struct attachment *attachment);
 void attachment_prepare_restart(struct attachment *attachment);
 
 /*
- * Returns how long the next process will wait for the kernel while it replaces the eBPF programs. The result
+ * Returns how long the next process may wait for the kernel while it replaces the eBPF programs. The result
  * is 0 if that process will have their descriptors, and until the pass of attachment_prepare_restart() ends.
  */
 uint64_t attachment_get_restart_ms(const struct attachment *attachment);

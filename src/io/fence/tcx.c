@@ -8,13 +8,11 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/membarrier.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "io/fence/tcx_record.h"
-#include "io/process/clock.h"
 
 /* These constants and the arguments of bpf() are from Linux 6.6, which is newer than the headers
  * that vipd is built with. */
@@ -42,10 +40,6 @@ struct tcx_query_args
 #define REGISTRY_SIZE 64
 #define ATTACH_TRIES_MAX 8 /* A change is retried, as other processes may change the hook. */
 
-#define WAIT_MAX_MS 50 /* A longer wait is a stall, which says nothing about later ones. */
-#define GRACE_PERIOD_SAMPLES 3
-#define GRACE_PERIOD_USUAL_MS 16 /* for a kernel that refuses the measurement */
-
 struct registered_program
 {
     int fd; /* -1 if the program is known only from its record */
@@ -58,10 +52,6 @@ struct registered_program
 /* The registry of vipd's programs, the oldest first. When it is full, the oldest is dropped. */
 static struct registered_program registry[REGISTRY_SIZE];
 static unsigned n_registered;
-
-/* The attachments of this process that have replaced no program, and their total time. */
-static uint64_t n_insertions;
-static uint64_t insertions_ms;
 
 static enum bpf_attach_type get_tcx_attach_type(enum fence_side side)
 {
@@ -188,13 +178,6 @@ int tcx_find_position(const struct tcx_list *list, uint32_t id)
     return -1;
 }
 
-static uint64_t get_wait_ms_since(uint64_t begin_ms)
-{
-    uint64_t duration_ms = clock_ms() - begin_ms;
-
-    return MIN(duration_ms, WAIT_MAX_MS);
-}
-
 static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_t after,
                               const struct registered_program *replaced)
 {
@@ -209,13 +192,8 @@ static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_
         attachment.flags = TCX_FLAG_AFTER | TCX_FLAG_ID;
         attachment.relative = after;
     }
-    uint64_t begin_ms = clock_ms();
     if (syscall(SYS_bpf, BPF_PROG_ATTACH, &attachment, sizeof attachment) < 0) {
         return -errno;
-    }
-    if (attachment.flags != TCX_FLAG_REPLACE) {
-        insertions_ms += get_wait_ms_since(begin_ms);
-        n_insertions++;
     }
     return 0;
 }
@@ -398,29 +376,6 @@ unsigned tcx_count_programs(int ifindex)
         }
     }
     return n_programs;
-}
-
-/* A detachment waits for one RCU grace period, and so does this command of membarrier(). */
-static uint64_t measure_grace_period_ms(void)
-{
-    uint64_t total_ms = 0;
-
-    for (unsigned i = 0; i < GRACE_PERIOD_SAMPLES; i++) {
-        uint64_t begin_ms = clock_ms();
-        if (syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0) != 0) {
-            return GRACE_PERIOD_USUAL_MS;
-        }
-        total_ms += get_wait_ms_since(begin_ms);
-    }
-    return total_ms / GRACE_PERIOD_SAMPLES;
-}
-
-uint64_t tcx_estimate_slow_replacements_ms(unsigned n_programs)
-{
-    if (n_programs == 0 || n_insertions == 0) {
-        return 0;
-    }
-    return n_programs * (insertions_ms / n_insertions + measure_grace_period_ms());
 }
 
 bool tcx_may_open_programs(void)

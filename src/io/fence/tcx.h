@@ -17,6 +17,10 @@
 
 #define TCX_MAX 64 /* the kernel's limit of programs on one side of an interface */
 
+/* A busy host needs about this long to replace a program without its descriptor, and an idle one a third of
+ * it. */
+#define TCX_SLOW_REPLACEMENT_MS 25
+
 /*
  * The kinds of vipd's eBPF programs: the packet fence and the load balancer. A program's kind is derived
  * from its name.
@@ -67,10 +71,6 @@ bool tcx_is_fence_first(int ifindex);
 
 /* Returns the number of registered programs on both sides of an interface. */
 unsigned tcx_count_programs(int ifindex);
-
-/* Returns how long a process without their descriptors would need to replace that many programs. The
- * function measures the kernel's waits, which takes about 50 ms. */
-uint64_t tcx_estimate_slow_replacements_ms(unsigned n_programs);
 
 /* Returns whether the kernel gives this process the descriptor of any program, which needs CAP_SYS_ADMIN. */
 bool tcx_may_open_programs(void);
