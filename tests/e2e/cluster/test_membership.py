@@ -205,8 +205,11 @@ def test_founders_that_lost_their_disks_found_no_second_cluster():
         a.cont()
         for node in emptied:
             assert node.process.wait(60) == UNWANTED
-            assert f"the data directory of node {node.name} was emptied or replaced" in node.log_text()
-            assert "'join:' instead of 'peers:'" in node.log_text()
+            # If a was killed before it ever met this node, it knows only that the recovery has removed it.
+            log = node.log_text()
+            is_refused_as_emptied = f"the data directory of node {node.name} was emptied or replaced" in log
+            assert is_refused_as_emptied or "this node is no longer a member of the cluster" in log
+            assert ("'join:' instead of 'peers:'" if is_refused_as_emptied else "--replace") in log
 
 
 def test_an_old_copy_of_its_own_directory_is_refused():
