@@ -6,12 +6,14 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
+import pathlib
 import random
 import socket
 import time
 from statistics import median
 
 import outage
+import rest
 from programs import CALM_S, clusters, sleep_until
 
 # programs has put the harness on the path.
@@ -20,6 +22,7 @@ import pods
 
 IN_PODS, PLAIN = "Failover in pods, ms", "Failover of a plain stateless VIP, ms"
 SIZES = [250, 1000, 2000]
+GROWTH_ROUNDS = 3
 DAEMON = ["vipd", "-c", "/run/vipd-pod/vipd.yaml"]
 CONTROLLER = ["vipd-kubernetes", "control"]
 ECHO_REQUEST = bytes([8, 0, 0xF7, 0xFF, 0, 0, 0, 0])
@@ -103,6 +106,17 @@ def read_peak_mb(lab):
     return int(status.partition("VmHWM:")[2].split()[0]) / 1024
 
 
+def read_own_cpu_s(lab):
+    """Returns the processor time of vipd's daemons and controller on all nodes."""
+    total = 0
+    for node in lab.nodes:
+        for pid in clusters.run("ip", "netns", "pids", f"{lab.folder.name}-{node}").stdout.split():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if pathlib.Path(f"/proc/{pid}/comm").read_text().startswith("vipd"):
+                    total += rest.cpu_s(pid)
+    return total
+
+
 def measure_services(lab, size):
     """The Services exist before their pool does, so the time is the controller's, and not that of their creation."""
     lab.helm_upgrade(pools={}, classOnly=True)
@@ -112,17 +126,32 @@ def measure_services(lab, size):
     _, last = max((each["metadata"]["creationTimestamp"], each["metadata"]["name"]) for each in lab.list("services"))
     lab.helm_upgrade(wait=False, pools=BIG_POOL)
     begun = time.monotonic()
+    cpu_before_s = read_own_cpu_s(lab)
     clusters.wait_until(lambda: lab.read_addresses(last), "the last Service has its address", timeout=pods.SLOW_S, every=0.1)
     seconds = time.monotonic() - begun
+    cpu_s = read_own_cpu_s(lab) - cpu_before_s
     assert count_services(lab, lambda each: bool(each["status"]["loadBalancer"])) == size
     clusters.wait_until(lambda: sum(len(kernel.addresses(f"{lab.folder.name}-{node}")) for node in "abc") > size, "the VIPs are held",
                         every=1)
-    rows = [{"what": f"{size:,} Services get their addresses, s", "value": seconds, "size": size},
-            {"what": f"Peak memory of the controller with {size:,} Services, MB", "value": read_peak_mb(lab)}]
+    print(f"  {size:,} Services: {seconds:.2f} s, {cpu_s:.2f} s of vipd's processor time", flush=True)
+    result = {"size": size, "seconds": seconds, "cpu_s": cpu_s, "peak_mb": read_peak_mb(lab)}
     for number in range(size):
         lab.delete("services", f"s{number}")
     clusters.wait_until(lambda: lab.vipctl("vip", "list") == [], "the VIPs are deleted", timeout=pods.SLOW_S, every=1)
-    return rows
+    return result
+
+
+def measure_growth(lab):
+    """Single runs differ by half, so the sizes take turns, and the medians count."""
+    runs = [measure_services(lab, size) for _ in range(GROWTH_ROUNDS) for size in SIZES]
+    rows = []
+    for size in SIZES:
+        own = [each for each in runs if each["size"] == size]
+        rows += [{"what": f"{size:,} Services get their addresses, s", "value": median(each["seconds"] for each in own), "size": size},
+                 {"what": f"Processor time of the controller and the daemons for {size:,} Services, s",
+                  "value": median(each["cpu_s"] for each in own)}]
+    peak_mb = max(each["peak_mb"] for each in runs)
+    return rows + [{"what": f"Peak memory of the controller with {SIZES[-1]:,} Services, MB", "value": peak_mb}]
 
 
 def measure(rounds):
@@ -131,7 +160,7 @@ def measure(rounds):
         raise SystemExit(obstacle)
     with contextlib.closing(pods.Lab()) as lab:
         rows = measure_failovers(lab, 3 * rounds)
-        return rows + [row for size in SIZES for row in measure_services(lab, size)]
+        return rows + measure_growth(lab)
 
 
 def compare(rows):
