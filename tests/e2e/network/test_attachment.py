@@ -12,10 +12,12 @@ import pytest
 
 import attached
 import tcx_programs
+from bounds import timed_in_release
 from cluster import CALM, PATIENCE_S, TOP, VIPD, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
 from restarts import client_can_ping
 from traffic import SEQUENTIAL_CLIENT, SERVER, run_script, start_script
+from waits import stays
 from witness import compiled
 
 needs_tcx = pytest.mark.skipif(not tcx_programs.kernel_supports_tcx(), reason="the kernel has no tcx hook (Linux 6.6)")
@@ -183,21 +185,26 @@ def test_restart_without_a_descriptor_store_loses_no_ping():
             with assert_no_ping_is_lost(node.cluster):
                 restart_unprivileged(node)
         assert attached.list_kinds(node, "eth0") == attached.list_kinds(node, "veth39") == ["fence"]
-        assert node.has(VIP)
+        stays(lambda: node.has(VIP))
 
 
 @needs_tcx
 @pytest.mark.exclusive
-def test_restart_that_would_outlast_the_lease_moves_the_vips_first():
+@timed_in_release
+def test_restart_that_would_outlast_the_lease_moves_the_vips_first(is_timed):
     """Without the descriptors, the next daemon would wait for the kernel at least twice on each of these interfaces."""
     with hold_vip(start_unprivileged, n_nodes=3) as node:
         netns = add_namespace(node.cluster, "pods")
-        ip_batch([f"link add cali{i} up type veth peer name cali{i} netns {netns}" for i in range(120)], node.netns)
+        pods = [f"cali{i}" for i in range(120 if is_timed else 25)]
+        ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
         wait_for_pass_over_interfaces(node)
         with node.cluster.witness(VIP, period_ms=50, ping_ms=5) as witness:
             wait_until(lambda: witness.of(VIP).ping_seqs, "a ping is answered")
             restart_unprivileged(node)
-            assert witness.of(VIP).ping_outage_ms() < 2000
+            assert not is_timed or witness.of(VIP).ping_outage_ms() < 800
+        first_run = node.log_text().rpartition("--- start")[0]
+        assert "restart-too-slow" in first_run and "released VIP" in first_run
+        assert node.cluster.wait_held("web") != [node]
 
 
 @needs_tcx
