@@ -55,7 +55,9 @@ def test_apply_diff_export(cluster, document):
     assert done["changed"] and {row["name"] for row in done["changes"]} == {"web", "web-v4", "web-v6", "db"}
     rows = {row["name"]: row for row in node.rows("vip", "list")}
     assert {row["state"] for row in rows.values()} == {"held"}
-    assert rows["web-v4"]["owner"] == rows["web-v6"]["owner"] == "a" and rows["db"]["owner"] == "b"
+    # If b has just stalled, db goes to a, and the group has to do without its preferred node.
+    assert rows["web-v4"]["owner"] == rows["web-v6"]["owner"]
+    assert (rows["web-v4"]["owner"], rows["db"]["owner"]) in (("a", "b"), ("c", "a"))
     # the same again, from any node: nothing
     for other in cluster:
         again = other.vipctl("apply", "-f", base)

@@ -231,10 +231,11 @@ def test_a_node_that_starts_yields_to_the_later_takeover_that_serves():
             assert wait_for_exit(a) == YIELDED
             (saved,) = a.data.glob("split-brain-*.yaml")
             assert only_of_a in saved.read_text()
+            assert count_releases(b) == n_releases  # Once a has rejoined, the VIP may return to it.
             a.start()
             pair.wait_paired()
             witness.assert_never_on_two()
-        assert b.running and count_releases(b) == n_releases
+        assert b.running
         assert list_addresses(a) == {vip}
         eventually(lambda: [row["kind"] for row in b.rows("history")].count("changes-saved"), 1)
 

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 
 import stories
-from cluster import TOP, Cluster, ip_batch, run, wait_until
+from cluster import CALM, TOP, Cluster, ip_batch, run, wait_until
 from witness import spawn
 
 WAIT_S = 30
@@ -13,6 +13,9 @@ GATEWAY = "10.77.0.250"  # The client's address serves as the nodes' gateway, an
 ETCD_URL = f"http://{GATEWAY}:2379"
 PROGRAMS = TOP / "src" / "programs" / "arbiters"
 ARBITERS = ["shared-folder", "etcd", "gateway"]
+# An owner asks an arbiter program after 2.75 heartbeat intervals without an ack. With the interval of CALM, a short stall of the
+# other node would cause a takeover, and the test's own fault would then strike the only voter.
+CALM_WITH_PROGRAM = CALM.replace("interval: 100ms", "interval: 400ms")
 
 
 class Pair(Cluster):
@@ -22,6 +25,8 @@ class Pair(Cluster):
         self.gateway = gateway
         self.arbiter = arbiter
         self.etcd = None
+        if arbiter not in ("none", "auto", "gateway") and options.get("profile", CALM) == CALM:
+            options["profile"] = CALM_WITH_PROGRAM
         super().__init__(2, founders=1, **options)
         self.shared_folder = self.folder / "shared"
 
