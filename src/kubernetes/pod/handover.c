@@ -10,7 +10,6 @@
 #include "base/buffer.h"
 #include "base/heap.h"
 #include "kubernetes/pod/files.h"
-#include "kubernetes/read/words.h"
 #include "kubernetes/support/say.h"
 
 #define LOCK_PATH SOCKET_DIRECTORY "/supervisor.lock"
@@ -60,7 +59,7 @@ bool handover_request(struct handover *handover)
         say("cannot connect to the pod that runs this node's daemon: %s", strerror(errno));
         return false;
     }
-    if (message_send(fd, MESSAGE_REQUEST, NULL) != 0) {
+    if (fd_message_send(fd, MESSAGE_REQUEST, NULL) != 0) {
         return false;
     }
     handover->peer_fd = fd_take_ownership(&fd);
@@ -76,25 +75,14 @@ void handover_accept(struct handover *handover)
     }
 }
 
-static void take_descriptors(struct message *message, struct descriptors *store)
-{
-    const char *names = message->text + strlen(MESSAGE_RELEASED);
-    char name[WORD_SIZE];
-
-    descriptors_clear(store);
-    for (size_t i = 0; i < message->n_fds && words_take_next(&names, ':', name); i++) {
-        descriptors_add(store, name, fd_take_ownership(&message->fds[i]));
-    }
-}
-
 enum handover_event handover_receive(struct handover *handover, struct descriptors *store)
 {
-    CLEANUP(message_clear) struct message message = {0};
+    CLEANUP(fd_message_clear) struct fd_message message = {0};
 
     if (handover->peer_fd < 0) {
         return HANDOVER_NOTHING;
     }
-    ssize_t len = message_receive(handover->peer_fd, &message);
+    ssize_t len = fd_message_receive(handover->peer_fd, &message);
     if (len == -EAGAIN || len == -EINTR) {
         return HANDOVER_NOTHING;
     }
@@ -103,7 +91,7 @@ enum handover_event handover_receive(struct handover *handover, struct descripto
         return HANDOVER_CLOSED;
     }
     if (strncmp(message.text, MESSAGE_RELEASED, strlen(MESSAGE_RELEASED)) == 0) {
-        take_descriptors(&message, store);
+        descriptors_take_from_message(store, message.text + strlen(MESSAGE_RELEASED), &message);
         return HANDOVER_RELEASED;
     }
     if (streq(message.text, MESSAGE_REQUEST)) {
@@ -114,12 +102,12 @@ enum handover_event handover_receive(struct handover *handover, struct descripto
 
 bool handover_release(struct handover *handover, const struct descriptors *store)
 {
-    char names[MESSAGE_TEXT_SIZE];
+    char names[FD_MESSAGE_TEXT_SIZE];
 
     fd_close(&handover->listen_fd);
     fd_close(&handover->lock_fd);
     descriptors_join_names(store, names);
-    if (message_send(handover->peer_fd, FORMAT_TEMP(MESSAGE_RELEASED "%s", names), store) != 0) {
+    if (fd_message_send(handover->peer_fd, FORMAT_TEMP(MESSAGE_RELEASED "%s", names), store) != 0) {
         handover_disconnect(handover);
         return false;
     }
@@ -128,7 +116,7 @@ bool handover_release(struct handover *handover, const struct descriptors *store
 
 void handover_report_start(struct handover *handover)
 {
-    (void)message_send(handover->peer_fd, MESSAGE_STARTED, NULL); /* The old pod may be gone. */
+    (void)fd_message_send(handover->peer_fd, MESSAGE_STARTED, NULL); /* The old pod may be gone. */
 }
 
 void handover_disconnect(struct handover *handover)

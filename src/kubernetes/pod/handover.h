@@ -6,7 +6,7 @@
  * of an update passes that duty to the new one. Pods of different versions use this protocol with each other.
  */
 
-#include "kubernetes/pod/descriptors.h"
+#include "base/descriptors.h"
 
 /* A descriptor is -1 while it is closed. */
 struct handover

@@ -330,7 +330,7 @@ bool keeper_has_stopped(const struct keeper *keeper)
 void keeper_close(struct keeper *keeper)
 {
     const char *const argv[] = {"vipd", "--clean", NULL};
-    char output[MESSAGE_TEXT_SIZE];
+    char output[FD_MESSAGE_TEXT_SIZE];
 
     program_signal(&keeper->bird, SIGTERM);
     descriptors_clear(&keeper->service.descriptors);

@@ -23,7 +23,7 @@ static const struct backoff RESTARTS = {.first_ms = 100, .max_delay_ms = 5000};
 static bool pass_descriptors(const struct descriptors *store)
 {
     int moved[DESCRIPTORS_MAX];
-    char names[MESSAGE_TEXT_SIZE];
+    char names[FD_MESSAGE_TEXT_SIZE];
 
     /* A descriptor may have the number that another one is to get. */
     for (size_t i = 0; i < store->n; i++) {

@@ -3,7 +3,7 @@
 
 /* Starts the supervisor's child processes. The supervisor has only one thread. */
 
-#include "kubernetes/pod/descriptors.h"
+#include "base/descriptors.h"
 
 #define EXIT_NOT_EXECUTED 127
 

@@ -84,14 +84,14 @@ static bool find_variable(const char *text, const char *name, char ret[DESCRIPTO
 }
 
 /* Returns the number that a variable has, or 0. */
-static uint64_t get_number(const struct message *message, const char *name)
+static uint64_t get_number(const struct fd_message *message, const char *name)
 {
     char value[DESCRIPTOR_NAME_SIZE];
 
     return find_variable(message->text, name, value) ? strtoull(value, NULL, 10) : 0;
 }
 
-static void update_descriptors(struct daemon_service *service, struct message *message)
+static void update_descriptors(struct daemon_service *service, struct fd_message *message)
 {
     char name[DESCRIPTOR_NAME_SIZE];
 
@@ -108,7 +108,7 @@ static void update_descriptors(struct daemon_service *service, struct message *m
     }
 }
 
-static void update_deadline(struct daemon_service *service, const struct message *message)
+static void update_deadline(struct daemon_service *service, const struct fd_message *message)
 {
     uint64_t watchdog_us = get_number(message, "WATCHDOG_USEC");
     uint64_t extension_us = get_number(message, "EXTEND_TIMEOUT_USEC");
@@ -134,16 +134,16 @@ static void update_deadline(struct daemon_service *service, const struct message
 
 void service_receive(struct daemon_service *service)
 {
-    struct message message;
+    struct fd_message message;
 
-    while (message_receive(service->notify_fd, &message) >= 0) {
+    while (fd_message_receive(service->notify_fd, &message) >= 0) {
         if (message.sender == service->program.pid && message.sender != 0) {
             update_descriptors(service, &message);
             update_deadline(service, &message);
             service->is_data_refused =
                 service->is_data_refused || get_number(&message, "X_VIPD_DATA_REFUSED") == 1;
         }
-        message_clear(&message);
+        fd_message_clear(&message);
     }
 }
 

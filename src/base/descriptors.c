@@ -1,6 +1,6 @@
 /* Stores and passes descriptors. See descriptors.h. */
 
-#include "kubernetes/pod/descriptors.h"
+#include "base/descriptors.h"
 
 #include <sys/socket.h>
 
@@ -50,9 +50,9 @@ void descriptors_clear(struct descriptors *store)
     store->n = 0;
 }
 
-const char *descriptors_join_names(const struct descriptors *store, char ret[MESSAGE_TEXT_SIZE])
+const char *descriptors_join_names(const struct descriptors *store, char ret[FD_MESSAGE_TEXT_SIZE])
 {
-    struct buffer names = buffer_from_array(ret, MESSAGE_TEXT_SIZE);
+    struct buffer names = buffer_from_array(ret, FD_MESSAGE_TEXT_SIZE);
 
     for (size_t i = 0; i < store->n; i++) {
         buffer_append(buffer_append_separator(&names, ":"), store->names[i]);
@@ -60,7 +60,7 @@ const char *descriptors_join_names(const struct descriptors *store, char ret[MES
     return ret;
 }
 
-static void read_control_message(const struct cmsghdr *control, struct message *message)
+static void read_control_message(const struct cmsghdr *control, struct fd_message *message)
 {
     if (control->cmsg_type == SCM_CREDENTIALS) {
         struct ucred credentials;
@@ -82,7 +82,7 @@ static void read_control_message(const struct cmsghdr *control, struct message *
     }
 }
 
-ssize_t message_receive(int socket, struct message *ret)
+ssize_t fd_message_receive(int socket, struct fd_message *ret)
 {
     union control_buffer buffer;
     struct iovec vector = {.iov_base = ret->text, .iov_len = sizeof ret->text - 1};
@@ -91,7 +91,7 @@ ssize_t message_receive(int socket, struct message *ret)
                             .msg_control = buffer.bytes,
                             .msg_controllen = sizeof buffer.bytes};
 
-    *ret = (struct message){0};
+    *ret = (struct fd_message){0};
     ssize_t len = recvmsg(socket, &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
     if (len < 0) {
         return -errno;
@@ -103,7 +103,7 @@ ssize_t message_receive(int socket, struct message *ret)
     return len;
 }
 
-void message_clear(struct message *message)
+void fd_message_clear(struct fd_message *message)
 {
     for (size_t i = 0; i < message->n_fds; i++) {
         fd_close(&message->fds[i]);
@@ -111,7 +111,21 @@ void message_clear(struct message *message)
     message->n_fds = 0;
 }
 
-int message_send(int socket, const char *text, const struct descriptors *store)
+void descriptors_take_from_message(struct descriptors *store, const char *names, struct fd_message *message)
+{
+    descriptors_clear(store);
+    for (size_t i = 0; i < message->n_fds; i++) {
+        char name[DESCRIPTOR_NAME_SIZE];
+        size_t len = strcspn(names, ":");
+
+        if (text_copy_padded(name, sizeof name, names, len)) {
+            descriptors_add(store, name, fd_take_ownership(&message->fds[i]));
+        }
+        names += len + (names[len] == ':');
+    }
+}
+
+int fd_message_send(int socket, const char *text, const struct descriptors *store)
 {
     union control_buffer buffer = {0};
     struct iovec vector = {.iov_base = (char *)text, .iov_len = strlen(text)};
