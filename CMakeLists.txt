@@ -152,6 +152,11 @@ add_executable(vipd-https src/https/main.c)
 target_link_libraries(vipd-https PRIVATE https)
 add_dependencies(vipd vipd-https)
 
+# Without a service manager, this program holds the daemon's descriptors during a restart.
+add_executable(vipd-fdstore src/fdstore/main.c)
+target_link_libraries(vipd-fdstore PRIVATE base)
+add_dependencies(vipd vipd-fdstore)
+
 # Mails and webhooks are sent by a program of their own, so that libcurl is no part of the daemon.
 layer(notify USES base)
 if(CURL_FOUND)

@@ -21,6 +21,7 @@
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
 #include "io/peers/openssl.h"
+#include "io/process/fd_store.h"
 #include "io/process/manager.h"
 #include "io/process/pages.h"
 #include "io/process/priority.h"
@@ -716,6 +717,9 @@ int daemon_run(const struct config *config, const char *config_path)
     stop_workers(d);
     watchdog_stop(d->watchdog);
     launcher_close(d->context.launcher);
+    if (d->is_open && d->has_released_all) { /* After a failed start, an earlier process's programs may still be attached. */
+        fd_store_end_helper();
+    }
     uv_walk(&d->loop, close_left, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);
     uv_loop_close(&d->loop);

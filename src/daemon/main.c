@@ -23,6 +23,7 @@
 #include "daemon/tools/recover.h"
 #include "io/control/access.h"
 #include "io/process/confine.h"
+#include "io/process/fd_store.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
 #include "io/process/resident.h"
@@ -144,6 +145,16 @@ static int show_check(const char *path, const struct config *config)
     return 0;
 }
 
+/* The privileges have been dropped, so the process has CAP_BPF only if it may use the eBPF packet fence. */
+static void open_fd_store(void)
+{
+    int err = fd_store_open(privilege_has_bpf_capability() && attachment_needs_stored_descriptors());
+
+    if (err < 0) {
+        log_write(LOG_FDSTORE_FAILED, "error=\"%s\"", strerror(-err));
+    }
+}
+
 /* The node itself. */
 static int run(const char *path, struct config *config)
 {
@@ -151,6 +162,7 @@ static int run(const char *path, struct config *config)
     if (others_can_write(path)) {
         log_write(LOG_CONFIG_OPEN, "file=%s", path);
     }
+    fd_store_inherit();
     attachment_inherit();
     nftables_inherit();
     services_inherit();
@@ -159,6 +171,7 @@ static int run(const char *path, struct config *config)
         log_stop();
         return rv == PRIVILEGE_MISSING ? DAEMON_UNFIT : 1;
     }
+    open_fd_store();
     return daemon_run(config, path);
 }
 

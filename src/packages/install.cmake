@@ -32,7 +32,7 @@ endif()
 install(TARGETS vipd DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS vipctl DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(DIRECTORY DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd) # The packages take this folder, even if it is empty.
-foreach(program vipd-web vipd-notify vipd-https vipd-units vipd-kubernetes) # vipctl and vipd look there, seen from themselves
+foreach(program vipd-web vipd-notify vipd-https vipd-fdstore vipd-units vipd-kubernetes) # vipctl and vipd look there, seen from themselves
   if(TARGET ${program})
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
   endif()

@@ -39,6 +39,7 @@ MAY_INCLUDE = {
     "import": {"base", "table", "yaml_stream"},
     "notify": {"base"},
     "https": {"base", "io/check"},
+    "fdstore": {"base"},
     "units": {"base"},
     "cli": {"base", "import"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
@@ -59,7 +60,7 @@ for folder, others in {
     "api": ("document",),
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
-MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "units", "web", "kubernetes"}
+MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "fdstore", "units", "web", "kubernetes"}
 MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian, and nothing includes it.
 LAYERS = tuple(MAY_INCLUDE)
 # A folder of these layers may use those before it. The files in the layer's own folder may use all of them.

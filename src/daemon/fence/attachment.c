@@ -17,7 +17,7 @@
 #include "io/fence/tcx.h"
 #include "io/fence/tcx_record.h"
 #include "io/net/interfaces.h"
-#include "io/process/manager.h"
+#include "io/process/fd_store.h"
 
 #define OVERTAKEN_MAX 3 /* then somebody does it each time, and the fence is in force for half of the time */
 #define CALM_ROUNDS 10 /* until it counts again */
@@ -84,7 +84,7 @@ struct attachment
     bool again, anew;
     bool estimates_restart;
     uint64_t restart_ms;
-    unsigned n_kept; /* programs that the service manager has */
+    unsigned n_kept; /* programs in the store of descriptors */
     bool serves; /* the last round had the programs of services */
     char last_error[LAST_ERROR_SIZE];
     unsigned n_links;
@@ -93,8 +93,8 @@ struct attachment
     struct earlier_fence_check earlier_check;
 };
 
-/* The next process is started like this one, so it gets the programs' descriptors if this one could. */
-static bool successor_gets_descriptors;
+/* The next process is started like this one, so the kernel gives it the programs' descriptors if this one could get them. */
+static bool may_open_programs;
 
 /* ---------------------------------------------------------------- the worker's */
 
@@ -306,23 +306,25 @@ static void keep_programs(struct attachment *attachment)
     int fds[PROGRAMS_KEPT];
     unsigned n = tcx_get_own_programs(fds, PROGRAMS_KEPT);
     for (unsigned i = 0; n != attachment->n_kept && i < PROGRAMS_KEPT; i++) {
-        manager_forget(KEPT[i]);
-        if (i < n) {
-            manager_keep(KEPT[i], fds[i]);
-        }
+        fd_store_set(KEPT[i], i < n ? fds[i] : -1);
     }
     attachment->n_kept = n;
 }
 
 void attachment_inherit(void)
 {
-    successor_gets_descriptors = manager_is_present() || tcx_may_open_programs();
+    may_open_programs = tcx_may_open_programs();
     for (unsigned i = 0; i < PROGRAMS_KEPT; i++) {
-        int fd = manager_kept(KEPT[i]);
+        int fd = fd_store_get_inherited(KEPT[i]);
         if (fd >= 0) {
             tcx_register_program(fd); /* it stays open: libsystemd finds none any more when one is closed */
         }
     }
+}
+
+bool attachment_needs_stored_descriptors(void)
+{
+    return !may_open_programs;
 }
 
 /* Takes over what the worker saw; whether it covers other links than before. */
@@ -408,7 +410,7 @@ void attachment_start_full_round(struct attachment *attachment)
 
 void attachment_prepare_restart(struct attachment *attachment)
 {
-    if (successor_gets_descriptors) {
+    if (may_open_programs || fd_store_is_available()) {
         return;
     }
     attachment->estimates_restart = true;

@@ -18,10 +18,13 @@
 struct attachment;
 
 /*
- * Takes over the eBPF programs of an earlier vipd process, whose descriptors systemd has kept. Call it
+ * Takes over the eBPF programs of an earlier vipd process, whose descriptors have been stored. Call it
  * before this process drops its privileges.
  */
 void attachment_inherit(void);
+
+/* Returns whether the next process can get the descriptors of the eBPF programs only from a store. */
+bool attachment_needs_stored_descriptors(void);
 
 struct attachment *attachment_new(const struct context *context);
 void attachment_free(struct attachment *attachment);

@@ -7,7 +7,7 @@
 #include "daemon/services/published_ports.h"
 #include "daemon/services/reply_routes.h"
 #include "daemon/timer.h"
-#include "io/process/manager.h"
+#include "io/process/fd_store.h"
 
 #define LOAD_RETRY_MS 60000
 /*
@@ -69,7 +69,7 @@ struct services
 /* The flow tables of an earlier process. They are opened before the daemon and its modules exist. */
 static struct balance_tables inherited_tables = {.fds = {-1, -1, -1}, .cgroups = -1};
 
-/* The names under which systemd keeps the descriptors of the flow tables across a restart. */
+/* The names under which the descriptors of the flow tables are stored across a restart. */
 static const char *const TABLE_NAMES[BALANCE_TABLES_N] = {
     [BALANCE_FLOWS] = "flows", [BALANCE_REPLIES] = "replies", [BALANCE_TOTALS] = "totals"};
 
@@ -77,11 +77,11 @@ void services_inherit(void)
 {
     /*
      * The flow tables are opened through the attached eBPF programs, if this process is permitted to.
-     * Otherwise the descriptors that systemd has kept are used.
+     * Otherwise the stored descriptors are used.
      */
     balance_inherit_maps(&inherited_tables);
     for (int i = 0; i < BALANCE_TABLES_N; i++) {
-        AUTO_CLOSE int kept = manager_kept(TABLE_NAMES[i]);
+        AUTO_CLOSE int kept = fd_store_get_inherited(TABLE_NAMES[i]);
         if (inherited_tables.fds[i] < 0) {
             inherited_tables.fds[i] = fd_take_ownership(&kept);
         }
@@ -303,14 +303,13 @@ static void retry_loading_programs(void *ud)
     load_or_unload_programs(services);
 }
 
-static void store_flow_table_fds_in_systemd(const struct balance *balance)
+static void store_flow_table_fds(const struct balance *balance)
 {
     struct balance_tables tables;
 
     balance_get_persistent_map_fds(balance, &tables);
     for (int i = 0; i < BALANCE_TABLES_N; i++) {
-        manager_forget(TABLE_NAMES[i]);
-        manager_keep(TABLE_NAMES[i], tables.fds[i]);
+        fd_store_set(TABLE_NAMES[i], tables.fds[i]);
     }
 }
 
@@ -339,7 +338,7 @@ static void finish_loading_programs(struct services *services)
     if (!balance_serves_local_clients(balance)) {
         log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
     }
-    store_flow_table_fds_in_systemd(balance);
+    store_flow_table_fds(balance);
     int err = fragmenter_open(&services->fragmenter, services->context->loop, balance);
     if (err < 0) {
         log_write(LOG_SERVICES, "why=\"cannot fragment packets: %s\"", strerror(-err));

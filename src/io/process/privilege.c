@@ -100,6 +100,11 @@ bool privilege_has_network_capabilities(void)
            capng_have_capability(CAPNG_EFFECTIVE, CAP_NET_RAW);
 }
 
+bool privilege_has_bpf_capability(void)
+{
+    return capng_get_caps_process() == 0 && capng_have_capability(CAPNG_EFFECTIVE, CAP_BPF);
+}
+
 bool privilege_is_in_user_namespace(void)
 {
     /* The first user namespace maps all ids to themselves. The kernel prints each number in ten columns. */

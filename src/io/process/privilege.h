@@ -21,6 +21,9 @@ NODISCARD int privilege_drop(unsigned required, unsigned useful, gid_t group, co
 /* Returns whether the calling thread has the capabilities of PRIVILEGE_NETWORK. */
 bool privilege_has_network_capabilities(void);
 
+/* Returns whether the calling thread has the capability of PRIVILEGE_BPF. */
+bool privilege_has_bpf_capability(void);
+
 /* Returns whether the process runs in a user namespace other than the first one, as in an unprivileged container. */
 bool privilege_is_in_user_namespace(void);
 

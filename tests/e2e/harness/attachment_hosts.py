@@ -22,14 +22,26 @@ LIKE_THE_UNIT = ("nice", "-n", "-15",
                  f"--bounding-set={CAPABILITIES}", f"--inh-caps={CAPABILITIES}", f"--ambient-caps={CAPABILITIES}")
 
 
-def start_unprivileged(node):
+def start_unprivileged(node, before=(), wrapper=()):
+    """Starts a copy of vipd, which has no vipd-fdstore unless start_with_fd_store() has been called in this cluster. The command `wrapper`
+    runs as root, and the command `before` as the daemon's user."""
     program = node.cluster.folder / "vipd"  # The user may be unable to enter the build directory.
     if not program.exists():
         shutil.copy(VIPD, program)
     node.write_config()
     run("chown", UID, node.cluster.folder, node.cluster.key, program)
     run("chown", "-R", UID, node.folder)
-    node.start(before=LIKE_THE_UNIT, vipd=program)
+    node.start(before=(*wrapper, *LIKE_THE_UNIT, *before), vipd=program)
+
+
+def start_with_fd_store(node, before=(), wrapper=()):
+    if not (node.cluster.folder / "vipd-fdstore").exists():
+        shutil.copy(VIPD.with_name("vipd-fdstore"), node.cluster.folder)
+    start_unprivileged(node, before, wrapper)
+
+
+def start_as_root(node, before=()):
+    node.start(before=before)
 
 
 def wait_service_answers(netns):
@@ -62,6 +74,14 @@ def add_namespace(cluster, name):
     cluster.netns.append(netns)
     ip("netns", "add", netns)
     return netns
+
+
+def add_pods(node, n_pods):
+    """Adds interfaces outside a bridge, as Calico does, and returns their names."""
+    pods = [f"cali{i}" for i in range(n_pods)]
+    netns = add_namespace(node.cluster, "pods")
+    ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
+    return pods
 
 
 def wait_for_pass_over_interfaces(node):

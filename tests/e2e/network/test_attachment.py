@@ -12,8 +12,8 @@ import pytest
 
 import attached
 import tcx_programs
-from attachment_hosts import (VIP, add_namespace, hold_vip, needs_tcx, restart_unprivileged, serve_vip, start_unprivileged,
-                              wait_for_pass_over_interfaces, wait_service_answers)
+from attachment_hosts import (VIP, add_namespace, add_pods, hold_vip, needs_tcx, restart_unprivileged, serve_vip, start_as_root,
+                              start_unprivileged, start_with_fd_store, wait_for_pass_over_interfaces, wait_service_answers)
 from bounds import timed_in_release
 from cluster import PATIENCE_S, TOP, ip, ip_batch, wait_until
 from reported import list_findings
@@ -127,9 +127,7 @@ def test_restart_without_a_descriptor_store_loses_no_ping():
 def test_restart_that_would_outlast_the_lease_moves_the_vips_first(is_timed):
     """Without the descriptors, the next daemon would wait for the kernel at least twice on each of these interfaces."""
     with hold_vip(start_unprivileged, n_nodes=3) as node:
-        netns = add_namespace(node.cluster, "pods")
-        pods = [f"cali{i}" for i in range(120 if is_timed else 25)]
-        ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
+        add_pods(node, 120 if is_timed else 25)
         wait_for_pass_over_interfaces(node)
         with node.cluster.witness(VIP, period_ms=50, ping_ms=5) as witness:
             wait_until(lambda: witness.of(VIP).ping_seqs, "a ping is answered")
@@ -143,19 +141,19 @@ def test_restart_that_would_outlast_the_lease_moves_the_vips_first(is_timed):
 @needs_tcx
 @pytest.mark.exclusive
 @pytest.mark.parametrize("n_pods", [40, pytest.param(500, marks=pytest.mark.release)])
-def test_restart_with_descriptors_examines_no_pod_before_it_holds_its_vips(n_pods):
+@pytest.mark.parametrize("start", [start_as_root, start_with_fd_store])
+def test_restart_with_descriptors_examines_no_pod_before_it_holds_its_vips(start, n_pods):
     """The new daemon may read tc filters only as often as a few interfaces need. By then, its own programs must be on all of them."""
     library = compiled(TOP / "build" / "e2e", TOP / "tests/e2e/harness/filter_dump_quota.c", ["-shared", "-fPIC"])
-    with serve_vip(lambda node: node.start()) as node:
-        pods = [f"cali{i}" for i in range(n_pods)]
-        netns = add_namespace(node.cluster, "pods")
-        ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
+    with serve_vip(start) as node:
+        library = shutil.copy(library, node.cluster.folder)
+        pods = add_pods(node, n_pods)
         wait_until(lambda: attached.has_balancer(node, pods[-1]), "all interfaces have both programs")
         wait_for_pass_over_interfaces(node)
         earlier_ids = set(attached.read_records(node))
         node.signal(signal.SIGUSR2)
         node.process.wait(PATIENCE_S)
-        node.start(before=("env", f"LD_PRELOAD={library}"))
+        start(node, before=("env", f"LD_PRELOAD={library}"))
         node.cluster.wait_formed().wait_held("web")
         for side in tcx_programs.SIDES:
             own_ids = tcx_programs.list_program_ids(node, "eth0", side)
@@ -172,11 +170,9 @@ def test_a_restart_waits_until_new_interfaces_have_the_fence():
     def list_unfenced(names):
         return [pod for pod in names if not tcx_programs.list_program_ids(node, pod, tcx_programs.SIDES[0])]
 
-    with serve_vip(lambda node: node.start()) as node:
-        pods = [f"cali{i}" for i in range(120)]
-        netns = add_namespace(node.cluster, "pods")
+    with serve_vip(start_as_root) as node:
         node.stop()
-        ip_batch([f"link add {pod} up type veth peer name {pod} netns {netns}" for pod in pods], node.netns)
+        pods = add_pods(node, 120)
         node.cont()
         wait_until(lambda: len(list_unfenced([pods[0], pods[-1]])) < 2, "the daemon has begun to attach")
         node.signal(signal.SIGUSR2)

@@ -109,7 +109,7 @@ def test_copyright_file_names_every_linked_library():
              "libgnutls": "GnuTLS", "libjansson": "Jansson",
              "libm": "glibc", "libssl": "OpenSSL", "libyaml-0": "libyaml", "libz": "zlib"}  # fmt: skip
     told_of = " ".join((PACKAGES / "debian/copyright").read_text().split())
-    for program in ("vipd", "vipctl", "vipd-web", "vipd-notify", "vipd-https", "vipd-kubernetes", "libvipd.so"):
+    for program in ("vipd", "vipctl", "vipd-web", "vipd-notify", "vipd-https", "vipd-fdstore", "vipd-kubernetes", "libvipd.so"):
         if (BIN / program).exists():
             for library in re.findall(r"NEEDED.*\[(lib.+)\.so", run("readelf", "-d", BIN / program).stdout):
                 assert f" {names.get(library, library)} (" in told_of, f"{library}, which {program} loads"
