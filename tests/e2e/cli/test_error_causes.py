@@ -160,4 +160,4 @@ def test_restarted_member_without_quorum_reports_no_quorum():
             node.kill()
         cluster["a"].start()
         wait_until(lambda: cluster["a"].vipctl_raw("status").returncode == 0, "the daemon replies")
-        assert_error(cluster["a"].vipctl_raw("drain", "b", "--timeout", "1s", "-o", "json"), "no-quorum", 4)
+        assert_error(cluster["a"].vipctl_raw("drain", "b", "-o", "json"), "no-quorum", 4)

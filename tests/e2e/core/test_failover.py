@@ -180,7 +180,7 @@ def test_the_majority_is_lost(scene, who):
     wait_until(lambda: not any(scene.witness.answering(v) for v in scene.vips), "silence")
     wait_until(lambda: "no quorum" in left.vipctl_raw("status").stdout, "status names the lost quorum")
     refused = cluster.vip4(90)
-    done = left.vipctl_raw("vip", "add", refused, "--timeout", "3s")
+    done = left.vipctl_raw("vip", "add", refused)
     assert done.returncode == NO_QUORUM, done
     cluster.start().wait_formed().wait_held(*scene.vips)
     assert cluster.vip(refused) is None, "exit 4 says that nothing was done"
