@@ -86,6 +86,7 @@ def test_helper_gives_nothing_to_a_second_daemon_or_another_user_and_ends_by_its
 def test_a_stop_ends_the_helper():
     with hold_vip(start_with_fd_store) as node:
         helper = wait_for_helper(node)
+        node.vipctl("vip", "del", "web", "--wait")  # Otherwise the daemon would wait for a node to take it.
         assert node.terminate() == 0
         assert not pathlib.Path(f"/proc/{helper}").exists()
 
