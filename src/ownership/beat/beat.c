@@ -125,11 +125,11 @@ static time_ns news_gap(const struct core *core, const struct heartbeat *beat)
 }
 
 /* Returns whether the leader should give this node extra time because its kernel is slow (L1). Adopted addresses work only until
- * the previous process's lease expires, so a node that has some and cannot attach its packet fence gets no extra time. */
-static bool needs_time_for_kernel(const struct core *core)
+ * the previous process's lease expires, so a node that has some and cannot attach its packet fence gets no extra time after that. */
+static bool needs_time_for_kernel(const struct core *core, time_ns now)
 {
     if (core->agent.awaits_fence) {
-        return core->agent.n_present == 0;
+        return core->agent.n_present == 0 || now < core->roll_call.inherited_lease_end;
     }
     return core->agent.waits || core->agent.n_interim > 0;
 }
@@ -179,7 +179,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .n_held = count_vips_in_kernel(core),
         .lease_ms = agent_get_kernel_lease_ms(core, now),
         .returns = core->lease.returned,
-        .waits = needs_time_for_kernel(core),
+        .waits = needs_time_for_kernel(core, now),
         .leader = core->lead.leader,
         .missing = core->beat.missing,
         .checks = core->table->checks_index,

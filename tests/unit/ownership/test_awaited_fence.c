@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "ownership/holder/roll_call.h"
 
 #define SELF 0
 #define PEER 1
@@ -115,6 +116,20 @@ static void test_adopted_vip_stays_but_is_not_reported_as_held(void **state)
     assert_true(core_holds(heartbeat.held, &heartbeat.lacks, VIP, move_index));
 }
 
+/* The only voter leads after its restart, so no other node has recorded the announcement. */
+static void test_node_with_an_inherited_lease_gets_time_until_that_expires(void **state)
+{
+    struct bed *bed = *state;
+    const uint64_t lease_end_ms = 1500;
+
+    roll_call_inherit_lease(bed->core, bed->start + lease_end_ms * MS);
+    start_node(bed, true);
+    assert_true(wait_for_heartbeat(bed).waits);
+
+    bed_at(bed, lease_end_ms);
+    assert_false(wait_for_heartbeat(bed).waits);
+}
+
 static void test_new_entries_and_releases_are_reported_only_after_attaching(void **state)
 {
     struct bed *bed = *state;
@@ -202,6 +217,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_only_a_new_report_ends_the_wait, open_bed, close_bed),
         cmocka_unit_test_setup_teardown(test_adopted_vip_stays_but_is_not_reported_as_held, open_bed,
                                         close_bed),
+        cmocka_unit_test_setup_teardown(test_node_with_an_inherited_lease_gets_time_until_that_expires,
+                                        open_bed, close_bed),
         cmocka_unit_test_setup_teardown(test_new_entries_and_releases_are_reported_only_after_attaching,
                                         open_bed, close_bed),
         cmocka_unit_test_setup_teardown(test_interfaces_are_reported_to_the_leader_only_after_attaching,
