@@ -216,12 +216,8 @@ static void begin_restart(struct daemon *d)
 /* The other half of a restart's lease is for the start of the next process, which a busy host slows down. */
 #define FENCE_REPLACEMENT_MAX_MS (TIMING_RESTART_MS / 2)
 
-/* Returns whether another node could serve the VIPs, and the next process would be too slow to keep them up. */
-static bool is_restart_too_slow(const struct daemon *d)
+static bool can_other_node_serve(const struct daemon *d)
 {
-    if (attachment_get_restart_ms(d->modules.attachment) <= FENCE_REPLACEMENT_MAX_MS) {
-        return false;
-    }
     FOR_BITS(slot, core_usable(d->context.core, daemon_now())) {
         if (slot != context_own_slot(&d->context)) {
             return true;
@@ -246,10 +242,15 @@ static void restart_when_fenced(void *ud)
         timer_start(&d->fence_timer, restart_when_fenced, FENCE_POLL_MS);
         return;
     }
-    if (is_restart_too_slow(d)) {
-        log_write(LOG_RESTART_TOO_SLOW, "estimate_ms=%" PRIu64, attachment_get_restart_ms(d->modules.attachment));
+    uint64_t estimate_ms = attachment_get_restart_ms(d->modules.attachment);
+    bool is_too_slow = estimate_ms > FENCE_REPLACEMENT_MAX_MS;
+    if (is_too_slow && can_other_node_serve(d)) {
+        log_write(LOG_RESTART_TOO_SLOW, "estimate_ms=%" PRIu64, estimate_ms);
         begin_shutdown(d);
         return;
+    }
+    if (is_too_slow) {
+        log_write(LOG_RESTART_INTERRUPTS, "estimate_ms=%" PRIu64, estimate_ms);
     }
     begin_restart(d);
 }

@@ -145,16 +145,6 @@ static int show_check(const char *path, const struct config *config)
     return 0;
 }
 
-/* The privileges have been dropped, so the process has CAP_BPF only if it may use the eBPF packet fence. */
-static void open_fd_store(void)
-{
-    int err = fd_store_open(privilege_has_bpf_capability() && attachment_needs_stored_descriptors());
-
-    if (err < 0) {
-        log_write(LOG_FDSTORE_FAILED, "error=\"%s\"", strerror(-err));
-    }
-}
-
 /* The node itself. */
 static int run(const char *path, struct config *config)
 {
@@ -171,7 +161,8 @@ static int run(const char *path, struct config *config)
         log_stop();
         return rv == PRIVILEGE_MISSING ? DAEMON_UNFIT : 1;
     }
-    open_fd_store();
+    /* The process has kept CAP_BPF only if it may use the eBPF packet fence. */
+    fd_store_open(privilege_has_bpf_capability() && attachment_needs_stored_descriptors());
     return daemon_run(config, path);
 }
 

@@ -410,7 +410,7 @@ void attachment_start_full_round(struct attachment *attachment)
 
 void attachment_prepare_restart(struct attachment *attachment)
 {
-    if (may_open_programs || fd_store_is_available()) {
+    if (may_open_programs || fd_store_prepare_restart()) {
         return;
     }
     attachment->estimates_restart = true;

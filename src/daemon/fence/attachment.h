@@ -58,7 +58,8 @@ void attachment_start_round(struct attachment *attachment, bool checks_others);
 /* Starts a pass over all interfaces, because there are new eBPF programs to attach. */
 void attachment_start_full_round(struct attachment *attachment);
 
-/* Starts a pass that computes attachment_get_restart_ms(), if that can be more than 0. */
+/* Prepares the store of descriptors. Starts a pass that computes attachment_get_restart_ms(), if that can be
+ * more than 0. */
 void attachment_prepare_restart(struct attachment *attachment);
 
 /*

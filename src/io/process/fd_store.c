@@ -15,6 +15,7 @@
 #include "base/fd_store_protocol.h"
 #include "base/file.h"
 #include "base/heap.h"
+#include "base/log.h"
 #include "io/process/manager.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
@@ -28,7 +29,9 @@
 static const struct sockaddr_un ADDRESS = {.sun_family = AF_UNIX, .sun_path = "\0" FD_STORE_SOCKET_NAME};
 #define ADDRESS_SIZE (offsetof(struct sockaddr_un, sun_path) + sizeof FD_STORE_SOCKET_NAME)
 
-static struct descriptors inherited;
+/* This copy of the helper's descriptors lets the daemon replace a helper that has been killed. */
+static struct descriptors stored;
+static bool uses_helper;
 static int helper_fd = -1;
 static pid_t helper_pid;
 
@@ -50,15 +53,15 @@ void fd_store_inherit(void)
         return;
     }
     if (fd_message_receive(fd, &message) > 0) {
-        descriptors_take_from_message(&inherited, message.text, &message);
+        descriptors_take_from_message(&stored, message.text, &message);
     }
 }
 
 int fd_store_get_inherited(const char *name)
 {
-    for (size_t i = 0; i < inherited.n; i++) {
-        if (streq(inherited.names[i], name)) {
-            return fcntl(inherited.fds[i], F_DUPFD_CLOEXEC, 0);
+    for (size_t i = 0; i < stored.n; i++) {
+        if (streq(stored.names[i], name)) {
+            return fcntl(stored.fds[i], F_DUPFD_CLOEXEC, 0);
         }
     }
     return manager_kept(name);
@@ -150,19 +153,46 @@ static int fork_helper(void)
     return 0;
 }
 
-int fd_store_open(bool is_needed)
+static void send_to_helper(const char *name, int fd)
 {
-    int err = 0;
+    const struct descriptors attached = {.fds = {fd}, .n = fd >= 0 ? 1 : 0};
 
-    if (is_needed && !manager_is_present() && !is_main_process_of_container() && !is_main_process_of_unit()) {
-        err = fork_helper();
+    if (helper_fd >= 0 && fd_message_send(helper_fd, name, &attached) < 0) {
+        fd_close(&helper_fd); /* The helper lacks a descriptor, so it counts as dead. */
     }
-    /* If this process ends before it has replaced the inherited programs, the next one needs them. */
-    for (size_t i = 0; i < inherited.n; i++) {
-        fd_store_set(inherited.names[i], inherited.fds[i]);
+}
+
+/* Logs an error. */
+static void start_helper(void)
+{
+    int err = fork_helper();
+
+    if (err < 0) {
+        log_write(LOG_FDSTORE_FAILED, "error=\"%s\"", strerror(-err));
+        return;
     }
-    descriptors_clear(&inherited);
-    return err;
+    for (size_t i = 0; i < stored.n; i++) {
+        send_to_helper(stored.names[i], stored.fds[i]);
+    }
+}
+
+static bool is_helper_running(void)
+{
+    struct pollfd hangup = {.fd = helper_fd};
+
+    return helper_fd >= 0 && poll(&hangup, 1, 0) == 0;
+}
+
+void fd_store_open(bool is_needed)
+{
+    uses_helper =
+        is_needed && !manager_is_present() && !is_main_process_of_container() && !is_main_process_of_unit();
+    if (!uses_helper) {
+        descriptors_clear(&stored);
+        return;
+    }
+    /* It gets the inherited descriptors, because this process may end before it has replaced the programs. */
+    start_helper();
 }
 
 void fd_store_end_helper(void)
@@ -174,30 +204,31 @@ void fd_store_end_helper(void)
     fd_close(&helper_fd);
 }
 
-bool fd_store_is_available(void)
+bool fd_store_prepare_restart(void)
 {
-    struct pollfd hangup = {.fd = helper_fd};
-
-    return manager_is_present() || (helper_fd >= 0 && poll(&hangup, 1, 0) == 0);
-}
-
-static void send_to_helper(const char *name, int fd)
-{
-    const struct descriptors attached = {.fds = {fd}, .n = fd >= 0 ? 1 : 0};
-
-    if (fd_message_send(helper_fd, name, &attached) < 0) {
-        fd_close(&helper_fd); /* The store is incomplete, so it counts as unavailable. */
+    if (!uses_helper) {
+        return manager_is_present();
     }
+    if (!is_helper_running()) {
+        fd_store_end_helper();
+        start_helper();
+    }
+    return is_helper_running();
 }
 
 void fd_store_set(const char *name, int fd)
 {
-    if (helper_fd >= 0) {
-        send_to_helper(name, fd);
+    if (!uses_helper) {
+        manager_forget(name);
+        if (fd >= 0) {
+            manager_keep(name, fd);
+        }
         return;
     }
-    manager_forget(name);
-    if (fd >= 0) {
-        manager_keep(name, fd);
+    descriptors_remove(&stored, name);
+    int copy = fd >= 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+    if (copy >= 0) {
+        descriptors_add(&stored, name, copy);
     }
+    send_to_helper(name, fd);
 }

@@ -17,16 +17,16 @@ int fd_store_get_inherited(const char *name);
 
 /*
  * Starts the helper if `is_needed`, unless a service manager runs the daemon or the helper would end with the
- * daemon. Call it before the first thread. Returns 0 or -errno.
+ * daemon. A failure is logged.
  */
-NODISCARD int fd_store_open(bool is_needed);
+void fd_store_open(bool is_needed);
 
 /* Ends the helper, because no later daemon needs its descriptors. Without this call it outlives the daemon
  * by a few seconds. */
 void fd_store_end_helper(void);
 
-/* Returns whether the next process will get the descriptors. */
-bool fd_store_is_available(void);
+/* Replaces the helper if it has died. Returns whether the next process will get the descriptors. */
+bool fd_store_prepare_restart(void);
 
 /* Stores a copy of `fd` under a name, in the place of an earlier one. If `fd` is -1, it only deletes that. */
 void fd_store_set(const char *name, int fd);

@@ -46,9 +46,15 @@ def wait_for_helper(node):
     return wait_until(lambda: list_processes(node).get("fdstore"), "the helper runs")
 
 
+def kill_helper(node):
+    os.kill(wait_for_helper(node), signal.SIGKILL)
+    eventually(lambda: "fdstore" in list_processes(node), False)
+
+
 def test_connections_of_a_service_outlive_restarts_and_a_crash():
     with serve_vip(start_with_fd_store) as node, start_script(node.cluster.watcher, CLIENT, VIP, 80, N_CONNECTIONS) as client:
         assert read_next_client_round(client)[0] == N_CONNECTIONS
+        kill_helper(node)  # The first restart must replace it.
         for number in (signal.SIGUSR2, signal.SIGKILL, signal.SIGUSR2):
             node.signal(number)
             node.process.wait(PATIENCE_S)
@@ -59,17 +65,14 @@ def test_connections_of_a_service_outlive_restarts_and_a_crash():
 
 @needs_tcx
 @pytest.mark.exclusive
-def test_restart_among_pods_moves_the_vip_only_if_the_helper_has_died():
+def test_restart_among_pods_keeps_the_vip_even_if_the_helper_has_died():
     with hold_vip(start_with_fd_store, n_nodes=3) as node:
         add_pods(node, 25)
         wait_for_pass_over_interfaces(node)
-        restart_unprivileged(node)
-        stays(lambda: node.has(VIP) and "released VIP" not in node.log_text())
-
-        os.kill(wait_for_helper(node), signal.SIGKILL)
-        eventually(lambda: "fdstore" in list_processes(node), False)
-        restart_unprivileged(node)
-        assert node.cluster.wait_held("web") != [node]
+        kill_helper(node)
+        for _ in range(2):
+            restart_unprivileged(node)
+            stays(lambda: node.has(VIP) and "released VIP" not in node.log_text())
 
 
 def test_helper_gives_nothing_to_a_second_daemon_or_another_user_and_ends_by_itself():
@@ -109,6 +112,11 @@ def test_no_helper_runs_where_it_is_useless(start):
         stays(lambda: "fdstore" not in list_processes(node) and "fdstore-failed" not in node.log_text())
 
 
-def test_a_missing_helper_is_logged():
-    with hold_vip(start_unprivileged) as node:
+@needs_tcx
+def test_single_node_without_the_helper_logs_that_its_restart_is_slow():
+    with serve_vip(start_unprivileged) as node:
         wait_until(lambda: "fdstore-failed" in node.log_text(), "the log names the helper")
+        add_pods(node, 6)
+        wait_for_pass_over_interfaces(node)
+        node.signal(signal.SIGUSR2)
+        wait_until(lambda: "restart-interrupts" in node.log_text(), "the log has the warning")
