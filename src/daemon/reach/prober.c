@@ -30,6 +30,11 @@ _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses
  * prober_tick_if_due() runs the tick. Otherwise the timer would often wake the loop a millisecond earlier.
  */
 #define TICK_TIMER_SLACK_MS 4
+/*
+ * A heartbeat may advance a tick by at most this much. Timeouts are counted in ticks, so they would expire
+ * too soon if every heartbeat ran one. Heartbeats can be far more frequent than the timing's interval.
+ */
+#define TICK_EARLY_MAX_MS (REACH_TICK_MS / 4)
 #define ARP_LIMIT_REPORT_MS 3600000
 
 /* The prober's state for the VIP of another node. It is reset when the VIP moves. */
@@ -590,9 +595,9 @@ static void start_tick_timer(struct prober *prober)
 
 void prober_tick_if_due(struct prober *prober)
 {
-    uint64_t early_ms = prober->context->table->timing.interval_ms / 2 + TICK_TIMER_SLACK_MS;
+    uint64_t early_ms = MIN(prober->context->table->timing.interval_ms / 2, TICK_EARLY_MAX_MS);
 
-    if (prober->is_open && timer_get_remaining_ms(&prober->tick_timer) <= early_ms) {
+    if (prober->is_open && timer_get_remaining_ms(&prober->tick_timer) <= early_ms + TICK_TIMER_SLACK_MS) {
         start_tick_timer(prober);
         run_prober_tick(prober);
     }

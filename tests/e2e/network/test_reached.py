@@ -11,7 +11,7 @@ import pytest
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings
-from waits import stays
+from waits import eventually, stays
 
 VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
 REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
@@ -263,3 +263,18 @@ def test_vip_is_announced_again_when_the_switch_port_starts_forwarding(cluster):
     wait_until(lambda: list_event_kinds(cluster, "free").count("unreached") > n_earlier, "it is silent")
     node.carry(True)
     wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has heard where it is")
+
+
+def test_frequent_heartbeats_do_not_speed_up_the_probes():
+    """After a change to a slow timing, the nodes keep their short heartbeat interval for a while. If probes and their timeouts
+    followed the heartbeats, a new VIP would be reported as unreachable."""
+    with Cluster(3, profile=CALM.replace("interval: 100ms", "interval: 20ms")) as debugged:
+        prober = debugged["b"]
+        prober.extra["log"] = "debug"
+        debugged.start().wait_formed()
+        start = time.monotonic()
+        prober.vipctl("settings", "set", "timing=wan")
+        prober.vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a")
+        n_replies = eventually(lambda: prober.log_text().count("vip=one verdict=replies"), lambda count: count >= 3)
+        # A VIP that replies is probed every 3 s, or every 2.25 s if each tick runs as early as it may.
+        assert n_replies <= 1 + (time.monotonic() - start) / 2
