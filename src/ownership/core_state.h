@@ -160,6 +160,7 @@ struct reach_known
     uint64_t answered, failed, filtered, far; /* sets of nodes, by the last word of each */
     uint64_t again;                      /* those that failed, and had failed by the word before */
     uint64_t compared;                   /* those that failed, and are answered by the owner's own address */
+    uint64_t probed_while_held;          /* the probers whose last result arrived while the VIP was held */
     uint64_t reached_on;                 /* the node where it was reached last, here or before its last moves; 0 = nobody knows */
     uint8_t why;                         /* enum reach: of the last that failed */
     uint8_t own;                         /* likewise: the owner's own word */

@@ -25,6 +25,6 @@ void beat_receive(struct core *core, const struct heartbeat *heartbeat, time_ns 
         return; /* V1: only a newer seq of the run counts */
     }
     voter_record_heartbeat(core, node, heartbeat, now);
-    reach_record_heartbeat(core, node, heartbeat);
+    reach_record_heartbeat(core, node, heartbeat, now);
     voter_answer_heartbeat(core, node, heartbeat, now, actions);
 }

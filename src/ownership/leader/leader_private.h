@@ -111,8 +111,8 @@ bool leader_ready(const struct core *core); /* L6: its barrier, and its own last
 
 /* What this node found out; what it says of that in a heartbeat; what one says */
 void reach_queue_probe_results(struct core *core, const struct event *event);
-void reach_fill_heartbeat(struct core *core, struct heartbeat *beat);
-void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat);
+void reach_fill_heartbeat(struct core *core, struct heartbeat *beat, time_ns now);
+void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
 /* The leader: brings into the table what is and is not reached; whether something was proposed. */
 bool reach_propose_changes(struct core *core, time_ns now, struct actions *actions);
 

@@ -149,7 +149,7 @@ static enum reach convert_probe_result_to_format(uint32_t format, enum reach rea
 
 /* Moves queued probe results into an outgoing heartbeat, and records them locally. Results from before the
  * last move of their VIP are dropped. */
-void reach_fill_heartbeat(struct core *core, struct heartbeat *beat)
+void reach_fill_heartbeat(struct core *core, struct heartbeat *beat, time_ns now)
 {
     while (core->reach.n > 0 && beat->n_reaches < REACHES_MAX) {
         const struct asked_vip *asked = &core->reach.queue[core->reach.head];
@@ -162,7 +162,7 @@ void reach_fill_heartbeat(struct core *core, struct heartbeat *beat)
             beat->n_reaches++;
         }
     }
-    reach_record_heartbeat(core, core->slot, beat);
+    reach_record_heartbeat(core, core->slot, beat, now);
 }
 
 /* Replaces the previous result of the prober `node` for one VIP with its new result. */
@@ -260,8 +260,26 @@ static bool may_be_unreachable(const struct reach_known *known)
            (known->own == REACH_NO_GATEWAY && known->far) || known->own == REACH_GATEWAY_SILENT;
 }
 
+/*
+ * Returns the result of the prober `node`, or REACH_UNKNOWN if its probe may have got no reply only because
+ * the owner did not hold the VIP yet. A result arrives some time after its probe was sent. So a missing reply
+ * counts only if the VIP was already held when the prober's previous result arrived.
+ */
+static enum reach filter_premature_failure(struct reach_known *known, int node, enum reach reach,
+                                           bool is_held)
+{
+    uint64_t bit = 1ull << node;
+    bool was_held = has_bit(known->probed_while_held, node);
+
+    known->probed_while_held = is_held ? known->probed_while_held | bit : known->probed_while_held & ~bit;
+    if (reach == REACH_ANSWERED || reach == REACH_ANSWERED_FAR || (was_held && is_held)) {
+        return reach;
+    }
+    return REACH_UNKNOWN;
+}
+
 /* Records the probe results in a heartbeat of `node`, which may be this node. */
-void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat)
+void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
 {
     FOR_FIRST(item, heartbeat->reaches, heartbeat->n_reaches) {
         const struct vip *vip = &core->table->vips[item->vip];
@@ -273,10 +291,14 @@ void reach_record_heartbeat(struct core *core, int node, const struct heartbeat 
             *known =
                 (struct reach_known){.moved = vip->moved, .reached_on = vip->fresh ? 0 : known->reached_on};
         }
+        enum reach reach = (enum reach)item->reach;
+        if (node != vip->owner) {
+            reach = filter_premature_failure(known, node, reach, state_held(core, item->vip, now));
+        }
         if (node == vip->owner && !vip->settings.bgp) {
             known->own = item->reach;
         } else {
-            record_probe_result(known, node, vip->owner, (enum reach)item->reach);
+            record_probe_result(known, node, vip->owner, reach);
         }
         if (may_be_unreachable(known)) {
             core->reach.silence = true;

@@ -10,6 +10,7 @@ import pytest
 
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from other_hosts import Rogue, wait_for_conflict
 from reported import list_findings
 from waits import eventually, stays
 
@@ -278,3 +279,20 @@ def test_frequent_heartbeats_do_not_speed_up_the_probes():
         n_replies = eventually(lambda: prober.log_text().count("vip=one verdict=replies"), lambda count: count >= 3)
         # A VIP that replies is probed every 3 s, or every 2.25 s if each tick runs as early as it may.
         assert n_replies <= 1 + (time.monotonic() - start) / 2
+
+
+def test_a_vip_that_is_held_late_is_never_reported_as_unreachable():
+    """The VIP waits because of an address conflict, and the other nodes probe it in vain meanwhile."""
+    with Cluster(3, profile=CALM) as debugged:
+        rogue = Rogue(debugged)
+        probers = (debugged["b"], debugged["c"])
+        for prober in probers:
+            prober.extra["log"] = "debug"
+        debugged.start().wait_formed()
+        with rogue.has("10.77.1.1/16"):
+            debugged.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a")
+            wait_for_conflict(debugged, "one")
+        wait_until(lambda: all("vip=one verdict=not-forwarded-by-network" in prober.log_text() for prober in probers), "both probes fail")
+
+        debugged.any().vipctl("vip", "set", "one", "--probe", "no")
+        assert eventually(lambda: debugged.vip("one")["reached"], lambda reached: reached is not None) is True

@@ -441,7 +441,7 @@ static void test_a_dead_node_is_no_fault_of_the_network(void **state)
     for (int i = 0; i < CLUSTER_NODES; i++) {
         cluster->table->nodes[i].reads_last = 2;
     }
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 3; i++) {
         cluster_step(cluster, (struct event){ .type = EV_ASKED, .asked = { .list = &silent, .n = 1 } });
         cluster_pass(cluster, 200);
     }

@@ -15,6 +15,24 @@
 
 static enum reach why;
 
+static void receive_probe_result(struct bed *bed, int node, enum reach reach)
+{
+    struct heartbeat beat = bed_beat(bed, node);
+
+    beat.n_reaches = 1;
+    beat.reaches[0] = (struct reach_item){.vip = 0, .reach = (uint8_t)reach};
+    bed_hear(bed, &beat);
+}
+
+/* Lets the owner report that it holds the VIP, and each other node send a first result. */
+static void begin_probing(struct bed *bed, int owner)
+{
+    bed_heard(bed, owner);
+    for (int node = 1; node < NODES; node++) {
+        receive_probe_result(bed, node, REACH_UNKNOWN);
+    }
+}
+
 /*
  * Sets up the ownership state machine of node a, with one VIP that node b holds. The nodes a, c, d and e are
  * able to probe that VIP.
@@ -30,6 +48,7 @@ static int set_up_vip_on_node_b(void **state)
     bed_move(bed, vip, 1);
     bed_applied(bed);
     assert_int_equal(vip, 0);
+    begin_probing(bed, 1);
     *state = bed;
     return 0;
 }
@@ -38,15 +57,6 @@ static int tear_down_core(void **state)
 {
     bed_close(*state);
     return 0;
-}
-
-static void receive_probe_result(struct bed *bed, int node, enum reach reach)
-{
-    struct heartbeat beat = bed_beat(bed, node);
-
-    beat.n_reaches = 1;
-    beat.reaches[0] = (struct reach_item){.vip = 0, .reach = (uint8_t)reach};
-    bed_hear(bed, &beat);
 }
 
 static void test_up_to_three_eligible_nodes_probe_a_vip(void **state)
@@ -385,6 +395,7 @@ static void test_blocked_vip_is_unreachable_if_it_replied_on_its_previous_owner(
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     bed_move(bed, 0, 3);
     bed_applied(bed);
+    begin_probing(bed, 3);
     receive_probe_result(bed, 2, REACH_CLOSED);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_CLOSED);
@@ -403,6 +414,27 @@ static void test_move_discards_earlier_probe_results(void **state)
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     bed_hear(bed, &late); /* This result is from before the move. */
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
+}
+
+/* The owner takes the address late, for example because it waits for the end of an address conflict. */
+static void test_probes_from_before_the_vip_was_held_do_not_count(void **state)
+{
+    struct bed *bed = *state;
+
+    for (int n_early = 0; n_early < 3; n_early++) {
+        int owner = 3 + n_early % 2;
+        bed_move(bed, 0, owner);
+        bed_applied(bed);
+        for (int i = 0; i < n_early; i++) {
+            receive_probe_result(bed, 2, REACH_NOT_PASSED);
+        }
+        bed_heard(bed, owner);
+        assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
+        receive_probe_result(bed, 2, REACH_NOT_PASSED); /* This probe may have been sent before. */
+        assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
+        receive_probe_result(bed, 2, REACH_NOT_PASSED);
+        assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
+    }
 }
 
 /* This node's own probe result goes out with the next heartbeat, unless the VIP has moved since the probe. */
@@ -462,6 +494,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_filtered_probes_count_only_if_the_owner_reports_a_fault,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_missing_gateway_counts_only_if_other_nodes_have_one,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_probes_from_before_the_vip_was_held_do_not_count,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test(test_vip_moves_only_if_probers_and_owner_agree),
         cmocka_unit_test_setup_teardown(test_leader_moves_an_unreachable_vip, set_up_vip_on_node_b,
