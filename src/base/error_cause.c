@@ -109,7 +109,7 @@ static const struct
     [ERROR_NO_QUORUM] = {"no-quorum", 4},
     /** The cluster has a leader, but this node cannot reach it. */
     [ERROR_LEADER_UNREACHABLE] = {"leader-unreachable", 4},
-    /** This node is still joining a cluster. */
+    /** This node is still joining a cluster, or has just been removed from it. */
     [ERROR_NOT_A_MEMBER] = {"not-a-member", 4},
     /** No reply arrived in time, or the operation did not finish in time. */
     [ERROR_TIMEOUT] = {"timeout", 5},

@@ -112,7 +112,8 @@ static int wait_turn(const struct asking *asking, const struct value *args, stru
     if (r < 0) {
         return r;
     }
-    return turn->reply.code == CONTROL_DONE && value_get_bool(turn->reply.result, "settled", false);
+    /* A daemon that exits because its node was removed reports that result together with an error. */
+    return value_get_bool(turn->reply.result, "settled", false);
 }
 
 static const char *why_not(const struct vipd_reply *turn)

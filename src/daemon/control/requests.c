@@ -222,6 +222,19 @@ static bool needs_admin(const struct call *call)
     abort();
 }
 
+/* Returns whether the call removes this node from the cluster, or waits for that. */
+static bool concerns_own_removal(const struct context *context, const struct call *call)
+{
+    const struct value *args = call->request.args;
+    const char *op = call->kind == API_WAIT ? value_get_string(args, "until", "") : call->request.op;
+
+    if (!streq(op, "node.remove")) {
+        return false;
+    }
+    int slot = table_node_find(context->table, value_get_string(args, "node", ""));
+    return slot != SLOT_NONE && context->table->nodes[slot].id == context->self;
+}
+
 static void judge(struct requests *r, struct call *call)
 {
     const char *hint = NULL;
@@ -229,6 +242,9 @@ static void judge(struct requests *r, struct call *call)
     call->judged = true;
     call->until_ms = call->begun_ms + (call->request.timeout_ms ? call->request.timeout_ms : CALL_TIMEOUT_MS);
     call->kind = api_kind(call->request.op);
+    if (call->local && concerns_own_removal(r->context, call)) {
+        control_mark_client(call->local);
+    }
     const char *why = refusal(r, call, needs_admin(call), &hint);
     if (why) {
         call_refuse(call, ERROR_NOT_ALLOWED, hint, "%s", why);
@@ -553,9 +569,26 @@ void requests_round_confirmed(struct requests *r, uint64_t round)
     requests_poll(r);
 }
 
+/* A client that waits for this node's removal may be between two requests, and its next one would find no daemon. The reply is an error,
+ * because that request may also be another one. */
+static void announce_removal_to_idle_clients(struct requests *r)
+{
+    AUTO_ARENA(arena, 1 << 12);
+    AUTO_FREE void *frame = NULL;
+    size_t len;
+    struct control_reply reply = control_make_error(ERROR_NOT_A_MEMBER, "this node was removed from the cluster, and its daemon has exited",
+                                                    "run the command on a member of the cluster");
+
+    reply.result = value_row(&arena, "settled %d?", true);
+    if (r->control != NULL && control_reply_encode(&reply, &frame, &len) == 0) {
+        control_answer_marked_clients(r->control, frame, len);
+    }
+}
+
 /* Whoever waits here for this very node's removal: the leader would say that it is done, but speaks to this node no more. */
 void requests_node_removed(struct requests *r)
 {
+    announce_removal_to_idle_clients(r);
     FOR_CALLS(call, r->calls) {
         if (call->state < CALL_WORKING && call_open(call, NULL) && api_awaits_removal(r->context->table, &call->request, r->context->self)) {
             call_finish(call, &(struct control_reply){.result = value_row(&call->arena, "settled %d?", true)});

@@ -119,6 +119,7 @@ static void deliver(struct client *client)
     client->call = call;
     client->body = NULL;
     client->deadline_ms = 0;
+    client->is_marked = false;
     control->stats.requests++;
     control->ops->request(control->ud, call, call->body, client->body_len, client->uid);
 }
@@ -419,6 +420,27 @@ void control_reply(struct control_call *call, const void *frame, size_t len)
         client_write(client, memcpy(copy, frame, len), len);
     } else {
         handles_close(client);
+    }
+}
+
+void control_mark_client(struct control_call *call)
+{
+    if (call->client != NULL) {
+        call->client->is_marked = true;
+    }
+}
+
+void control_answer_marked_clients(struct control *control, const void *frame, size_t len)
+{
+    const uv_buf_t buf = uv_buf_init((char *)frame, (unsigned)len);
+
+    for (struct client *client = control->clients; client != NULL; client = client->next) {
+        if (!client->is_marked || client->call != NULL || client->handles.closed) {
+            continue;
+        }
+        client->last = true;
+        uv_read_stop((uv_stream_t *)&client->pipe);
+        (void)uv_try_write((uv_stream_t *)&client->pipe, &buf, 1); /* After an error, the client only sees the connection end. */
     }
 }
 

@@ -66,6 +66,13 @@ void control_close(struct control *control);
 /* Answer; frame as control_reply_encode() makes it, length in front. It is copied. NULL, when there is no memory for a reply: the connection is closed. */
 void control_reply(struct control_call *call, const void *frame, size_t len);
 
+/* Marks the call's client for control_answer_marked_clients(), until that client sends its next request. */
+void control_mark_client(struct control_call *call);
+
+/* Answers in advance the next request of each marked client that has no call, and reads nothing more from those clients. They
+ * receive the frame even if the server is closed before they ask. */
+void control_answer_marked_clients(struct control *control, const void *frame, size_t len);
+
 struct control_stats control_stats(const struct control *control);
 
 #endif

@@ -29,8 +29,9 @@ struct client
     uint64_t turn_ms; /* loop time at which the server began to wait for the client's next request */
     uid_t uid;
     gid_t gid;
-    bool favoured; /* The client is root or a member of the admin group. */
-    bool last;     /* The connection is closed after the current reply. */
+    bool favoured;  /* The client is root or a member of the admin group. */
+    bool last;      /* The connection is closed after the current reply. */
+    bool is_marked; /* control_mark_client() has been called for the client's last request. */
 };
 
 /* A request that waits for the daemon's reply. */
