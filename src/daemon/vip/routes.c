@@ -62,6 +62,7 @@ struct route_entry
     bool is_needed;          /* The current pass has found a VIP that needs this route or rule. */
     bool is_installed;
     bool is_unverified;    /* It was added, but the kernel may have deleted it since. */
+    bool may_lack_source;  /* The route must be deleted before it is added again. */
     int error;             /* the result of the last addition */
     struct addr error_vip; /* the VIP for which that error was reported */
     uint64_t delete_at_ms; /* when to delete the route or rule; 0 while it is needed */
@@ -350,6 +351,32 @@ static void record_external_deletion(struct route_entry *entry, uint64_t now_ms)
     }
 }
 
+/*
+ * Makes the next pass replace the entry's route if `vip` is its source. When an IPv6 address is deleted, the
+ * kernel keeps such a route but clears its source, and then rejects the correct route as a duplicate.
+ */
+static void mark_route_if_source_was_deleted(struct route_entry *entry, const struct addr *vip)
+{
+    if (vip->family == 6 && !vip_object_is_rule(entry->object.kind) &&
+        addr_equal(&entry->object.gateway.route.source, vip)) {
+        entry->may_lack_source = true;
+        entry->is_installed = false;
+    }
+}
+
+/* Deletes a route that may have lost its source. Returns false if a later pass has to try that again. */
+static bool delete_route_without_source(struct vip_routes *routes, struct route_entry *entry)
+{
+    struct kernel_object cleared = entry->object;
+
+    cleared.gateway.route.source = (struct addr){0};
+    if (requester_is_overdue_or_busy(delete_route_or_rule(routes, &cleared))) {
+        return false;
+    }
+    entry->may_lack_source = false;
+    return true;
+}
+
 /* Adds the entry's route or rule to the kernel, unless its backoff is still running. */
 static void install_route_or_rule(const struct object_owner *owner, struct route_entry *entry,
                                   const char *setting)
@@ -363,6 +390,9 @@ static void install_route_or_rule(const struct object_owner *owner, struct route
         return;
     }
     if (must_postpone_change(routes, &entry->object)) {
+        return;
+    }
+    if (entry->may_lack_source && !delete_route_without_source(routes, entry)) {
         return;
     }
     struct kernel_reason reason;
@@ -666,7 +696,7 @@ void vip_routes_prepare_subnet(struct vip_routes *routes, int slot)
     }
 }
 
-void vip_routes_install(struct vip_routes *routes, int slot)
+static void reinstall_vip_routes_and_rules(struct vip_routes *routes, int slot)
 {
     const struct addr *vip = context_vip_addr(routes->context, slot);
     struct route_entry *entry = find_next_entry_of_vip(routes, vip, NULL);
@@ -682,6 +712,17 @@ void vip_routes_install(struct vip_routes *routes, int slot)
     routes->routed_ns = 0;
     ensure_vip_routes_and_rules(routes, slot, true);
     routes->routed_ns = routed_ns;
+}
+
+void vip_routes_install(struct vip_routes *routes, int slot)
+{
+    const struct addr *vip = context_vip_addr(routes->context, slot);
+    struct route_entry *entry = find_next_entry_of_vip(routes, vip, NULL);
+
+    for (; entry; entry = find_next_entry_of_vip(routes, vip, entry)) {
+        mark_route_if_source_was_deleted(entry, vip);
+    }
+    reinstall_vip_routes_and_rules(routes, slot);
 }
 
 /* ---------------------------------------------------------------- A pass over all VIPs */
@@ -807,22 +848,15 @@ static void delete_unneeded_entries(struct vip_routes *routes)
     }
 }
 
-/*
- * Deletes the routes that had the VIP as their source address, so that they are added anew. When an IPv6
- * address is deleted, the kernel keeps such routes but clears their source.
- */
-static void delete_routes_with_source(struct vip_routes *routes, const struct addr *vip)
+/* The routes of any VIP may have this VIP as their source. The search counts against the repair's time. */
+static void mark_all_routes_with_source(struct vip_routes *routes, const struct addr *vip)
 {
-    FOR_FIRST(entry, routes->entries, routes->n_entries) {
-        struct kernel_object cleared = entry->object;
+    time_ns started = daemon_now();
 
-        if (!vip_object_is_rule(cleared.kind) && addr_equal(&cleared.gateway.route.source, vip)) {
-            cleared.gateway.route.source = (struct addr){0};
-            (void)delete_route_or_rule(routes,
-                                       &cleared); /* After a failure the route stays, without its source. */
-            entry->is_installed = false;
-        }
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        mark_route_if_source_was_deleted(entry, vip);
     }
+    routes->repair_ns += daemon_now() - started;
 }
 
 /*
@@ -835,15 +869,18 @@ static bool repair_vip_address_and_routes(struct vip_routes *routes, int slot)
     time_ns started = daemon_now();
     enum netlink_form correction =
         addresses_repair_vip_address(routes->deps.addresses, slot, &routes->awaits_address[slot]);
+    time_ns correction_ns = daemon_now() - started;
 
+    /* A busy kernel may still replace the address after this pass. */
+    bool may_be_replaced = correction == NETLINK_FORM_NEEDS_REPLACING || routes->awaits_address[slot];
+    if (may_be_replaced && addr->family == 6) {
+        mark_all_routes_with_source(routes, addr);
+    }
     if (correction == NETLINK_FORM_CORRECT) {
         return false;
     }
-    routes->repair_ns += daemon_now() - started;
-    if (correction == NETLINK_FORM_NEEDS_REPLACING && addr->family == 6) {
-        delete_routes_with_source(routes, addr);
-    }
-    vip_routes_install(routes, slot);
+    routes->repair_ns += correction_ns;
+    reinstall_vip_routes_and_rules(routes, slot);
     return true;
 }
 

@@ -10,7 +10,8 @@ import kernel
 import pytest
 
 from address_forms import WAIT_S, add_address_as_vipd_0_5_did, list_addresses, wait_addresses
-from cluster import CALM, Cluster, ip, ip_batch, wait_until
+from cluster import CALM, HARNESS, TOP, Cluster, ip, ip_batch, wait_until
+from witness import compiled
 
 ADDRESS_AND_ROUTE_GROUPS = 0x10 | 0x40 | 0x100 | 0x400  # RTMGRP_IPV4_IFADDR, RTMGRP_IPV4_ROUTE, and the same for IPv6
 
@@ -137,7 +138,9 @@ def test_subnet_route_returns_before_a_vip_with_the_subnet_prefix_length(cluster
     assert find_events(events, "203.0.113.0/24 dev wan0")[0] < find_events(events, "local 203.0.113.10 ")[0]
 
 
-def test_restart_updates_addresses_left_by_vipd_0_5_without_moving_vips(cluster):
+@pytest.mark.parametrize("is_kernel_slow", [False, True], ids=["quick", "slow"])
+def test_restart_updates_addresses_left_by_vipd_0_5_without_moving_vips(cluster, is_kernel_slow):
+    """A slow kernel completes the replacement of an address after the daemon has stopped waiting for it."""
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.1/16", "--name", "lan", "--wait")
     node.vipctl("vip", "add", "203.0.113.10/24", "--name", "wan", "--dev", "wan0", "--wait")
@@ -152,7 +155,8 @@ def test_restart_updates_addresses_left_by_vipd_0_5_without_moving_vips(cluster)
     # This route detects a gap: the kernel deletes it if its source address is gone even for a moment.
     ip("-n", node.netns, "route", "add", "192.0.2.0/24", "dev", "eth0", "src", "10.77.1.1")
 
-    node.start()
+    library = compiled(TOP / "build" / "e2e", HARNESS / "slow_addresses.c", ["-shared", "-fPIC"])
+    node.start(before=("env", f"LD_PRELOAD={library}", "SLOW_ADDRESSES=/") if is_kernel_slow else ())
     wait_addresses(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
     wait_addresses(node, "wan0", ["203.0.113.10/24"])
     wait_addresses(node, "wan0", ["2001:db8:1::10/64"], "-6")
