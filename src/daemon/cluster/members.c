@@ -292,13 +292,21 @@ struct peers *members_peers(const struct members *members)
     return members->peers;
 }
 
+uint64_t members_get_heard_at_ms(const struct members *members, uint64_t id)
+{
+    time_ns now = daemon_now(); /* It is read first, so that a stall here cannot make the datagram seem newer. */
+    time_ns age = peers_get_hint_age_ns(members->peers, id);
+
+    return now > age ? (now - age) / MS : 0;
+}
+
 bool members_is_cut_off(const struct members *members, uint64_t link_down_ms)
 {
     bool others = false, heard = false;
 
     FOR_OTHERS(slot, node, members->context) {
         others |= has_bit(members->context->table->voters, slot);
-        heard |= has_bit(members->context->table->voters, slot) && daemon_now_ms() - peers_silent_ms(members->peers, node->id) > link_down_ms + members->context->table->timing.interval_ms;
+        heard |= has_bit(members->context->table->voters, slot) && members_get_heard_at_ms(members, node->id) > link_down_ms + members->context->table->timing.interval_ms;
     }
     return link_down_ms && others && !heard;
 }

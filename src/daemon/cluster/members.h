@@ -92,6 +92,9 @@ void members_update_idle_connections(struct members *members);
 /* Returns a bit mask of the node slots of the voters to which this node has no TCP connection. */
 uint64_t members_unconnected_voters(const struct members *members);
 
+/* Returns when the node's last datagram was read, on the clock of daemon_now_ms(). */
+uint64_t members_get_heard_at_ms(const struct members *members, uint64_t id);
+
 /*
  * Returns whether this node's cluster interface is down and no other voter's message has arrived since.
  * `link_down_ms` is when the interface went down, or 0 if it is up.

@@ -199,7 +199,7 @@ static void advance_request_to_end_long_lease(struct call_takeover *handler, str
     if (handler->has_taken_over || refuse_if_peer_answers(handler, call)) {
         return;
     }
-    if (daemon_now_ms() < handler->test.begun_ms + LIVENESS_TEST_MS) {
+    if (!liveness_count_silence(&handler->test)) {
         presence_solicit_peer_and_gateway(handler->deps.presence, node->id);
     } else if (call->request.dry_run) {
         reply_to_takeover_request(handler, call, node->name, true);
@@ -269,7 +269,7 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     if (refuse_if_peer_answers(handler, call)) {
         return;
     }
-    if (daemon_now_ms() >= handler->test.begun_ms + LIVENESS_TEST_MS) {
+    if (liveness_count_silence(&handler->test)) {
         take_over_unless_arbiter_refuses(handler, call);
     }
     presence_solicit_peer_and_gateway(handler->deps.presence, peer.id);

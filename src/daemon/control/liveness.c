@@ -5,12 +5,16 @@
 
 #include "io/net/sockaddr.h"
 
+/* A longer gap between two polls is a stall, during which the node's datagrams have stayed unread. */
+#define POLL_GAP_MAX_MS 250u
+
 void liveness_begin(struct liveness_test *test, const struct members *members, uint64_t id, const char *name)
 {
     struct endpoint endpoint;
+    uint64_t now_ms = daemon_now_ms();
 
     liveness_end(test);
-    *test = (struct liveness_test){.id = id, .begun_ms = daemon_now_ms(), .tcp_fd = -1};
+    *test = (struct liveness_test){.id = id, .begun_ms = now_ms, .counted_at_ms = now_ms, .tcp_fd = -1};
     TEXT_COPY(test->name, name);
     if (members_get_endpoint(members, id, &endpoint)) {
         test->tcp_fd = socket_to(NULL, &endpoint, SOCK_STREAM);
@@ -25,6 +29,15 @@ void liveness_end(struct liveness_test *test)
     }
 }
 
+bool liveness_count_silence(struct liveness_test *test)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    test->silence_ms += MIN(now_ms - test->counted_at_ms, POLL_GAP_MAX_MS);
+    test->counted_at_ms = now_ms;
+    return test->silence_ms >= LIVENESS_TEST_MS;
+}
+
 void liveness_refuse_running_daemon(struct call *call, const char *name)
 {
     call_refuse(call, ERROR_PEER_ALIVE,
@@ -37,11 +50,10 @@ bool liveness_refuse_if_alive(struct liveness_test *test, const struct members *
 {
     const char *name = test->name;
     struct presence_reply reply = presence_get_last_peer_reply(presence);
-    uint64_t silent_ms = peers_silent_ms(members_peers(members), test->id);
     static const char HINT[] = "power off that host; if its vipd stays stopped, or another device responds "
                                "at its address, use --force to skip this test";
 
-    if (silent_ms < daemon_now_ms() - test->begun_ms) {
+    if (members_get_heard_at_ms(members, test->id) > test->begun_ms) {
         liveness_refuse_running_daemon(call, name);
         return true;
     }

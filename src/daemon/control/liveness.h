@@ -13,12 +13,18 @@ struct liveness_test
     uint64_t id; /* 0 if no test is running */
     char name[NAME_SIZE];
     uint64_t begun_ms;
+    uint64_t silence_ms; /* the time since then, without the stalls of this daemon */
+    uint64_t counted_at_ms;
     int tcp_fd; /* the socket that probes the node's port, or negative */
 };
 
 /* Begins a test, and ends the previous one. The caller sends the ARP or ND probes. */
 void liveness_begin(struct liveness_test *test, const struct members *members, uint64_t id, const char *name);
 void liveness_end(struct liveness_test *test);
+
+/* Adds the time since the previous call to the test, and returns whether the test has lasted long enough. The
+ * caller polls this function several times a second, after it has looked for signs of life. */
+bool liveness_count_silence(struct liveness_test *test);
 
 /* Rejects the call because the daemon of the node `name` runs. */
 void liveness_refuse_running_daemon(struct call *call, const char *name);

@@ -184,9 +184,13 @@ static bool test_named_members(struct lost_quorum *handler, const struct table *
     handler->probed = bits_pop_lowest(&handler->unprobed);
     presence_solicit_peer_and_gateway(handler->deps.presence, handler->tests[handler->probed].id);
 
+    /* All tests began together, so the first one counts the time for them. */
+    if (!liveness_count_silence(&handler->tests[__builtin_ctzll(handler->named)])) {
+        return false;
+    }
     /* A host whose daemon has just died keeps its VIPs for the rest of its lease. */
-    uint64_t test_ms = MAX(LIVENESS_TEST_MS, timing_get_effective(table).promise_ms);
-    return handler->n_rounds > 0 && daemon_now_ms() >= handler->begun_ms + test_ms;
+    uint64_t promise_ms = timing_get_effective(table).promise_ms;
+    return handler->n_rounds > 0 && daemon_now_ms() >= handler->begun_ms + promise_ms;
 }
 
 /* Returns whether all members that were not named have reported. If one stays silent, the request is

@@ -73,6 +73,13 @@ uint64_t peers_silent_ms(const struct peers *peers, uint64_t id)
     return peers_now(peers) - peer->heard_ms;
 }
 
+uint64_t peers_get_hint_age_ns(const struct peers *peers, uint64_t id)
+{
+    const uint64_t ns_per_ms = 1000000;
+
+    return uv_hrtime() - (peers_now(peers) - peers_silent_ms(peers, id)) * ns_per_ms;
+}
+
 uint64_t peers_get_tcp_only_ms(const struct peers *peers, uint64_t id)
 {
     const struct peer *peer = peers_find(peers, id);

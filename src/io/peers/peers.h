@@ -151,6 +151,10 @@ void peers_hint(struct peers *peers, uint64_t id);
 /* Since the last hint. */
 uint64_t peers_silent_ms(const struct peers *peers, uint64_t id);
 
+/* Returns the time since the last hint. Unlike peers_silent_ms(), it includes the time that the current iteration of the event loop has
+ * taken so far, so the result can be subtracted from the current time of another clock. */
+uint64_t peers_get_hint_age_ns(const struct peers *peers, uint64_t id);
+
 /* Returns for how long data has kept arriving on the peer's connection since the last hint, or 0 if there is no connection. Unlike
  * peers_silent_ms(), the result does not grow when the peer fails. */
 uint64_t peers_get_tcp_only_ms(const struct peers *peers, uint64_t id);

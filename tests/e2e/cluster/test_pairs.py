@@ -6,9 +6,10 @@ import time
 
 import pytest
 
-from cluster import CALM, DONE, NOT_FOUND, UNSAFE, Cluster, wait_until
+from cluster import CALM, DONE, HARNESS, NOT_FOUND, TOP, UNSAFE, Cluster, wait_until
 from pairs import ARBITERS, GATEWAY, Pair
 from waits import stays
+from witness import compiled
 
 UNSTARTED = "10.77.0.241:7400"
 LEASES_S = 2  # four leases of the timing `default`
@@ -126,6 +127,25 @@ def test_takeover_is_refused_while_the_other_node_answers_in_any_way():
         assert code == UNSAFE and "responds to" in message and "TCP" not in message
         stays(lambda: "takeover" not in b.log_text())
         assert refusal("a", "--force")[0] == DONE
+
+
+def test_a_stall_during_a_takeover_is_no_sign_of_life_and_no_silence():
+    def count_stalls():
+        return b.log_text().count("the takeover request has stalled")
+
+    library = compiled(TOP / "build" / "e2e", HARNESS / "stalled_takeover.c", ["-shared", "-fPIC"])
+    with Pair(profile=CALM) as pair:
+        a, b = pair.form()
+        b.kill()
+        b.start(before=("env", f"LD_PRELOAD={library}"))
+        pair.wait_paired()
+
+        assert b.vipctl("takeover", "a", "--force", "--timeout", "120s", code=UNSAFE)["cause"] == "peer-alive"
+        wait_until(lambda: count_stalls() >= 1, "the first request has stalled")
+        pair.wait_paired()
+        pair.power_off(a)
+        assert b.vipctl("takeover", "a")["changed"] is True
+        wait_until(lambda: count_stalls() >= 2, "the second request has stalled")
 
 
 def test_a_restarted_node_waits_for_the_other_one_or_a_person():
