@@ -54,6 +54,7 @@ cp -a {root}/usr %{{buildroot}}/
 %files
 /usr/bin/*
 /usr/sbin/*
+/usr/libexec/vipd/*
 """
 
 
@@ -137,7 +138,7 @@ class Machines(Cluster):
     def _stage_programs(self):
         """Returns a new folder in which the programs under test have their installed paths."""
         root = self.folder / "package"
-        for program, folder in (("vipd", "sbin"), ("vipctl", "bin"), ("vipd-web", "bin")):
+        for program, folder in (("vipd", "sbin"), ("vipctl", "bin"), ("vipd-web", "bin"), ("vipd-fdstore", "libexec/vipd")):
             (root / "usr" / folder).mkdir(parents=True, exist_ok=True)
             run("strip", "-o", root / "usr" / folder / program, BIN / program)
         return root
