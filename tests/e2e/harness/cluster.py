@@ -89,12 +89,22 @@ def run(*command, check=True, timeout=COMMAND_S, **kwargs):
     return done
 
 
+def wait_for_ipv6_addresses(netns):
+    """The kernel lists a new IPv6 address before it works, even one with `nodad`."""
+    wait_until(lambda: not kernel.list_pending_ipv6_addresses(netns), f"the IPv6 addresses in {netns} work")
+
+
 def ip(*args, **kwargs):
-    return run("ip", *args, **kwargs)
+    done = run("ip", *args, **kwargs)
+    if "nodad" in args and "-n" in args:
+        wait_for_ipv6_addresses(args[args.index("-n") + 1])
+    return done
 
 
 def ip_batch(lines, netns=None):
     run("ip", *(["-n", netns] if netns else []), "-batch", "-", input="\n".join(lines) + "\n")
+    if netns and any("nodad" in line for line in lines):
+        wait_for_ipv6_addresses(netns)
 
 
 class Refused(AssertionError):

@@ -17,7 +17,8 @@ IFLA_ADDRESS, IFLA_IFNAME, IFLA_OPERSTATE = 1, 3, 16
 IFA_ADDRESS, IFA_LOCAL = 1, 2
 RTM_DELADDR, RTMGRP_IPV4_IFADDR = 21, 0x10
 SO_RCVBUFFORCE, RECEIVE_BUFFER_BYTES = 33, 1 << 25  # The receive buffer holds thousands of unread notifications.
-IFF_UP, IF_OPER_UP, IFA_F_TENTATIVE = 0x1, 6, 0x40
+IFF_UP, IF_OPER_UP, IFA_F_NODAD, IFA_F_TENTATIVE = 0x1, 6, 0x02, 0x40
+RTF_LOCAL = 0x80000000
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 Link = collections.namedtuple("Link", "index up carrier mac")
@@ -113,6 +114,20 @@ def addresses(netns):
         packed = attributes.get(IFA_LOCAL) or attributes[IFA_ADDRESS]
         found.append(Address(socket.inet_ntop(family, packed), length, index, bool(flags & IFA_F_TENTATIVE)))
     return found
+
+
+def list_pending_ipv6_addresses(netns):
+    """Returns (address, interface) for each IPv6 address without duplicate address detection that is listed but does not work yet. A
+    kernel work queue, which all namespaces share, joins its solicited-node multicast group, sends its notification and then adds its
+    local route."""
+
+    def read_tables():
+        return [pathlib.Path("/proc/thread-self/net", name).read_text().splitlines() for name in ("if_inet6", "ipv6_route")]
+
+    address_lines, route_lines = inside(netns, read_tables)
+    listed = {(address, dev) for address, *_, flags, dev in map(str.split, address_lines) if int(flags, 16) & IFA_F_NODAD}
+    routed = {(fields[0], fields[-1]) for fields in map(str.split, route_lines) if int(fields[8], 16) & RTF_LOCAL}
+    return listed - routed
 
 
 class AddressEvents:

@@ -10,7 +10,7 @@ import kernel
 import pytest
 
 from address_forms import WAIT_S, add_address_as_vipd_0_5_did, list_addresses, wait_addresses
-from cluster import CALM, HARNESS, TOP, Cluster, ip, ip_batch, wait_until
+from cluster import CALM, HARNESS, TOP, Cluster, ip, ip_batch, wait_for_ipv6_addresses, wait_until
 from witness import compiled
 
 ADDRESS_AND_ROUTE_GROUPS = 0x10 | 0x40 | 0x100 | 0x400  # RTMGRP_IPV4_IFADDR, RTMGRP_IPV4_ROUTE, and the same for IPv6
@@ -87,6 +87,7 @@ def record_netlink_events(node):
         monitor.setsockopt(socket.SOL_SOCKET, kernel.SO_RCVBUFFORCE, kernel.RECEIVE_BUFFER_BYTES)
         monitor.bind((0, ADDRESS_AND_ROUTE_GROUPS))
         yield events
+        wait_for_ipv6_addresses(node.netns)
         kernel.links(node.netns)  # This waits for the rtnl lock, and so for a change that is in progress.
         with open(path, "wb") as file, contextlib.suppress(BlockingIOError):
             while True:

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "ipv6_addresses.h"
 #include "skip.h"
 
 #define BED_PATIENCE_NS (10 * 1000000000ull) /* how long a condition may take before the test fails */
@@ -73,7 +74,7 @@ __attribute__((format(printf, 1, 2))) static inline int bed_run(const char *form
     if (n < 0 || (size_t)n >= sizeof(command)) {
         abort();
     }
-    return system(command);
+    return run_and_await_ipv6_addresses(command);
 }
 
 /* Why these tests cannot run here, or NULL; the caller is then in a fresh namespace. */

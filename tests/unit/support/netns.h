@@ -18,6 +18,7 @@
 
 #include "base/addr.h"
 #include "base/base.h"
+#include "ipv6_addresses.h"
 #include "skip.h"
 
 #define NETNS_DEADLINE_MS 60000 /* for what hangs, not for what is slow on a busy machine */
@@ -53,7 +54,7 @@ PRINTF(1, 2) static inline void sh(const char *format, ...)
     va_start(args, format);
     vsnprintf(command, sizeof(command), format, args);
     va_end(args);
-    int status = system(command);
+    int status = run_and_await_ipv6_addresses(command);
     if (status != 0) {
         print_error("failed: %s\n", command);
     }
