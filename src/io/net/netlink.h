@@ -88,7 +88,7 @@ void netlink_take_routes(struct netlink *netlink, const struct route_list *on_li
  * 0, or -errno: the mirror cannot be trusted now; tried again by itself, then ops.resync. */
 NODISCARD int netlink_sync(struct netlink *netlink);
 
-/* Adds VIPs with our mark, or renews them, for valid_s (1..) seconds, and returns when the kernel has them. A result is 0,
+/* Adds VIPs with our mark, or renews them, for valid_s (1..) seconds, and returns when the kernel accepts their packets. A result is 0,
  * NETLINK_FOREIGN, NETLINK_NO_LINK, -EINVAL, -ETIMEDOUT, or the kernel's -errno.
  *
  * The kernel walks a list for each: every IPv4 address of the interface (20 ns each, as measured), and every IPv6 address of the host (0.3 to 0.6 us

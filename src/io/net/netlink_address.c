@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <linux/ip.h>
 
@@ -29,6 +30,10 @@
 #define FIRST_SLICE_ROUTES 128 /* A route takes microseconds, however many there are. */
 #define NS_PER_MS 1000000
 #define LIFETIME_FOREVER_S UINT32_MAX
+/* No other request runs while a batch waits for local routes, so that wait has a limit. */
+#define LOCAL_ROUTE_WAIT_MAX_MS 2000
+#define LOCAL_ROUTE_PAUSE_MIN_US 50
+#define LOCAL_ROUTE_PAUSE_MAX_US 2000
 
 /* ------------------------------------------------------------------ batches of address requests */
 
@@ -70,6 +75,20 @@ static bool has_secondary_addresses(const struct mirror *mirror, const struct mi
     return false;
 }
 
+/* Returns whether the address is a new IPv6 address for which no interim route accepts packets. */
+static bool lacks_ipv6_local_route(const struct netlink *nl, const struct mirror_address *address)
+{
+    if (address->addr.family != 6 || netlink_has_interim_route(nl, &address->addr)) {
+        return false;
+    }
+    FOR_ENTRIES_OF(entry, &nl->mirror, &address->addr) {
+        if (entry->ifindex == address->ifindex) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void append_to_batch(struct netlink *nl, enum rtsock_act act, const struct mirror_address *address,
                             uint32_t valid_s)
 {
@@ -85,6 +104,7 @@ static void append_to_batch(struct netlink *nl, enum rtsock_act act, const struc
         .address = *address,
         .valid_s = valid_s,
         .has_secondaries = act == RTSOCK_DELETE && has_secondary_addresses(&nl->mirror, address),
+        .awaits_local_route = act == RTSOCK_REPLACE && lacks_ipv6_local_route(nl, address),
         .result = -EBUSY,
     };
     nl->submission.n++;
@@ -129,6 +149,40 @@ static int enable_promote_secondaries(const struct submission *submission, struc
     return 0;
 }
 
+/* Returns whether the kernel has the IPv6 address, but not yet its local route. */
+static bool is_local_route_pending(struct rtsock *sock, const struct mirror_address *address)
+{
+    struct mirror_address found;
+
+    if (route_is_local(&address->addr, address->ifindex)) {
+        return false;
+    }
+    return rtsock_lookup6(sock, &address->addr, address->ifindex, &found) == 0;
+}
+
+/*
+ * The kernel acknowledges a new IPv6 address before a work queue has added its local route. Until then, a
+ * router forwards the VIP's packets, and conntrack keeps that decision for as long as a UDP client sends.
+ */
+static void wait_for_local_routes(const struct submission *submission)
+{
+    const uint64_t deadline_ns = uv_hrtime() + (uint64_t)LOCAL_ROUTE_WAIT_MAX_MS * NS_PER_MS;
+    useconds_t pause_us = LOCAL_ROUTE_PAUSE_MIN_US;
+
+    FOR_FIRST(request, submission->requests, submission->n) {
+        if (!request->awaits_local_route || request->result != 0) {
+            continue;
+        }
+        while (is_local_route_pending(submission->sock, &request->address)) {
+            if (uv_hrtime() >= deadline_ns) {
+                return;
+            }
+            (void)usleep(pause_us);
+            pause_us = MIN(2 * pause_us, LOCAL_ROUTE_PAUSE_MAX_US);
+        }
+    }
+}
+
 /* Sends a struct submission to the kernel, in the requester's thread. Returns 0 or -errno. */
 static int send_address_batch(void *arg)
 {
@@ -142,6 +196,9 @@ static int send_address_batch(void *arg)
     for (int i = 0; i < enabled.n; i++) {
         /* Resetting the sysctl fails only if the interface is gone. */
         (void)set_promote_secondaries(enabled.ifindex[i], false);
+    }
+    if (err == 0) {
+        wait_for_local_routes(submission);
     }
     return err;
 }

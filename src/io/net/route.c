@@ -255,6 +255,30 @@ int route_look_up_next_hop(void *arg)
     return nlsock_send_query(NETLINK_ROUTE, request, store_next_hop, &packet->hop);
 }
 
+/* ------------------------------------------------------------------ the local route of an address */
+
+static bool store_whether_local(void *ud, const struct nlmsghdr *message)
+{
+    bool *is_local = ud;
+    struct parsed_route route;
+
+    *is_local = nlparse_route(message, &route) && route.header.rtm_type == RTN_LOCAL;
+    return false;
+}
+
+bool route_is_local(const struct addr *addr, int ifindex)
+{
+    const struct rtmsg header = {.rtm_family = socket_family(addr->family), .rtm_dst_len = addr_bits(addr)};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
+    bool is_local = false;
+
+    if (request == NULL || nlsock_put_addr(request, RTA_DST, addr) < 0 ||
+        nla_put_u32(request, RTA_OIF, (uint32_t)ifindex) < 0) {
+        return false;
+    }
+    return nlsock_send_query(NETLINK_ROUTE, request, store_whether_local, &is_local) == 0 && is_local;
+}
+
 /* ------------------------------------------------------------------ the table of a VRF */
 
 struct vrf_search

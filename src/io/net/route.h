@@ -104,6 +104,10 @@ struct route_packet
  * strict rp_filter would drop. The function has the signature of a callback of requester_run_request(). */
 NODISCARD int route_look_up_next_hop(void *packet);
 
+/* Returns whether the kernel has the local route for an address of that interface, or false if the lookup
+ * fails. A work queue adds the route of an IPv6 address some time after the address itself. */
+bool route_is_local(const struct addr *addr, int ifindex);
+
 /* Looks up the routing table of the VRF `name`. Returns 0, -ENODEV if there is no such VRF, or another
  * -errno. */
 NODISCARD int route_find_vrf_table(const char *name, uint32_t *ret);

@@ -47,6 +47,7 @@ struct rtsock_request
     struct mirror_address address;
     uint32_t valid_s; /* lifetime, 1..; of all but a deletion */
     bool has_secondaries; /* The request deletes a primary IPv4 address whose secondary addresses must stay. */
+    bool awaits_local_route; /* The request adds an IPv6 address, and its batch ends only when that address works. */
     int result;       /* out: 0 or the kernel's -errno; -ETIMEDOUT: not answered */
     struct kernel_reason reason; /* out: the kernel's explanation of a refusal */
 };

@@ -6,7 +6,8 @@ import socket
 import pytest
 
 from cluster import wait_until
-from published_ports import CLIENTS, GUEST4, GUEST6, SERVER_PORT, SERVICE_PORT, TCP, UDP, VIP4, VIPS, Site, get_container
+from ipv6_backlog import prepare_backlog
+from published_ports import CLIENTS, GUEST4, GUEST6, SERVER_PORT, SERVICE_PORT, TCP, UDP, VIP4, VIP6, VIPS, Site, get_container
 
 PUBLISHED_PORT = 53
 
@@ -91,3 +92,19 @@ def test_udp_flows_of_nodes_and_their_containers_follow_the_vip(site):
             site.wait_delivered(flows, "client")
     for node in (a, b):
         assert "sport=1234" in node.exec("conntrack", "-L", *copied).stdout
+
+
+@pytest.mark.exclusive
+def test_udp_flows_follow_an_ipv6_vip_that_the_kernel_completes_late(site):
+    """Until the VIP has its local route, each datagram creates a conntrack entry without DNAT."""
+    a, b, _ = site
+    for node in (a, b):
+        node.exec("nft", "-f", "-", input=RULES)
+    fill_work_queue = prepare_backlog(site["c"].netns)
+    senders = [site.open_flows([VIP6], [PUBLISHED_PORT], [UDP], netns) for netns in (site.client, get_container(b))]
+    flows = senders[0] | {f"container: {name}": sock for name, sock in senders[1].items()}
+    site.wait_delivered(flows, "a")
+
+    fill_work_queue()
+    site.move(VIP6, b)
+    site.wait_delivered(flows, "b")

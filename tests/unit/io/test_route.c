@@ -235,6 +235,35 @@ static void test_route_lookup_detects_strict_rp_filter(void **state)
     assert_int_equal(look_up_route_of_incoming_packet("v1"), 0);
 }
 
+static bool is_local_on(const char *text, const char *dev)
+{
+    const struct addr addr = address(text);
+
+    return route_is_local(&addr, (int)if_nametoindex(dev));
+}
+
+/* If the lookup missed a kind of address, each addition of such a VIP would wait for its time limit. */
+static void test_lookup_finds_the_local_route_of_an_ipv6_address(void **state)
+{
+    (void)state;
+    if (!netns_available()) {
+        skip();
+    }
+    set_up_veth_pair();
+    sh("ip addr add fe80::50/64 dev v0 nodad && ip addr add fd09::50/128 dev v0 nodad noprefixroute");
+    assert_true(is_local_on("fd00::9", "v0"));
+    assert_true(is_local_on("fd09::50", "v0"));
+    assert_true(is_local_on("fe80::50", "v0"));
+    assert_false(is_local_on("fe80::50", "v1"));
+    assert_false(is_local_on("fd00::10", "v0"));
+
+    sh("sysctl -qw net.ipv6.conf.all.ignore_routes_with_linkdown=1 && ip link set v1 down");
+    assert_true(is_local_on("fd09::50", "v0"));
+
+    sh("ip -6 route del local fd09::50 table local");
+    assert_false(is_local_on("fd09::50", "v0"));
+}
+
 /*
  * gateway_flush_marked() removes the routes and rules that a killed daemon has left behind. It keeps the
  * host's own routes and rules, even if they are otherwise identical.
@@ -278,6 +307,7 @@ int main(void)
         cmocka_unit_test(test_routes_and_rules_are_added_once_and_removed),
         cmocka_unit_test(test_flush_removes_only_routes_and_rules_added_by_vipd),
         cmocka_unit_test(test_route_lookup_detects_strict_rp_filter),
+        cmocka_unit_test(test_lookup_finds_the_local_route_of_an_ipv6_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
