@@ -425,6 +425,7 @@ uint64_t attachment_get_restart_ms(const struct attachment *attachment)
 void attachment_set_balance(struct attachment *attachment, struct balance *balance)
 {
     attachment->balance = balance;
+    attachment->serves = false;
 }
 
 void attachment_set_fence(struct attachment *attachment, struct fence *fence, const struct fence_listener *listener)

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from attached import has_balancer
 from cluster import CALM, USAGE, Cluster, ip, run, wait_until
 from receivers import WEB, run_inbox
 from reported import list_findings
@@ -202,6 +203,21 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
     assert read_metric(node, 'vipd_service_role_holders{service="writers"}') == 2
     set_ready(cluster, 202)
     wait_for_events(node, "writers", *events, "backend-role 201", "service-split", "service-split-end")
+
+
+def test_no_backend_is_up_before_the_load_balancer_is_attached_again(cluster):
+    """The node detaches the load balancer a few seconds after its last service is deleted. Here a new service follows at once."""
+    node = cluster["a"]
+
+    def add_service_and_wait_until_up():
+        node.vipctl("service", "add", "again", *TWO, *QUICK)
+        wait_until(lambda: node.vipctl("service", "show", "again")["backends"][0]["state"] == "up", "a backend is up", every=0.01)
+
+    add_service_and_wait_until_up()
+    node.vipctl("service", "del", "again")
+    wait_until(lambda: not has_balancer(node, "eth0"), "the load balancer is detached", every=0.01)
+    add_service_and_wait_until_up()
+    assert has_balancer(node, "eth0")
 
 
 def test_backend_that_denies_the_role_is_not_used_until_fall(cluster):
