@@ -257,6 +257,14 @@ static void log_unresponsive_vip(const struct prober *prober, int vip, const str
               silence->other_mac ? "yes" : "no");
 }
 
+/* Records a failed probe. It says nothing about the VIP if the owner did not hold the VIP when it was sent.
+ */
+static void add_failed_probe_result(struct prober *prober, const struct probe_target *target,
+                                    enum reach cause)
+{
+    reach_round_add_result(prober->round, target->vip, target->is_premature ? REACH_UNKNOWN : cause);
+}
+
 /*
  * Records the result for a VIP that has replied to no probe, if enough is known about the cause.
  * `has_owner_replied` says that the owner has replied to this kind of probe before.
@@ -299,7 +307,7 @@ static void report_unresponsive_vip(struct prober *prober, const struct probe_ta
     if (silence.others && !state->is_unreachable && presence == HOST_UNKNOWN) {
         return; /* By the next timeout the kernel will have resolved the address again. */
     }
-    reach_round_add_result(prober->round, target->vip, reach_classify_timeout(&silence));
+    add_failed_probe_result(prober, target, reach_classify_timeout(&silence));
 }
 
 /* ---------------------------------------------------------------- The outcomes of probes */
@@ -317,22 +325,21 @@ static bool has_route_beyond_subnet(const struct prober *prober, const struct ad
  * while the owner also replies from its own address. */
 static void report_replying_vip(struct prober *prober, const struct probe_target *target)
 {
-    enum reach result = REACH_ANSWERED;
-
     if (prober->vips[target->vip].claimed_by_other) {
         queue_owner_probe(prober, target);
     } else {
         reach_neighbours_record_reply(prober->neighbours, target->link, target->node);
     }
+    reach_round_schedule_probe(prober->round, target->vip, PROBE_INTERVAL_TICKS, false);
+
     uint32_t reply_tick =
         reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node);
     if (!reach_round_is_tick_recent(prober->round, reply_tick, OWN_PROOF_TICKS)) {
-        result = REACH_OTHER_MAC;
-    } else if (has_route_beyond_subnet(prober, &target->addr)) {
-        result = REACH_ANSWERED_FAR;
+        add_failed_probe_result(prober, target, REACH_OTHER_MAC);
+        return;
     }
-    reach_round_schedule_probe(prober->round, target->vip, PROBE_INTERVAL_TICKS, false);
-    reach_round_add_result(prober->round, target->vip, result);
+    bool has_gateway = has_route_beyond_subnet(prober, &target->addr);
+    reach_round_add_result(prober->round, target->vip, has_gateway ? REACH_ANSWERED_FAR : REACH_ANSWERED);
 }
 
 static void on_echo_answered(void *ud, const struct probe_target *target, bool is_local)

@@ -6,6 +6,7 @@
 
 #include "daemon/reach/self_check.h"
 #include "io/net/sockaddr.h"
+#include "ownership/standing/standing.h"
 
 /*
  * The size of a second ring of echo probes, for probes of nodes on the interfaces after the first
@@ -83,6 +84,17 @@ static void log_probe_event(const struct reach_probes *probes, const struct prob
 
 /* ---------------------------------------------------------------- Sending probes */
 
+/* Returns a copy of `target` with the facts about a probe that is sent now. */
+static struct probe_target stamp_target(const struct reach_probes *probes, const struct probe_target *target)
+{
+    struct probe_target stamped = *target;
+
+    stamped.sent_tick = reach_round_get_current_tick(probes->round);
+    stamped.is_premature = target->vip != SLOT_NONE && standing_knows_that_owner_lacks_vip(
+                                                           probes->context->core, target->vip, daemon_now());
+    return stamped;
+}
+
 /* Returns the sequence number for a new echo to `target`. It reuses the oldest entry of the target's ring. */
 static unsigned allocate_sequence_number(struct reach_probes *probes, const struct probe_target *target)
 {
@@ -97,8 +109,7 @@ bool reach_probes_send_echo(struct reach_probes *probes, const struct probe_targ
     unsigned number = allocate_sequence_number(probes, target);
     struct echo_probe *probe = &probes->echoes[number];
 
-    probe->target = *target;
-    probe->target.sent_tick = reach_round_get_current_tick(probes->round);
+    probe->target = stamp_target(probes, target);
     probe->token = daemon_random();
     const struct echo_tag tag = {.number = (uint16_t)number, .token = probe->token, .repeated = is_repeated};
     int err = reach_round_send_echo(probes->round, &target->addr, NULL, &tag);
@@ -134,8 +145,7 @@ bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_targ
     }
     /* An error is ignored: without SO_LINGER the connection merely ends with a FIN instead of a reset. */
     (void)setsockopt(probe->fd, SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
-    probe->target = *target;
-    probe->target.sent_tick = reach_round_get_current_tick(probes->round);
+    probe->target = stamp_target(probes, target);
     probe->is_outstanding = true;
     return true;
 }

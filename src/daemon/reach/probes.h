@@ -23,6 +23,7 @@ struct probe_target
     int16_t
         owner_link; /* if a silent VIP's owner is probed: the owner's interface for the VIP, or SLOT_NONE */
     uint32_t sent_tick;
+    bool is_premature; /* When the probe was sent, the owner was known not to hold the VIP. */
 };
 
 struct reach_probes;

@@ -262,7 +262,8 @@ static bool may_be_unreachable(const struct reach_known *known)
 
 /*
  * Returns the result of the prober `node`, or REACH_UNKNOWN if its probe may have got no reply only because
- * the owner did not hold the VIP yet. A result arrives some time after its probe was sent. So a missing reply
+ * the owner did not hold the VIP yet. A prober that receives the owner's heartbeats discards such results
+ * itself, but a standby cannot. A result arrives some time after its probe was sent. So a missing reply
  * counts only if the VIP was already held when the prober's previous result arrived.
  */
 static enum reach filter_premature_failure(struct reach_known *known, int node, enum reach reach,

@@ -120,6 +120,16 @@ uint64_t standing_get_reported_failures(const struct core *core, int node)
     return last->checks == core->table->checks_index ? last->failing : 0;
 }
 
+bool standing_knows_that_owner_lacks_vip(const struct core *core, int vip, time_ns now)
+{
+    int8_t owner = core->table->vips[vip].owner;
+
+    if (owner == SLOT_NONE || !standing_has_heard_node(core, owner) || core_silent(core, owner, now)) {
+        return false;
+    }
+    return !state_held(core, vip, now);
+}
+
 bool standing_has_heard_node(const struct core *core, int node)
 {
     return node == core->slot || core->hearing[node].heard != 0;

@@ -53,6 +53,12 @@ bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now);
  * change. */
 uint64_t standing_get_reported_failures(const struct core *core, int node);
 
+/*
+ * Returns whether this node receives the heartbeats of the VIP's owner, and knows that the owner does not
+ * hold the VIP. A node that does not vote usually receives none.
+ */
+bool standing_knows_that_owner_lacks_vip(const struct core *core, int vip, time_ns now);
+
 /* Returns whether this process has ever received a heartbeat of the node, or is that node. */
 bool standing_has_heard_node(const struct core *core, int node);
 

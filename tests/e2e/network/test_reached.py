@@ -2,6 +2,7 @@
 VIPs as a client would. The traffic between the nodes uses a separate network. A dead switch port is
 a row of diagnosis/test_operators_day.py."""
 
+import re
 import socket
 import struct
 import time
@@ -293,7 +294,10 @@ def test_a_vip_that_is_held_late_is_never_reported_as_unreachable():
         with rogue.has("10.77.1.1/16"):
             debugged.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a")
             wait_for_conflict(debugged, "one")
-        wait_until(lambda: all("vip=one verdict=not-forwarded-by-network" in prober.log_text() for prober in probers), "both probes fail")
+        verdict_after_silence = re.compile(r"vip=one other_hosts_reply=yes.*?vip=one verdict=([\w-]+)", re.DOTALL)
+        for prober in probers:
+            verdict = wait_until(lambda at=prober: verdict_after_silence.search(at.log_text()), "a probe fails")[1]
+            assert verdict == "unknown"
 
         debugged.any().vipctl("vip", "set", "one", "--probe", "no")
         assert eventually(lambda: debugged.vip("one")["reached"], lambda reached: reached is not None) is True

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "ownership/standing/standing.h"
 #include "table/timing.h"
 
 #define NODES 5
@@ -417,6 +418,20 @@ static void test_move_discards_earlier_probe_results(void **state)
 }
 
 /* The owner takes the address late, for example because it waits for the end of an address conflict. */
+static void test_only_a_node_that_hears_the_owner_knows_that_it_lacks_the_vip(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_false(standing_knows_that_owner_lacks_vip(bed->core, 0, bed->now));
+    bed_move(bed, 0, 3);
+    bed_applied(bed);
+    assert_true(standing_knows_that_owner_lacks_vip(bed->core, 0, bed->now));
+    /* A standby receives no heartbeats. Its probes must still count. */
+    assert_false(standing_knows_that_owner_lacks_vip(bed->core, 0, bed->now + 60000 * MS));
+    bed_heard(bed, 3);
+    assert_false(standing_knows_that_owner_lacks_vip(bed->core, 0, bed->now));
+}
+
 static void test_probes_from_before_the_vip_was_held_do_not_count(void **state)
 {
     struct bed *bed = *state;
@@ -494,6 +509,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_filtered_probes_count_only_if_the_owner_reports_a_fault,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_missing_gateway_counts_only_if_other_nodes_have_one,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_only_a_node_that_hears_the_owner_knows_that_it_lacks_the_vip,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_probes_from_before_the_vip_was_held_do_not_count,
                                         set_up_vip_on_node_b, tear_down_core),
