@@ -6,6 +6,8 @@
 
 #include "table/sessions.h"
 
+#include <string.h>
+
 #define SEQUENCE_BITS 16                                /* the width of the sequence number in a request id */
 #define RESPONSE_MAX_BYTES (SESSIONS_ANSWERS_BYTES / 4) /* A larger response is not stored. */
 #define FIBONACCI_HASH_FACTOR 0x9e3779b97f4a7c15ull
@@ -167,6 +169,16 @@ void sessions_record_result(struct sessions *sessions, uint64_t request, int cod
         sessions->answers[sessions->answered % SESSIONS_ANSWERS_BYTES] = *byte;
         sessions->answered++;
     }
+}
+
+void sessions_clear(struct sessions *sessions)
+{
+    if (sessions->n == 0) {
+        return;
+    }
+    memset(sessions, 0, offsetof(struct sessions, list));
+    memset(sessions->by_id, 0, sizeof sessions->by_id);
+    sessions->answered = 0;
 }
 
 bool sessions_restore_from_snapshot(struct sessions *sessions, const struct session *session)

@@ -67,6 +67,9 @@ bool sessions_copy_response(const struct sessions *sessions, const struct sessio
 void sessions_record_result(struct sessions *sessions, uint64_t request, int code, uint64_t index,
                             uint64_t at, const void *answer, uint32_t answer_size);
 
+/* Removes all sessions. An empty list is not written to, so its pages use no memory. */
+void sessions_clear(struct sessions *sessions);
+
 /* Adds a session from a snapshot as the newest one. Returns false if its client already has a session, or if
  * the list is full. */
 bool sessions_restore_from_snapshot(struct sessions *sessions, const struct session *session);

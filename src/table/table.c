@@ -58,6 +58,7 @@ void table_copy(struct table *to, const struct table *from)
     COPY(groups, history);
     COPY(n_dedup, kept);
     copy_maintenance(&to->maintenance, &from->maintenance);
+    sessions_clear(&to->sessions); /* Otherwise a request that was tried on an earlier copy would count as done. */
     FOR_PLAIN_KINDS(kind) {
         const struct object_type *type = object_get_type(kind);
 

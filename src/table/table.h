@@ -340,7 +340,7 @@ struct command;
 /* Empty, which is all zeros: memory from calloc() is an empty table already, and takes no room before it is used. */
 void table_init(struct table *table);
 /* A copy to try a command on, into memory from calloc() or an earlier copy: without the history and the documents that are kept, on which no
- * command depends. */
+ * command depends, and without the clients' sessions. */
 void table_copy(struct table *to, const struct table *from);
 /* What a cluster begins with, and what a document means that leaves a setting out. */
 struct settings table_settings_default(void);

@@ -96,6 +96,45 @@ static void test_a_trial_with_a_new_tracked_interface(void **state)
     }
 }
 
+/* Translates a request for a new VIP into a command. The leader may do that several times for one request. */
+static void translate_addition(struct bench *bench, const struct api_view *view, bool is_dry_run, struct command *ret)
+{
+    struct value *vips = value_array(&bench->arena);
+
+    value_push(&bench->arena, vips, value_row(&bench->arena, "address %s", "10.0.0.50/24"));
+    bench->request = (struct control_request){
+        .id = 7, .op = "vip.add", .dry_run = is_dry_run, .args = value_row(&bench->arena, "vips %p", vips) };
+    assert_int_equal(api_command(view, &bench->request, "uid 0 on a", &bench->arena, ret, &bench->reply), 0);
+}
+
+static void test_every_evaluation_of_a_dry_run_lists_the_owner_of_a_new_vip(void **state)
+{
+    struct bench *bench = *state;
+    struct api_view view = cluster_view(bench->cluster);
+    struct command command;
+    struct outcome outcome;
+
+    bench->cluster->table->format = FORMAT_LAST;
+    for (int i = 0; i < 2; i++) {
+        translate_addition(bench, &view, true, &command);
+        assert_int_equal(api_trial(&view, &command, &bench->arena, &outcome).moves->n, 1);
+    }
+}
+
+static void test_every_evaluation_of_an_addition_chooses_an_owner(void **state)
+{
+    struct bench *bench = *state;
+    struct api_view view = cluster_view(bench->cluster);
+    struct command command;
+
+    bench->cluster->table->format = FORMAT_LAST;
+    for (int i = 0; i < 2; i++) {
+        translate_addition(bench, &view, false, &command);
+        assert_int_equal(command.vip_add.n_owners, 1);
+        assert_int_not_equal(command.vip_add.owners[0] - 1, SLOT_NONE);
+    }
+}
+
 static void test_set(void **state)
 {
     struct bench *bench = *state;
@@ -213,6 +252,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_set_that_nobody_could_honour_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_force_overrides_what_is_unsafe, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_trial_with_a_new_tracked_interface, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_every_evaluation_of_a_dry_run_lists_the_owner_of_a_new_vip, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_every_evaluation_of_an_addition_chooses_an_owner, setup, teardown),
         cmocka_unit_test_setup_teardown(test_set, setup, teardown),
         cmocka_unit_test_setup_teardown(test_disable_enable_delete, setup, teardown),
         cmocka_unit_test_setup_teardown(test_move, setup, teardown),
