@@ -749,6 +749,46 @@ static void test_wait(void **state)
     assert_false(waited(bench, wait, bench->cluster->table->applied + 1)); /* a follower that is behind */
 }
 
+/* The other VIP of the group cannot follow at once, because node c has not released it after its previous move. */
+static void test_wait_for_a_move_includes_the_group(void **state)
+{
+    struct bench *bench = *state;
+    struct cluster *cluster = bench->cluster;
+
+    assert_int_equal(add(bench, "10.0.0.50/24", "name", "web", "nodes*", "b", NULL), CONTROL_DONE);
+    assert_int_equal(add(bench, "10.0.0.51/24", "name", "db", "nodes*", "c", NULL), CONTROL_DONE);
+    cluster_pass(cluster, 500);
+    cluster->silent[2] = true;
+    assert_int_equal(set(bench, "web", "nodes*", "a,b", "group", "front", NULL), CONTROL_DONE);
+    assert_int_equal(set(bench, "db", "nodes*", "a,b", "group", "front", NULL), CONTROL_DONE);
+    assert_int_equal(ask(bench, "vip.move", "vips*", "web", "to", "a", NULL), CONTROL_DONE);
+    const struct value *wait = result(bench, "wait");
+    uint64_t index = bench->reply.index;
+
+    cluster_pass(cluster, 200);
+    assert_string_equal(text(shown(bench, "web"), "state"), "held");
+    assert_string_equal(text(shown(bench, "web"), "owner"), "a");
+    assert_false(waited(bench, wait, index));
+    cluster->silent[2] = false;
+    cluster_pass(cluster, 1000);
+    assert_true(waited(bench, wait, index));
+    assert_string_equal(text(shown(bench, "db"), "owner"), "a");
+}
+
+static void test_wait_for_a_move_ends_although_the_group_stays_split(void **state)
+{
+    struct bench *bench = *state;
+
+    assert_int_equal(add(bench, "10.0.0.50/24", "name", "web", "nodes*", "a,c", NULL), CONTROL_DONE);
+    assert_int_equal(add(bench, "10.0.0.51/24", "name", "db", "nodes*", "b", NULL), CONTROL_DONE);
+    assert_int_equal(set(bench, "web", "group", "front", NULL), CONTROL_DONE);
+    assert_int_equal(set(bench, "db", "group", "front", NULL), CONTROL_DONE);
+    cluster_pass(bench->cluster, 500);
+    const char *other = strcmp(text(shown(bench, "web"), "owner"), "a") == 0 ? "c" : "a";
+    assert_int_equal(ask(bench, "vip.move", "vips*", "web", "to", other, NULL), CONTROL_DONE);
+    WAITED(bench, 1000);
+}
+
 static void test_wait_for_what_cannot_be(void **state)
 {
     struct bench *bench = *state;
@@ -840,6 +880,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_leader_transfer, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_full_table_of_flows_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_wait_for_a_move_includes_the_group, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_wait_for_a_move_ends_although_the_group_stays_split, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait_for_what_cannot_be, setup, teardown),
         cmocka_unit_test_setup_teardown(test_garbled_requests, setup, teardown),
         cmocka_unit_test_setup_teardown(test_hint_for_unbracketed_node_address_outlives_the_request, setup, teardown),
