@@ -16,6 +16,7 @@
 #include "table/defaults.h"
 #include "table/timing.h"
 #include "wire/obstacle_fields.h"
+#include "empty_table.h"
 
 #define WORDS_MAX 24
 #define PILE_MAX 4096
@@ -1407,7 +1408,7 @@ int main(int argc, char **argv)
     if (!table || !before || !core || !pile) {
         fail("no memory");
     }
-    table_init(table);
+    make_table_empty(table);
     char line[512];
     while (fgets(line, sizeof line, in)) {
         line_number++;

@@ -34,6 +34,7 @@
 #include "import/import.h"
 #include "import/text.h"
 #include "table/format.h"
+#include "empty_table.h"
 
 #define EXAMPLES_DIR "tests/import"
 #define SECTIONS_MAX 24
@@ -76,7 +77,7 @@ static int set_up_cluster_table(void **state)
     struct outcome outcome;
     int n = LENGTH(NAMES);
 
-    table_init(&table);
+    make_table_empty(&table);
     for (int i = 0; i < n; i++) {
         nodes[i] = (struct found_node){.id = (uint64_t)i + 1, .role = i < 3 ? ROLE_VOTER : ROLE_SPARE};
         strcpy(nodes[i].name, NAMES[i]);

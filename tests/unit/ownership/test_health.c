@@ -14,6 +14,7 @@
 #include "placement/plan.h"
 #include "table/target.h"
 #include "core_bed.h"
+#include "empty_table.h"
 
 static struct table table;
 static struct plan_scratch scratch;
@@ -242,7 +243,7 @@ static void say(int node, uint64_t passing, uint64_t failing)
 /* Three admitted nodes with a link. */
 static int cluster(void **state)
 {
-    table_init(&table);
+    make_table_empty(&table);
     table.cluster_id = table.applied = 1;
     for (int i = 0; i < 3; i++) {
         struct node *node = &table.nodes[i];

@@ -12,6 +12,7 @@
 
 #include "table/command.h"
 #include "table/table.h"
+#include "empty_table.h"
 
 static struct table table;
 static struct outcome outcome;
@@ -44,7 +45,7 @@ static int setup(void **state)
         founders[i].at = endpoint_of("10.9.0.1:7400");
         founders[i].at.addr.bytes[3] = (uint8_t)(i + 1);
     }
-    table_init(&table);
+    make_table_empty(&table);
     strcpy(command.found.cluster, "prod");
     command.found.cluster_id = 7;
     command.found.timing = (struct timing){100, 300, 500, 20, 1000};
@@ -271,7 +272,7 @@ static void before_the_founding_it_says_nothing(void **state)
 {
     struct server server = {.id = 1, .voter = true};
 
-    table_init(&table);
+    make_table_empty(&table);
     table_configure(&table, 1, &server, 1);
     assert_int_equal(table.applied, 1);
     assert_int_equal(table.voters, 0);

@@ -11,6 +11,7 @@
 
 #include "ownership/core.h"
 #include "api/api.h"
+#include "empty_table.h"
 
 #define CLUSTER_NODES 3
 #define CLUSTER_EVENTS 1024
@@ -297,7 +298,7 @@ static inline struct cluster *cluster_open(void)
     cluster->daemon = (struct api_daemon){ .node = "a", .cluster = "test", .waits = "it waits", .id = 1, .started_ms = CLUSTER_WALL_MS, .fence = "kernel",
                                            .n_counters = 1, .counters = counters };
     cluster->now = 1000 * MS;
-    table_init(cluster->table);
+    make_table_empty(cluster->table);
     cluster_found(cluster);
     for (int slot = 0; slot < CLUSTER_NODES; slot++) {
         cluster_join(cluster, slot);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "empty_table.h"
 
 #define BED_RUN 77
 #define BED_FENCE_MOVES 16
@@ -343,7 +344,7 @@ static inline struct bed *bed_open_with(int nodes, const struct timing *timing)
     bed->core = calloc(1, core_size());
     bed->actions = calloc(1, sizeof *bed->actions);
     bed->start = bed->now = 1000000 * MS;
-    table_init(bed->table);
+    make_table_empty(bed->table);
     bed_found(bed, nodes, timing);
     for (int i = 0; i < nodes; i++) {
         bed_links(bed, i, true);

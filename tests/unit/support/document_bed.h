@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "document/cluster_document.h"
+#include "empty_table.h"
 
 #define TEXT_MAX (1024 * 1024)
 #define FIXTURE_NODES 4
@@ -41,7 +42,7 @@ static inline int set_up_four_node_table(void **state)
     struct command command = {.type = COMMAND_FOUND, .format = 2};
     struct outcome outcome;
 
-    table_init(&table);
+    make_table_empty(&table);
     for (int i = 0; i < FIXTURE_NODES; i++) {
         nodes[i] = (struct found_node){.id = (uint64_t)i + 1};
         nodes[i].name[0] = (char)('a' + i);

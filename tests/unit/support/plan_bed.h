@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "placement/plan.h"
+#include "empty_table.h"
 
 static struct table table;
 static struct plan_scratch scratch;
@@ -32,7 +33,7 @@ static inline struct prefix prefix_of(const char *text)
 /* n admitted, usable nodes a, b, c ... in 10.0.0.0/8 and 2001:db8::/64. */
 static inline void cluster(int n)
 {
-    table_init(&table);
+    make_table_empty(&table);
     memset(unsettled, 0, sizeof unsettled);
     table.cluster_id = 1;
     for (int i = 0; i < n; i++) {

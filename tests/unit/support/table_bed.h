@@ -18,6 +18,7 @@
 #include "table/format.h"
 #include "table/vmac.h"
 #include "table_digest.h"
+#include "empty_table.h"
 
 static struct table table;
 static struct table copy;
@@ -207,7 +208,7 @@ static inline int start(void **state)
 {
     struct command command;
 
-    table_init(&table);
+    make_table_empty(&table);
     command = founding();
     assert_int_equal(apply(&command), OUTCOME_DONE);
     for (int i = 0; i < 4; i++) {

@@ -8,6 +8,23 @@ static int empty(void **state)
     return 0;
 }
 
+static void test_make_table_empty_has_the_result_of_table_init(void **state)
+{
+    struct table *expected = calloc(1, sizeof *expected), *used = calloc(1, sizeof *used);
+    uint8_t *bytes = (uint8_t *)used;
+
+    /* This leaves runs of pages that are resident and runs that are not, and writes both ends. */
+    for (size_t offset = 0; offset < sizeof *used; offset += 100000) {
+        bytes[offset] = 0xff;
+    }
+    bytes[sizeof *used - 1] = 0xff;
+    table_init(expected);
+    make_table_empty(used);
+    assert_int_equal(memcmp(used, expected, sizeof *used), 0);
+    free(expected);
+    free(used);
+}
+
 static void founded(void **state)
 {
     struct command command = founding();
@@ -478,6 +495,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(takeover_precedes_its_fence_in_the_history),
+        cmocka_unit_test(test_make_table_empty_has_the_result_of_table_init),
         cmocka_unit_test_setup(founded, empty),
         cmocka_unit_test_setup(bad_foundings, empty),
         cmocka_unit_test_setup(eight_voters_are_too_many, empty),

@@ -24,6 +24,7 @@
 #include "table_digest.h"
 #include "wire/obstacle_fields.h"
 #include "wire/snapshot.h"
+#include "empty_table.h"
 
 static struct table table, decoded;
 static uint8_t bytes[SNAPSHOT_BYTES_MAX], again[SNAPSHOT_BYTES_MAX];
@@ -64,7 +65,7 @@ static void some_table(void)
     static struct move moves[2];
     struct command command = {.type = COMMAND_FOUND, .at_ms = 1, .who = ""};
 
-    table_init(&table);
+    make_table_empty(&table);
     for (int i = 0; i < 3; i++) {
         founders[i] = (struct found_node){.id = SOME_ID - (uint64_t)i, .name = {(char)('a' + i)}};
         assert_int_equal(endpoint_parse("[2001:db8:1::1]:7400", &founders[i].at), 0);
@@ -136,7 +137,7 @@ static size_t encode(void)
 
 static int decode(const void *from, size_t len, struct table *ret)
 {
-    table_init(ret);
+    make_table_empty(ret);
     return snapshot_decode(from, len, ret);
 }
 
@@ -165,7 +166,7 @@ static void round_trip(void **state)
 
 static void an_empty_table(void **state)
 {
-    table_init(&table);
+    make_table_empty(&table);
     assert_round_trip();
 }
 
@@ -878,7 +879,7 @@ static void damaged(void **state)
     for (size_t at = 0; at < len; at++) {
         uint8_t was = bytes[at];
 
-        /* table_init() of some MiB is what takes the time */
+        /* Each refusal clears the whole table, so a position gets only every fourth value. */
         for (size_t i = at % 4; i < sizeof VALUES; i += 4) {
             size_t len_again;
 
@@ -1023,7 +1024,7 @@ static void sessions_come_back(void **state)
     static uint8_t answer[SESSIONS_ANSWERS_BYTES / 8 + 11];
     const struct session *session;
 
-    table_init(&table);
+    make_table_empty(&table);
     table.format = 2;
     table.applied = 1;
     for (uint64_t i = 1; i <= SESSIONS_MAX + 5; i++) {
