@@ -40,8 +40,9 @@ struct addresses
     struct announce *announce;
     struct interim *interim;
     struct timer renew_timer;
-    int next_renewed_slot;        /* The next batch of renewals begins at this VIP. */
-    uint32_t shortest_lifetime_s; /* the shortest lifetime given since the current round of renewals began */
+    int next_renewed_slot; /* The next batch of renewals begins at this VIP. */
+    /* The addresses that were added or renewed in the current round need their next renewal this soon. */
+    uint64_t shortest_interval_ms;
     struct netlink_item batch[BATCH_MAX];
     /* The core may start another batch while it gets the results of this one. */
     struct netlink_item background_batch[INTERIM_BATCH_MAX];
@@ -268,7 +269,7 @@ void addresses_update_metrics(const struct addresses *addresses)
 /* ---------------------------------------------------------------- Lifetimes and renewals */
 
 /*
- * Returns the lifetime of an address in seconds.
+ * Returns the lifetime of an address in seconds, unless the lease needs a longer one.
  *
  * Without the packet fence, only the lifetime limits how long a host keeps answering for a VIP after its
  * daemon has died. It is then as short as whole seconds permit.
@@ -276,7 +277,7 @@ void addresses_update_metrics(const struct addresses *addresses)
  * With the fence, the lifetime merely removes leftover addresses. It then grows with the number of VIPs, so
  * that renewals take about 0.3 % of a processor even if one node holds all of them.
  */
-static uint32_t compute_lifetime_s(const struct addresses *addresses)
+static uint32_t compute_base_lifetime_s(const struct addresses *addresses)
 {
     const struct table *table = addresses->context->table;
 
@@ -291,6 +292,27 @@ static uint32_t compute_lifetime_s(const struct addresses *addresses)
     return (uint32_t)MAX(MAX(linear_s, quadratic_us / 1000000), LIFETIME_MIN_S);
 }
 
+static uint64_t compute_renewal_interval_ms(const struct addresses *addresses)
+{
+    return (uint64_t)compute_base_lifetime_s(addresses) * 1000 / RENEWALS_PER_LIFETIME;
+}
+
+/*
+ * Returns the lifetime of an address in seconds. With a packet fence, the address outlasts the lease of a
+ * daemon that restarts or stalls just before a renewal. No other node may take the VIP until then.
+ */
+static uint32_t compute_lifetime_s(const struct addresses *addresses)
+{
+    uint32_t base_s = compute_base_lifetime_s(addresses);
+
+    if (!packet_fence_exists(addresses->deps.fence)) {
+        return base_s;
+    }
+    uint64_t needed_ms =
+        compute_renewal_interval_ms(addresses) + addresses->context->table->timing.promise_ms;
+    return MAX(base_s, (uint32_t)((needed_ms + 999) / 1000));
+}
+
 /* Returns the lifetime for addresses that are added or renewed now, and tells the fence when they will have
  * expired. */
 static uint32_t grant_lifetime_s(struct addresses *addresses)
@@ -298,16 +320,12 @@ static uint32_t grant_lifetime_s(struct addresses *addresses)
     struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
     uint32_t lifetime_s = compute_lifetime_s(addresses);
 
-    addresses->shortest_lifetime_s = MIN(lifetime_s, addresses->shortest_lifetime_s);
+    addresses->shortest_interval_ms =
+        MIN(compute_renewal_interval_ms(addresses), addresses->shortest_interval_ms);
     if (fence) {
         fence_set_lifetime(fence, daemon_now() + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
     }
     return lifetime_s;
-}
-
-static uint64_t compute_renewal_interval_ms(uint32_t lifetime_s)
-{
-    return (uint64_t)lifetime_s * 1000 / RENEWALS_PER_LIFETIME;
 }
 
 static void renew_next_batch(void *ud);
@@ -318,8 +336,7 @@ static void on_batch_renewed(void *ud)
     uint64_t delay_ms = RENEW_BATCH_INTERVAL_MS;
 
     if (addresses->next_renewed_slot == 0) {
-        uint32_t lifetime_s = compute_lifetime_s(addresses);
-        delay_ms = compute_renewal_interval_ms(MIN(lifetime_s, addresses->shortest_lifetime_s));
+        delay_ms = MIN(compute_renewal_interval_ms(addresses), addresses->shortest_interval_ms);
     }
     timer_start(&addresses->renew_timer, renew_next_batch, delay_ms);
 }
@@ -359,7 +376,7 @@ static void renew_next_batch(void *ud)
     struct addresses *addresses = ud;
 
     if (addresses->next_renewed_slot == 0) {
-        addresses->shortest_lifetime_s = UINT32_MAX;
+        addresses->shortest_interval_ms = UINT64_MAX;
         addresses->ops->renewal_begins(addresses->ud);
     }
     int n = collect_renewals(addresses);
@@ -384,7 +401,7 @@ static void schedule_renewal_within(struct addresses *addresses, uint64_t delay_
 
 void addresses_reschedule_renewal(struct addresses *addresses)
 {
-    schedule_renewal_within(addresses, compute_renewal_interval_ms(compute_lifetime_s(addresses)));
+    schedule_renewal_within(addresses, compute_renewal_interval_ms(addresses));
 }
 
 void addresses_renew_soon(struct addresses *addresses)

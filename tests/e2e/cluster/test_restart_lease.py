@@ -1,9 +1,13 @@
 """Tests the time between the restart of a daemon and its first lease."""
 
+import signal
 import time
 
-from cluster import Cluster, wait_until
-from restarts import LONG_LEASE, client_can_ping, restart_without_acks
+import pytest
+
+from cluster import PATIENCE_S, Cluster, wait_until
+from restarts import LONG_LEASE, USUAL_LIFETIME_S, client_can_ping, restart_without_acks
+from waits import after, stays
 
 FENCE_REPLACED_S = 5  # This is half of LONG_LEASE, at whose end the earlier fence closes by itself.
 
@@ -36,6 +40,19 @@ def test_vip_replies_under_the_earlier_lease_until_the_new_daemon_has_its_own():
         cluster.wait_formed()
         assert list(cluster.wait_held(vip)) == [owner]
         assert client_can_ping(cluster, address)
+
+
+@pytest.mark.parametrize("fence", ["kernel", "nftables"])
+def test_address_does_not_expire_before_a_long_lease(fence):
+    with Cluster(1, profile="{interval: 100ms, suspect: 59s, promise: 60s, margin: 50ms, election: 60s}") as cluster:
+        cluster["a"].extra["fence"] = fence
+        vip = cluster.vip4(0)
+        owner = cluster.start().wait_formed().add_vip(vip)
+
+        owner.signal(signal.SIGUSR2)
+        assert owner.process.wait(PATIENCE_S) == 0
+        stays(lambda: owner.has(vip), until=after(USUAL_LIFETIME_S))
+        assert client_can_ping(cluster, vip.split("/")[0])
 
 
 def test_lease_from_before_the_restart_ends_before_another_node_takes_the_vip():

@@ -192,7 +192,7 @@ def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed
     """Those of an earlier run are there before it has added or renewed any; the fence would let the host answer for them."""
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
-        later = time.clock_gettime(time.CLOCK_BOOTTIME) + 6  # beyond what it was told at the start
+        later = time.clock_gettime(time.CLOCK_BOOTTIME) + 7  # beyond what it was told at the start
         wait_until(lambda: lifetime_s(node) > later, "it goes on being told")
 
 
