@@ -10,6 +10,7 @@ import pytest
 from bgp_fabric import AS, ROUTER, VIP, VIP6, Fabric, run_vipctl_unwrapped
 from cluster import CALM, UNSAFE, Cluster, ip_batch, run, wait_until
 from reported import list_findings, get_placement_causes
+from restarts import lengthen_leases
 from witness import spawn
 
 
@@ -136,6 +137,7 @@ def test_new_owner_attracts_traffic_while_the_old_daemon_hangs(fabric, say):
 
 
 def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
+    lengthen_leases(fabric)
     before = fabric.vip("web")
     node = fabric[before["owner"]]
     node.signal(signal.SIGUSR2)

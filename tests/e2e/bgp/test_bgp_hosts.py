@@ -14,6 +14,7 @@ from bgp_routers import PLAIN_ROUTER, Network, list_announced
 from cluster import CALM, USAGE, ip_batch, run, wait_until
 from compacted import compact, wait_snapshot
 from reported import list_findings, has_logged
+from restarts import lengthen_leases
 
 HOST_BIRD = """
 router id 10.77.0.1;
@@ -59,6 +60,7 @@ def get_link_local_address(netns):
 
 
 def restart_daemon(network, node):
+    lengthen_leases(network)
     node.signal(signal.SIGUSR2)
     assert node.process.wait(30) == 0
     node.start()

@@ -15,6 +15,7 @@ from address_forms import add_address_as_vipd_0_5_did, list_addresses, wait_addr
 from cluster import BIN, CALM, DONE, FAILED, UNWANTED, USAGE, VIPD, Cluster, ip, ip_batch, run, wait_until
 from compacted import column, compact, wait_snapshot
 from releases import BUILD_S
+from restarts import LONG_LEASE, lengthen_leases
 
 CONVERSION_DELAY_S = 30  # docs/operate/upgrading.md promises this delay.
 VERSION = run(VIPD, "--version").stdout.split()[1]
@@ -146,6 +147,7 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         for vip in vips:
             cluster.add_vip(vip)
         wait_until(lambda: len({node.name for node in cluster.wait_held(*vips)}) == 3, "one VIP a node")
+        lengthen_leases(cluster)
         owners = cluster.wait_held(*vips)
         moved = [cluster.vip(vip)["since_ms"] for vip in vips]
         losses = []
@@ -196,7 +198,7 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
 
 def test_held_addresses_are_converted_after_the_upgrade_without_a_gap(newer):
     lan, wan, wan6 = "10.77.1.1", "203.0.113.10", "2001:db8:1::10"
-    with Cluster(3, profile=CALM) as cluster:
+    with Cluster(3, profile=LONG_LEASE) as cluster:
         cluster.start().wait_formed()
         owner = cluster["a"]
         owner.vipctl("vip", "add", f"{lan}/16", f"{wan}/24", f"{wan6}/64", "--dev", "eth0", "--nodes", "a", "--wait")

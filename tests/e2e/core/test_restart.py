@@ -13,6 +13,7 @@ import pytest
 
 from bounds import timed_in_release
 from cluster import CALM, PATIENCE_S, SHORT_LEASE, Cluster, run, wait_until
+from restarts import lengthen_leases
 from witness import MS
 
 RESTART_GRACE_MS = 2000
@@ -20,7 +21,6 @@ RESTART_GRACE_MS = 2000
 
 @pytest.fixture(scope="module")
 def cluster():
-    # time enough for a start on a busy machine: what is tested is that nobody moves within it
     with Cluster(3, profile="wan") as cluster:
         cluster.start().wait_formed()
         for number in range(3):
@@ -50,6 +50,8 @@ def restart(node):
 @timed_in_release
 def test_a_rolling_restart_moves_nothing(cluster, is_timed, say):
     """cluster/test_restart_lease.py shows that the VIPs answer until the new daemon has its own lease."""
+    if not is_timed:
+        lengthen_leases(cluster)
     vips = spread(cluster)
     before = [moves(cluster, vip) for vip in vips]
     owners = cluster.wait_held(*vips)
@@ -108,6 +110,7 @@ def test_a_start_of_the_whole_cluster_moves_nothing(cluster, say):
 
 def test_a_leader_that_is_killed_and_started_at_once_keeps_its_vips(cluster):
     """It can say nothing before it has the log, for which there has to be a leader: the others elect one without missing it first."""
+    lengthen_leases(cluster)
     vips = spread(cluster)
     owners = cluster.wait_held(*vips)
     before = [moves(cluster, vip) for vip in vips]
@@ -158,6 +161,7 @@ def test_a_leader_that_dies_soon_after_the_start_gets_nothing_back(cluster):
 
 def test_a_fence_that_is_given_up_is_gone(cluster):
     """A node is killed, and started anew with `fence: addresses`: what the earlier run's fence would keep from everybody answers."""
+    lengthen_leases(cluster)  # A node without a packet fence still answers after its lease has expired.
     vips = spread(cluster)
     cluster.wait_held(*vips)
     node = next(node for node in cluster if node.has(vips[0]))

@@ -1,10 +1,12 @@
 """A pytest plugin that imitates a busy machine, on which the tests must also pass. The environment variable STALLS enables it, and is
 its random seed.
 
-It freezes one daemon or all of them for up to half a second at random times, and delays the test's own requests. Disks are slowed too
-(slow_disk.c), so a test can read the table while a decision of the leader is not yet written. STALLS=disks slows only the disks."""
+It freezes one daemon or all of them for up to half a second at random times, and delays the test's own requests. In some clusters, each
+restart of a daemon outlasts a lease of the timing CALM. Disks are slowed too (slow_disk.c), so a test can read the table while a
+decision of the leader is not yet written. STALLS=disks slows only the disks."""
 
 import contextlib
+import functools
 import os
 import pathlib
 import random
@@ -25,6 +27,7 @@ GAP_S, STALL_S = (0.02, 0.6), (0.02, 0.5)
 REST_S, SHARE_OF_RESTS = 4, 0.1
 SHARE_OF_WHOLE_STALLS = 0.2
 SHARE_OF_DELAYED_REQUESTS = 0.3
+SLOW_RESTART_S, SHARE_OF_CLUSTERS_WITH_SLOW_RESTARTS = 3, 0.5
 
 
 def is_daemon_running(node):
@@ -90,6 +93,21 @@ def add_slow_disk_preload(start):
     return start_with_slow_disk
 
 
+def add_slow_restarts(start, draw):
+    """Wraps Node.start(). A start needs much processor time, so a busy machine delays it more than any other step."""
+    delay = ("sh", "-c", f'sleep {SLOW_RESTART_S}; exec "$@"', "sh")
+
+    @functools.cache
+    def has_slow_restarts(_cluster_prefix):
+        return draw.random() < SHARE_OF_CLUSTERS_WITH_SLOW_RESTARTS
+
+    def start_sometimes_late(node, before=(), **options):
+        is_late = node.processes and has_slow_restarts(node.cluster.prefix)
+        return start(node, (*delay, *before) if is_late else before, **options)
+
+    return start_sometimes_late
+
+
 def pytest_configure(config):
     Node.start = add_slow_disk_preload(Node.start)
     if os.environ["STALLS"] == "disks":
@@ -98,6 +116,7 @@ def pytest_configure(config):
         raise pytest.UsageError("STALLS needs control groups of version 2, which are not mounted")
     draw = random.Random(os.environ["STALLS"] + os.environ.get("PYTEST_XDIST_WORKER", ""))
     Node.vipctl_raw, control.ask = add_random_delays(Node.vipctl_raw, draw), add_random_delays(control.ask, draw)
+    Node.start = add_slow_restarts(Node.start, draw)
     group, ended = find_cgroup2() / f"vipd-e2e-stalls-{secrets.token_hex(4)}", threading.Event()
     group.mkdir()
     thread = threading.Thread(target=freeze_daemons_randomly, args=(group, draw, ended), daemon=True)

@@ -17,7 +17,7 @@ from attachment_hosts import (VIP, add_namespace, add_pods, hold_vip, needs_tcx,
 from bounds import timed_in_release
 from cluster import PATIENCE_S, TOP, ip, ip_batch, wait_until
 from reported import list_findings
-from restarts import client_can_ping
+from restarts import client_can_ping, lengthen_leases
 from waits import stays
 from witness import compiled
 
@@ -109,8 +109,11 @@ def test_interface_that_moves_into_a_container_takes_no_program_along():
 
 @needs_tcx
 @pytest.mark.exclusive
-def test_restart_without_a_descriptor_store_loses_no_ping():
+@timed_in_release
+def test_restart_without_a_descriptor_store_loses_no_ping(is_timed):
     with hold_vip(start_unprivileged, n_nodes=3) as node:
+        if not is_timed:
+            lengthen_leases(node.cluster)
         guests = [f"link add veth{i} up master docker0 type veth peer name guest{i}" for i in range(40)]
         ip_batch(["link add docker0 up type bridge", *guests], node.netns)
         wait_for_pass_over_interfaces(node)

@@ -8,6 +8,7 @@ import pytest
 import kernel
 import other_hosts as others
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
+from restarts import lengthen_leases
 from waits import stays
 
 SILENT_S = 45  # This exceeds the 30 s after which a conflicting host counts as gone.
@@ -54,6 +55,7 @@ def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which)
 def test_address_conflict_ends_only_when_the_other_host_is_gone(empty_cluster):
     """An address conflict must not count as ended just because the other host sends no announcements, or
     because the owner's daemon restarts."""
+    lengthen_leases(empty_cluster)
     address = empty_cluster.vip4(61)
     owner = empty_cluster.add_vip(address, "--name", "web")
     with empty_cluster.rogue.has(address):

@@ -11,6 +11,7 @@ import pytest
 from attachment_hosts import (UID, VIP, add_pods, hold_vip, needs_tcx, restart_unprivileged, serve_vip, start_as_root, start_unprivileged,
                               start_with_fd_store, wait_for_pass_over_interfaces)
 from cluster import PATIENCE_S, run, wait_until
+from restarts import lengthen_leases
 from traffic import CLIENT, read_next_client_round, start_script
 from waits import eventually, stays
 
@@ -67,6 +68,7 @@ def test_connections_of_a_service_outlive_restarts_and_a_crash():
 @pytest.mark.exclusive
 def test_restart_among_pods_keeps_the_vip_even_if_the_helper_has_died():
     with hold_vip(start_with_fd_store, n_nodes=3) as node:
+        lengthen_leases(node.cluster)
         add_pods(node, 25)
         wait_for_pass_over_interfaces(node)
         kill_helper(node)

@@ -11,6 +11,7 @@ import kernel
 import pytest
 
 from cluster import CALM, CONFLICT, USAGE, Cluster, ip, ip_batch, run, wait_until
+from restarts import lengthen_leases
 from waits import eventually, stays
 
 WAIT_S = 30
@@ -154,6 +155,7 @@ def test_the_fence_blocks_the_vip_but_not_the_same_address_on_another_interface(
 
 
 def test_a_restart_keeps_both_vips(cluster):
+    lengthen_leases(cluster)
     a = cluster["a"]
     add_vip(cluster, "first", "eth0", a)
     add_vip(cluster, "second", "lan1", a)

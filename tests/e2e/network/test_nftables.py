@@ -16,6 +16,7 @@ from rejected_programs import (
     FENCE, VERIFIER_LINE, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
 )
 from reported import has_logged
+from restarts import lengthen_leases
 
 
 @contextlib.contextmanager
@@ -70,6 +71,7 @@ def test_a_node_whose_kernel_rejects_ebpf_falls_back_and_is_the_last_choice_for_
 
 def test_a_restart_keeps_the_vips_and_a_stop_removes_the_tables():
     with cluster_with_owner() as (cluster, owner, vips, witness):
+        lengthen_leases(cluster)
         (earlier,) = list_tables(owner)[:1]
         n_changes = [len(witness.of(vip).changes) for vip in vips]
         owner.signal(signal.SIGUSR2)

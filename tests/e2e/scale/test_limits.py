@@ -5,7 +5,9 @@ import time
 
 import pytest
 
+from bounds import timed_in_release
 from cluster import CALM, Cluster, ip, wait_until
+from restarts import LONG_LEASE
 
 VIPS_MAX = 16384
 
@@ -70,8 +72,8 @@ def test_a_vip_that_comes_when_many_have_gone_is_renewed_in_time(say):
         last = cluster.vip4(2000)
         cluster.add_vip(last)
         mark = len(node.log_text())
-        until = time.monotonic() + 13  # four of its lives, and more than a round took when there were many
-        wait_until(lambda: time.monotonic() > until, "four lives")
+        until = time.monotonic() + 13  # three of its lives, and more than a round took when there were many
+        wait_until(lambda: time.monotonic() > until, "three lives")
         vanished = node.log_text()[mark:].count("vipd is adding it again")
         say(f"vanished {vanished} times")
         assert vanished < 2  # at the end of each life, when the round came too late; a host may stand still for one
@@ -83,9 +85,10 @@ def events(cluster, kind):
 
 @pytest.mark.exclusive
 @pytest.mark.limit(400)
-def test_a_node_with_thousands_of_vips_dies_and_runs_again(say):
+@timed_in_release
+def test_a_node_with_thousands_of_vips_dies_and_runs_again(is_timed, say):
     """At once: it has them still. Later: another node has them, and neither takes the other for a stranger."""
-    with Cluster(3, profile=CALM) as cluster:
+    with Cluster(3, profile=CALM if is_timed else LONG_LEASE) as cluster:
         cluster.start().wait_formed()
         a, b = cluster["a"], cluster["b"]
         many = [f"10.77.{10 + number // 250}.{number % 250 + 1}" for number in range(9000)]

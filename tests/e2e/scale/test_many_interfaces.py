@@ -6,7 +6,9 @@ import socket
 import pytest
 
 import kernel
+from bounds import timed_in_release
 from cluster import CALM, UNSAFE, Cluster, ip_batch, wait_until
+from restarts import LONG_LEASE
 from waits import eventually, stays
 
 LIMIT = 256
@@ -100,11 +102,12 @@ def get_doctor_output(node):
 
 @pytest.mark.exclusive
 @pytest.mark.parametrize("own_addresses", [True, False], ids=["own-addresses", "no-addresses"])
-def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
+@timed_in_release
+def test_256_interfaces_carry_vips_and_fail_over(own_addresses, is_timed):
     """If the routers have their own addresses in the VLANs, vipd selects the interfaces itself, and eth0
     is one of the 256. Otherwise each node's configuration file lists 256 VLAN interfaces, and the VIPs
     refer to them by their altnames."""
-    with Cluster(3, profile=CALM) as cluster:
+    with Cluster(3, profile=CALM if is_timed else LONG_LEASE) as cluster:
         routers = make_routers(cluster)
         vlans = range(LIMIT - 1 if own_addresses else LIMIT)
         add_vlans(cluster, vlans, own_addresses)
