@@ -10,7 +10,7 @@ import pytest
 from bgp_fabric import AS, ROUTER, VIP, VIP6, Fabric, run_vipctl_unwrapped
 from cluster import CALM, UNSAFE, Cluster, ip_batch, run, wait_until
 from reported import list_findings, get_placement_causes
-from restarts import lengthen_leases
+from restarts import lengthen_leases, restart_daemon
 from witness import spawn
 
 
@@ -140,9 +140,7 @@ def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
     lengthen_leases(fabric)
     before = fabric.vip("web")
     node = fabric[before["owner"]]
-    node.signal(signal.SIGUSR2)
-    assert node.process.wait(30) == 0
-    node.start()
+    restart_daemon(node)
     fabric.wait_formed()
     wait_until(lambda: {row["state"] for row in node.vipctl("bgp")["rows"]} == {"up"}, "it knows its sessions")
     assert fabric.vip("web")["moved"] == before["moved"]

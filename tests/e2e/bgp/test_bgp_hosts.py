@@ -3,7 +3,6 @@
 import contextlib
 import os
 import re
-import signal
 import subprocess
 import sys
 import time
@@ -14,7 +13,7 @@ from bgp_routers import PLAIN_ROUTER, Network, list_announced
 from cluster import CALM, USAGE, ip_batch, run, wait_until
 from compacted import compact, wait_snapshot
 from reported import list_findings, has_logged
-from restarts import lengthen_leases
+from restarts import lengthen_leases, restart_daemon
 
 HOST_BIRD = """
 router id 10.77.0.1;
@@ -59,11 +58,9 @@ def get_link_local_address(netns):
     return re.search(r"fe80::[0-9a-f:]+", run("ip", "-n", netns, "-6", "addr", "show", "dev", "eth0").stdout)[0]
 
 
-def restart_daemon(network, node):
+def restart_within_lease(network, node):
     lengthen_leases(network)
-    node.signal(signal.SIGUSR2)
-    assert node.process.wait(30) == 0
-    node.start()
+    restart_daemon(node)
     network.wait_formed()
 
 
@@ -148,7 +145,7 @@ def test_only_the_owner_announces_an_every_node_vip_without_a_service(network):
 
     # A restart takes the route over, so the router sees no withdrawal.
     before = re.findall(r"Import withdraws: +(\d+)", network.ask_router("show", "protocols", "all"))
-    restart_daemon(network, network["b"])
+    restart_within_lease(network, network["b"])
     assert re.findall(r"Import withdraws: +(\d+)", network.ask_router("show", "protocols", "all")) == before
 
     network.any().vipctl("service", "del", "echo")
@@ -173,7 +170,7 @@ def test_restart_from_a_snapshot_keeps_the_vips_of_a_node_with_named_routers(net
     compact(leader, leader, applied)
     wait_snapshot(c, applied)
     moved = network.vip("web")["moved"]
-    restart_daemon(network, c)
+    restart_within_lease(network, c)
     network.any().vipctl("vip", "add", VIP6, "--bgp", "--nodes", "c", "--wait")
     wait_until(lambda: [row["vips"] for row in network.get_sessions("c")] == [1, 1], "the new daemon has asked BIRD")
     assert network.vip("web")["moved"] == moved

@@ -15,7 +15,7 @@ from address_forms import add_address_as_vipd_0_5_did, list_addresses, wait_addr
 from cluster import BIN, CALM, DONE, FAILED, UNWANTED, USAGE, VIPD, Cluster, ip, ip_batch, run, wait_until
 from compacted import column, compact, wait_snapshot
 from releases import BUILD_S
-from restarts import LONG_LEASE, lengthen_leases
+from restarts import LONG_LEASE, lengthen_leases, restart_daemon
 
 CONVERSION_DELAY_S = 30  # docs/operate/upgrading.md promises this delay.
 VERSION = run(VIPD, "--version").stdout.split()[1]
@@ -63,13 +63,6 @@ def end_of(node):
     return node.log_text()[node.log_text().rindex("--- start"):]
 
 
-def replace(node, vipd):
-    """As `systemctl restart vipd` does once another vipd is installed."""
-    node.signal(signal.SIGUSR2)
-    assert node.process.wait(60) == 0
-    node.start(vipd=vipd)
-
-
 def test_two_versions_in_every_role(newer, say):
     with Cluster(3, profile=CALM) as cluster:
         old, third, new = cluster["a"], cluster["b"], cluster["c"]
@@ -110,7 +103,7 @@ def test_two_versions_in_every_role(newer, say):
         say(text.strip().replace("\n", " | "))
         shown = old.vipctl_raw("node", "list").stdout.splitlines()
         assert shown[0].split()[-1] == "VERSION" and [line.split()[-1] for line in shown[1:]] == [VERSION, VERSION, newer.version]
-        replace(new, VIPD)  # nothing has gone over yet: back is as good as forth
+        restart_daemon(new, vipd=VIPD)  # nothing has gone over yet: back is as good as forth
         cluster.wait_formed()
         wait_until(lambda: formats(old) == (LAST, {"a": OURS, "b": OURS, "c": OURS}), "all of one version again")
         assert "VERSION" not in old.vipctl_raw("node", "list").stdout
@@ -157,7 +150,7 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
             for node in [*(n for n in cluster.founders if n is not cluster.leader()), cluster.leader()]:
                 assert newer.mark(node, "too early").returncode != DONE
                 begin = time.monotonic_ns()
-                replace(node, newer.vipd)
+                restart_daemon(node, vipd=newer.vipd)
                 cluster.wait_formed()
                 assert cluster.wait_held(*vips) == owners
                 losses.append((node, [(owner, witness.of(vip).lost_pings(begin)) for vip, owner in zip(vips, owners)]))
@@ -174,7 +167,7 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
             assert all(lost == 0 for owner, lost in pings if owner is not restarted), losses
 
         back = cluster["b"]
-        replace(back, VIPD)
+        restart_daemon(back, vipd=VIPD)
         said = end_of(back)
         assert "a data format that this version cannot read" in said, said
         assert f"version={VERSION} format={LAST + 1} reads=1..{LAST}" in said, said
@@ -215,12 +208,12 @@ def test_held_addresses_are_converted_after_the_upgrade_without_a_gap(newer):
         for address, subnet in routes.items():
             ip("-n", owner.netns, "route", "add", subnet, "dev", "eth0", "src", address)
         cluster.wait_formed()
-        replace(cluster["b"], newer.vipd)
+        restart_daemon(cluster["b"], vipd=newer.vipd)
         cluster.wait_formed()
 
         with cluster.witness(lan, period_ms=50, ping_ms=10) as witness:
             last_restart = time.monotonic()
-            replace(cluster["c"], newer.vipd)
+            restart_daemon(cluster["c"], vipd=newer.vipd)
             wait_until(lambda: formats(owner)[0] == LAST + 1, "the cluster has switched to the new format")
             cluster.wait_formed()
             upgraded_ns = time.monotonic_ns()

@@ -13,7 +13,7 @@ import pytest
 
 from bounds import timed_in_release
 from cluster import CALM, PATIENCE_S, SHORT_LEASE, Cluster, run, wait_until
-from restarts import lengthen_leases
+from restarts import lengthen_leases, restart_daemon
 from witness import MS
 
 RESTART_GRACE_MS = 2000
@@ -40,13 +40,6 @@ def moves(cluster, vip):
     return cluster.any().vipctl("vip", "show", vip.split("/")[0])["since_ms"]
 
 
-def restart(node):
-    """As `systemctl restart vipd` does with the unit's RestartKillSignal."""
-    node.signal(signal.SIGUSR2)
-    assert node.process.wait(PATIENCE_S) == 0
-    node.start()
-
-
 @timed_in_release
 def test_a_rolling_restart_moves_nothing(cluster, is_timed, say):
     """cluster/test_restart_lease.py shows that the VIPs answer until the new daemon has its own lease."""
@@ -59,7 +52,7 @@ def test_a_rolling_restart_moves_nothing(cluster, is_timed, say):
         for vip in vips:
             wait_until(lambda v=vip: witness.answering(v), "answers")
         for node in list(cluster):
-            restart(node)
+            restart_daemon(node)
             cluster.wait_formed()
             cluster.wait_held(*vips)
         outages = [witness.of(vip).ping_outage_ms() for vip in vips]

@@ -6,12 +6,12 @@ import functools
 import os
 import pathlib
 import shutil
-import signal
 import tempfile
 
 import pytest
 
-from cluster import PATIENCE_S, TOP, run, wait_until
+from cluster import TOP, run, wait_until
+from restarts import restart_daemon
 
 RELEASE_0_5 = "8450897f"
 RELEASE_0_6 = "3db4ff18"
@@ -45,9 +45,7 @@ def build_vipd(commit):
 
 def upgrade_node(node):
     """Restarts the node with this version, as the installation of a package does."""
-    node.signal(signal.SIGUSR2)
-    assert node.process.wait(PATIENCE_S) == 0
-    node.start()
+    restart_daemon(node)
     node.cluster.wait_formed()
 
 

@@ -35,6 +35,13 @@ def lengthen_leases(cluster):
     wait_until(lambda: all(get_shortest_lifetime_s(node) > USUAL_LIFETIME_S for node in running), "the addresses have been renewed")
 
 
+def restart_daemon(node, **options):
+    """Restarts the daemon as `systemctl restart vipd` does. The options are those of Node.start()."""
+    node.signal(signal.SIGUSR2)
+    assert node.process.wait(PATIENCE_S) == 0
+    node.start(**options)
+
+
 def restart_without_acks(node, eternal=()):
     """Restarts the daemon so that it catches up with the Raft log over TCP, but receives no heartbeat
     acks and therefore gets no lease. The addresses in `eternal` do not expire meanwhile."""
