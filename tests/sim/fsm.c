@@ -379,7 +379,6 @@ void fsm_found(struct sim_node *node)
 {
     struct found_node nodes[SIM_NODES];
     int n = 0;
-    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST, .at_ms = 1700000000000};
     size_t len;
     uint64_t index;
 
@@ -387,6 +386,7 @@ void fsm_found(struct sim_node *node)
         node->table->applied < consensus_barrier(node->consensus)) {
         return;
     }
+    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST, .at_ms = 1700000000000};
     memset(nodes, 0, sizeof nodes);
     for (int i = 0; i < world.n; i++) {
         if (!world.nodes[i].out) {

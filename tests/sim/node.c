@@ -39,7 +39,8 @@ static uint64_t next_timer(const struct sim_node *node)
     own = node->adopt_due < own ? node->adopt_due : own;
     own = MIN(own, node->attach_due);
 
-    for (int i = 0; i < stateless_get_vip_table(node)->vips_end || i < ADDRS; i++) {
+    const int end = MAX(stateless_get_vip_table(node)->vips_end, ADDRS);
+    for (int i = 0; i < end; i++) {
         if (i < VIPS_MAX && node->announcing[i].on && node->announcing[i].at < own) {
             own = node->announcing[i].at;
         }

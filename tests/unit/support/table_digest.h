@@ -4,6 +4,8 @@
 /* table_digest(): a hash of everything that is replicated, for tests that compare tables. It does not use the rows of wire/, so it notices a member
  * that these leave out. */
 
+#include <endian.h>
+
 #include "base/fnv.h"
 #include "table/table.h"
 #include "table/format.h"
@@ -21,14 +23,27 @@ static uint64_t digest_number(uint64_t hash, uint64_t value)
     return hash ^ hash >> 32;
 }
 
+/* Takes eight bytes in each step, because the simulator computes a digest for every fourth entry on every node. */
+static uint64_t digest_bytes(uint64_t hash, const void *bytes, size_t len)
+{
+    const uint8_t *input = bytes;
+    uint64_t word;
+
+    for (; len >= sizeof word; input += sizeof word, len -= sizeof word) {
+        memcpy(&word, input, sizeof word);
+        hash = digest_number(hash, le64toh(word));
+    }
+    return fnv64_update(hash, input, len);
+}
+
 static uint64_t digest_text(uint64_t hash, const char *value)
 {
-    return fnv64_update(hash, value, strlen(value) + 1);
+    return digest_bytes(hash, value, strlen(value) + 1);
 }
 
 static uint64_t digest_addr(uint64_t hash, const struct addr *addr)
 {
-    return fnv64_update(digest_number(hash, addr->family), addr->bytes, sizeof addr->bytes);
+    return digest_bytes(digest_number(hash, addr->family), addr->bytes, sizeof addr->bytes);
 }
 
 static uint64_t digest_prefers(uint64_t hash, const struct prefer *prefers, unsigned n)
@@ -46,7 +61,7 @@ static uint64_t digest_links(uint64_t hash, const struct link *links, unsigned n
     hash = digest_number(hash, n);
     FOR_FIRST(link, links, n) {
         hash = digest_number(digest_text(hash, link->name), (uint64_t)link->up | (uint64_t)link->no_ipv6 << 1 | (uint64_t)link->bgp << 2 | (uint64_t)link->out << 4);
-        hash = fnv64_update(hash, link->mac, sizeof link->mac);
+        hash = digest_bytes(hash, link->mac, sizeof link->mac);
         hash = link->alone_ms == 0 && !link->answered ? hash : digest_number(hash, (uint64_t)link->alone_ms); /* of the third format: never in earlier ones */
         hash = digest_number(hash, link->n_prefixes);
         FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
@@ -103,7 +118,7 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
         hash = digest_text(digest_text(hash, node->faults.fence), node->faults.services);
     }
     if (node_has_credential(node)) { /* of the second */
-        hash = fnv64_update(hash, node->credential, sizeof node->credential);
+        hash = digest_bytes(hash, node->credential, sizeof node->credential);
     }
     if (node->drained_ms != 0) { /* of the third */
         hash = digest_text(digest_number(hash, (uint64_t)node->drained_ms), node->drained_by);
@@ -148,13 +163,13 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
                             (uint64_t)vip->settings.no_reset << 3 | (uint64_t)vip->settings.stateless << 4);
     hash = digest_hooks(hash, table_vip_hooks(table, slot));
     hash = digest_number(hash, vip->settings.failback);
-    hash = digest_number(fnv64_update(hash, vip->obstacles.conflict.mac, MAC_SIZE), single_obstacle_get_kind(&vip->obstacles));
+    hash = digest_number(digest_bytes(hash, vip->obstacles.conflict.mac, MAC_SIZE), single_obstacle_get_kind(&vip->obstacles));
     hash = digest_number(digest_number(hash, single_obstacle_get_error(&vip->obstacles)), vip->refused);
     hash = digest_number(hash, (uint64_t)vip_get_obstacle_time_ms(vip));
     if (table->format >= OBSTACLES_FORMAT) {
-        hash = fnv64_update(hash, &vip->cause, sizeof vip->cause);
+        hash = digest_bytes(hash, &vip->cause, sizeof vip->cause);
         hash = digest_number(digest_number(hash, vip->obstacles.conflict.kind), vip->obstacles.refusal.kind);
-        hash = fnv64_update(digest_number(hash, vip->obstacles.provider), vip->refused_for, sizeof vip->refused_for);
+        hash = digest_bytes(digest_number(hash, vip->obstacles.provider), vip->refused_for, sizeof vip->refused_for);
     }
     if (table->format < 2) {
         return hash;
@@ -218,12 +233,12 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     hash = digest_number(digest_number(hash, entry->index), (uint64_t)entry->at_ms);
     hash = digest_number(digest_number(hash, entry->kind), entry->reason);
     hash = digest_number(digest_number(hash, (uint64_t)entry->from), (uint64_t)entry->to);
-    hash = digest_number(fnv64_update(hash, entry->mac, sizeof entry->mac), entry->took_ms);
+    hash = digest_number(digest_bytes(hash, entry->mac, sizeof entry->mac), entry->took_ms);
     hash = digest_number(hash, (uint64_t)entry->set | (uint64_t)entry->enabled << 32);
     hash = digest_number(digest_number(digest_number(hash, entry->number), entry->n_names), entry->names_at);
     hash = entry->missed != 0 ? digest_number(hash, (uint64_t)entry->missed << 1 | entry->no_majority) : hash;
     if (entry->cause.kind != CONDITION_NONE) { /* since format 7 */
-        hash = fnv64_update(hash, &entry->cause, sizeof entry->cause);
+        hash = digest_bytes(hash, &entry->cause, sizeof entry->cause);
     }
     if (entry->sudo_user[0] != '\0') { /* since format 8 */
         hash = digest_text(hash, entry->sudo_user);
@@ -242,7 +257,7 @@ static uint64_t digest_maintenance(uint64_t hash, const struct maintenance *m)
     hash = digest_number(hash, (uint64_t)m->lost | (uint64_t)m->held << 1 | (uint64_t)m->restart << 2 |
                             (uint64_t)m->force << 3);
     hash = digest_number(digest_number(digest_number(hash, m->settle_ms), m->drain_ms), m->return_ms);
-    hash = fnv64_update(digest_number(hash, m->words_size), m->words, m->words_size);
+    hash = digest_bytes(digest_number(hash, m->words_size), m->words, m->words_size);
     hash = digest_number(digest_number(hash, (uint64_t)m->at), m->n_steps);
     FOR_FIRST(step, m->steps, m->n_steps) {
         hash = digest_text(digest_number(digest_number(hash, (uint64_t)step->node), step->id), step->name);
@@ -408,7 +423,7 @@ static uint64_t digest_sessions(uint64_t hash, const struct sessions *sessions)
         hash = digest_number(digest_number(digest_number(hash, session->request), session->index), session->at);
         hash = digest_number(digest_number(digest_number(hash, session->code), session->answer_at), session->answer_size);
     }
-    return fnv64_update(hash, sessions->answers, MIN(sessions->answered, SESSIONS_ANSWERS_BYTES));
+    return digest_bytes(hash, sessions->answers, MIN(sessions->answered, SESSIONS_ANSWERS_BYTES));
 }
 
 static inline uint64_t table_digest(const struct table *table)
@@ -440,7 +455,7 @@ static inline uint64_t table_digest(const struct table *table)
     }
     hash = digest_number(hash, table->checks_index);
     hash = digest_number(digest_number(hash, table->n_history), table->n_events);
-    hash = fnv64_update(digest_number(hash, table->n_history_names), table->history_names,
+    hash = digest_bytes(digest_number(hash, table->n_history_names), table->history_names,
                      table->n_history_names < HISTORY_NAMES_BYTES ? table->n_history_names : HISTORY_NAMES_BYTES);
     for (uint64_t i = 0; i < table->n_history && i < HISTORY_MAX; i++) {
         hash = digest_history(hash, table, i);
@@ -452,7 +467,7 @@ static inline uint64_t table_digest(const struct table *table)
     hash = digest_number(hash, table->n_kept);
     for (uint64_t i = 0; i < table->n_kept && i < KEPT_MAX; i++) {
         hash = digest_number(digest_number(hash, table->kept[i].revision), (uint64_t)table->kept[i].until_ms);
-        hash = fnv64_update(digest_number(hash, table->kept[i].size), table->kept[i].text, table->kept[i].size);
+        hash = digest_bytes(digest_number(hash, table->kept[i].size), table->kept[i].text, table->kept[i].size);
     }
     hash = digest_receivers(digest_services(hash, table), table);
     return digest_sessions(digest_maintenance(hash, &table->maintenance), &table->sessions);
