@@ -10,6 +10,7 @@
 #include "api/cluster/maintenance.h"
 #include "api/cluster/member.h"
 #include "api/cluster/rows.h"
+#include "api/dispatch/group_wait.h"
 #include "api/problems/kernel_errors.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
@@ -189,42 +190,6 @@ static bool routes_settled(const struct api_view *view, int slot, char why[WHY_S
     return true;
 }
 
-/* Returns whether a VIP is moving, or may yet move to the node `owner`. That is false once the planner has left it elsewhere. */
-static bool is_following(const struct api_view *view, int slot, int owner)
-{
-    char why[192];
-
-    if (vip_state_moves(api_get_vip_state(view, slot, why))) {
-        return true;
-    }
-    if (view->table->vips[slot].owner == owner) {
-        return false;
-    }
-    return !core_vip_settled(view->core, slot, view->now) || core_change_pending(view->core, slot, 0);
-}
-
-/* A group moves with each of its VIPs, so a move is in effect only when the groups of the named `vips` have followed. */
-static bool groups_have_followed(const struct api_view *view, const struct value *vips, char why[WHY_SIZE])
-{
-    const struct table *table = view->table;
-    const struct vip *named[GROUPS_MAX] = {NULL};
-
-    FOR_ITEMS(item, vips) {
-        int slot = api_find_vip_slot(table, value_as_string(item, ""));
-        if (slot != SLOT_NONE && table->vips[slot].group != SLOT_NONE) {
-            named[table->vips[slot].group] = &table->vips[slot];
-        }
-    }
-    FOR_VIPS(slot, vip, table) {
-        const struct vip *leading = vip->group == SLOT_NONE ? NULL : named[vip->group];
-        if (leading != NULL && vip->settings.enabled && is_following(view, slot, leading->owner)) {
-            snprintf(why, WHY_SIZE, "%.63s is in the same group as %.63s, and is still moving", vip->name, leading->name);
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool vips_settled(const struct api_view *view, const struct value *args, const struct value *vips,
                          char why[WHY_SIZE])
 {
@@ -253,7 +218,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
             return false;
         }
     }
-    return !streq(until, "vip.move") || groups_have_followed(view, vips, why);
+    return !streq(until, "vip.move") || api_have_groups_followed(view, args, why, WHY_SIZE);
 }
 
 /* Every VIP of the cluster; `why` names the first that is not. */
