@@ -218,7 +218,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
             return false;
         }
     }
-    return !streq(until, "vip.move") || api_have_groups_followed(view, args, why, WHY_SIZE);
+    return gone || api_have_groups_followed(view, args, why, WHY_SIZE);
 }
 
 /* Every VIP of the cluster; `why` names the first that is not. */

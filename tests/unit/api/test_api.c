@@ -750,9 +750,8 @@ static void test_wait(void **state)
 }
 
 /* The other VIP of the group cannot follow at once, because node c has not released it after its previous move. */
-static void test_wait_for_a_move_includes_the_group(void **state)
+static void make_group_with_a_slow_vip(struct bench *bench)
 {
-    struct bench *bench = *state;
     struct cluster *cluster = bench->cluster;
 
     assert_int_equal(add(bench, "10.0.0.50/24", "name", "web", "nodes*", "b", NULL), CONTROL_DONE);
@@ -761,7 +760,11 @@ static void test_wait_for_a_move_includes_the_group(void **state)
     cluster->silent[2] = true;
     assert_int_equal(set(bench, "web", "nodes*", "a,b", "group", "front", NULL), CONTROL_DONE);
     assert_int_equal(set(bench, "db", "nodes*", "a,b", "group", "front", NULL), CONTROL_DONE);
-    assert_int_equal(ask(bench, "vip.move", "vips*", "web", "to", "a", NULL), CONTROL_DONE);
+}
+
+static void assert_wait_lasts_until_the_group_is_on_a(struct bench *bench)
+{
+    struct cluster *cluster = bench->cluster;
     const struct value *wait = result(bench, "wait");
     uint64_t index = bench->reply.index;
 
@@ -773,6 +776,58 @@ static void test_wait_for_a_move_includes_the_group(void **state)
     cluster_pass(cluster, 1000);
     assert_true(waited(bench, wait, index));
     assert_string_equal(text(shown(bench, "db"), "owner"), "a");
+}
+
+static void test_wait_for_a_move_includes_the_group(void **state)
+{
+    struct bench *bench = *state;
+
+    make_group_with_a_slow_vip(bench);
+    assert_int_equal(ask(bench, "vip.move", "vips*", "web", "to", "a", NULL), CONTROL_DONE);
+    assert_wait_lasts_until_the_group_is_on_a(bench);
+}
+
+static void test_wait_for_an_attribute_that_moves_a_vip_includes_the_group(void **state)
+{
+    struct bench *bench = *state;
+
+    make_group_with_a_slow_vip(bench);
+    assert_int_equal(set(bench, "web", "nodes*", "a", NULL), CONTROL_DONE);
+    assert_wait_lasts_until_the_group_is_on_a(bench);
+}
+
+/* The new member can only be on node a, and node c is slow to release the other VIP. */
+static void add_member_that_attracts_its_group(struct bench *bench)
+{
+    assert_int_equal(add(bench, "10.0.0.50/24", "name", "web", "nodes*", "a", NULL), CONTROL_DONE);
+    assert_int_equal(add(bench, "10.0.0.51/24", "name", "db", "nodes*", "c", NULL), CONTROL_DONE);
+    assert_int_equal(set(bench, "db", "nodes*", "a,c", "group", "front", NULL), CONTROL_DONE);
+    cluster_pass(bench->cluster, 500);
+    bench->cluster->silent[2] = true;
+    assert_int_equal(set(bench, "web", "group", "front", NULL), CONTROL_DONE);
+}
+
+static void test_wait_for_a_new_member_includes_the_group_that_comes_to_it(void **state)
+{
+    struct bench *bench = *state;
+
+    add_member_that_attracts_its_group(bench);
+    assert_wait_lasts_until_the_group_is_on_a(bench);
+}
+
+static void test_wait_ignores_a_move_in_the_group_that_the_change_has_not_caused(void **state)
+{
+    struct bench *bench = *state;
+
+    add_member_that_attracts_its_group(bench);
+    cluster_pass(bench->cluster, 100);
+    assert_int_equal(set(bench, "web", "nodes*", "a,b", NULL), CONTROL_DONE);
+    const struct value *wait = result(bench, "wait");
+    uint64_t index = bench->reply.index;
+
+    cluster_pass(bench->cluster, 100);
+    assert_true(waited(bench, wait, index));
+    assert_string_equal(text(shown(bench, "db"), "state"), "moving");
 }
 
 static void test_wait_for_a_move_ends_although_the_group_stays_split(void **state)
@@ -881,6 +936,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_full_table_of_flows_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait_for_a_move_includes_the_group, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_wait_for_an_attribute_that_moves_a_vip_includes_the_group, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_wait_for_a_new_member_includes_the_group_that_comes_to_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_wait_ignores_a_move_in_the_group_that_the_change_has_not_caused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait_for_a_move_ends_although_the_group_stays_split, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait_for_what_cannot_be, setup, teardown),
         cmocka_unit_test_setup_teardown(test_garbled_requests, setup, teardown),
