@@ -357,7 +357,7 @@ static int unpack_table(struct unpacker *unpacker, struct table *ret)
     return 0;
 }
 
-static int decode_and_validate(const void *bytes, size_t len, struct table *ret)
+int snapshot_decode(const void *bytes, size_t len, struct table *ret)
 {
     struct unpacker unpacker;
     char why[192];
@@ -379,14 +379,4 @@ static int decode_and_validate(const void *bytes, size_t len, struct table *ret)
         return -EBADMSG;
     }
     return 0;
-}
-
-int snapshot_decode(const void *bytes, size_t len, struct table *ret)
-{
-    int err = decode_and_validate(bytes, len, ret);
-
-    if (err != 0) {
-        table_init(ret);
-    }
-    return err;
 }

@@ -16,7 +16,8 @@ NODISCARD int snapshot_encode(const struct table *table, void *buf, size_t size,
 /* Decodes exactly len bytes into *ret, an empty table (table_init(), or memory from calloc(), of which it takes what the
  * snapshot fills), indexes included; equal to what was encoded. -EPROTONOSUPPORT: in a format that this
  * version does not read; -EBADMSG: malformed, a slot, count, text or reference out of its range, a name or address used
- * twice; *ret is then an empty table again. So a running table is not decoded over, but replaced by a decoded one. */
+ * twice. After an error, *ret is partly filled, and the caller must discard it. So a running table is not decoded over, but
+ * replaced by a decoded one. */
 NODISCARD int snapshot_decode(const void *bytes, size_t len, struct table *ret);
 
 #endif

@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int r = snapshot_decode(data, size, &was);
 
     if (r != 0) {
-        FUZZ_CHECK((r == -EBADMSG || r == -EPROTONOSUPPORT) && was.applied == 0 && was.n_vips == 0 && was.cluster_id == 0);
+        FUZZ_CHECK(r == -EBADMSG || r == -EPROTONOSUPPORT);
         return 0;
     }
     check_names(&was);
