@@ -268,7 +268,7 @@ def test_a_copy_that_is_started_beside_a_node_is_refused():
         assert a.running and a.has(vip)
         assert "lease-lost" not in a.log_text() and "refused" not in a.log_text(), a.log_text()
         a.restart("kill")  # at its own address: welcome
-        cluster.wait_formed(nodes=["a", "b", "c"])
+        cluster.wait_formed()
 
 
 def test_a_copy_with_the_same_address_holds_nothing():
@@ -291,7 +291,7 @@ def test_a_copy_with_the_same_address_holds_nothing():
             copy.process.kill()  # it may have ended itself: it is older than the node
             copy.process.wait(30)
             ip("-n", copy.netns, "link", "set", "eth0", "down")
-            cluster.wait_formed(nodes=["a", "b", "c"])
+            cluster.wait_formed()
             cluster.wait_held(vip)
             assert "holding VIP" not in copy.log_text()
             witness.stop()

@@ -485,12 +485,12 @@ class Cluster:
             node.start()
         return self
 
-    def wait_formed(self, *, timeout=PATIENCE_S, nodes=None):
-        """Until the nodes (default: all that run) agree on one leader and on each of them being up, with a lease."""
-        wanted = nodes or [node.name for node in self.nodes if node.running]
+    def wait_formed(self, *, timeout=PATIENCE_S):
+        """Until all running nodes agree on one leader and on each of them being up, with a lease."""
+        wanted = [node.name for node in self.nodes if node.running]
 
         def formed():
-            leaders = set()
+            leaders, holders = set(), set()
             ended = next((name for name in wanted if not self[name].running), None)
             if ended:
                 raise AssertionError(f"{ended} ended: {self[ended].log_text()[-500:]}")
@@ -499,7 +499,8 @@ class Cluster:
                 if not set(wanted) <= {row["name"] for row in rows if row["status"] == "up" and row["lease_ms"] > 0}:
                     return False
                 leaders |= {row["name"] for row in rows if row["leader"]}
-            return len(leaders) == 1 and leaders <= set(wanted) and all(self.can_hold(name) for name in wanted)
+                holders |= {row["name"] for row in rows if row["name"] in wanted and not row["witness"]}
+            return len(leaders) == 1 and leaders <= set(wanted) and all(self.can_hold(name) for name in holders)
 
         wait_until(formed, f"a cluster of {', '.join(wanted)}", timeout=timeout, every=0.03)
         if self.formed_ms is None:

@@ -81,7 +81,7 @@ def test_a_witness_in_a_container_runs_without_a_fence():
     with ContainerCluster(3, profile=CALM) as cluster:
         c = cluster["c"]
         c.extra["witness"] = "true"
-        cluster.start().wait_formed(nodes=["a", "b"])
+        cluster.start().wait_formed()
         assert_witness_votes(cluster, c)
         assert c.exec("nft", "list", "tables").stdout == ""
 
@@ -93,7 +93,7 @@ def test_a_witness_needs_no_root_and_no_capability():
         copy_programs(cluster)
         give_files_to_user(c)
         c.start(before=AS_USER, vipd=cluster.folder / "vipd")
-        cluster.start().wait_formed(nodes=["a", "b"])
+        cluster.start().wait_formed()
         assert "CapPrm:\t0000000000000000" in pathlib.Path(f"/proc/{c.pid}/status").read_text()
         assert_witness_votes(cluster, c)
 
