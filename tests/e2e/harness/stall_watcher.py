@@ -4,6 +4,7 @@ The process that leads a run measures both. The workers read the stalls from a f
 
 import collections
 import fcntl
+import heapq
 import os
 import pathlib
 import socket
@@ -19,6 +20,7 @@ from witness import spawn
 
 LOCK_INTERVAL_S = 0.1
 REPORTED_MIN_S = 0.3
+REPORTED_WAITS_MAX = 20
 SIOCGIFTXQLEN, SIOCSIFTXQLEN = 0x8942, 0x8943
 
 Span = collections.namedtuple("Span", "start end")  # The times are those of the wall clock, as in vipd's log.
@@ -66,8 +68,13 @@ class StallWatcher:
                     self.lock_holds.append(Span(start, time.time()))
 
     def describe_last(self, seconds):
-        """Returns a line for each long wait in the last `seconds`."""
+        """Returns a line for each of the longest waits in the last `seconds`."""
         now = time.time()
         waits = [(span, "a processor") for span in read_stalls()] + [(span, "the rtnl lock") for span in self.lock_holds]
-        return "\n".join(f"{now - start:.1f} s before the end, a process waited {end - start:.1f} s for {what}."
-                         for (start, end), what in sorted(waits) if end > now - seconds and end - start >= REPORTED_MIN_S)
+        waits = [(span, what) for span, what in waits if span.end > now - seconds and span.end - span.start >= REPORTED_MIN_S]
+        longest = heapq.nlargest(REPORTED_WAITS_MAX, waits, key=lambda wait: wait[0].end - wait[0].start)
+        lines = [f"{now - start:.1f} s before the end, a process waited {end - start:.1f} s for {what}."
+                 for (start, end), what in sorted(longest)]
+        if len(waits) > len(longest):
+            lines.append(f"These are the longest of {len(waits)} waits.")
+        return "\n".join(lines)
