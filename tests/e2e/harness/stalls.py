@@ -3,7 +3,9 @@ its random seed.
 
 It freezes one daemon or all of them for up to half a second at random times, and delays the test's own requests. In some clusters, each
 restart of a daemon outlasts a lease of the timing CALM. Disks are slowed too (slow_disk.c), so a test can read the table while a
-decision of the leader is not yet written. STALLS=disks slows only the disks."""
+decision of the leader is not yet written. Some new clusters get their last voter as the leader.
+
+STALLS=disks only slows the disks, and STALLS=leader only gives every new cluster that leader."""
 
 import contextlib
 import functools
@@ -28,6 +30,7 @@ REST_S, SHARE_OF_RESTS = 4, 0.1
 SHARE_OF_WHOLE_STALLS = 0.2
 SHARE_OF_DELAYED_REQUESTS = 0.3
 SLOW_RESTART_S, SHARE_OF_CLUSTERS_WITH_SLOW_RESTARTS = 3, 0.5
+SHARE_OF_CLUSTERS_WITH_ANOTHER_LEADER = 0.5
 
 
 def is_daemon_running(node):
@@ -108,7 +111,28 @@ def add_slow_restarts(start, draw):
     return start_sometimes_late
 
 
+def add_other_leaders(wait_formed, is_due):
+    """Wraps Cluster.wait_formed(). The first node wins the first election unless it stalls. The last voter wins only if all others
+    stall, which random stalls bring about too rarely to show that a test depends on the leader."""
+
+    def wait_formed_with_another_leader(cluster, **options):
+        is_new = cluster.formed_ms is None
+        wait_formed(cluster, **options)
+        if not is_new or not is_due():
+            return cluster
+        voters = [row["name"] for row in cluster.any().rows("node", "list") if row["role"] == "voter" and row["status"] == "up"]
+        if len(voters) < 2:
+            return cluster
+        cluster.any().vipctl_raw("leader", "transfer", voters[-1], "--wait")  # A stall may defeat it, which does no harm.
+        return wait_formed(cluster, **options)
+
+    return wait_formed_with_another_leader
+
+
 def pytest_configure(config):
+    if os.environ["STALLS"] == "leader":
+        Cluster.wait_formed = add_other_leaders(Cluster.wait_formed, lambda: True)
+        return
     Node.start = add_slow_disk_preload(Node.start)
     if os.environ["STALLS"] == "disks":
         return
@@ -117,6 +141,7 @@ def pytest_configure(config):
     draw = random.Random(os.environ["STALLS"] + os.environ.get("PYTEST_XDIST_WORKER", ""))
     Node.vipctl_raw, control.ask = add_random_delays(Node.vipctl_raw, draw), add_random_delays(control.ask, draw)
     Node.start = add_slow_restarts(Node.start, draw)
+    Cluster.wait_formed = add_other_leaders(Cluster.wait_formed, lambda: draw.random() < SHARE_OF_CLUSTERS_WITH_ANOTHER_LEADER)
     group, ended = find_cgroup2() / f"vipd-e2e-stalls-{secrets.token_hex(4)}", threading.Event()
     group.mkdir()
     thread = threading.Thread(target=freeze_daemons_randomly, args=(group, draw, ended), daemon=True)
