@@ -23,11 +23,14 @@
 #include "table/target.h"
 
 #define HTTPS_ACCEPT_TIMEOUT_MS 10000 /* vipd-https has hung if it does not begin a handshake within this time. */
+#define TIMEOUT_SLICES 4
 
 struct check_run
 {
     struct handles handles; /* closed: the result was told, or never will be. A child holds it */
     uv_timer_t timer;
+    uint64_t slice_ms;
+    uint64_t left_ms; /* the rest of the check's timeout, without the slice that the timer is measuring */
     struct lasting_poll poll;
     struct check_run **place; /* NULL: it was given up */
     const struct check_ops *ops;
@@ -55,7 +58,6 @@ struct check_run
         const char *dir;
         check_file_name ca;
         bool insecure;
-        uint64_t left_ms; /* the rest of the check's timeout, which pauses until the handshake begins */
     } https;
 };
 
@@ -71,11 +73,29 @@ static void report(struct check_run *run, struct check_result result)
 }
 #define REPORT(run, ...) report(run, check_make_result(__VA_ARGS__))
 
+static void on_timer(uv_timer_t *timer);
+
+/* The timeout runs in slices, so that a stall of the daemon uses up only one of them. A target cannot reply to a request that the
+ * daemon has not sent yet, and after a stall the loop runs its timers before it reads the replies that have arrived. */
+static void start_timeout_slice(struct check_run *run)
+{
+    uint64_t slice_ms = MIN(run->slice_ms, run->left_ms);
+
+    run->left_ms -= slice_ms;
+    (void)uv_timer_start(&run->timer, on_timer, slice_ms, 0);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct check_run *run = timer->data;
 
-    report(run, run->at_timeout);
+    if (run->left_ms > 0) {
+        start_timeout_slice(run);
+    } else if (run->child) {
+        child_time_out(run->child);
+    } else {
+        report(run, run->at_timeout);
+    }
 }
 
 /* Closes the run's socket, and polls `fd` in its place. It takes over `fd`, which may be a -errno. Returns 0 or -errno. */
@@ -136,7 +156,7 @@ static void on_https_reply(uv_poll_t *poll, int status, int events)
         return;
     }
     if (n == 1) {
-        (void)uv_timer_start(&run->timer, on_timer, run->https.left_ms, 0);
+        start_timeout_slice(run);
     } else if (n == sizeof reply && reply.outcome <= CHECK_NOT_RUN) {
         REPORT(run, reply.outcome, "%.*s", CHECK_DETAIL_SIZE - 1, reply.detail);
     } else {
@@ -166,7 +186,7 @@ static void start_https_request(struct check_run *run)
         REPORT(run, CHECK_NOT_RUN, "program " HTTPS_PROGRAM ": %s", https_client_get_last_exit(run->https.client, strerror(-err)));
         return;
     }
-    run->https.left_ms = uv_timer_get_due_in(&run->timer);
+    run->left_ms += uv_timer_get_due_in(&run->timer); /* The timeout pauses until the handshake begins. */
     (void)uv_timer_start(&run->timer, on_https_program_hung, HTTPS_ACCEPT_TIMEOUT_MS, 0);
 }
 
@@ -558,7 +578,7 @@ static void on_gone(void *ud)
 static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
-    const struct child_spec spec = {.program = *program, .timeout_ms = job->spec->timeout_ms};
+    const struct child_spec spec = {.program = *program, .timeout_ms = CHILD_NO_TIMEOUT}; /* on_timer() ends it. */
     int err = child_start(&run->child, job->launcher, &spec, &OPS, run);
 
     if (err) {
@@ -695,7 +715,9 @@ int check_start(struct check_run **place, uv_loop_t *loop, const struct check_jo
     if (!has_started && uv_is_active((const uv_handle_t *)&run->poll.handle)) {
         (void)uv_poll_stop(&run->poll.handle); /* Stopping cannot fail. */
     }
-    (void)uv_timer_start(&run->timer, on_timer, has_started ? job->spec->timeout_ms : 0, 0); /* behind a child's own */
+    run->left_ms = has_started ? job->spec->timeout_ms : 0;
+    run->slice_ms = (run->left_ms + TIMEOUT_SLICES - 1) / TIMEOUT_SLICES;
+    start_timeout_slice(run);
     return 0;
 }
 

@@ -122,12 +122,15 @@ static void on_report(void *ud, const struct launcher_report *report)
     }
 }
 
-static void on_timer(uv_timer_t *timer)
+void child_time_out(struct child *child)
 {
-    struct child *child = timer->data;
-
     launcher_kill_program(child->launcher, child->id);
     tell(child, CHILD_TIMED_OUT, SIGKILL);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    child_time_out(timer->data);
 }
 
 static void on_output(uv_poll_t *poll, int status, int events)

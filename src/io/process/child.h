@@ -56,6 +56,9 @@ struct child;
 NODISCARD int child_start(struct child **ret, struct launcher *launcher, const struct child_spec *spec, const struct child_ops *ops,
                           void *ud);
 
+/* Kills the program with its group, and calls ended() with CHILD_TIMED_OUT. It is for a caller that measures the time itself. */
+void child_time_out(struct child *child);
+
 /* Kill it with its group and forget it: nothing comes any more. NULL is fine. */
 void child_abandon(struct child *child);
 

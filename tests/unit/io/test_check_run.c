@@ -327,6 +327,36 @@ static void program(const char *name, const char *text, mode_t mode)
     assert_int_equal(chmod(path, mode), 0);
 }
 
+/* Starts a run, and keeps the event loop from running until the run's timeout is over. */
+static void run_with_stall(struct seen *seen, enum check_kind kind, const char *target, uint32_t timeout_ms)
+{
+    uv_update_time(&loop);
+    begin(seen, kind, target, timeout_ms);
+    uv_sleep(timeout_ms + 1);
+    assert_true(run_for(&loop, is_gone, seen, NETNS_DEADLINE_MS) >= 0);
+    assert_int_equal(seen->results, 1);
+}
+
+static void a_stall_of_the_daemon_fails_no_working_target(void **state)
+{
+    static const char ANSWER[] = "HTTP/1.1 200 OK\r\n\r\n";
+    const uint32_t ample_ms = 4000;
+    struct seen seen;
+    int fd = listening();
+    pid_t server = serve(fd, ANSWER, strlen(ANSWER), false);
+
+    run_with_stall(&seen, CHECK_HTTP, url(), ample_ms);
+    reap(server);
+    assert_string_equal(seen.detail, "status 200");
+
+    run_with_stall(&seen, CHECK_HTTP, url(), 100); /* Nobody accepts this connection. */
+    close(fd);
+    assert_string_equal(seen.detail, "no answer in time");
+
+    run_with_stall(&seen, CHECK_FILE, "/proc/self/stat", ample_ms);
+    assert_true(seen.passed);
+}
+
 static pid_t pid_in(const char *name)
 {
     char path[128], text[32] = "";
@@ -675,6 +705,7 @@ int main(void)
         cmocka_unit_test(exec_that_leaves_something_behind), cmocka_unit_test(given_up),
         cmocka_unit_test(input_of_a_child), cmocka_unit_test(a_program_inherits_nothing_harmful),
         cmocka_unit_test(another_launcher), cmocka_unit_test(a_busy_host_does_not_hold_up_the_loop),
+        cmocka_unit_test(a_stall_of_the_daemon_fails_no_working_target),
     };
 
     return cmocka_run_group_tests(tests, before, after);
