@@ -15,6 +15,8 @@ CURL_REFUSED = 7
 CHANGES = ("service-add", "service-set", "service-drain", "service-undrain")
 TWO = ["--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080"]
 QUICK = ["--http", "/ready", "--every", "300ms", "--fall", "2", "--rise", "1"]
+# A test that expects exact events needs a check that tolerates as long a stall of the server as a lease of CALM does.
+PATIENT = ["--http", "/ready", "--every", "1s", "--fall", "3", "--rise", "1"]
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +148,7 @@ def test_failures_of_backends_are_events_and_notifications(cluster):
 
         node.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops/api/v2/alerts")
         node.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager/api/v2/alerts", "--severity", "critical", "--vip", "web")
-        node.vipctl("service", "add", "shop", *TWO, *QUICK, "--wait")
+        node.vipctl("service", "add", "shop", *TWO, *PATIENT, "--wait")
         assert read_metric(node, 'vipd_service_up{service="shop"}') == 1
         set_ready(cluster, 202)
         wait_for_alert("/ops/", "firing", alertname="VipdBackendDown", service="shop", backend="10.77.0.201:8080", severity="warning")
@@ -171,7 +173,7 @@ def test_failures_of_backends_are_events_and_notifications(cluster):
 
 def test_failure_of_drained_backend_is_no_event(cluster):
     node = cluster["a"]
-    node.vipctl("service", "add", "drained", *TWO, "--backup", "10.77.0.203:8080", *QUICK, "--wait")
+    node.vipctl("service", "add", "drained", *TWO, "--backup", "10.77.0.203:8080", *PATIENT, "--wait")
     node.vipctl("service", "drain", "drained", "10.77.0.201")
     set_ready(cluster, 202, 203)
     wait_until(lambda: "404" in node.vipctl("service", "show", "drained")["backends"][0]["why"], "the drained backend fails")
@@ -186,7 +188,7 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
         return [row["cause"] for row in node.vipctl("status")["problems"] if row["check"] == "services"]
 
     set_ready(cluster, 201)
-    node.vipctl("service", "add", "writers", *TWO, "--role", "--all-failed", "refuse", *QUICK)
+    node.vipctl("service", "add", "writers", *TWO, "--role", "--all-failed", "refuse", *PATIENT)
     wait_until(lambda: [row["state"] for row in node.vipctl("service", "show", "writers")["backends"]] == ["up", "standby"],
                "one backend is up, and one a standby")  # fmt: skip
     assert list_problems() == [] and node.vipctl("status")["services"]["down"] == []
