@@ -109,7 +109,7 @@ def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages
         a, b, c = cluster
         works = cluster.folder / "works"
         works.touch()
-        a.vipctl("check", "add", "app", "--file", works, "--every", "200ms", "--time", "200ms")
+        a.vipctl("check", "add", "app", "--file", works, "--every", "1s", "--fall", "3")
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--stateless", "yes", "--nodes", "a", "--require", "app")
         a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
         cluster["a"].vipctl("leader", "transfer", "a", "--wait")
