@@ -25,6 +25,7 @@
 #include <uv.h>
 
 #include "io/store/crc32c.h"
+#include "io/store/private.h"
 #include "io/store/thread.h"
 
 static char top[64];
@@ -665,9 +666,12 @@ static struct run *run_thread(struct store *store, size_t entry_len, uint64_t at
         run->jobs[i] = (struct consensus_job){.number = 1 + i, .entries = &run->entries[i], .n_entries = 1};
         }
     uint64_t before = bytes_written(), deadline = uv_hrtime() + 60 * 1000000000ull;
+    /* The first write must last until all jobs are queued: only the loop restarts a thread that has run out of jobs. */
+    pthread_mutex_lock(&store->mutex);
     while (run->queued < at_first) {
         store_thread_write(run->thread, &run->jobs[run->queued++]);
     }
+    pthread_mutex_unlock(&store->mutex);
     while (bytes_written() - before < unaided) {
         assert_true(uv_hrtime() < deadline);
         uv_sleep(1);
