@@ -423,6 +423,26 @@ static void assert_all_fragment_orders_pass(int host, const char *const client[2
     }
 }
 
+/*
+ * Sends the later fragments of the client's datagram, and then those of many datagrams from another host.
+ * Fragments wait only for a second, so both are repeated if the machine has taken half of that.
+ */
+static void send_later_fragments_and_flood(void)
+{
+    const uint64_t deadline = bed_now() + 120000 * BED_MS;
+
+    for (uint64_t began = bed_now(); began < deadline; began = bed_now()) {
+        send_fragments(CLIENT, CLIENTS[0], 22000, VIP4, 443, 1000, "32");
+        for (uint16_t i = 0; i < 1000; i++) {
+            send_fragments(NEXT_OWNER, "10.9.0.5", 22000, VIP4, 443, i, "32");
+        }
+        if (bed_now() - began < 500 * BED_MS) {
+            return;
+        }
+    }
+    fail_msg("this machine cannot send the flood before a waiting fragment expires");
+}
+
 static void test_fragments_pass_in_any_order(void **state)
 {
     assert_all_fragment_orders_pass(CLIENT, CLIENTS, false);
@@ -431,10 +451,7 @@ static void test_fragments_pass_in_any_order(void **state)
      * whose first one never arrives.
      */
     int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", 22000);
-    send_fragments(CLIENT, CLIENTS[0], 22000, VIP4, 443, 1000, "32");
-    for (uint16_t i = 0; i < 1000; i++) {
-        send_fragments(NEXT_OWNER, "10.9.0.5", 22000, VIP4, 443, i, "32");
-    }
+    send_later_fragments_and_flood();
     assert_int_equal(bed_wait_until_server_receives_client(true, 0).host, -1);
     send_fragments(CLIENT, CLIENTS[0], 22000, VIP4, 443, 1000, "1");
     assert_true(bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS).host >= 0);
