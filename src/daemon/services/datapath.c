@@ -118,6 +118,11 @@ const struct addr *datapath_find_own_address(const struct context *context, cons
 
 /* ------------------------------------------- Tracking the forwarding state of each VIP that has a service */
 
+static bool has_address(const struct vip *vip, const struct addr *addr)
+{
+    return vip->used && addr_equal(&vip->address.addr, addr);
+}
+
 /*
  * Returns the state that the eBPF programs should have for the VIP with the address `addr`. That VIP was in
  * `slot` when it was listed, but the slot may have been given to another VIP since.
@@ -125,7 +130,7 @@ const struct addr *datapath_find_own_address(const struct context *context, cons
 static enum balance_state compute_vip_state(const struct context *context, int slot, const struct addr *addr)
 {
     const struct vip *vip = &context->table->vips[slot];
-    bool is_same_vip = vip->used && addr_equal(&vip->address.addr, addr);
+    bool is_same_vip = has_address(vip, addr);
 
     if (is_same_vip && !context_is_stopping(context)) {
         if (context_may_hold(context, slot) || core_still_has(context->core, slot, daemon_now())) {
@@ -141,8 +146,24 @@ static enum balance_state compute_vip_state(const struct context *context, int s
     return BALANCE_ELSEWHERE;
 }
 
+/*
+ * Each node that has forwarded a disabled VIP helps to reset its connections. A reset needs the client's
+ * reply to a probe, and routers send that to any of these nodes until they have dropped the routes.
+ */
+static void begin_resets_of_disabled_anycast_vips(struct datapath *datapath)
+{
+    FOR_FIRST(served, datapath->vips, datapath->n_vips) {
+        const struct vip *vip = &datapath->context->table->vips[served->slot];
+        if (served->state == BALANCE_CO_FORWARDING && has_address(vip, &served->addr) &&
+            !vip->settings.enabled) {
+            datapath_begin_connection_resets(datapath, served->slot);
+        }
+    }
+}
+
 void datapath_begin_map_rewrite(struct datapath *datapath)
 {
+    begin_resets_of_disabled_anycast_vips(datapath);
     datapath->n_vips = 0;
     datapath->standby_nodes = 0;
     datapath->is_stale = false;
@@ -214,6 +235,7 @@ void datapath_update_vip_states(struct datapath *datapath)
     if (!datapath->balance || datapath->context->is_restart) {
         return;
     }
+    begin_resets_of_disabled_anycast_vips(datapath);
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         enum balance_state state = compute_vip_state(datapath->context, vip->slot, &vip->addr);
         if (vip->is_by_link != core_holds_by_link(datapath->context->core, vip->slot)) {

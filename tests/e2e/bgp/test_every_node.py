@@ -3,12 +3,14 @@ switch a connection to another node at any time."""
 
 import errno
 import re
+import signal
 import socket
 
 import pytest
 from backend_host import Host
 from bgp_fabric import AS, ROUTER, Fabric
 from cluster import CALM, UNSAFE, kernel, run, wait_until
+from waits import eventually
 
 VIP = "10.9.0.50"
 ECHO = """
@@ -33,6 +35,7 @@ class MultipathFabric(Fabric):
         super().__init__(n, **kwargs)
         run("ip", "netns", "exec", self.client, "sysctl", "-qw", "net.ipv4.fib_multipath_hash_policy=1")
         self.hosts = [Host(self, number, VIP) for number in (201, 202)]
+        self.hosts.append(Host(self, 203, "10.9.0.51"))  # A backend in mode nat must not have the VIP.
         self.servers = [host.start_server("/usr/bin/python3", "-c", ECHO) for host in self.hosts]
         for host in self.hosts:
             host.run("ip", "route", "add", "default", "via", "10.77.0.250")
@@ -41,6 +44,10 @@ class MultipathFabric(Fabric):
         """Returns the names of the nodes that are the router's next hops for the VIP."""
         shown = run("ip", "netns", "exec", self.client, "ip", "route", "show", VIP).stdout
         return {node.name for node in self if re.search(rf"via {re.escape(node.ip4)}\b", shown)}
+
+    def list_backend_connections(self):
+        command = ("ss", "-Htn", "state", "established", "sport", ":7")
+        return [line for host in self.hosts for line in host.run(*command).stdout.splitlines()]
 
     def close(self):
         for server in [server for host in getattr(self, "hosts", []) for server in host.servers] + getattr(self, "servers", []):
@@ -183,3 +190,21 @@ def test_disabling_the_vip_resets_connections_on_all_nodes(fabric, clients, _rou
                 one.recv(64)
     finally:
         a.vipctl("vip", "enable", "web", "--wait")
+
+
+@pytest.mark.parametrize("mode, backend", [("direct", "10.77.0.201"), ("nat", "10.77.0.203")])
+@pytest.mark.parametrize("command", ["vip disable web", "service del echo"])
+def test_connections_are_reset_although_the_router_keeps_its_routes(fabric, request, command, mode, backend):
+    """A client's reply to the probe that precedes its reset may then reach any node."""
+    fabric.any().vipctl("service", "set", "echo", "--mode", mode, "--to", backend, "--wait")
+    clients = request.getfixturevalue("clients")
+    router = fabric.birds[fabric.client]
+    router.send_signal(signal.SIGSTOP)
+    try:
+        fabric.any().vipctl(*command.split(), "--wait")
+        for one in clients.sockets:
+            with pytest.raises(ConnectionResetError):
+                one.recv(64)
+        eventually(fabric.list_backend_connections, [])
+    finally:
+        router.send_signal(signal.SIGCONT)
