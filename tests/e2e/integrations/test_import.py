@@ -25,7 +25,9 @@ from programs import start_in  # noqa: E402
 
 PORTS = {"service": 8080, "other": 8081}
 SERVICE = "import socket\ns = socket.create_server(('127.0.0.1', %d))\nwhile True: s.accept()[0].close()"
-NOTICED_S, STEADY_S, POLL_S = 1.5, 1.2, 0.02  # keepalived runs each script once per second, and VRRP's timers add to that.
+# VRRP has its default timing, because a stall of three advertisements would change keepalived's master, which the tests rely on.
+# A backup then takes over within 4 s, or 5 s with a preemption delay.
+NOTICED_S, STEADY_S, POLL_S = 6, 2, 0.05
 
 INSTANCE = """\
 vrrp_instance VI_{number} {{
@@ -34,7 +36,7 @@ vrrp_instance VI_{number} {{
     version 3
     virtual_router_id {number}
     priority {priority}
-    advert_int 0.1
+    advert_int 1
     {preempt}
     virtual_ipaddress {{
         {vip}

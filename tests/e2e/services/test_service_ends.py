@@ -276,7 +276,7 @@ import socket, time
 query = bytes.fromhex("1234010000010000000000000000020001")
 while True:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
-        one.settimeout(0.5)
+        one.settimeout(5)
         one.connect(("10.77.1.1", 53))
         try:
             one.send(query)
