@@ -5,7 +5,8 @@ It freezes one daemon or all of them for up to half a second at random times, an
 restart of a daemon outlasts a lease of the timing CALM. Disks are slowed too (slow_disk.c), so a test can read the table while a
 decision of the leader is not yet written. Some new clusters get their last voter as the leader.
 
-STALLS=disks only slows the disks, and STALLS=leader only gives every new cluster that leader."""
+STALLS=disks only slows the disks, and STALLS=leader only gives every new cluster that leader. STALLS=starve stalls everything but
+the daemons (starve.py). No seed draws that, because it disturbs the whole machine."""
 
 import contextlib
 import functools
@@ -13,12 +14,15 @@ import os
 import pathlib
 import random
 import secrets
+import subprocess
+import sys
 import threading
 import time
 
 import pytest
 
 import control
+import starve
 import witness
 from cluster import TOP, Cluster, Node
 from ground import find_cgroup2
@@ -129,7 +133,21 @@ def add_other_leaders(wait_formed, is_due):
     return wait_formed_with_another_leader
 
 
+def starve_ordinary_processes(config):
+    if os.environ.get("PYTEST_XDIST_WORKER", "gw0") != "gw0":
+        return  # The first worker does it for all.
+    if subprocess.run(["chrt", "--rr", str(starve.DAEMON_PRIORITY), "true"]).returncode != 0:
+        raise pytest.UsageError("STALLS=starve needs real-time priority, which is not permitted here")
+    for processor in os.sched_getaffinity(0):
+        process = witness.spawn([sys.executable, "-I", starve.__file__, str(processor)], start_new_session=True)
+        config.add_cleanup(process.wait)
+        config.add_cleanup(process.kill)
+
+
 def pytest_configure(config):
+    if os.environ["STALLS"] == "starve":
+        starve_ordinary_processes(config)
+        return
     if os.environ["STALLS"] == "leader":
         Cluster.wait_formed = add_other_leaders(Cluster.wait_formed, lambda: True)
         return
