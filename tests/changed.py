@@ -4,6 +4,8 @@
     changed.py [BASE]      The default is the commit at which this branch left its upstream, or HEAD.
     changed.py --model [BASE]
                            Prints the changed files that concern the model in tests/model instead.
+    changed.py --unit [BASE]
+                           Prints the names of the new and changed unit tests instead.
 
 A change outside of the test functions, such as one of a fixture or a table, selects the whole file. A change of the harness selects
 nothing, because it concerns most tests: run `tests/run --all` for it.
@@ -16,6 +18,7 @@ import subprocess
 import sys
 
 TEST_FILES = ":(glob)tests/e2e/**/test_*.py"
+UNIT_TEST_FILES = ":(glob)tests/unit/**/test_*.c"
 MODEL_FILES = ["tests/model", "docs/design/returning-nodes.md", "src/table/branch.c", "src/daemon/cluster/admission*.c",
                "src/daemon/cluster/branches.c", "src/daemon/cluster/yield.c", "src/ownership/holder/roll_call.c",
                "src/ownership/holder/rival.c"]
@@ -26,6 +29,15 @@ def run_git(*arguments):
     """Returns the output of git, or None if it fails. The tests run as root, also in another user's clone."""
     done = subprocess.run(["git", "-c", f"safe.directory={pathlib.Path.cwd()}", *arguments], capture_output=True, text=True)
     return done.stdout if done.returncode == 0 else None
+
+
+def list_untracked_files(pattern):
+    return run_git("ls-files", "--others", "--exclude-standard", "--", pattern).splitlines()
+
+
+def list_changed_files(base, pattern):
+    """Deleted files are left out."""
+    return run_git("diff", "--name-only", "--no-renames", "--diff-filter=d", base, "--", pattern).splitlines()
 
 
 def list_changed_lines(base, path):
@@ -54,7 +66,7 @@ def select_tests(path, changed_lines):
 
 def main():
     default = run_git("merge-base", "HEAD", "@{upstream}") or "HEAD"
-    arguments = [argument for argument in sys.argv[1:] if argument != "--model"]
+    arguments = [argument for argument in sys.argv[1:] if argument not in ("--model", "--unit")]
     base = arguments[0] if arguments else default.strip()
     if run_git("rev-parse", "--verify", "--end-of-options", f"{base}^{{commit}}") is None:
         sys.exit(f"changed.py: '{base}' is not a commit of this repository")
@@ -62,9 +74,13 @@ def main():
         print(run_git("ls-files", "--others", "--exclude-standard", "--", *MODEL_FILES), end="")
         print(run_git("diff", "--name-only", base, "--", *MODEL_FILES), end="")
         return
-    for path in run_git("ls-files", "--others", "--exclude-standard", "--", TEST_FILES).splitlines():
+    if "--unit" in sys.argv:
+        for path in list_untracked_files(UNIT_TEST_FILES) + list_changed_files(base, UNIT_TEST_FILES):
+            print(pathlib.Path(path).stem)
+        return
+    for path in list_untracked_files(TEST_FILES):
         print(path)
-    for path in run_git("diff", "--name-only", "--no-renames", "--diff-filter=d", base, "--", TEST_FILES).splitlines():
+    for path in list_changed_files(base, TEST_FILES):
         for test in select_tests(path, list_changed_lines(base, path)):
             print(test)
 

@@ -28,6 +28,11 @@ foreach(source ${unit_tests})
   endforeach()
 endforeach()
 
+# tests/run preloads this library to inject stalls. It has no sanitizers, because ctest loads it too.
+add_library(preemption MODULE EXCLUDE_FROM_ALL tests/unit/support/preemption.c)
+target_compile_definitions(preemption PRIVATE _GNU_SOURCE)
+target_compile_options(preemption PRIVATE -Wall -Wextra)
+
 set(long_tests test_plan_random test_snapshot)
 set_property(TEST ${long_tests} APPEND PROPERTY LABELS long)
 set_tests_properties(${long_tests} PROPERTIES COST 100)

@@ -1,4 +1,4 @@
-"""Tests which end-to-end tests `tests/run --changed` selects."""
+"""Tests which tests `tests/run --changed` selects."""
 
 import pathlib
 import subprocess
@@ -52,6 +52,16 @@ def test_a_change_selects_the_tests_that_it_concerns(checkout, old, new, selecte
 def test_a_new_file_is_selected_and_a_deleted_one_is_not(checkout):
     (checkout / FILE).rename(checkout / "tests/e2e/core/test_y.py")
     assert select(checkout).stdout.split() == ["tests/e2e/core/test_y.py"]
+
+
+def test_unit_tests_are_selected_by_their_names(checkout):
+    folder = checkout / "tests/unit/io"
+    folder.mkdir(parents=True)
+    for name in ("test_new.c", "test_added.c", "helper.c"):
+        (folder / name).write_text("int main(void);\n")
+    subprocess.run(["git", "add", "test_added.c"], cwd=folder, check=True)
+    assert sorted(select(checkout, "--unit").stdout.split()) == ["test_added", "test_new"]
+    assert select(checkout).stdout == ""
 
 
 def test_an_unknown_base_is_refused(checkout):
