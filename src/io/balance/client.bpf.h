@@ -810,7 +810,11 @@ static __always_inline int handle_transit_packet(struct __sk_buff *skb, struct w
     if ((work->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN ||
         (work->packet.protocol == IPPROTO_UDP && work->now_s >= flow->seen_s + BALANCE_IDLE_UDP_S)) {
         bpf_map_delete_elem(&replies, &work->packet);
-        bpf_map_delete_elem(&flows, &work->packet);
+        /* A flow without an interface is a copy of the owner's, which is not sent again for a repeated SYN.
+         */
+        if (flow->ifindex) {
+            bpf_map_delete_elem(&flows, &work->packet);
+        }
         return NOT_HANDLED;
     }
     flow->seen_s = work->now_s;

@@ -14,6 +14,7 @@
 #include <net/if.h>
 
 #include "balance_scene.h"
+#include "placement/slots.h"
 
 static struct fence *other_fence; /* the packet fence of FIRST_BACKEND when that host is a node too */
 static struct balance *other;
@@ -275,6 +276,29 @@ static void test_container_on_owner_reaches_backends_on_nodes(void **state)
     make_first_backend_a_node();
     assert_container_reaches_backend(FIRST_BACKEND, vip);
     close_second_node();
+}
+
+/* The owner reports a flow at its first SYN, and not again if the client has to repeat that. */
+static void test_repeated_syn_of_container_keeps_the_copy_of_its_flow(void **state)
+{
+    static struct flow_list known;
+    const struct flow_copy flow = {.client = {.addr = parse_test_address("10.8.0.2"), .port = 20000},
+                                   .vip = {.addr = parse_test_address(VIP4), .port = 80},
+                                   .port = 20000,
+                                   .backend = slots_compute_backend_id(&backends[0].at, services[0].seed)};
+    create_container();
+    remove_vips_from_node();
+    set_vip_states(BALANCE_ELSEWHERE, 1);
+    /* The node's ICMP error shows that the SYN has passed the program. */
+    assert_int_equal(bed_run("sysctl -qw net.ipv4.ip_forward=1 && ip route add prohibit " VIP4), 0);
+    ASSERT_BALANCE_OK(balance_import_flows(balance, &flow, 1));
+
+    int fd = bed_start_connection(INNER_HOST, "::", 20000, VIP4, 80);
+    assert_true(bed_wait_readable(fd, WAIT_TIMEOUT_MS));
+    (void)close(fd);
+
+    ASSERT_BALANCE_OK(balance_export_open_flows(balance, collect_flow, &known));
+    assert_int_equal(known.n, 1);
 }
 
 /*
@@ -758,6 +782,7 @@ int main(void)
         WIRE_TEST(test_direct_backend_sees_client_address),
         WIRE_TEST(test_container_on_owner_reaches_direct_backends),
         WIRE_TEST(test_container_on_owner_reaches_backends_on_nodes),
+        WIRE_TEST(test_repeated_syn_of_container_keeps_the_copy_of_its_flow),
         WIRE_TEST(test_passed_back_packet_does_not_redirect_container_replies),
         WIRE_TEST(test_fragments_pass_in_any_order),
         WIRE_TEST(test_direct_backends_get_fragments_in_any_order),
