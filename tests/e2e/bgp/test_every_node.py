@@ -46,7 +46,8 @@ class MultipathFabric(Fabric):
         return {node.name for node in self if re.search(rf"via {re.escape(node.ip4)}\b", shown)}
 
     def list_backend_connections(self):
-        command = ("ss", "-Htn", "state", "established", "sport", ":7")
+        """Returns the connections of clients, and leaves out those of health checks."""
+        command = ("ss", "-Htn", "state", "established", "sport :7 and not dst 10.77.0.0/24")
         return [line for host in self.hosts for line in host.run(*command).stdout.splitlines()]
 
     def close(self):

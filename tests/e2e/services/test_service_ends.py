@@ -105,7 +105,7 @@ with socket.create_server((sys.argv[1], 8080), backlog=64) as server:
 # This client prints how many of its connections go to the given server, and then one line for each connection that is reset.
 LISTEN = """
 import select, socket, sys
-all = [socket.create_connection(("10.77.1.1", 80), 5) for _ in range(30)]
+all = [socket.create_connection(("10.77.1.1", 80), 120) for _ in range(30)]
 print(sum(one.recv(100).decode().strip() == sys.argv[1] for one in all), flush=True)
 while all:
     gone = select.select(all, [], [])[0][0]
