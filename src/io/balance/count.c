@@ -244,6 +244,15 @@ static void test_route_to_client(const struct flow_tally *tally, const struct tu
     }
 }
 
+/* The owner of an anycast VIP never learns of a flow that this node began just before its service was
+ * removed. */
+static bool is_co_forwarded_flow_of_removed_service(const struct flow_value *flow,
+                                                    const struct port_info *port)
+{
+    return port->place.state == PLACE_CO_FORWARDING && port->service.flags & SERVICE_GONE &&
+           flow->ifindex != 0;
+}
+
 static void count_and_probe_open_flow(void *ud, const struct tuple *key, const struct flow_value *flow,
                                       const struct port_info *port)
 {
@@ -255,6 +264,9 @@ static void count_and_probe_open_flow(void *ud, const struct tuple *key, const s
     tally->n_open_flows++;
     if (backend) {
         sticky_update_flow(balance, key, &backend->value, true);
+    }
+    if (is_co_forwarded_flow_of_removed_service(flow, port)) {
+        inject_keepalive_if_due(&tally->keepalive, key, flow, KEEPALIVE_RESET);
     }
     if (port->place.state != PLACE_HERE) {
         return;
