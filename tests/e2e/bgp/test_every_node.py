@@ -107,6 +107,13 @@ def pick_owner_and_other_node(fabric):
     return owner, next(node.name for node in fabric if node.name != owner)
 
 
+def wait_for_stalled_daemons(fabric):
+    """A stalled daemon neither sends nor stores flows. Each one has sent its own after the first round of requests, and has stored
+    those of the others after the second. Without a stall, this takes much less than the interval of the flow synchronisation."""
+    for node in 2 * fabric.nodes:
+        wait_until(lambda: node.rows("node", "list"), f"{node.name} replies")
+
+
 def test_no_connection_breaks_when_a_node_is_drained(fabric, clients):
     for name in pick_owner_and_other_node(fabric):
         fabric.any(but=[name]).vipctl("drain", name, "--wait")
@@ -145,6 +152,7 @@ def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients, _
     try:
         a.vipctl("drain", other, "--wait")
         wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {other}, "the router has two ways")
+        wait_for_stalled_daemons(fabric)
         clients.assert_all_echo()
     finally:
         a.vipctl("undrain", other, "--wait")
