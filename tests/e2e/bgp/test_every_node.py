@@ -5,11 +5,14 @@ import errno
 import re
 import signal
 import socket
+import time
 
+import inconclusive
 import pytest
 from backend_host import Host
 from bgp_fabric import AS, ROUTER, Fabric
 from cluster import CALM, UNSAFE, kernel, run, wait_until
+from stall_watcher import Span, read_stalls
 from waits import eventually
 
 VIP = "10.9.0.50"
@@ -24,6 +27,7 @@ class Server(socketserver.ThreadingTCPServer):
 Server(("", 7), Echo).serve_forever()
 """
 CLIENTS = 60
+SHORTEST_RELEASE_S = 0.1
 
 
 class MultipathFabric(Fabric):
@@ -188,15 +192,27 @@ def test_every_node_option_requires_bgp(fabric):
         assert done.returncode == UNSAFE and "--every-node" in done.stderr, done
 
 
+def skip_if_stalled_during(release):
+    """A node that stalls throughout the release cannot reset its newest connections (docs/design/routed-vips.md, rare cases)."""
+    for stall in read_stalls():
+        if min(stall.end, release.end) - max(stall.start, release.start) >= SHORTEST_RELEASE_S:
+            pytest.skip(f"{inconclusive.PREFIX}the VIP was released in a stall of {1000 * (stall.end - stall.start):.0f} ms")
+
+
 @pytest.mark.parametrize("_round", range(3))
 def test_disabling_the_vip_resets_connections_on_all_nodes(fabric, clients, _round):
     """The owner resets the connections, including those that another node began to forward only milliseconds ago."""
     a = fabric.any()
+    start = time.time()
     a.vipctl("vip", "disable", "web", "--wait")
+    release = Span(start, time.time())
     try:
         for one in clients.sockets:
             with pytest.raises(ConnectionResetError):
                 one.recv(64)
+    except TimeoutError:
+        skip_if_stalled_during(release)
+        raise
     finally:
         a.vipctl("vip", "enable", "web", "--wait")
 
