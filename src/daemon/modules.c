@@ -378,6 +378,13 @@ static void hand_over_services_of_vip(void *ud, const struct addr *addr)
     services_hand_over_vip(modules->services, addr);
 }
 
+static bool is_resetting_connections(void *ud, int slot)
+{
+    const struct modules *modules = ud;
+
+    return services_is_resetting_vip(modules->services, slot);
+}
+
 static void on_address_renewal_begins(void *ud)
 {
     struct modules *modules = ud;
@@ -407,6 +414,7 @@ static struct table *build_stored_table(void *ud)
 }
 
 static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
+static const struct vip_routes_ops ROUTES_OPS = {.is_resetting = is_resetting_connections};
 static const struct bgp_ops BGP_OPS = {.sessions_changed = update_links};
 static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states,
                                              .build_stored_table = build_stored_table};
@@ -492,10 +500,12 @@ static void create_vip_modules(struct modules *modules)
                                                                 .adopt = modules->adopt,
                                                                 .conflict = modules->conflict},
                                        &ADDRESSES_OPS, modules);
-    modules->routes = vip_routes_new(context, &(struct vip_routes_deps){.own_report = modules->own_report,
-                                                                        .host = modules->host,
-                                                                        .adopt = modules->adopt,
-                                                                        .addresses = modules->addresses});
+    modules->routes = vip_routes_new(context,
+                                     &(struct vip_routes_deps){.own_report = modules->own_report,
+                                                               .host = modules->host,
+                                                               .adopt = modules->adopt,
+                                                               .addresses = modules->addresses},
+                                     &ROUTES_OPS, modules);
     modules->bgp =
         bgp_new(context,
                 &(struct bgp_deps){

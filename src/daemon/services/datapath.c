@@ -31,7 +31,7 @@ struct datapath
     /* These arrays are indexed by VIP slot. */
     /* The VIP's neighbour entry has been deleted since its address was last added to this host. */
     bool has_deleted_neighbour[VIPS_MAX];
-    uint32_t resets_until_s[VIPS_MAX];
+    uint64_t resets_start_ms[VIPS_MAX];
 };
 
 struct balance *datapath_get_load_balancer(const struct datapath *datapath)
@@ -212,15 +212,22 @@ uint64_t datapath_get_standby_nodes(const struct datapath *datapath)
 
 void datapath_begin_connection_resets(struct datapath *datapath, int slot)
 {
-    datapath->resets_until_s[slot] = (uint32_t)(daemon_now_ms() / 1000) + BALANCE_RESET_GRACE_S;
+    datapath->resets_start_ms[slot] = daemon_now_ms();
     datapath->is_stale = true;
+}
+
+uint64_t datapath_get_connection_resets_start_ms(const struct datapath *datapath, int slot)
+{
+    return datapath->resets_start_ms[slot];
 }
 
 uint32_t datapath_get_connection_resets_end_s(const struct datapath *datapath, int slot)
 {
-    uint32_t until_s = datapath->resets_until_s[slot];
+    uint64_t start_ms = datapath->resets_start_ms[slot];
+    uint32_t until_s = (uint32_t)(start_ms / 1000) + BALANCE_RESET_GRACE_S;
 
-    if (datapath->context->table->vips[slot].settings.enabled || daemon_now_ms() / 1000 >= until_s) {
+    if (start_ms == 0 || datapath->context->table->vips[slot].settings.enabled ||
+        daemon_now_ms() / 1000 >= until_s) {
         return 0;
     }
     return until_s;

@@ -117,6 +117,9 @@ void datapath_prepare_vip_handover(struct datapath *datapath);
 /* Starts to reset the connections of a disabled VIP. */
 void datapath_begin_connection_resets(struct datapath *datapath, int slot);
 
+/* Returns when datapath_begin_connection_resets() was last called for that slot, in daemon_now_ms(), or 0. */
+uint64_t datapath_get_connection_resets_start_ms(const struct datapath *datapath, int slot);
+
 /* Returns until when the connections of a disabled VIP are reset, in seconds of daemon_now(), or 0. */
 uint32_t datapath_get_connection_resets_end_s(const struct datapath *datapath, int slot);
 

@@ -138,6 +138,22 @@ static void run_periodic_update(void *ud)
     timer_start(&services->timer, run_periodic_update, interval_ms);
 }
 
+bool services_is_resetting_vip(const struct services *services, int slot)
+{
+    const struct datapath *datapath = services->deps.datapath;
+    const struct served_vip *vip = datapath_find_vip(datapath, context_vip_addr(services->context, slot));
+
+    if (!vip) {
+        return false;
+    }
+    if (vip->state == BALANCE_CO_FORWARDING) {
+        return true; /* The next poll begins the resets. */
+    }
+    return datapath_get_connection_resets_end_s(datapath, slot) != 0 &&
+           flow_counter_get_resets_done_ms(services->deps.counter) <=
+               datapath_get_connection_resets_start_ms(datapath, slot);
+}
+
 void services_hand_over_vip(struct services *services, const struct addr *addr)
 {
     if (datapath_begin_vip_handover(services->deps.datapath, addr)) {
@@ -400,6 +416,12 @@ void services_poll(struct services *services)
     }
     if (!are_programs_loaded(services)) {
         return;
+    }
+    if (has_table_changed) {
+        /* Once its service is gone from the maps, a flow is sent to nobody, so the owner could not reset it.
+         */
+        (void)flows_send_updates(services->deps.flows,
+                                 FLOWS_ROUTINE_BUDGET_US); /* The timer sends what is left. */
     }
     if (has_table_changed || datapath_is_stale(datapath)) {
         write_maps(services);

@@ -63,6 +63,9 @@ void services_wait_until_programs_are_loaded(struct services *services);
  */
 void services_poll(struct services *services);
 
+/* Returns whether this node has yet to reset connections of the disabled VIP in `slot`. */
+bool services_is_resetting_vip(const struct services *services, int slot);
+
 /* Stops forwarding for a VIP whose address is about to be removed, and sends its last flows to the standby
  * nodes. */
 void services_hand_over_vip(struct services *services, const struct addr *addr);

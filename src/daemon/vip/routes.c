@@ -31,6 +31,10 @@
  */
 #define ADOPTED_ROUTE_GRACE_MS 5000
 
+/* The route of a disabled anycast VIP is kept at most this long while connections are being reset. */
+#define RESETS_WAIT_MAX_MS 1500
+#define RESETS_POLL_MS 10
+
 /* A repair that has waited this long for the kernel continues in the next pass. */
 #define REPAIR_BUDGET_MS 4
 #define REPAIR_DELAY_MS 20
@@ -75,6 +79,8 @@ struct vip_routes
 {
     const struct context *context;
     struct vip_routes_deps deps;
+    const struct vip_routes_ops *ops;
+    void *ud;
     struct timer repair_timer;
     struct timer pause_timer;
     bool is_repairing;     /* The current pass is a repair. */
@@ -748,6 +754,29 @@ static bool awaits_kernel_subnet_route(const struct vip_routes *routes, const st
                                               &gateway->route.to);
 }
 
+/*
+ * Returns whether the route of a disabled anycast VIP must stay, because a reset needs the client's reply to
+ * a probe. A node that has stalled may be the only one that knows a connection, and the last one with a
+ * route.
+ */
+static bool awaits_connection_resets(struct vip_routes *routes, struct route_entry *entry, int slot)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    if (!core_is_leased(routes->context->core, daemon_now()) ||
+        !routes->ops->is_resetting(routes->ud, slot)) {
+        return false;
+    }
+    if (entry->delete_at_ms == 0) {
+        entry->delete_at_ms = now_ms + RESETS_WAIT_MAX_MS;
+    }
+    if (now_ms >= entry->delete_at_ms) {
+        return false;
+    }
+    timer_start_unless_due_sooner(&routes->pause_timer, resume_route_reconciliation, RESETS_POLL_MS);
+    return true;
+}
+
 /* Returns whether an entry that no VIP needs must stay for now, and schedules its later deletion. */
 static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry)
 {
@@ -762,6 +791,9 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
         timer_start_unless_due_sooner(&routes->repair_timer, run_repair,
                                       routes->opened_ms + ADOPTED_ROUTE_GRACE_MS - now_ms);
         return true;
+    }
+    if (is_anycast && !context->table->vips[slot].settings.enabled) {
+        return awaits_connection_resets(routes, entry, slot);
     }
     if (awaits_kernel_subnet_route(routes, object)) {
         return true;
@@ -1077,12 +1109,15 @@ const char *vip_routes_describe_uncopied_rule(struct vip_routes *routes)
 
 /* ---------------------------------------------------------------- Start and stop */
 
-struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps)
+struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps,
+                                  const struct vip_routes_ops *ops, void *ud)
 {
     struct vip_routes *routes = daemon_alloc(sizeof *routes);
 
     routes->context = context;
     routes->deps = *deps;
+    routes->ops = ops;
+    routes->ud = ud;
     timer_init(&routes->repair_timer, context, routes);
     timer_init(&routes->pause_timer, context, routes);
     return routes;

@@ -37,7 +37,14 @@ struct vip_routes_deps
     struct addresses *addresses;
 };
 
-struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps);
+struct vip_routes_ops
+{
+    /* Returns whether the load balancer has yet to reset connections of the disabled VIP in `slot`. */
+    bool (*is_resetting)(void *ud, int slot);
+};
+
+struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps,
+                                  const struct vip_routes_ops *ops, void *ud);
 void vip_routes_free(struct vip_routes *routes);
 
 /* Adopts the subnet routes and the routes for BGP that an earlier process left, and deletes its other routes

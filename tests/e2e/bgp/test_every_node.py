@@ -1,18 +1,17 @@
 """Tests a VIP that every node announces by BGP. The router spreads clients over all nodes (ECMP), and may
 switch a connection to another node at any time."""
 
+import contextlib
 import errno
 import re
 import signal
 import socket
-import time
 
-import inconclusive
 import pytest
 from backend_host import Host
 from bgp_fabric import AS, ROUTER, Fabric
 from cluster import CALM, UNSAFE, kernel, run, wait_until
-from stall_watcher import Span, read_stalls
+from restarts import lengthen_leases
 from waits import eventually
 
 VIP = "10.9.0.50"
@@ -27,7 +26,6 @@ class Server(socketserver.ThreadingTCPServer):
 Server(("", 7), Echo).serve_forever()
 """
 CLIENTS = 60
-SHORTEST_RELEASE_S = 0.1
 
 
 class MultipathFabric(Fabric):
@@ -77,6 +75,11 @@ class Clients:
             one.sendall(b"%04d" % number)
         for number, one in enumerate(self.sockets):
             assert one.recv(64) == b"%04d" % number
+
+    def assert_all_are_reset(self):
+        for one in self.sockets:
+            with pytest.raises(ConnectionResetError):
+                one.recv(64)
 
     def close(self):
         for one in self.sockets:
@@ -192,29 +195,47 @@ def test_every_node_option_requires_bgp(fabric):
         assert done.returncode == UNSAFE and "--every-node" in done.stderr, done
 
 
-def skip_if_stalled_during(release):
-    """A node that stalls throughout the release cannot reset its newest connections (docs/design/routed-vips.md, rare cases)."""
-    for stall in read_stalls():
-        if min(stall.end, release.end) - max(stall.start, release.start) >= SHORTEST_RELEASE_S:
-            pytest.skip(f"{inconclusive.PREFIX}the VIP was released in a stall of {1000 * (stall.end - stall.start):.0f} ms")
-
-
 @pytest.mark.parametrize("_round", range(3))
 def test_disabling_the_vip_resets_connections_on_all_nodes(fabric, clients, _round):
     """The owner resets the connections, including those that another node began to forward only milliseconds ago."""
     a = fabric.any()
-    start = time.time()
     a.vipctl("vip", "disable", "web", "--wait")
-    release = Span(start, time.time())
     try:
-        for one in clients.sockets:
-            with pytest.raises(ConnectionResetError):
-                one.recv(64)
-    except TimeoutError:
-        skip_if_stalled_during(release)
-        raise
+        clients.assert_all_are_reset()
     finally:
         a.vipctl("vip", "enable", "web", "--wait")
+
+
+@contextlib.contextmanager
+def expect_resets_after_stall(fabric):
+    """Connects clients while a daemon is paused, so its kernel begins flows that no other node knows. Yields that node and the VIP's owner.
+    When the daemon runs again, both ends of all connections must be reset."""
+    lengthen_leases(fabric)
+    owner = fabric[fabric.vip("web")["owner"]]
+    stalled = next(node for node in fabric if node not in (owner, fabric.leader()))
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, "the router has three ways")
+    stalled.stop()
+    with contextlib.ExitStack() as stack:
+        try:
+            clients = stack.enter_context(contextlib.closing(Clients(fabric)))
+            clients.assert_all_echo()
+            yield stalled, owner
+        finally:
+            stalled.cont()
+        clients.assert_all_are_reset()
+        eventually(fabric.list_backend_connections, [])
+
+
+def test_stalled_node_resets_its_connections_after_the_others_have_withdrawn_a_disabled_vip(fabric):
+    with expect_resets_after_stall(fabric) as (stalled, owner):
+        owner.vipctl("vip", "disable", "web", "--wait")
+        eventually(fabric.list_next_hops, {stalled.name})
+    eventually(fabric.list_next_hops, set())
+
+
+def test_connections_of_a_stalled_node_are_reset_when_their_service_is_deleted(fabric):
+    with expect_resets_after_stall(fabric) as (_, owner):
+        owner.vipctl("service", "del", "echo", "--wait")
 
 
 @pytest.mark.parametrize("mode, backend", [("direct", "10.77.0.201"), ("nat", "10.77.0.203")])
@@ -227,9 +248,7 @@ def test_connections_are_reset_although_the_router_keeps_its_routes(fabric, requ
     router.send_signal(signal.SIGSTOP)
     try:
         fabric.any().vipctl(*command.split(), "--wait")
-        for one in clients.sockets:
-            with pytest.raises(ConnectionResetError):
-                one.recv(64)
+        clients.assert_all_are_reset()
         eventually(fabric.list_backend_connections, [])
     finally:
         router.send_signal(signal.SIGCONT)
