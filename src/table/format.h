@@ -56,6 +56,7 @@
 
 #define ALERTS_FORMAT 8 /* Open problems are found in the history. */
 #define ARBITER_STRICT_FORMAT 8 /* `arbiter: auto` also uses an unsuitable gateway. */
+#define BACKEND_NODE_REPORTS_FORMAT 8 /* A node that only runs a backend of a service does not report on it. */
 #define BRANCH_FORMAT 8 /* Nodes do not describe their branches. */
 #define DNS_CHECKS_FORMAT 8 /* There is no kind of check `dns`. */
 #define FAILED_RESTART_FORMAT 8 /* A node may rely on the gateway after it has announced a restart. */

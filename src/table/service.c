@@ -339,3 +339,30 @@ uint8_t service_get_backend_hash_position(const struct service *chooser, const s
 
     return same != NULL ? same->place : backend->place;
 }
+
+bool service_is_checked_by_node(const struct table *table, const struct service *service, int node)
+{
+    if (table->nodes[node].witness) {
+        return false;
+    }
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        uint64_t allowed_nodes = table->vips[*vip].settings.nodes;
+        if (allowed_nodes == 0 || has_bit(allowed_nodes, node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool service_has_only_backend_on_node(const struct table *table, const struct service *service, int node)
+{
+    if (table->nodes[node].witness || service_is_checked_by_node(table, service, node)) {
+        return false;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (table_node_by_addr(table, &backend->at.addr) == node) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -48,6 +48,16 @@ uint32_t service_get_recorded_failures(const struct service *service);
 
 struct table;
 
+/* Returns whether the node checks the service's backends. It does if one of the VIPs allows it as an owner.
+ */
+bool service_is_checked_by_node(const struct table *table, const struct service *service, int node);
+
+/*
+ * Returns whether the node runs one of the service's backends, but does not check the service. That backend
+ * gets the clients' packets unchanged, so it works only after its node has set up the service.
+ */
+bool service_has_only_backend_on_node(const struct table *table, const struct service *service, int node);
+
 /*
  * Returns the service whose seed and backend positions `service` uses for hashing.
  *

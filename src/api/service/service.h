@@ -42,7 +42,10 @@ struct api_service_report
     /* true if the node was running when the service was created; see struct service_health */
     bool fresh;
     bool is_standby; /* true if another node forwards the service, so that the verdicts affect no client */
-    uint8_t n;       /* number of entries in `backends` */
+    /* true if the node only runs a backend. It lists no backends, and `changed` is the definition that it has
+     * set up. */
+    bool is_from_backend;
+    uint8_t n; /* number of entries in `backends` */
     struct api_backend_report backends[BACKENDS_MAX];
 };
 

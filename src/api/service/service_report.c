@@ -6,10 +6,12 @@
 
 #include "api/request/call.h"
 #include "api/service/service.h"
+#include "table/format.h"
+#include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/value.h"
 
-const struct api_service_report *api_get_service_report(const struct api_call *call, int node, int slot)
+static const struct api_service_report *find_any_report(const struct api_call *call, int node, int slot)
 {
     const struct api_services *services = call->daemon->services;
 
@@ -18,6 +20,13 @@ const struct api_service_report *api_get_service_report(const struct api_call *c
     }
 
     return services->of(services->ud, node, slot);
+}
+
+const struct api_service_report *api_get_service_report(const struct api_call *call, int node, int slot)
+{
+    const struct api_service_report *report = find_any_report(call, node, slot);
+
+    return report != NULL && report->is_from_backend ? NULL : report;
 }
 
 const struct api_backend_report *api_find_backend_report(const struct api_service_report *report,
@@ -68,6 +77,9 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
                                    report->created, report->changed, report->checked, report->fresh);
     if (report->is_standby) {
         value_put_bool(arena, args, "standby", true);
+    }
+    if (report->is_from_backend) {
+        value_put_bool(arena, args, "from_backend", true);
     }
     FOR_FIRST(backend, report->backends, report->n) {
         value_push(arena, rows,
@@ -120,6 +132,7 @@ int api_parse_service_report(const struct table *table, const struct control_req
     ret->checked = value_get_uint(args, "checked", 0);
     ret->fresh = value_get_bool(args, "fresh", false);
     ret->is_standby = value_get_bool(args, "standby", false);
+    ret->is_from_backend = value_get_bool(args, "from_backend", false);
     if (slot == SLOT_NONE || table->services[slot].created != ret->created) {
         return SLOT_NONE;
     }
@@ -155,4 +168,17 @@ bool api_is_backend_node_unready(const struct api_call *call, int slot, const st
     const struct api_backend_report *report =
         api_find_backend_report(api_get_service_report(call, node, slot), &backend->at);
     return report == NULL || report->verdict == API_BACKEND_UNCHECKED;
+}
+
+bool api_is_backend_only_node_unready(const struct api_call *call, int slot, const struct backend *backend)
+{
+    const struct service *service = &call->table->services[slot];
+    int node = table_node_by_addr(call->table, &backend->at.addr);
+
+    if (node == SLOT_NONE || call->table->format < BACKEND_NODE_REPORTS_FORMAT ||
+        !service_has_only_backend_on_node(call->table, service, node)) {
+        return false;
+    }
+    const struct api_service_report *report = find_any_report(call, node, slot);
+    return report == NULL || report->changed < service->changed;
 }

@@ -6,7 +6,7 @@
 #include "api/request/call.h"
 
 /* Returns the report of `node` on the service in `slot`. Returns NULL if `node` is SLOT_NONE or has sent no
- * recent report. */
+ * recent report with the results of health checks. */
 const struct api_service_report *api_get_service_report(const struct api_call *call, int node, int slot);
 
 /*
@@ -16,5 +16,11 @@ const struct api_service_report *api_get_service_report(const struct api_call *c
  * only after its node has loaded the service.
  */
 bool api_is_backend_node_unready(const struct api_call *call, int slot, const struct backend *backend);
+
+/*
+ * Returns whether `backend` runs on a node that may own no VIP of the service, and that has not set up the
+ * service's current definition yet.
+ */
+bool api_is_backend_only_node_unready(const struct api_call *call, int slot, const struct backend *backend);
 
 #endif

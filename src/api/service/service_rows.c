@@ -500,7 +500,9 @@ static int find_pending_backend_node(const struct api_call *call, int slot)
     const struct service *service = &call->table->services[slot];
 
     FOR_FIRST(backend, service->backends, service->n_backends) {
-        if (backend->draining || !api_is_backend_node_unready(call, slot, backend)) {
+        bool is_unready = api_is_backend_node_unready(call, slot, backend) ||
+                          api_is_backend_only_node_unready(call, slot, backend);
+        if (backend->draining || !is_unready) {
             continue;
         }
         const struct api_backend_report *report =

@@ -67,8 +67,7 @@ struct backends
     uint64_t caught_up_index;
     uint64_t own_gen;    /* this node's generation as of the last poll */
     unsigned n_links_up; /* its working interfaces as of the last poll */
-    bool checks_any;
-    int services_end; /* one past the highest slot in use; the memory after it stays untouched */
+    int services_end;    /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
 };
 
@@ -462,17 +461,10 @@ static const struct service *find_service_to_check(const struct context *context
     const struct service *service = &table->services[slot];
     int self = context_own_slot(context);
 
-    if (slot >= table->services_end || service->name[0] == '\0' || self == SLOT_NONE ||
-        table->nodes[self].witness) {
+    if (slot >= table->services_end || service->name[0] == '\0' || self == SLOT_NONE) {
         return NULL;
     }
-    FOR_FIRST(vip, service->vips, service->n_vips) {
-        uint64_t allowed_nodes = table->vips[*vip].settings.nodes;
-        if (allowed_nodes == 0 || has_bit(allowed_nodes, self)) {
-            return service;
-        }
-    }
-    return NULL;
+    return service_is_checked_by_node(table, service, self) ? service : NULL;
 }
 
 /* Starts, updates or stops the checks of the service in `slot`. If `service` is NULL, they are stopped. */
@@ -645,11 +637,9 @@ static void follow_table(struct backends *backends)
         backends->caught_up_index = context->table->applied;
     }
     backends->table_changed = context->table->changed;
-    backends->checks_any = false;
     bool has_returned = has_network_returned(backends);
     for (int slot = 0; slot < MAX(backends->services_end, context->table->services_end); slot++) {
         const struct service *service = find_service_to_check(context, slot);
-        backends->checks_any |= service != NULL;
         update_service_checks(backends, slot, service);
         if (service && has_returned) {
             forget_unconfirmed_failures(backends, slot, service);
@@ -733,11 +723,6 @@ void backends_store_flow_counts(struct backends *backends, const struct balance_
 }
 
 /* ------------------------------------------------------------ Reading the status of services and backends */
-
-bool backends_is_any_service_checked(const struct backends *backends)
-{
-    return backends->checks_any;
-}
 
 struct service_health backends_get_service_health(const struct backends *backends, int service)
 {

@@ -49,9 +49,6 @@ void backends_close(struct backends *backends);
 /* Starts and stops checks if the table has changed since the last call. */
 void backends_poll(struct backends *backends);
 
-/* Returns whether this node checks any service. */
-bool backends_is_any_service_checked(const struct backends *backends);
-
 /* Returns which backends pass and which fail, by their positions in the table's current service. */
 struct service_health backends_get_service_health(const struct backends *backends, int service);
 

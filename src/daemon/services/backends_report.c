@@ -6,6 +6,7 @@
 #include "daemon/cluster/forward.h"
 #include "daemon/timer.h"
 #include "table/format.h"
+#include "table/service_pool.h"
 
 #define FIRST_REPORT_DELAY_MS 100
 #define REPORT_INTERVAL_MS 1000u /* time between reports while their content changes */
@@ -95,12 +96,41 @@ static void fill_backend_report(const struct backends_report *report, const stru
     }
 }
 
+static bool must_report_as_backend(const struct backends_report *report, const struct service *service)
+{
+    const struct table *table = report->context->table;
+    int self = context_own_slot(report->context);
+
+    return table->format >= BACKEND_NODE_REPORTS_FORMAT && self != SLOT_NONE && service->name[0] != '\0' &&
+           service_has_only_backend_on_node(table, service, self);
+}
+
+/* A node that cannot run services reports the current definition at once, so that no client waits for it. */
+static void fill_report_of_backend_node(const struct backends_report *report, const struct service *service,
+                                        struct api_service_report *ret)
+{
+    const struct datapath *datapath = report->deps.datapath;
+
+    ret->created = service->created;
+    ret->is_from_backend = true;
+    if (datapath_is_loading_refused(datapath)) {
+        ret->changed = service->changed;
+    } else if (attachment_is_balancer_attached(report->deps.attachment)) {
+        ret->changed = MIN(service->changed, datapath_get_written_index(datapath));
+    }
+}
+
 static void fill_service_report(const struct backends_report *report, int slot,
                                 struct api_service_report *ret)
 {
+    const struct service *service = &report->context->table->services[slot];
     const struct service_status *status = backends_get_service_status(report->deps.backends, slot);
 
     memset(ret, 0, sizeof *ret); /* Reports are compared with memcmp(). */
+    if (must_report_as_backend(report, service)) {
+        fill_report_of_backend_node(report, service, ret);
+        return;
+    }
     ret->created = status->created_index;
     ret->checked = status->changed_index;
     ret->fresh = status->is_fresh;
@@ -125,15 +155,14 @@ static void fill_service_report(const struct backends_report *report, int slot,
 static void send_service_report(struct backends_report *report, int slot, bool is_forced)
 {
     const struct service *service = &report->context->table->services[slot];
-    uint64_t created_index = backends_get_service_status(report->deps.backends, slot)->created_index;
     struct timed_report *sent = &report->sent[slot];
     uint64_t now_ms = daemon_now_ms();
     struct api_service_report current;
 
-    if (created_index == 0 || created_index != service->created) {
+    fill_service_report(report, slot, &current);
+    if (current.created == 0 || current.created != service->created) {
         return;
     }
-    fill_service_report(report, slot, &current);
     if (!is_forced && now_ms < sent->at_ms + REPORT_REPEAT_MS &&
         memcmp(&current, &sent->service, sizeof current) == 0) {
         return;
@@ -162,7 +191,7 @@ static void send_reports(void *ud)
 
 void backends_report_poll(struct backends_report *report)
 {
-    if (!backends_is_any_service_checked(report->deps.backends)) {
+    if (!report->context->caught_up || report->context->table->services_end == 0) {
         timer_stop(&report->timer);
     } else if (!timer_is_active(&report->timer)) {
         timer_repeat(&report->timer, send_reports, FIRST_REPORT_DELAY_MS, REPORT_INTERVAL_MS);

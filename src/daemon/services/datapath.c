@@ -24,6 +24,7 @@ struct datapath
     char error[DATAPATH_ERROR_SIZE];
     struct service_limits limits;
     struct adopt_connections_job adopt_job;
+    uint64_t written_index; /* the last applied log index when the maps were last written, or 0 */
     uint64_t standby_nodes;
     int n_vips;
     struct served_vip vips[SERVED_VIPS_MAX];
@@ -54,6 +55,7 @@ void datapath_set_load_balancer(struct datapath *datapath, struct balance *balan
     if (!balance) {
         worker_cancel(datapath->context->workers[WORKER_TABLES], &datapath->adopt_job.job);
         datapath->n_vips = 0;
+        datapath->written_index = 0;
         datapath->limits = (struct service_limits){0};
     }
     datapath->balance = balance;
@@ -167,6 +169,12 @@ void datapath_begin_map_rewrite(struct datapath *datapath)
     datapath->n_vips = 0;
     datapath->standby_nodes = 0;
     datapath->is_stale = false;
+    datapath->written_index = datapath->context->table->applied;
+}
+
+uint64_t datapath_get_written_index(const struct datapath *datapath)
+{
+    return datapath->written_index;
 }
 
 enum balance_state datapath_add_vip(struct datapath *datapath, int slot)

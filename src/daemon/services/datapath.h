@@ -77,6 +77,9 @@ bool datapath_is_stale(const struct datapath *datapath);
 /* Empties the list of VIPs, before all maps are written again. */
 void datapath_begin_map_rewrite(struct datapath *datapath);
 
+/* Returns the last applied log index when the maps were last written, or 0 if no programs are loaded. */
+uint64_t datapath_get_written_index(const struct datapath *datapath);
+
 /* Appends a VIP to the list. Returns its current state, which the caller writes into the maps. */
 enum balance_state datapath_add_vip(struct datapath *datapath, int slot);
 

@@ -2,10 +2,13 @@
 
 import socket
 
+import control
 import kernel
 import pytest
 from cluster import CALM, PATIENCE_S, Cluster, wait_until
+from restarts import lengthen_leases
 from service_probes import serve_folder
+from waits import eventually
 
 VIP = "10.77.1.1"
 
@@ -35,6 +38,27 @@ def test_the_first_service_forwards_when_apply_has_waited(site, tmp_path):
     document = tmp_path / "cluster.yaml"
     document.write_text(f'services:\n  web: {{vips: [web], ports: [80], to: ["{backend}"]}}\n')
     cluster["a"].vipctl("apply", "-f", document, "--wait")
+    assert fetch_page(cluster).endswith(b"hello")
+
+
+def test_wait_covers_the_node_of_a_backend_that_may_not_hold_the_vip(site, tmp_path):
+    """Such a node checks no backend, but the clients' packets reach its own only through its eBPF programs."""
+    cluster, _ = site
+    a, b = cluster["a"], cluster["b"]
+    serve_folder(a.netns, "8080", tmp_path)
+    lengthen_leases(cluster)
+    b.vipctl("leader", "transfer", "b", "--wait")
+
+    def is_waiting_for_a():
+        state = control.ask(b.control, "wait", {"service": "web", "until": "service.add"})
+        assert not state["settled"]
+        return "node a " in state["why"]
+
+    a.stop()
+    b.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{a.ip4}:8080")
+    eventually(is_waiting_for_a, True)
+    a.cont()
+    b.vipctl("service", "set", "web", "--port", "80,81", "--wait")
     assert fetch_page(cluster).endswith(b"hello")
 
 
