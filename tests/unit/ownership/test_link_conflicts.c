@@ -1,0 +1,160 @@
+/*
+ * Tests that a stateless VIP is announced after two holders have met (link_decision.c). Some clients have
+ * cached the MAC address of the node that gives way.
+ */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core_bed.h"
+#include "ownership/holder/link_decision.h"
+
+#define VIP 0
+#define OTHER_VIP 1
+#define NODE_A 0
+#define NODE_B 1
+#define STEP_MS 10
+#define STEPS_MAX 1000
+#define HALF_A_SECOND_IN_STEPS 50
+
+/* Returns the bitmap of the VIPs that the core's last step has announced. */
+static uint64_t list_announced_vips(const struct bed *bed)
+{
+    uint64_t vips = 0;
+
+    FOR_FIRST(action, bed->actions->list, bed->actions->n) {
+        if (action->type == ACT_DEFEND) {
+            vips |= UINT64_C(1) << action->vip;
+        }
+    }
+    return vips;
+}
+
+/* Returns the bitmap of the VIPs that are announced meanwhile. */
+static uint64_t advance_clock(struct bed *bed, int n_steps)
+{
+    uint64_t vips = 0;
+
+    for (int i = 0; i < n_steps; i++) {
+        bed->now += STEP_MS * MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        vips |= list_announced_vips(bed);
+    }
+    return vips;
+}
+
+static void wait_until_probing_is(struct bed *bed, bool is_probing)
+{
+    for (int i = 0; core_asks_link(bed->core, VIP) != is_probing; i++) {
+        assert_true(i < STEPS_MAX);
+        (void)advance_clock(bed, 1);
+    }
+}
+
+/* Node a has no quorum, and takes both VIPs of a group by the link's decision. */
+static void hold_group_by_link(struct bed *bed, int owner)
+{
+    for (int vip = VIP; vip <= OTHER_VIP; vip++) {
+        bed->table->vips[bed_vip(bed, vip)].settings.stateless = true;
+        bed_move(bed, vip, owner);
+        bed->table->vips[vip].settings.pinned = SLOT_NONE;
+        bed->table->vips[vip].group = 0;
+    }
+    bed_applied(bed);
+    for (int i = 0; !core_holds_by_link(bed->core, VIP) || !core_holds_by_link(bed->core, OTHER_VIP); i++) {
+        assert_true(i < STEPS_MAX);
+        (void)advance_clock(bed, 1);
+    }
+    bed_kernel(bed, VIP, true);
+    bed_kernel(bed, OTHER_VIP, true);
+}
+
+static void receive_claim_of_b(struct bed *bed)
+{
+    struct event event = {.type = EV_FOREIGN, .foreign.addr = bed->table->vips[VIP].address.addr};
+
+    memcpy(event.foreign.mac, bed->table->nodes[NODE_B].links[0].mac, MAC_SIZE);
+    bed_step(bed, event);
+}
+
+static void test_a_holder_yields_at_once_to_the_announcement_of_a_better_node(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_B);
+    wait_until_probing_is(bed, false);
+    receive_claim_of_b(bed);
+    assert_int_equal(list_announced_vips(bed), 0);
+    assert_false(core_holds_by_link(bed->core, VIP));
+}
+
+/* The better node does not notice a reply of its own kernel. The announcement makes it announce in turn. */
+static void test_a_holder_that_finds_a_better_node_announces_once_before_it_yields(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_B);
+    wait_until_probing_is(bed, true);
+    receive_claim_of_b(bed);
+    assert_int_equal(list_announced_vips(bed), 1u << VIP);
+    assert_true(core_holds_by_link(bed->core, VIP));
+    receive_claim_of_b(bed);
+    assert_false(core_holds_by_link(bed->core, VIP));
+}
+
+static void test_the_remaining_holder_announces_the_whole_group(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_A);
+    receive_claim_of_b(bed);
+    assert_int_equal(advance_clock(bed, HALF_A_SECOND_IN_STEPS), 1u << VIP | 1u << OTHER_VIP);
+}
+
+static void test_a_holder_announces_when_it_becomes_the_leased_owner(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t announced = 0;
+
+    hold_group_by_link(bed, NODE_A);
+    for (int i = 0; i < STEPS_MAX; i++) {
+        bed_acked(bed, NODE_B);
+        announced |= list_announced_vips(bed);
+        announced |= advance_clock(bed, 1);
+    }
+    assert_false(core_holds_by_link(bed->core, VIP));
+    assert_int_equal(announced, 1u << VIP | 1u << OTHER_VIP);
+}
+
+static int set_up_core(void **state)
+{
+    struct bed *bed = bed_open_up(3);
+
+    bed->table->format = FORMAT_LAST;
+    *state = bed;
+    return 0;
+}
+
+static int tear_down_core(void **state)
+{
+    bed_close(*state);
+    return 0;
+}
+
+#define CORE_TEST(test) cmocka_unit_test_setup_teardown(test, set_up_core, tear_down_core)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CORE_TEST(test_a_holder_yields_at_once_to_the_announcement_of_a_better_node),
+        CORE_TEST(test_a_holder_that_finds_a_better_node_announces_once_before_it_yields),
+        CORE_TEST(test_the_remaining_holder_announces_the_whole_group),
+        CORE_TEST(test_a_holder_announces_when_it_becomes_the_leased_owner),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
