@@ -3,6 +3,7 @@
 import pytest
 
 import compacted
+import control
 from cluster import CALM, DONE, Cluster, ip_batch, wait_until
 from other_hosts import Rogue
 from pairs import Pair
@@ -336,6 +337,7 @@ def test_a_node_without_a_snapshot_accepts_a_leader_that_joined_while_it_was_off
 
 
 def test_two_nodes_that_joined_after_the_last_snapshot_find_each_other():
+    """Each node first starts alone. Its table is then only the snapshot, which must not replace the members on its disk."""
     with Cluster(3, CALM, founders=1) as cluster:
         a, b, c = cluster
         cluster.start("a").wait_formed()
@@ -347,5 +349,9 @@ def test_two_nodes_that_joined_after_the_last_snapshot_find_each_other():
         vip = cluster.vip4(0)
         add_stored_vip(cluster, vip)
         cut_power(list(cluster))
+        for node in (b, c):
+            boot(node)
+            wait_until(lambda node=node: control.ask(node.control, "daemon"), f"{node.name} has started")
+            cut_power([node])
         boot(b, c)
         cluster.wait_held(vip, but=["a"])
