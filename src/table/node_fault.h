@@ -74,6 +74,12 @@ static inline bool node_faults_include_services(const struct node_faults *faults
     return faults->services[0] != '\0';
 }
 
+/* Returns whether the node runs no load balancer. That needs the eBPF packet fence too. */
+static inline bool node_faults_prevent_services(const struct node_faults *faults)
+{
+    return node_faults_include_packet_fence(faults) || node_faults_include_services(faults);
+}
+
 /* Copies a reason into a member of struct node_faults. Returns whether that member has changed. */
 bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason);
 

@@ -165,6 +165,9 @@ bool api_is_backend_node_unready(const struct api_call *call, int slot, const st
     if (node == SLOT_NONE || !node_may_own_service_vip(call->table, node, &call->table->services[slot])) {
         return false;
     }
+    if (node_faults_prevent_services(&call->table->nodes[node].faults)) {
+        return false; /* The owner reaches the backend as it would any other host. */
+    }
     const struct api_backend_report *report =
         api_find_backend_report(api_get_service_report(call, node, slot), &backend->at);
     return report == NULL || report->verdict == API_BACKEND_UNCHECKED;

@@ -263,8 +263,9 @@ static const struct addr *find_source_for_vip_test(const struct checked_backend 
         datapath_error(datapath)[0] != '\0') {
         return NULL;
     }
-    if (table_node_by_addr(context->table, &backend->status.at.addr) != SLOT_NONE) {
-        return NULL;
+    int node = table_node_by_addr(context->table, &backend->status.at.addr);
+    if (node != SLOT_NONE && !node_faults_prevent_services(&context->table->nodes[node].faults)) {
+        return NULL; /* That node's eBPF programs deliver the packets, so it needs no VIP. */
     }
     return datapath_find_own_address(context, &backend->status.at.addr);
 }

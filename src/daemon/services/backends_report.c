@@ -105,18 +105,19 @@ static bool must_report_as_backend(const struct backends_report *report, const s
            service_has_only_backend_on_node(table, service, self);
 }
 
-/* A node that cannot run services reports the current definition at once, so that no client waits for it. */
+/* A node that cannot run services is ready when the table has that fault, because the owner then uses SNAT.
+ */
 static void fill_report_of_backend_node(const struct backends_report *report, const struct service *service,
                                         struct api_service_report *ret)
 {
-    const struct datapath *datapath = report->deps.datapath;
+    const struct node *self = context_find_node(report->context, report->context->self);
 
     ret->created = service->created;
     ret->is_from_backend = true;
-    if (datapath_is_loading_refused(datapath)) {
+    if (node_faults_prevent_services(&self->faults)) {
         ret->changed = service->changed;
     } else if (attachment_is_balancer_attached(report->deps.attachment)) {
-        ret->changed = MIN(service->changed, datapath_get_written_index(datapath));
+        ret->changed = MIN(service->changed, datapath_get_written_index(report->deps.datapath));
     }
 }
 

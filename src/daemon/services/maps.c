@@ -169,14 +169,17 @@ static struct balance_vip make_vip_map_entry(struct service_maps *maps, int slot
 }
 
 /*
- * Returns whether `addr` belongs to an admitted node that is no witness. Such a node runs the same eBPF
- * programs, so a backend on it can be shown the client's address.
+ * Returns whether `addr` belongs to an admitted node that runs the same eBPF programs. A backend on it can be
+ * shown the client's address.
  */
 static bool is_forwarding_node(const struct table *table, const struct addr *addr)
 {
     int node = table_node_by_addr(table, addr);
 
-    return node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
+    if (node == SLOT_NONE || node_faults_prevent_services(&table->nodes[node].faults)) {
+        return false;
+    }
+    return table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
 }
 
 /* Returns the prefix length of this host's subnet that contains `addr`, or else that of a single address. */
@@ -255,6 +258,22 @@ static uint32_t find_backends_on_lost_nodes(const struct context *context, const
     return backends;
 }
 
+/* Returns the backends on nodes that are shutting down. Such a node removes its eBPF programs before it is
+ * fenced. */
+static uint32_t find_backends_on_leaving_nodes(const struct table *table, const struct service *service)
+{
+    uint32_t backends = 0;
+
+    for (int i = 0; i < service->n_backends; i++) {
+        int node = table_node_by_addr(table, &service->backends[i].at.addr);
+
+        if (node != SLOT_NONE && table->nodes[node].leaving && table->nodes[node].status == NODE_ADMITTED) {
+            backends |= UINT32_C(1) << i;
+        }
+    }
+    return backends;
+}
+
 /* Returns the backends in `chosen` without the fenced ones, unless an address family would then have none. */
 static uint32_t avoid_fenced_backends(const struct service *service, uint32_t chosen, uint32_t fenced)
 {
@@ -277,7 +296,8 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
     const struct service_health health = backends_get_service_health(maps->backends, slot);
     /* SNAT reaches a backend on a lost node. Mode direct has no such way, so it prefers the other backends.
      */
-    uint32_t lost = find_backends_on_lost_nodes(context, service);
+    uint32_t lost = find_backends_on_lost_nodes(context, service) |
+                    find_backends_on_leaving_nodes(context->table, service);
     bool is_direct = service->mode == SERVICE_DIRECT;
     uint32_t fenced = backends_get_fenced(maps->backends, slot) | (is_direct ? lost : 0);
     uint32_t taking_new_flows =

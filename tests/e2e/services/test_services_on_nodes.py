@@ -1,5 +1,6 @@
-"""Tests services whose backends are the nodes' own addresses on another link than the VIP's."""
+"""Tests services whose backends are the nodes' own addresses, also on another link than the VIP's."""
 
+import contextlib
 import socket
 
 import control
@@ -24,6 +25,20 @@ def site(tmp_path):
         cluster["a"].vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "b,c", "--wait")
         cluster["a"].vipctl("vip", "move", "web", "--to", "b", "--wait")
         yield cluster, f"{cluster['c'].cluster_ip4}:8080"
+
+
+def restart_with_fence(node, fence):
+    node.extra["fence"] = fence
+    node.write_config()
+    node.restart()
+    node.cluster.wait_formed()
+    return node
+
+
+def can_connect(cluster):
+    with contextlib.suppress(OSError), kernel.inside(cluster.client, lambda: socket.create_connection((VIP, 80), 1)):
+        return True
+    return False
 
 
 def fetch_page(cluster):
@@ -59,6 +74,39 @@ def test_wait_covers_the_node_of_a_backend_that_may_not_hold_the_vip(site, tmp_p
     eventually(is_waiting_for_a, True)
     a.cont()
     b.vipctl("service", "set", "web", "--port", "80,81", "--wait")
+    assert fetch_page(cluster).endswith(b"hello")
+
+
+@pytest.mark.parametrize(("name", "fence"), [("a", "nftables"), ("a", "addresses"), ("c", "nftables")])
+def test_a_backend_on_a_node_that_cannot_run_services_is_reached_by_snat(site, tmp_path, name, fence):
+    """The VIP allows c as an owner, but not a."""
+    cluster, _ = site
+    node = restart_with_fence(cluster[name], fence)
+    serve_folder(node.netns, "8081", tmp_path)
+    node.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{node.ip4}:8081", "--wait")
+    wait_until(lambda: can_connect(cluster), "the owner has learnt of the node's fault")
+    assert fetch_page(cluster).endswith(b"hello")
+    eventually(lambda: node.vipctl("service", "show", "web")["backends"][0]["state"], "up")
+
+
+def test_a_backend_on_such_a_node_needs_the_vip_in_mode_direct(site, tmp_path):
+    cluster, _ = site
+    a = restart_with_fence(cluster["a"], "nftables")
+    serve_folder(a.netns, "80", tmp_path)
+    a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", a.ip4, "--mode", "direct")
+    eventually(lambda: a.vipctl("service", "show", "web")["backends"][0]["why"] or "", lambda why: "interface lo" in why)
+
+
+def test_a_backend_gets_new_connections_right_after_its_daemon_has_stopped(site, tmp_path):
+    """The node is not fenced yet, but its eBPF programs are gone."""
+    cluster, _ = site
+    a, b = cluster["a"], cluster["b"]
+    serve_folder(a.netns, "8080", tmp_path)
+    lengthen_leases(cluster)
+    b.vipctl("leader", "transfer", "b", "--wait")  # So the owner answers `node show` from its own table.
+    b.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{a.ip4}:8080", "--wait")
+    a.terminate()
+    eventually(lambda: b.vipctl("node", "show", "a")["leaving"], True)
     assert fetch_page(cluster).endswith(b"hello")
 
 
