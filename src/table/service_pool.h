@@ -48,8 +48,7 @@ uint32_t service_get_recorded_failures(const struct service *service);
 
 struct table;
 
-/* Returns whether the node checks the service's backends. It does if one of the VIPs allows it as an owner.
- */
+/* Returns whether the node checks the service's backends, because one of the VIPs allows it as an owner. */
 bool service_is_checked_by_node(const struct table *table, const struct service *service, int node);
 
 /*

@@ -418,10 +418,11 @@ void services_poll(struct services *services)
         return;
     }
     if (has_table_changed) {
-        /* Once its service is gone from the maps, a flow is sent to nobody, so the owner could not reset it.
+        /*
+         * The change may remove a service. Its new flows are sent first, because they would then have no
+         * receivers, and the owner could not reset them.
          */
-        (void)flows_send_updates(services->deps.flows,
-                                 FLOWS_ROUTINE_BUDGET_US); /* The timer sends what is left. */
+        (void)flows_send_updates(services->deps.flows, FLOWS_ROUTINE_BUDGET_US);
     }
     if (has_table_changed || datapath_is_stale(datapath)) {
         write_maps(services);
