@@ -4,6 +4,7 @@ failing.
 The nodes have a separate cluster network, so they stay connected whatever happens to the network of the VIPs.
 """
 
+import contextlib
 import time
 
 import pytest
@@ -11,6 +12,7 @@ import pytest
 import kernel
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings, get_placement_causes
+from waits import eventually
 
 FAILBACK_S = 6
 WEB, ADDRESS = "web", "10.77.1.1/16"
@@ -73,27 +75,6 @@ def test_failback_delay_starts_when_the_interface_is_up_again(cluster, dev):
     cluster.any().vipctl("vip", "set", WEB, "--track", "none", "--wait")
 
 
-def test_vip_returns_only_after_the_switch_port_forwards(cluster):
-    """The interface is up but receives nothing, as on a switch port that waits for spanning tree."""
-    node = cluster["a"]
-    node.kill()
-    cluster.wait_held(WEB, but="a")
-    node.link("down")
-    wait_until(lambda: not node.forwards(), "the bridge has seen that, which may take a second")
-    node.link("up")
-    wait_until(node.forwards, "the bridge has seen its carrier, after which it would let the port forward again")
-    node.carry(False)
-    node.start()
-    wait_node_a_and_its_link_up(cluster)
-    assert vip_stays_off_node_a(cluster, 5)
-    wait_until(lambda: get_placement_causes(cluster["b"], WEB)["a"] == "dead-link", "it is known that nobody answers it")
-    refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
-    assert refused.returncode == UNSAFE, refused
-    assert cluster.owner(WEB, cluster["b"]) is not node
-    node.carry(True)
-    wait_until(lambda: cluster.owner(WEB) is node, "it is back")
-
-
 DROP_ALL_OF_NODE_A = """table bridge dead
 delete table bridge dead
 table bridge dead {
@@ -106,14 +87,41 @@ table bridge dead {
 """
 
 
+@contextlib.contextmanager
+def block_switch_port_of_node_a(cluster):
+    """Unlike carry(False), this also holds when the link comes up. One reply at that moment would prove to vipd that the link works."""
+    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=DROP_ALL_OF_NODE_A))
+    try:
+        yield
+    finally:
+        kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge dead"))
+
+
+def test_vip_returns_only_after_the_switch_port_forwards(cluster):
+    """The interface is up but receives nothing, as on a switch port that waits for spanning tree."""
+    node = cluster["a"]
+    node.kill()
+    cluster.wait_held(WEB, but="a")
+    with block_switch_port_of_node_a(cluster):
+        node.link("down")  # The kernel forgets the neighbours that have replied.
+        node.link("up")
+        node.start()
+        wait_node_a_and_its_link_up(cluster)
+        assert vip_stays_off_node_a(cluster, 5)
+        eventually(lambda: get_placement_causes(cluster["b"], WEB)["a"], "dead-link")
+        refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
+        assert refused.returncode == UNSAFE, refused
+        assert cluster.owner(WEB, cluster["b"]) is not node
+    wait_until(lambda: cluster.owner(WEB) is node, "it is back")
+
+
 def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
     """The interface has just come up, but its switch port does not forward. VIPs must go to other nodes
     as long as any other node is eligible."""
     node, b = cluster["a"], cluster["b"]
     node.link("down")
     cluster.wait_held(WEB, but="a")
-    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=DROP_ALL_OF_NODE_A))
-    try:
+    with block_switch_port_of_node_a(cluster):
         node.link("up")
         wait_node_a_and_its_link_up(cluster)
         b.vipctl("vip", "add", "10.77.1.5/16", "--name", "new", "--prefer", "a=100", "--wait")
@@ -128,9 +136,7 @@ def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
         assert b.vipctl("vip", "move", WEB, "--to", "a", "--wait", code=UNSAFE)["cause"] == "node-not-eligible"
         assert get_placement_causes(b, WEB)["a"] == "dead-link"
         assert cluster.owner(WEB, b) is not node
-    finally:
-        kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge dead"))
-        b.vipctl("vip", "del", "new", "--wait")
+    b.vipctl("vip", "del", "new", "--wait")
 
 
 @pytest.mark.parametrize("tried", [False, True])
