@@ -29,4 +29,5 @@ def test_each_phrase_that_must_be_absent_can_be_printed():
     printable = re.sub(r'"\s*\n\s*"', "", source) + " ".join(map(os.strerror, errno.errorcode))
     phrases = [(f"{path.name}:{line}", text) for path in TOP.glob("tests/e2e/*/test_*.py") for line, text in list_absent_phrases(path)]
     assert phrases
-    assert [(place, text) for place, text in phrases if text not in printable] == []
+    unprintable = [f"'{text}' at {place}" for place, text in phrases if text not in printable]
+    assert not unprintable, f"src/ has no such phrase, so use the current wording or a log id: {', '.join(unprintable)}"
