@@ -94,6 +94,7 @@ def pytest_addoption(parser):
 
 def lead_run(config):
     """Prepares the process that starts the workers, or that runs all tests itself."""
+    stalls.check_environment()
     obstacle = clusters.run(clusters.TOP / "tests/machine").stdout.strip()
     if obstacle:
         raise pytest.UsageError(f"the end-to-end tests cannot run here: {obstacle}")
@@ -110,6 +111,7 @@ def lead_run(config):
 
 def pytest_configure(config):
     os.environ.pop("SUDO_USER", None)  # The history would name whoever runs the tests.
+    config.addinivalue_line("filterwarnings", "error::pytest.PytestUnknownMarkWarning")
     config.addinivalue_line("markers", "release: tests/run runs it only with --release")
     config.addinivalue_line("markers", f"limit(seconds): fails after it, instead of after {LIMIT_S} s")
     config.addinivalue_line("markers", "short_lease: its failure is inconclusive if a node lost its lease in a measured stall")

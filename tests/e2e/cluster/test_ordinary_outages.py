@@ -6,6 +6,7 @@ harness/stories.py has the verbs of the stories, and the class Outage adds those
 import pytest
 
 from cluster import CALM, DONE, PATIENCE_S, UNSAFE, Cluster, SafetyViolation, Timeout, wait_until
+from pairs import ARBITERS as SHIPPED_ARBITERS
 from pairs import Pair
 from restarts import client_can_ping
 from stories import SWITCHED_GATEWAY, DaemonStage, split_story, verb
@@ -123,7 +124,8 @@ THREE_ROWS_IN_CI = {"owner-dies"}
 
 def list_pair_cases():
     for row, (story, *commands) in PAIR_ROWS.items():
-        expected = dict(zip(ARBITERS, commands, strict=True))
+        assert len(commands) == len(ARBITERS), f"the row {row} needs a story, and then the commands for each of {ARBITERS}"
+        expected = dict(zip(ARBITERS, commands))
         if (row, "etcd") in PAIR_ROWS_IN_CI:
             expected["etcd"] = expected["shared-folder"]
         for arbiter in expected:
@@ -134,6 +136,7 @@ def list_pair_cases():
 def list_calm_cases():
     for row, (arbiters, story, expected) in CALM_ROWS.items():
         for arbiter in arbiters.split():
+            assert arbiter in {*ARBITERS, *SHIPPED_ARBITERS}, f"the row {row} names the unknown arbiter {arbiter}"
             yield pytest.param(arbiter, Outage.check(story, "ab"), expected, id=f"{row}-{arbiter}")
 
 

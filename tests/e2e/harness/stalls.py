@@ -35,6 +35,13 @@ SHARE_OF_WHOLE_STALLS = 0.2
 SHARE_OF_DELAYED_REQUESTS = 0.3
 SLOW_RESTART_S, SHARE_OF_CLUSTERS_WITH_SLOW_RESTARTS = 3, 0.5
 SHARE_OF_CLUSTERS_WITH_ANOTHER_LEADER = 0.5
+MODES = ("disks", "leader", "starve")
+
+
+def check_environment():
+    value = os.environ.get("STALLS")
+    if value is not None and not value.isdigit() and value not in MODES:
+        raise pytest.UsageError(f"STALLS is '{value}', but must be a number as the seed, or one of: {' '.join(MODES)}")
 
 
 def is_daemon_running(node):
@@ -110,6 +117,8 @@ def add_slow_restarts(start, draw):
 
     def start_sometimes_late(node, before=(), **options):
         is_late = node.processes and has_slow_restarts(node.cluster.prefix)
+        if is_late:
+            print(f"STALLS delays the restart of {node.name} by {SLOW_RESTART_S} s.")
         return start(node, (*delay, *before) if is_late else before, **options)
 
     return start_sometimes_late
@@ -127,6 +136,7 @@ def add_other_leaders(wait_formed, is_due):
         voters = [row["name"] for row in cluster.any().rows("node", "list") if row["role"] == "voter" and row["status"] == "up"]
         if len(voters) < 2:
             return cluster
+        print(f"STALLS transfers the leadership to {voters[-1]}.")
         cluster.any().vipctl_raw("leader", "transfer", voters[-1], "--wait")  # A stall may defeat it, which does no harm.
         return wait_formed(cluster, **options)
 
