@@ -68,6 +68,7 @@ class Timeout(AssertionError):
 def wait_until(condition, what="the condition", *, timeout=PATIENCE_S, every=0.01):
     """Polls condition(), and returns its first true value. The timeout only ends a test that hangs, so it cannot be shorter than
     PATIENCE_S. Between two polls it rests for as long as the last one took, up to REST_S, because many of them start processes."""
+    __tracebackhide__ = True
     if timeout < PATIENCE_S or not isinstance(what, str):
         raise ValueError("a timeout is not a bound on a duration: pass it by name, and only if it exceeds PATIENCE_S")
     start = time.monotonic()

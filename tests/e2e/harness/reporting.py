@@ -80,7 +80,8 @@ class Reporter:
         """pytest names the failures only at the end, which a run that is killed never reaches."""
         crash = getattr(report.longrepr, "reprcrash", None)
         self._write(f"\n    {report.nodeid} failed: {crash or report.longrepr}\n")
-        report.sections.append(("stalls", self.stalls.describe_last(report.duration) or "There was none."))
+        title = f"stalls, including those that STALLS={os.environ['STALLS']} has injected" if "STALLS" in os.environ else "stalls"
+        report.sections.append((title, self.stalls.describe_last(report.duration) or "There was none."))
         if self.is_parallel:  # A parallel run is a long one, so the details cannot wait for its end.
             details = [report.longreprtext, *(f"--- {title}\n{text}" for title, text in report.sections)]
             self._write(textwrap.indent("\n".join(details), "    | ") + "\n")

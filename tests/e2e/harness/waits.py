@@ -8,6 +8,8 @@ import time
 import kernel
 from cluster import Timeout, run, wait_until
 
+__tracebackhide__ = True  # pytest then reports the line of the test as the place of a failure.
+
 
 def _matches(value, expected):
     return expected(value) if callable(expected) else value == expected
