@@ -280,7 +280,9 @@ void show_planned_moves(struct cli *cli, const struct vipd_value *rows);
 void tell_warnings(struct cli *cli, const struct vipd_value *result);
 void show_effects(struct cli *cli, const struct vipd_value *result); /* these, and what becomes of connections to services */
 void show_dry_run(struct cli *cli, const struct vipd_value *result);
-/* run_service.c: warns of a range without --sticky, and of the backends that are known to fail their check. */
+/* run_service.c: returns the arguments of a "wait" request for the change at log index `index`. `backend` may be NULL. */
+struct vipd_args *service_build_wait_args(const char *service, const char *backend, const char *until, uint64_t index);
+/* service_warnings.c: warns of a range without --sticky, and of the backends that are known to fail their check. */
 void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed);
 
 /* complain.c: to standard error as "vipctl: sentence" and the hint; with -o json also an object on standard output.

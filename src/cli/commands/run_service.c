@@ -16,7 +16,6 @@ static const char STICKY_DRAIN_HINT[] =
     "whose connections overlap stays until you stop the server";
 /* timeout of one "wait" request; the daemon replies within a second */
 #define WAIT_REQUEST_TIMEOUT_MS 3000u
-#define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
 
 /* The options --add and --remove edit the existing list of backends, whereas --to replaces it. */
 static const char *const BACKEND_EDIT_KEYS[][2] = {{"add", "add"}, {"remove", "remove"}};
@@ -52,8 +51,8 @@ static struct vipd_args *build_drain_args(struct cli *cli)
 }
 
 /* Builds the arguments of a "wait" request for the change that was committed at log index `index`. */
-static struct vipd_args *build_wait_args(const char *service, const char *backend, const char *until,
-                                         uint64_t index)
+struct vipd_args *service_build_wait_args(const char *service, const char *backend, const char *until,
+                                          uint64_t index)
 {
     struct vipd_args *args = args_texts("service", service, "backend", backend, "until", until, NULL);
 
@@ -72,8 +71,8 @@ static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t 
 
     while (now_ms() < deadline_ms) {
         AUTO_REPLY struct vipd_reply *reply = NULL;
-        int err =
-            cli_call(cli, "wait", build_wait_args(cli->args[0], backend, "service.drain", index), &reply);
+        int err = cli_call(cli, "wait",
+                           service_build_wait_args(cli->args[0], backend, "service.drain", index), &reply);
         if (err != 0) {
             return err;
         }
@@ -416,103 +415,4 @@ int run_explain_service(struct cli *cli)
     return cli_show(cli, "explain",
                     args_texts("service", cli->args[1], "client", arguments_option(cli, "client"), NULL),
                     print_service_explanation);
-}
-
-/* Prints one warning if backends of the service are unusable: it gives the reason for the first such backend,
- * and the number of the others. `service` may be NULL. */
-static void warn_about_unusable_backends(const struct vipd_value *service)
-{
-    const struct vipd_value *first_failing = NULL;
-    uint32_t n_others = 0;
-    char others[32] = "";
-
-    FOR_EACH(backend, vipd_get(service, "backends")) {
-        if (has_text(backend, "state", "draining") || has_text(backend, "state", "standby") ||
-            get_text_or(backend, "why", NULL) == NULL) {
-            continue;
-        }
-        if (first_failing == NULL) {
-            first_failing = backend;
-        } else {
-            n_others++;
-        }
-    }
-    if (first_failing == NULL) {
-        return;
-    }
-    if (n_others > 0) {
-        TEXT_PRINT(others, " and %u more", n_others);
-    }
-    fprintf(stderr, "vipctl: backend %s%s: %s\n", get_text(first_failing, "address"), others,
-            get_text(first_failing, "why"));
-}
-
-/* Waits until the backends of a changed service have had their first health check. Returns the daemon's
- * reply, which the caller frees, or NULL after an error or a timeout. */
-static struct vipd_reply *wait_for_first_health_check(struct cli *cli, const struct vipd_reply *change_reply)
-{
-    const struct vipd_options user_options = cli->options;
-    const char *name = get_text(vipd_get(vipd_reply_result(change_reply), "service"), "name");
-    uint64_t deadline_ms = now_ms() + FIRST_CHECK_TIMEOUT_MS;
-    struct vipd_reply *settled_reply = NULL;
-
-    cli->options = (struct vipd_options){.timeout_ms = FIRST_CHECK_TIMEOUT_MS};
-    while (now_ms() < deadline_ms) {
-        struct vipd_reply *reply = NULL;
-        int err =
-            cli_ask(cli, "wait", build_wait_args(name, NULL, "service.check", vipd_reply_index(change_reply)),
-                    &reply);
-        if (err < 0 || vipd_reply_code(reply) != VIPD_DONE) {
-            vipd_reply_free(reply);
-            break;
-        }
-        if (get_bool(vipd_reply_result(reply), "settled")) {
-            settled_reply = reply;
-            break;
-        }
-        vipd_reply_free(reply);
-    }
-    cli->options = user_options;
-    return settled_reply;
-}
-
-/* Suggests --sticky if the command has given a range to a service, or backends to a service with a range. */
-static void suggest_sticky_for_range(struct cli *cli, const struct vipd_value *service)
-{
-    const char *ports = arguments_option(cli, "port");
-    bool has_range =
-        vipd_get(service, "port_ranges") != NULL || (ports != NULL && strchr(ports, '-') != NULL);
-    uint32_t n_regular = 0;
-
-    if (!has_range || has_option(cli, "sticky") || has_text(service, "sticky", "client")) {
-        return;
-    }
-    if (ports == NULL && !has_option(cli, "to") && !has_option(cli, "add")) {
-        return;
-    }
-    FOR_EACH(backend, vipd_get(service, "backends")) {
-        if (!get_bool(backend, "backup")) {
-            n_regular++;
-        }
-    }
-    if (n_regular > 1) {
-        fprintf(stderr, "vipctl: a client's connections to these ports may reach different backends; if they "
-                        "belong together, as in FTP or RTP, set --sticky client\n");
-    }
-}
-
-void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed)
-{
-    fflush(cli->out);
-    suggest_sticky_for_range(cli, vipd_get(vipd_reply_result(changed), "service"));
-    if (cli->options.wait) {
-        warn_about_unusable_backends(vipd_get(vipd_reply_result(changed), "service"));
-    } else if (has_option(cli, "exec")) {
-        /*
-         * The health check's program may be missing on every node. To warn of that, vipctl waits for the
-         * first result even without --wait.
-         */
-        AUTO_REPLY struct vipd_reply *reply = wait_for_first_health_check(cli, changed);
-        warn_about_unusable_backends(vipd_get(result_of(reply), "service"));
-    }
 }
