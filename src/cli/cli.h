@@ -284,6 +284,8 @@ void show_dry_run(struct cli *cli, const struct vipd_value *result);
 struct vipd_args *service_build_wait_args(const char *service, const char *backend, const char *until, uint64_t index);
 /* service_warnings.c: warns of a range without --sticky, and of the backends that are known to fail their check. */
 void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed);
+/* With --wait, warns of the unusable backends of the services that `changes`, the rows of an applied document, add or change. */
+void service_warn_after_document(struct cli *cli, const struct vipd_value *changes);
 
 /* complain.c: to standard error as "vipctl: sentence" and the hint; with -o json also an object on standard output.
  * Returns the exit code of `cause`. */

@@ -402,6 +402,7 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, bool 
         } else {
             say(cli, "%s: revision %ju\n", cli->options.wait ? "applied and in effect" : "done", revision);
             tell_warnings(cli, result);
+            service_warn_after_document(cli, vipd_get(result, "changes"));
         }
     }
     vipd_reply_free(reply);

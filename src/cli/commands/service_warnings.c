@@ -1,4 +1,4 @@
-/* Prints the warnings that follow a successful change of a service. */
+/* Prints the warnings that follow a successful change of services. */
 
 #include <stdio.h>
 #include <string.h>
@@ -6,34 +6,45 @@
 #include "cli/cli.h"
 
 #define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
+#define WARNED_SERVICES_MAX 5
+#define LIST_TIMEOUT_MS 5000u
+
+/* Returns whether the daemon names a fault of the backend. A drained backend and a standby have none. */
+static bool is_unusable(const struct vipd_value *backend)
+{
+    return !has_text(backend, "state", "draining") && !has_text(backend, "state", "standby") &&
+           get_text_or(backend, "why", NULL) != NULL;
+}
+
+static const struct vipd_value *find_unusable_backend(const struct vipd_value *service)
+{
+    FOR_EACH(backend, vipd_get(service, "backends")) {
+        if (is_unusable(backend)) {
+            return backend;
+        }
+    }
+    return NULL;
+}
 
 /* Prints one warning if backends of the service are unusable: it gives the reason for the first such backend,
- * and the number of the others. `service` may be NULL. */
-static void warn_about_unusable_backends(const struct vipd_value *service)
+ * and the number of the others. The message begins with `prefix`. `service` may be NULL. */
+static void warn_about_unusable_backends(const struct vipd_value *service, const char *prefix)
 {
-    const struct vipd_value *first_failing = NULL;
-    uint32_t n_others = 0;
+    const struct vipd_value *first = find_unusable_backend(service);
+    uint32_t n_unusable = 0;
     char others[32] = "";
 
-    FOR_EACH(backend, vipd_get(service, "backends")) {
-        if (has_text(backend, "state", "draining") || has_text(backend, "state", "standby") ||
-            get_text_or(backend, "why", NULL) == NULL) {
-            continue;
-        }
-        if (first_failing == NULL) {
-            first_failing = backend;
-        } else {
-            n_others++;
-        }
-    }
-    if (first_failing == NULL) {
+    if (first == NULL) {
         return;
     }
-    if (n_others > 0) {
-        TEXT_PRINT(others, " and %u more", n_others);
+    FOR_EACH(backend, vipd_get(service, "backends")) {
+        n_unusable += is_unusable(backend);
     }
-    fprintf(stderr, "vipctl: backend %s%s: %s\n", get_text(first_failing, "address"), others,
-            get_text(first_failing, "why"));
+    if (n_unusable > 1) {
+        TEXT_PRINT(others, " and %u more", n_unusable - 1);
+    }
+    fprintf(stderr, "vipctl: %sbackend %s%s: %s\n", prefix, get_text(first, "address"), others,
+            get_text(first, "why"));
 }
 
 /* Waits until the backends of a changed service have had their first health check. Returns the daemon's
@@ -95,13 +106,66 @@ void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed
     fflush(cli->out);
     suggest_sticky_for_range(cli, vipd_get(vipd_reply_result(changed), "service"));
     if (cli->options.wait) {
-        warn_about_unusable_backends(vipd_get(vipd_reply_result(changed), "service"));
+        warn_about_unusable_backends(vipd_get(vipd_reply_result(changed), "service"), "");
     } else if (has_option(cli, "exec")) {
         /*
          * The health check's program may be missing on every node. To warn of that, vipctl waits for the
          * first result even without --wait.
          */
         AUTO_REPLY struct vipd_reply *reply = wait_for_first_health_check(cli, changed);
-        warn_about_unusable_backends(vipd_get(result_of(reply), "service"));
+        warn_about_unusable_backends(vipd_get(result_of(reply), "service"), "");
+    }
+}
+
+/* Returns whether the document has added or changed the service `name`, or any service if that is NULL. */
+static bool has_changed_service(const struct vipd_value *changes, const char *name)
+{
+    FOR_EACH(row, changes) {
+        if (has_text(row, "what", "service") && !has_text(row, "change", "delete") &&
+            (name == NULL || has_text(row, "name", name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the reply, which the caller frees, or NULL. An error is not printed, because the change itself has
+ * succeeded. */
+static struct vipd_reply *request_service_list(struct cli *cli)
+{
+    const struct vipd_options user_options = cli->options;
+    struct vipd_reply *reply = NULL;
+
+    cli->options = (struct vipd_options){.timeout_ms = LIST_TIMEOUT_MS};
+    (void)cli_ask(cli, "service.list", NULL, &reply);
+    cli->options = user_options;
+    return reply;
+}
+
+void service_warn_after_document(struct cli *cli, const struct vipd_value *changes)
+{
+    uint32_t n_affected = 0;
+
+    if (!cli->options.wait || !has_changed_service(changes, NULL)) {
+        return;
+    }
+    fflush(cli->out);
+    AUTO_REPLY struct vipd_reply *reply = request_service_list(cli);
+    FOR_EACH(service, vipd_get(result_of(reply), "rows")) {
+        const char *name = get_text(service, "name");
+        /* The wait has covered only the owners, so there may be no results for a disabled VIP. */
+        bool has_owner = vipd_count(vipd_get(service, "unheld")) < vipd_count(vipd_get(service, "vips"));
+
+        if (!has_owner || find_unusable_backend(service) == NULL || !has_changed_service(changes, name)) {
+            continue;
+        }
+        n_affected++;
+        if (n_affected <= WARNED_SERVICES_MAX) {
+            warn_about_unusable_backends(service, FORMAT_TEMP("service %s: ", name));
+        }
+    }
+    if (n_affected > WARNED_SERVICES_MAX) {
+        fprintf(stderr, "vipctl: %u changed services have unusable backends; see vipctl service list\n",
+                n_affected);
     }
 }

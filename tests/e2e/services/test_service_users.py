@@ -198,6 +198,37 @@ def get_backend_states(node):
     return [backend["state"] for backend in node.vipctl("service", "show", "shop")["backends"]]
 
 
+def apply_services(node, *services):
+    """Applies a document with these lines as its services. Returns the warnings that name a backend."""
+    path = node.cluster.folder / "services.yaml"
+    path.write_text("services:\n" + "".join(f"  {service}\n" for service in services))
+    done = node.vipctl_raw("apply", "-f", path, "--wait", "--timeout", f"{PATIENCE_S}s")
+    assert done.returncode == DONE, done
+    return [line for line in done.stderr.splitlines() if "backend" in line]
+
+
+def describe_service(name, port, backend_port, vip="web"):
+    return f"{name}: {{vips: [{vip}], ports: [{port}], to: ['10.77.0.201:{backend_port}'], check: {{every: 3s, timeout: 3s}}}}"
+
+
+def test_document_warns_of_failing_backends_of_the_services_that_it_changes(node):
+    working, refusing = describe_service("shop", 80, 8080), describe_service("blog", 81, 82)
+    assert apply_services(node, working) == []
+    (warning,) = apply_services(node, working, refusing)
+    assert "service blog: backend 10.77.0.201: " in warning and "connection refused" in warning
+
+    assert apply_services(node, describe_service("shop", 88, 8080), refusing) == [], "blog has not changed"
+    *named, summary = apply_services(node, *(describe_service(f"app{number}", 90 + number, 82) for number in range(7)))
+    assert len(named) == 5 and " 7 " in summary
+
+
+def test_document_does_not_warn_of_the_backends_of_a_disabled_vip(node):
+    node.vipctl("vip", "add", "10.77.1.9/16", "--name", "later", "--disabled", "--wait")
+    assert apply_services(node, describe_service("shop", 80, 8080, vip="later")) == []
+    node.vipctl("service", "del", "shop")
+    node.vipctl("vip", "del", "later", "--wait")
+
+
 def test_service_change_warns_of_failing_backends_at_once(node):
     """A problem that no node can overcome is reported even without --wait."""
     change = ["service", "set", "shop"]
