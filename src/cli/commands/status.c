@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/problem_cause.h"
 #include "cli/cli.h"
 #include "cli/output/phrases.h"
 
@@ -170,6 +171,28 @@ static bool problems_mention_lost_redundancy(const struct vipd_value *problems)
     return false;
 }
 
+static bool has_service_without_backend(const struct vipd_value *status)
+{
+    FOR_EACH(problem, vipd_get(status, "problems")) {
+        if (has_text(problem, "cause", problem_cause_to_string(PROBLEM_BACKENDS_FAILING)) ||
+            has_text(problem, "cause", problem_cause_to_string(PROBLEM_BACKENDS_DRAINED))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the words that limit the verdict "OK". What is down already does not count in the redundancy. */
+static const char *describe_scope_of_redundancy(const struct vipd_value *status)
+{
+    bool has_unheld_vip = get_uint(vipd_get(status, "vips"), "unheld") > 0;
+
+    if (has_service_without_backend(status)) {
+        return has_unheld_vip ? " for the VIPs and services that work" : " for the services that work";
+    }
+    return has_unheld_vip ? " for the VIPs that are held" : "";
+}
+
 /* Prints whether the cluster would survive the failure of any one node, and which failures it would not
  * survive. */
 static void print_node_failure_tolerance(struct cli *cli, const struct vipd_value *status)
@@ -183,12 +206,10 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
         return;
     }
     if (vipd_bool(survives, false)) {
-        bool all_are_held = get_uint(vipd_get(status, "vips"), "unheld") == 0;
         bool needs_gateway = vipd_get(vipd_get(status, "pair"), "gateway") != NULL;
         char verdict[128];
 
-        TEXT_PRINT(verdict, "OK%s (any one node can fail%s)",
-                   all_are_held ? "" : " for the VIPs that are held",
+        TEXT_PRINT(verdict, "OK%s (any one node can fail%s)", describe_scope_of_redundancy(status),
                    needs_gateway ? ", if the gateway stays up" : "");
         say(cli, "Redundancy: %s\n", COLOURED(verdict, COLOUR_GOOD));
     } else {

@@ -142,15 +142,23 @@ function createNodePageLink({ name, address }) {
     : [];
 }
 
+/* Returns the words that limit the verdict "OK". What is down already does not count in the redundancy. */
+function describeScopeOfRedundancy({ vips, problems }) {
+  if (problems.some((problem) => ["backends-failing", "backends-drained"].includes(problem.cause))) {
+    return vips.unheld > 0 ? " for the VIPs and services that work" : " for the services that work";
+  }
+  return vips.unheld > 0 ? " for the VIPs that are held" : "";
+}
+
 /* Returns a sentence about which node failures the cluster would survive. */
-function describeRedundancy({ survives, losses, pair }) {
-  if (survives && pair?.gateway) {
-    return "Redundancy is OK: any one node can fail, if the gateway stays up.";
+function describeRedundancy(status) {
+  const { survives, losses, pair } = status;
+  if (survives) {
+    const assumption = pair?.gateway ? ", if the gateway stays up" : "";
+    return `Redundancy is OK${describeScopeOfRedundancy(status)}: any one node can fail${assumption}.`;
   }
   if (survives !== false) {
-    return survives
-      ? "Redundancy is OK: any one node can fail."
-      : "Redundancy is unknown at the moment.";
+    return "Redundancy is unknown at the moment.";
   }
   if (pair && losses.some((loss) => loss.quorum === false)) {
     return "If one of the two nodes fails, its VIPs are down until you run vipctl takeover.";

@@ -9,6 +9,7 @@ import pytest
 
 from cluster import CALM, DONE, FAILED, PATIENCE_S, UNSAFE, USAGE, Cluster, run, wait_until
 from desk import SETTLE, show, states, status_of, vipctl
+from waits import eventually
 from witness import spawn
 
 VIP = "10.77.1.1"
@@ -130,6 +131,10 @@ def test_node_with_the_last_working_backend_counts_against_redundancy(site, prox
     node.vipctl("settings", "set", "backend-redundancy=off")
     wait_until(lambda: node.vipctl("status")["survives"], "only the VIPs count")
     assert node.vipctl_raw(*maintenance).returncode == DONE
+
+    node.vipctl("settings", "set", "backend-redundancy=on")
+    proxies["b"].kill()
+    eventually(lambda: node.vipctl_raw("status").stdout, lambda text: "Redundancy: OK for the services that work" in text)
 
 
 def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, desk):

@@ -339,6 +339,18 @@ def test_page_shows_a_vip_that_is_not_serving_in_red_above_the_nodes(chrome):
 
 
 @needs_browser
+def test_page_limits_the_redundancy_to_the_services_that_work(chrome):
+    scene = scenes.Scene()
+    with scenes.Server(VIPCTL, scene) as url:
+        open_page(chrome, url)
+        wait_element_shows(chrome, "#health", "Redundancy is OK: any one node can fail.")
+        scene.add_problem("services", "service shop: every backend fails its check", cause="backends-failing")
+        open_page(chrome, url)
+        wait_element_shows(chrome, "#health", "Redundancy is OK for the services that work: any one node can fail.")
+        assert_no_browser_errors(chrome)
+
+
+@needs_browser
 def test_page_counts_overlapping_outages_once_and_shows_recoveries_as_over(chrome):
     scene = scenes.Scene()
     for name, start in (("shop", scene.now - 90_000), ("api", scene.now - 80_000)):
