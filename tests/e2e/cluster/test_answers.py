@@ -14,7 +14,7 @@ import timeit
 
 import pytest
 
-from cluster import CALM, DONE, NO_QUORUM, SHORT_LEASE, TIMED_OUT, UNSAFE, VIPCTL, Cluster, wait_until
+from cluster import CALM, DONE, NO_QUORUM, PATIENCE_S, SHORT_LEASE, TIMED_OUT, UNSAFE, VIPCTL, Cluster, wait_until
 
 POLL = "7 "  # /proc/PID/syscall begins like this while the process is in poll().
 
@@ -71,7 +71,7 @@ def test_paused_leader_returns_no_stale_reads(fast_cluster, seconds):
     finally:
         old.cont()
     for client in waiting:
-        out, err = client.communicate(timeout=60)
+        out, err = client.communicate(timeout=PATIENCE_S)
         assert client.returncode == DONE, err
         answer = json.loads(out)
         row = answer[0] if isinstance(answer, list) else answer
@@ -133,7 +133,7 @@ def test_leader_keeps_leading_after_all_nodes_pause_together(cluster):
     finally:
         for node in (leader, *others):
             node.cont()
-    out, err = client.communicate(timeout=60)
+    out, err = client.communicate(timeout=PATIENCE_S)
     assert client.returncode == DONE and not err and not any("local" in row for row in json.loads(out)), (out, err)
 
 
@@ -174,7 +174,7 @@ def test_retried_apply_returns_its_original_result(cluster, tmp_path):
         assert deaf.exec("nft", "list", "set", "inet", "deafened", "by").stdout.count("eth0") == 1
     finally:
         deaf.exec("nft", "delete", "table", "inet", "deafened")
-    out, err = client.communicate(timeout=90)
+    out, err = client.communicate(timeout=PATIENCE_S)
     assert client.returncode == DONE, err
     answer = json.loads(out)
     assert answer["revision"] == done and {(row["name"], row["change"]) for row in answer["changes"]} >= {("mine", "add")}, answer
@@ -197,7 +197,7 @@ def test_outcome_of_a_change_is_reported_or_marked_unknown(cluster):
         wait_until(lambda: is_waiting_for_reply(client) and has_read_all_requests(asked), "a client that waits")
         asked.kill()
         other.cont()
-        out, err = client.communicate(timeout=60)
+        out, err = client.communicate(timeout=PATIENCE_S)
         assert client.returncode == TIMED_OUT and "vipctl history" in err, err
         assert json.loads(out)["outcome"] == "unknown", out
         done = other.vipctl_raw("vip", "set", "web", "--prefer", f"{other.name}=3", "--dry-run", "--timeout", "300ms")

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 import kernel
-from cluster import CALM, CONFLICT, DONE, FAILED, NOT_FOUND, UNSAFE, VIPCTL, Cluster, wait_until
+from cluster import CALM, CONFLICT, DONE, FAILED, NOT_FOUND, PATIENCE_S, UNSAFE, VIPCTL, Cluster, wait_until
 
 VIPS = 16384
 ETH_P_ARP = 0x0806
@@ -52,7 +52,7 @@ def run_concurrently(nodes, words):
                for node in nodes]  # fmt: skip
     told = []
     for client in clients:
-        out, _ = client.communicate(timeout=60)
+        out, _ = client.communicate(timeout=PATIENCE_S)
         told.append((client.returncode, json.loads(out).get("changed", False)))
     return told
 

@@ -40,7 +40,7 @@ def test_a_leader_whose_disk_hangs_is_replaced(cluster, say):
         cluster.move(mine, old)
     with cluster.witness(*vips) as witness:
         cluster.freeze(old.data)
-        others[0].vipctl("vip", "add", cluster.vip4(9), "--wait", "--timeout", "60s")  # a write for the disk to hang in
+        others[0].vipctl("vip", "add", cluster.vip4(9), "--wait")  # a write for the disk to hang in
         leader = wait_until(lambda: next((n for n in [cluster.leader(at=others[0])] if n is not old), None), "another leads")
         say(f"{old.name} led, {leader.name} leads")
         wait_until(lambda: "disk has not responded" in str(others[0].vipctl("status")["warnings"]), "the new leader warns of it")

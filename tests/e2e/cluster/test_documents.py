@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from cluster import CONFLICT, DONE, FAILED, HARNESS, NOT_FOUND, UNSAFE, USAGE, Cluster, run, wait_until
+from cluster import CONFLICT, DONE, FAILED, HARNESS, NOT_FOUND, PATIENCE_S, UNSAFE, USAGE, Cluster, run, wait_until
 
 RENEWAL_S = 1.0  # a held address is renewed each third of the three seconds that it lives by itself
 
@@ -479,7 +479,7 @@ class Watch:
 
     def close(self):
         self.process.stdin.close()
-        self.process.wait(10)
+        self.process.wait(PATIENCE_S)
         self.out.close()
 
 

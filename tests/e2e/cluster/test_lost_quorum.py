@@ -91,7 +91,7 @@ def test_the_survivor_with_the_newest_log_takes_over_and_the_last_voter_yields()
         wait_for_advice(b, "vipctl takeover a")
         assert c.vipctl_raw("takeover", "a", "b", "--force").returncode == UNSAFE
         with cluster.witness(vip) as witness:
-            assert c.vipctl("takeover", "a", "--timeout", "30s")["node"] == "b"
+            assert c.vipctl("takeover", "a")["node"] == "b"
             cluster.wait_served(witness, vip)
             Pair.power_on(a)
             assert a.process.wait(WAIT_S) == YIELDED
@@ -169,5 +169,5 @@ def test_a_node_that_missed_its_demotion_advises_a_takeover_and_notifies(keeps_r
         assert len(read_known()) == 1
         wait_for_advice(a, "vipctl takeover b")
         assert get_addresses(a) == {vip}
-        a.vipctl("takeover", "b", "--timeout", "30s")
+        a.vipctl("takeover", "b")
         cluster.wait_held(vip, but=["b"])

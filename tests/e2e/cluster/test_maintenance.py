@@ -131,7 +131,7 @@ def test_ctrl_c_pauses(scene, desk):
     refused = node.vipctl_raw("maintenance", "pause", "--wait", "--timeout", "1s")
     assert refused.returncode == TIMED_OUT and f"{name} is still running its command" in refused.stderr
     desk.let_go(name)
-    node.vipctl("maintenance", "pause", "--wait", "--timeout", "60s")
+    node.vipctl("maintenance", "pause", "--wait")
     assert status_of(node, name) == "up"
     assert states(show(node))[name] == "done" and desk.ran == [name]
     with vipctl(other(scene, node.name), "maintenance", "resume") as run:

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 
 import control
-from cluster import CALM, CONFLICT, NO_QUORUM, UNSAFE, UNWANTED, USAGE, VIPD, Cluster, ip, wait_until
+from cluster import CALM, CONFLICT, NO_QUORUM, PATIENCE_S, UNSAFE, UNWANTED, USAGE, VIPD, Cluster, ip, wait_until
 
 
 def row(cluster, name, but=()):
@@ -78,14 +78,14 @@ def test_nodes_come_and_go_under_load(say):
 
             wipe(dead)
             cluster.any().vipctl("node", "add", dead.name, dead.endpoint, code=CONFLICT)
-            cluster.any().vipctl("node", "remove", dead.name, "--wait", "--timeout", "60s")
+            cluster.any().vipctl("node", "remove", dead.name, "--wait")
             assert row(cluster, dead.name) is None
             join(cluster, dead.name)
             assert row(cluster, dead.name)["id"] == 6
             say(f"{dead.name} is back as a new node")
 
             leaver = cluster.wait_held(vips[0])[0]
-            cluster.any(but=[leaver.name]).vipctl("node", "remove", leaver.name, "--wait", "--timeout", "90s")
+            cluster.any(but=[leaver.name]).vipctl("node", "remove", leaver.name, "--wait")
             wait_until(lambda: not leaver.running, "the removed node ends by itself")
             assert "no longer a member" in leaver.log_text() or "gone" in leaver.log_text()
             assert not any(leaver.has(vip) for vip in vips)
@@ -166,7 +166,7 @@ def test_a_node_that_cannot_join_says_why():
         a.vipctl("node", "set", "d", "--address", d.endpoint, "--wait")
         assert "a different node was expected" not in a.log_text() + d.log_text()
         assert d.vipctl("node", "remove", "d", "--wait")["settled"]
-        assert d.process.wait(60) == UNWANTED
+        assert d.process.wait(PATIENCE_S) == UNWANTED
 
 
 def test_a_founder_that_is_removed_before_its_first_start():
@@ -176,7 +176,7 @@ def test_a_founder_that_is_removed_before_its_first_start():
         cluster.start("a", "b").wait_formed()
         a.vipctl("node", "remove", late.name, "--wait")
         late.start()
-        assert late.process.wait(60) == UNWANTED
+        assert late.process.wait(PATIENCE_S) == UNWANTED
         assert "no longer a member of the cluster" in late.log_text()
 
 
@@ -204,7 +204,7 @@ def test_founders_that_lost_their_disks_found_no_second_cluster():
         wait_until(have_met, "the two have met, and wait for the third one")
         a.cont()
         for node in emptied:
-            assert node.process.wait(60) == UNWANTED
+            assert node.process.wait(PATIENCE_S) == UNWANTED
             # If a was killed before it ever met this node, it knows only that the recovery has removed it.
             log = node.log_text()
             is_refused_as_emptied = f"the data directory of node {node.name} was emptied or replaced" in log
@@ -228,14 +228,14 @@ def test_an_old_copy_of_its_own_directory_is_refused():
         node.data.rename(current)
         shutil.copytree(old, node.data)
         node.start()
-        assert node.process.wait(60) == UNWANTED
+        assert node.process.wait(PATIENCE_S) == UNWANTED
         said = node.log_text()[node.log_text().rindex("--- start"):]
         older = f"the data directory of node {node.name} was restored from an older copy"
         assert older in said and "Put the newer directory back" in said, said
         told = f": {older}"
         begins = f"node {node.name} is "
         while older not in cluster.leader().log_text():  # the first one that refuses it ends it, which may be a follower
-            assert node.start().process.wait(60) == UNWANTED
+            assert node.start().process.wait(PATIENCE_S) == UNWANTED
         wait_until(lambda: any(text.startswith(begins) and text.endswith(told) for text in cluster.any().vipctl("status")["warnings"]),
                    "the others tell why it is down")  # fmt: skip
         shutil.rmtree(node.data)
@@ -289,7 +289,7 @@ def test_a_copy_with_the_same_address_holds_nothing():
             copy.start()
             wait_until(lambda: f"duplicate of node {node.name}" in copy.log_text(), "the copy is refused")
             copy.process.kill()  # it may have ended itself: it is older than the node
-            copy.process.wait(30)
+            copy.process.wait(PATIENCE_S)
             ip("-n", copy.netns, "link", "set", "eth0", "down")
             cluster.wait_formed()
             cluster.wait_held(vip)
@@ -383,7 +383,7 @@ def test_vips_of_a_former_node_stay_behind_the_fence(say):
         with cluster.witness(last) as witness:
             b.kill()
             cluster.wait_held(last, but=["b"])
-            cluster.any(but=["b"]).vipctl("node", "remove", "b", "--force", "--wait", "--timeout", "60s")
+            cluster.any(but=["b"]).vipctl("node", "remove", "b", "--force", "--wait")
             wipe(b)
             assert b.has(last)
             join(cluster, "b")

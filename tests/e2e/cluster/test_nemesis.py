@@ -8,7 +8,7 @@ import signal
 import pytest
 
 import pair_faults
-from cluster import Cluster
+from cluster import PATIENCE_S, Cluster
 from compacted import column
 from faults import KINDS
 from ground import Ground, find_cgroup2
@@ -39,7 +39,7 @@ def run_together(campaigns, options):
         for process in running:
             if process.poll() is None:
                 process.terminate()
-                process.wait(60)
+                process.wait(PATIENCE_S)
 
 
 def check_campaigns(campaigns, say, *options):

@@ -12,7 +12,7 @@ import time
 import pytest
 
 from address_forms import add_address_as_vipd_0_5_did, list_addresses, wait_addresses
-from cluster import BIN, CALM, DONE, FAILED, UNWANTED, USAGE, VIPD, Cluster, ip, ip_batch, run, wait_until
+from cluster import BIN, CALM, DONE, FAILED, PATIENCE_S, UNWANTED, USAGE, VIPD, Cluster, ip, ip_batch, run, wait_until
 from compacted import column, compact, wait_snapshot
 from releases import BUILD_S
 from restarts import LONG_LEASE, lengthen_leases, restart_daemon
@@ -59,7 +59,7 @@ def lead(cluster, name):
 
 
 def end_of(node):
-    assert node.process.wait(60) == UNWANTED
+    assert node.process.wait(PATIENCE_S) == UNWANTED
     return node.log_text()[node.log_text().rindex("--- start"):]
 
 
@@ -197,7 +197,7 @@ def test_held_addresses_are_converted_after_the_upgrade_without_a_gap(newer):
         owner.vipctl("vip", "add", f"{lan}/16", f"{wan}/24", f"{wan6}/64", "--dev", "eth0", "--nodes", "a", "--wait")
         moved = {row["name"]: row["moved"] for row in owner.rows("vip", "list")}
         owner.signal(signal.SIGUSR2)
-        assert owner.process.wait(60) == 0
+        assert owner.process.wait(PATIENCE_S) == 0
         ip_batch([f"addr del {address} dev eth0" for address in (f"{lan}/32", f"{wan}/24", f"{wan6}/64")], owner.netns)
         for address in (lan, wan, wan6):
             add_address_as_vipd_0_5_did(owner, "eth0", address)

@@ -5,7 +5,7 @@ import json
 import subprocess
 
 import pytest
-from cluster import CALM, DONE, VIPCTL, Cluster, wait_until
+from cluster import CALM, DONE, PATIENCE_S, VIPCTL, Cluster, wait_until
 from desk import vipctl
 from event_follower import Follower
 from wall_clock import DAY_S, WallClock
@@ -40,7 +40,7 @@ def test_wall_clock_jumps_do_not_affect_the_cluster(cluster):
             assert done["changed"] and done["settled"]
         assert waiting.poll() is None
         node.vipctl("vip", "set", "late", "--dev", "eth0")
-        assert waiting.wait(30) == DONE and json.loads(waiting.stdout.read())["settled"]
+        assert waiting.wait(PATIENCE_S) == DONE and json.loads(waiting.stdout.read())["settled"]
         follower.wait_for("move", "late")
         told = [row["number"] for row in follower.rows()]
         assert told == list(range(told[0], told[0] + len(told)))

@@ -10,7 +10,7 @@ import tempfile
 
 import pytest
 
-from cluster import BIN, run
+from cluster import BIN, PATIENCE_S, run
 from tour import EXAMPLES, Tour, namespaces
 
 NOBODY = 65534
@@ -40,7 +40,7 @@ def test_a_tour_whose_reader_goes_away_cleans_up():
     with Tour("quickstart") as tour:
         tour.read_until("Add virtual IP addresses")
         tour.process.stdout.close()
-        assert tour.process.wait(60) == 128 + signal.SIGPIPE
+        assert tour.process.wait(PATIENCE_S) == 128 + signal.SIGPIPE
         tour.assert_gone()
 
 

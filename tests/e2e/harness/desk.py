@@ -6,9 +6,10 @@ import json
 import subprocess
 import threading
 
-from cluster import DONE, VIPCTL, wait_until
+from cluster import DONE, PATIENCE_S, VIPCTL, wait_until
 from scene import watched
 
+OUTPUT_GRACE_S = 10  # The output may never end, because a command that outlives vipctl keeps it open.
 SETTLE = ("--settle", "300ms")
 
 
@@ -94,9 +95,9 @@ class BackgroundVipctl:
     def text(self):
         return "".join(self.lines)
 
-    def code(self, timeout=90):
+    def code(self, timeout=PATIENCE_S):
         code = self.process.wait(timeout)
-        self.reader.join(10)
+        self.reader.join(OUTPUT_GRACE_S)
         return code
 
     def wait_runner_pid(self):

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from cluster import BIN, TOP
+from cluster import BIN, PATIENCE_S, TOP
 from witness import spawn
 
 TIMEOUT_S = 1800  # up to 54 rounds, of 4 to 10 seconds each: what has to be well in time, the nemesis judges by itself
@@ -28,7 +28,7 @@ def end(process):
         text = process.communicate(timeout=TIMEOUT_S)[0]
     except BaseException:
         process.terminate()
-        print(process.communicate(timeout=60)[0])
+        print(process.communicate(timeout=PATIENCE_S)[0])
         raise
     return process.returncode, text
 

@@ -46,7 +46,7 @@ class Tour:
         if self.process.poll() is None:
             os.killpg(self.process.pid, signal.SIGTERM)
             with contextlib.suppress(subprocess.TimeoutExpired):
-                self.process.communicate(timeout=60)
+                self.process.communicate(timeout=PATIENCE_S)
 
     def read_until(self, pattern, timeout=240):
         deadline = time.monotonic() + timeout
@@ -59,7 +59,7 @@ class Tour:
 
     def end(self):
         self.text += self.process.stdout.read()
-        return self.process.wait(60)
+        return self.process.wait(PATIENCE_S)
 
     def ended_by(self, number):
         """Whether it ends with the code that says so."""
@@ -100,4 +100,4 @@ class Tour:
     def kill_hard(self):
         """As the kernel does when it is out of memory: nobody cleans up."""
         os.kill(self.process.pid, signal.SIGKILL)
-        self.process.wait(10)
+        self.process.wait(PATIENCE_S)

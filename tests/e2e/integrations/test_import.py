@@ -116,7 +116,7 @@ class Pair(contextlib.ExitStack):
                 node.netns, "/usr/bin/python3", "-c", SERVICE % PORTS[what], stdin=subprocess.DEVNULL)  # fmt: skip
         elif running:
             running.send_signal(signal.SIGKILL)
-            running.wait(10)
+            running.wait(PATIENCE_S)
 
     def set_service_or_link_up(self, what, name, on):
         node = next(node for node in self.nodes if node.name == name)

@@ -117,4 +117,4 @@ def test_keepalived_checkers_give_the_expected_results(node):
             raise AssertionError(f"{wrong}\n{log.read_text()[-3000:]}") from None
         finally:
             daemon.terminate()
-            daemon.wait(20)
+            daemon.wait(PATIENCE_S)

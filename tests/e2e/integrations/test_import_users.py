@@ -11,7 +11,7 @@ import tempfile
 
 import pytest
 
-from cluster import VIPCTL, run, wait_until
+from cluster import PATIENCE_S, VIPCTL, run, wait_until
 from witness import spawn
 
 ACTIVATE = shutil.which("systemd-socket-activate")
@@ -65,7 +65,7 @@ def run_imported_program_as_user_nobody(new, kind, name, env=None):
         return subprocess.run([program], capture_output=True, text=True, env=env)
     finally:
         activate.terminate()
-        activate.wait(10)
+        activate.wait(PATIENCE_S)
         socket.unlink(missing_ok=True)
 
 

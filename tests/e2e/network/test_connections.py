@@ -112,7 +112,7 @@ def test_thousands_reset_without_a_longer_outage(clean, is_timed, say):
         clients = [Client(clean, vip) for _ in range(n)]
         with clean.witness(vip, period_ms=1) as eye:
             wait_until(lambda: eye.answering(vip), "answers")
-            clean["c"].vipctl("vip", "move", "web", "--to", to, "--wait", "--timeout", "30s")
+            clean["c"].vipctl("vip", "move", "web", "--to", to, "--wait")
             assert clean.wait_held("web")[0].name == to
             wait_until(lambda: eye.answering(vip) == [to] or eye.answering(vip) == {to}, "answers of the new owner")
             outages.append(eye.of(vip).ping_outage_ms())

@@ -269,5 +269,5 @@ def test_rebalance_completes_although_no_node_can_hold_one_vip(cluster):
     for node in cluster:
         ip("-n", node.netns, "link", "add", "side0", "type", "veth", "peer", "name", "side1")
     cluster.any().vipctl("vip", "add", "10.99.1.1/16", "--name", "nowhere", "--dev", "side0", "--force")
-    cluster.any().vipctl("rebalance", "--wait", "--timeout", "10s")
+    cluster.any().vipctl("rebalance", "--wait")
     cluster.any().vipctl("vip", "del", "nowhere", "--wait")

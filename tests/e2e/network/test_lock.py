@@ -6,7 +6,7 @@ import signal
 import pytest
 
 import attached
-from cluster import CALM, HARNESS, TOP, Cluster, ip_batch, wait_until
+from cluster import CALM, HARNESS, PATIENCE_S, TOP, Cluster, ip_batch, wait_until
 from restarts import LONG_LEASE, client_can_ping, restart_without_acks
 from rtnl_lock import hold_rtnl_lock
 from waits import eventually, stays
@@ -140,7 +140,7 @@ def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
 
         for number in (signal.SIGUSR2, signal.SIGKILL):
             owner.signal(number)
-            owner.process.wait(20)
+            owner.process.wait(PATIENCE_S)
             start(owner)
             cluster.wait_formed().wait_held("web", "six")
 

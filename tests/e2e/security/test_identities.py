@@ -58,7 +58,7 @@ def test_member_cannot_impersonate_another_node(say):
         cluster.wait_formed()
         say("who has the key, but not the node's credential, is not heard as that node")
 
-        a.vipctl("node", "remove", "c", "--force", "--wait", "--timeout", "60s")
+        a.vipctl("node", "remove", "c", "--force", "--wait")
         wait_until(lambda: not c.running, "c was removed")
         told = run(*build_setup_command(d, "join", token), check=False)
         assert told.returncode == FAILED and "no current member created it" in told.stderr and "vipctl invite" in told.stderr, told

@@ -315,7 +315,7 @@ def test_a_readers_documents_hold_up_no_loop():
         busy = [int(found) for found in re.findall(r"busy_ms=(\d+)", node.log_text()[before:])]
         assert not [ms for ms in busy if ms > 100], busy
 
-        node.vipctl("apply", "-f", path, "--timeout", "60s")
+        node.vipctl("apply", "-f", path)
         work_before, longer_before = loop_work(node)
         with asks(node, "export") as reader:
             for _ in range(5):
@@ -421,7 +421,7 @@ def test_readers_do_not_fill_the_connection_to_the_leader(cluster):
     try:
         with spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as reader:
             reader.stdout.readline()
-            node.vipctl("settings", "set", "announce.count=6", "--timeout", "60s")
+            node.vipctl("settings", "set", "announce.count=6")
             unanswered = int(reader.communicate()[0])
             assert unanswered >= 5 and reader.returncode == 0
     finally:

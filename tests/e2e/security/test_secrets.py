@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from cluster import CALM, DONE, USAGE, VIPCTL, VIPD, Cluster, run, wait_until
+from cluster import CALM, DONE, PATIENCE_S, USAGE, VIPCTL, VIPD, Cluster, run, wait_until
 from empty_hosts import build_setup_command
 from users import ADMIN, CONTROL, vipctl_as
 from waits import wait_listening
@@ -77,7 +77,7 @@ def assert_command_hides_secret(node, command, secret):
         assert secret not in read_all_command_lines()
     finally:
         node.cont()
-    said = process.communicate(timeout=60)[0].decode()
+    said = process.communicate(timeout=PATIENCE_S)[0].decode()
     assert process.returncode == DONE and secret not in said, said
 
 
@@ -114,7 +114,7 @@ def test_replies_and_logs_contain_no_secrets(cluster):
     wait_until(lambda: "vipd-notify" in read_all_command_lines(), "it is sent")
     seen = {"the processes": read_all_command_lines()}
     (cluster.folder / "hold").unlink()
-    seen["notify test"] = told.communicate(timeout=60)[1]
+    seen["notify test"] = told.communicate(timeout=PATIENCE_S)[1]
     assert "Cannot POST" in seen["notify test"], seen
 
     document = cluster.folder / "cluster.yaml"

@@ -13,7 +13,7 @@ import time
 import pytest
 
 import witness as witnesses
-from cluster import HARNESS, SHORT_LEASE, TOP, Cluster, run, wait_until
+from cluster import HARNESS, PATIENCE_S, SHORT_LEASE, TOP, Cluster, run, wait_until
 from measurements import memory
 
 NAMES = ["alder-node", "birch-node", "cedar-node"]
@@ -44,7 +44,7 @@ def capture(cluster, folder):
     finally:
         for one in running:
             one.terminate()
-            one.wait(10)
+            one.wait(PATIENCE_S)
 
 
 def counter(node, name):

@@ -5,6 +5,8 @@ import contextlib
 from cluster import CALM, Cluster, wait_until
 from traffic import run_script, start_script
 
+BELOW_FLOW_EXPIRY = "10s"  # A connection whose end was missed would count for a minute.
+
 # This server replies once, and closes the connection before the client does.
 SERVER = """
 import socket, sys
@@ -53,9 +55,9 @@ def test_closed_connections_to_backends_on_nodes_do_not_block_a_drain(say):
         # The replies of the backends on these nodes do not pass through the owner.
         others = [node for node in cluster if node is not owner]
         for node in others:
-            a.vipctl("service", "drain", "app", node.ip4, "--wait", "--timeout", "10s")
+            a.vipctl("service", "drain", "app", node.ip4, "--wait", "--timeout", BELOW_FLOW_EXPIRY)
         # Flow synchronisation must have sent both the start and the end of each connection to the next
         # owner, or the last drain would time out.
         a.vipctl("vip", "move", "web", "--to", others[0].name, "--wait")
         a.vipctl("service", "undrain", "app", others[1].ip4)
-        a.vipctl("service", "drain", "app", others[1].ip4, "--wait", "--timeout", "10s")
+        a.vipctl("service", "drain", "app", others[1].ip4, "--wait", "--timeout", BELOW_FLOW_EXPIRY)

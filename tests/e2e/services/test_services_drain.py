@@ -9,7 +9,7 @@ import time
 
 import kernel
 from backend_host import Host
-from cluster import CALM, VIPCTL, Cluster, ip, wait_until
+from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, ip, wait_until
 from traffic import start_script
 from waits import wait_listening
 from witness import spawn
@@ -107,7 +107,7 @@ def test_backend_drain_ends_when_its_last_live_client_closes(say):
             *between, last = waiting.stdout.readlines()  # vipctl may print intermediate counts while the client closes its connections.
             assert all(0 < int(line.split()[1]) < staying[mode] for line in between)
             assert last == f"{pools[mode][0]}: drained, no connections remain\n"
-            assert waiting.wait(5) == 0
+            assert waiting.wait(PATIENCE_S) == 0
 
 
 # This UDP server prints each message on a line, until it gets "end".
@@ -152,7 +152,8 @@ def test_a_udp_server_is_drained_without_loss(say):
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         a.vipctl("service", "add", "log", "--vip", "web", "--port", "514/udp", "--to", ",".join(servers), "--wait")
         senders = [stack.enter_context(start_script(netns, SENDER, 4000)) for netns in (cluster.watcher, cluster.owner("web").netns)]
-        a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", "15s")
+        before_senders_end = "15s"  # They send for at least 20 s.
+        a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", before_senders_end)
         stop_sink(cluster, servers[0])
         for sender in senders:
             assert sender.stdout.readline() == "done\n"

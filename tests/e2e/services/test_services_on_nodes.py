@@ -12,6 +12,7 @@ from service_probes import serve_folder
 from waits import eventually
 
 VIP = "10.77.1.1"
+BELOW_FLOW_EXPIRY = "20s"  # A connection whose end was missed would count for a minute.
 
 
 @pytest.fixture
@@ -122,5 +123,4 @@ def test_closed_connections_do_not_count_when_their_backend_becomes_the_owner(si
     for _ in range(10):
         assert fetch_page(cluster).endswith(b"hello")
     a.vipctl("vip", "move", "web", "--to", "c", "--wait")
-    # A connection whose end was missed would count for a minute.
-    a.vipctl("service", "drain", "web", backend, "--force", "--wait", "--timeout", "20s")
+    a.vipctl("service", "drain", "web", backend, "--force", "--wait", "--timeout", BELOW_FLOW_EXPIRY)
