@@ -27,12 +27,13 @@ static const struct vipd_value *find_unusable_backend(const struct vipd_value *s
 }
 
 /* Prints one warning if backends of the service are unusable: it gives the reason for the first such backend,
- * and the number of the others. The message begins with `prefix`. `service` may be NULL. */
+ * and how many there are. The message begins with `prefix`. `service` may be NULL. */
 static void warn_about_unusable_backends(const struct vipd_value *service, const char *prefix)
 {
     const struct vipd_value *first = find_unusable_backend(service);
     uint32_t n_unusable = 0;
-    char others[32] = "";
+    char count[64] = "";
+    char address[TEXT_SIZE];
 
     if (first == NULL) {
         return;
@@ -41,10 +42,11 @@ static void warn_about_unusable_backends(const struct vipd_value *service, const
         n_unusable += is_unusable(backend);
     }
     if (n_unusable > 1) {
-        TEXT_PRINT(others, " and %u more", n_unusable - 1);
+        TEXT_PRINT(count, " (%u of %u backends have a problem)", n_unusable,
+                   vipd_count(vipd_get(service, "backends")));
     }
-    fprintf(stderr, "vipctl: %sbackend %s%s: %s\n", prefix, get_text(first, "address"), others,
-            get_text(first, "why"));
+    fprintf(stderr, "vipctl: %sbackend %s: %s%s\n", prefix, text_backend(first, address),
+            get_text(first, "why"), count);
 }
 
 /* Waits until the backends of a changed service have had their first health check. Returns the daemon's

@@ -215,7 +215,7 @@ def test_document_warns_of_failing_backends_of_the_services_that_it_changes(node
     working, refusing = describe_service("shop", 80, 8080), describe_service("blog", 81, 82)
     assert apply_services(node, working) == []
     (warning,) = apply_services(node, working, refusing)
-    assert "service blog: backend 10.77.0.201: " in warning and "connection refused" in warning
+    assert "service blog: backend 10.77.0.201:82: " in warning and "connection refused" in warning
 
     assert apply_services(node, describe_service("shop", 88, 8080), refusing) == [], "blog has not changed"
     *named, summary = apply_services(node, *(describe_service(f"app{number}", 90 + number, 82) for number in range(7)))
@@ -235,7 +235,7 @@ def test_service_change_warns_of_failing_backends_at_once(node):
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
     assert node.vipctl_raw(*change, "--check-port", "8080", "--wait").stderr == ""
     done = node.vipctl_raw(*change, "--check-port", "82", "--fall", "100", "--wait", "--timeout", "60s")
-    assert done.returncode == DONE and "backend 10.77.0.201 and 1 more: its last check failed: connection refused" in done.stderr, done
+    assert done.returncode == DONE and "backend 10.77.0.201:80: its last check failed: connection refused (2 of 2 " in done.stderr, done
 
     # vipctl waits only briefly for the warning about the missing program, because the change itself is
     # already made. So the test repeats the command until the warning appears.
