@@ -21,6 +21,8 @@ REASON = re.compile(
 )
 # This matches failures in pytest's summary, tests/fuzz/run, tests/layers/check.py, and the last line of tests/bench/run.
 NAMED = re.compile(r"^(FAILED|ERROR) \S+|^\S+ .* FINDING$|^layers: (?!warning|\d+ )|^tests/bench/run .*FAILED: ")
+# The end-to-end tests print this line as soon as a test fails. pytest's summary has no line number, and cuts the reason.
+EARLY_REPORT = re.compile(r"^    (\S+::.+?) failed: (.+)", re.MULTILINE)
 TARGET = re.compile(r" runs .* a second ")
 # This matches diagnostics of compilers, linkers, clang-tidy, shellcheck and flake8.
 COMPLAINT = re.compile(r"^[^\s:]+:\d+:(\d+:)? (?!note: )\S|^tests/lint/released names |: undefined reference to |: error: ")
@@ -47,6 +49,12 @@ def extract_failure_reason(printed):
     return ["  " + re.sub(r"^\[[ A-Z]+\] --- ", "", line).strip() for line in found]
 
 
+def find_early_reason(line, text):
+    """Returns a list with the place and the reason of the failure that a line of pytest's summary names, or an empty list."""
+    summary = line.partition(" ")[2] + " - "
+    return [f"  {reason}" for test, reason in EARLY_REPORT.findall(text) if summary.startswith(f"{test} - ")][:1]
+
+
 def failures(text):
     """Returns a list of lines for each failure in the log. If no failure is recognised, it returns the log's last lines."""
     lines = text.splitlines()
@@ -54,7 +62,7 @@ def failures(text):
     for number, line in enumerate(lines):
         if NAMED.match(line):
             behind = itertools.takewhile(lambda one: not TARGET.search(one), lines[number + 1 :])
-            found.append([line, *(extract_failure_reason(list(behind)) if TARGET.search(line) else [])])
+            found.append([line, *(extract_failure_reason(list(behind)) if TARGET.search(line) else find_early_reason(line, text))])
     if not found:
         complaints = list(dict.fromkeys(line for line in lines if COMPLAINT.search(line)))
         found = [[line] for line in [line for line in complaints if "error: " in line] or complaints]

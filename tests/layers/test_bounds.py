@@ -126,4 +126,5 @@ def test_no_test_fails_after_a_short_timeout():
     paths = sorted(TOP.glob("tests/e2e/**/*.py"))
     assert paths
     places = [f"{path.relative_to(TOP)}:{line}" for path in paths for line in list_short_timeouts(path.read_text())]
-    assert not places, f"use PATIENCE_S, leave out --timeout, or name what a shorter timeout must stay below, at {', '.join(places)}"
+    advice = "use PATIENCE_S of harness/cluster.py, leave out --timeout, or name what a shorter timeout must stay below"
+    assert not places, f"{advice}, at {', '.join(places)}"

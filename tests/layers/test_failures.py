@@ -63,6 +63,13 @@ ERROR tests/e2e/cluster/test_moves.py::test_b - cluster.Timeout: after 120 s sti
 1 failed, 1 error in 3.0s
 """
 
+END_TO_END = """\
+    tests/e2e/test_x.py::test_a[two words] failed: tests/e2e/test_x.py:11: AssertionError: assert 'held' == 'active'
+    tests/e2e/test_x.py::test_a failed: tests/e2e/test_x.py:20: cluster.Timeout: after 120 s still not: held
+FAILED tests/e2e/test_x.py::test_a[two words] - Assertion...
+FAILED tests/e2e/test_x.py::test_a
+"""
+
 
 @pytest.mark.parametrize(
     "text, wanted",
@@ -80,10 +87,14 @@ ERROR tests/e2e/cluster/test_moves.py::test_b - cluster.Timeout: after 120 s sti
         ]),
         (LINT, [[line] for line in LINT.splitlines()[:3]]),
         (PYTEST, [[line] for line in PYTEST.splitlines()[1:3]]),
+        (END_TO_END, [
+            [END_TO_END.splitlines()[2], "  tests/e2e/test_x.py:11: AssertionError: assert 'held' == 'active'"],
+            [END_TO_END.splitlines()[3], "  tests/e2e/test_x.py:20: cluster.Timeout: after 120 s still not: held"],
+        ]),
         ("a.c:1:2: warning: unused\na.c:3:4: error: no such thing\n", [["a.c:3:4: error: no such thing"]]),
         ("it begins\n\nno room left\n", [["it begins"], ["no room left"]]),
     ],
-    ids=["ctest", "fuzz", "lint", "pytest", "build", "unknown"],
+    ids=["ctest", "fuzz", "lint", "pytest", "end-to-end", "build", "unknown"],
 )  # fmt: skip
 def test_each_failure_has_its_reason(text, wanted):
     assert failures.failures(text) == wanted
