@@ -35,7 +35,7 @@ struct plan_input
                           * SLOT_NONE; NULL = none has one */
     const uint64_t *link_holdings; /* by node: the stateless VIPs that it serves without a quorum (table/stateless.h); NULL = none */
     bool rebalance; /* VIPs that are well where they are may be moved for the sake of even loads */
-    bool patient; /* a VIP that nobody has may wait for a better node of which it is not known yet whether it can be there */
+    bool patient; /* A VIP that is new or on a drained node may wait for a better node whose first results are still missing. */
     const uint64_t *unsettled; /* bit set over VIP slots whose last move is not settled and that may not be moved now
                                 * (L3); NULL = none */
 };

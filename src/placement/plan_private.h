@@ -106,7 +106,7 @@ bool plan_fails(const struct plan *plan, int unit, int node); /* a check that so
 bool plan_released(const struct plan *plan, int vip);        /* its owner's failing check says that it is to be released */
 /* Removes from able[unit] the nodes that doubt a check which fails on its owner, if nothing else drives it away. */
 void plan_exclude_doubting_nodes(struct plan *plan, int unit);
-/* Whether the unit has VIPs that nobody has, and all others of it are well where they are: it takes nothing from anybody to wait. */
+/* Returns whether the unit has VIPs that are new or on a drained node, and no client would notice if they were placed a moment later. */
 bool plan_can_wait(const struct plan *plan, int unit);
 /* Whether a node would be better than this one (or SLOT_NONE) of which it is only not known yet whether the unit can be there. */
 bool plan_awaits(const struct plan *plan, int unit, int node);

@@ -26,19 +26,34 @@ static bool may_pass(const struct plan *plan, int unit, int node)
     return true;
 }
 
+/* Returns whether a drain is the only reason why the node's VIPs must leave it. It then serves them until they move. */
+static bool is_only_drained(const struct plan *plan, int node)
+{
+    return plan_on_node(plan->input, node) == CONDITION_DRAINED && plan_in(plan->input->usable, node) &&
+           !plan->table->nodes[node].leaving;
+}
+
 bool plan_can_wait(const struct plan *plan, int unit)
 {
-    bool is_new = false;
+    bool is_new_or_drained = false;
 
     FOR_UNIT(vip, plan, unit) {
         int owner = plan->table->vips[vip].owner;
 
-        if (owner != SLOT_NONE && (!plan_in(plan->open, owner) || !lacks_results_only(plan, vip, owner))) {
+        if (owner == SLOT_NONE) {
+            is_new_or_drained = true;
+            continue;
+        }
+        if (!lacks_results_only(plan, vip, owner)) {
             return false;
         }
-        is_new |= owner == SLOT_NONE;
+        if (is_only_drained(plan, owner)) {
+            is_new_or_drained = true;
+        } else if (!plan_in(plan->open, owner)) {
+            return false;
+        }
     }
-    return is_new;
+    return is_new_or_drained;
 }
 
 static bool is_better(const struct plan *plan, int unit, int other, int node)

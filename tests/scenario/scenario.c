@@ -27,7 +27,7 @@ static const char *WORDS =
     "self NAME                       the node under test; before `found`\n"
     "found NAME...                   an entry: founds the cluster (ids 1.., all voters)\n"
     "entry vip NAME ADDR [prefer=NODE] [probe] [yield] [reset] [attach] [before-take=MS] [after-take=MS] [before-release=MS] [after-release=MS] | conflict NODE VIP none|taken|defended|yielded|refused|refused-long MAC | move VIP NODE|none [VIP NODE|none]... [REASON] | fence NODE [VIP>NODE...] | clear NODE | admit NODE\n"
-    "      | drain NODE | undrain NODE | leave NODE [run=N] | delete VIP | purge VIP | disable VIP | links NODE DEV up|down|alone PREFIX [MAC]\n"
+    "      | drain NODE | undrain NODE | leave NODE [run=N] | delete VIP | purge VIP | disable VIP | links NODE DEV up|down|alone|untested PREFIX [MAC]\n"
     "      | add NODE | set NODE voter|spare|auto | remove NODE | gone NODE | voting COUNT REPLACE-MS | voters\n"
     "      | timing fast|default|wan | failback MS | hold-down AFTER MS | timing-done | format 2 | reached VIP NODE|ok   the VIP is not reached there\n"
     "      | configure NODE voter|standby|none   a configuration of Raft, with that node in its new place\n"

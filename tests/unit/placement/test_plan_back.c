@@ -372,6 +372,53 @@ static void where_it_is_not_known_yet(void **state)
     assert_int_equal(owner_after(plan(), 0), 0);
 }
 
+/* Node 0 is drained. The VIP prefers node 1, whose link check has no result yet, to node 2, whose check has passed. */
+static void drain_before_the_last_link_check(void)
+{
+    cluster(3);
+    preferring(0, 1, 100);
+    table.nodes[0].links[0].answered = table.nodes[2].links[0].answered = true;
+    table.nodes[0].draining = true;
+    input.patient = true;
+}
+
+static void a_drain_waits_for_the_preferred_node(void **state)
+{
+    drain_before_the_last_link_check();
+    assert_int_equal(plan(), 0);
+    assert_true(scratch.awaits);
+    table.nodes[1].links[0].answered = true;
+    assert_int_equal(plan(), 1);
+    assert_move(0, 0, 1, REASON_DRAIN);
+
+    drain_before_the_last_link_check();
+    table.nodes[1].links[0].alone_ms = 5;
+    assert_int_equal(owner_after(plan(), 0), 2);
+
+    drain_before_the_last_link_check();
+    input.patient = false;
+    assert_int_equal(owner_after(plan(), 0), 2);
+}
+
+static void a_drain_does_not_wait_if_clients_would_notice(void **state)
+{
+    drain_before_the_last_link_check();
+    table.nodes[0].leaving = true;
+    assert_int_equal(owner_after(plan(), 0), 2);
+
+    drain_before_the_last_link_check();
+    table.nodes[0].status = NODE_FENCED;
+    assert_int_equal(owner_after(plan(), 0), 2);
+
+    drain_before_the_last_link_check();
+    input.usable &= ~1ull;
+    assert_int_equal(owner_after(plan(), 0), 2);
+
+    drain_before_the_last_link_check();
+    table.nodes[0].links[0].up = false;
+    assert_int_equal(owner_after(plan(), 0), 2);
+}
+
 /* Two new VIPs, and one of three nodes was the first to be answered: it does not get both. */
 static void the_first_that_is_answered_does_not_get_all(void **state)
 {
@@ -446,6 +493,8 @@ int main(void)
         cmocka_unit_test(back_where_they_were),
         cmocka_unit_test(only_where_somebody_answers),
         cmocka_unit_test(where_it_is_not_known_yet),
+        cmocka_unit_test(a_drain_waits_for_the_preferred_node),
+        cmocka_unit_test(a_drain_does_not_wait_if_clients_would_notice),
         cmocka_unit_test(the_first_that_is_answered_does_not_get_all),
         cmocka_unit_test(where_nobody_is_answered),
         cmocka_unit_test(not_before_its_hold_down),
