@@ -10,6 +10,7 @@
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "ownership/core.h"
+#include "table/lookup.h"
 #include "wire/value.h"
 
 #define SHOWN_HISTORY 10 /* entries that `vip.show` has */
@@ -125,6 +126,20 @@ struct value *api_show_vip(const struct api_call *call)
     return value_fill(call->arena, api_make_vip_row(call, slot), "history %p", api_list_vip_history(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 
+/* Returns whether the node is still finding out if other hosts reply on the link. Only links in a VIP's subnet are tested. */
+static bool is_link_untested(const struct table *table, const struct node *node, const struct link *link)
+{
+    if (table->format < LINK_HOPS_FORMAT || node->witness || !link->up || link->answered || link->alone_ms != 0) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (link_carries(link, &vip->address.addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* This node asks its own kernel: when it is cut off, it cannot change the table. */
 static struct value *links_of(const struct api_call *call, const struct node *node)
 {
@@ -142,8 +157,9 @@ static struct value *links_of(const struct api_call *call, const struct node *no
             value_say(call->arena, gateways, "%s", ADDR_TEXT(hop));
         }
         value_push(call->arena, links,
-                   value_row(call->arena, "name %s, up %d, ipv6 %d, alone_since_ms %jd?, addresses %p, gateways %p", link->name,
-                             link->up, !link->no_ipv6, link->alone_ms, prefixes, gateways));
+                   value_row(call->arena, "name %s, up %d, ipv6 %d, alone_since_ms %jd?, untested %d?, addresses %p, gateways %p",
+                             link->name, link->up, !link->no_ipv6, link->alone_ms, is_link_untested(call->table, node, link),
+                             prefixes, gateways));
     }
     return links;
 }

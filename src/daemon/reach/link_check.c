@@ -128,8 +128,12 @@ static bool check_replies_on_link(struct link_check *check, int link)
     if (has_come_up) {
         state->since_tick = tick;
     }
-    if (!is_up || state->vip == SLOT_NONE) {
-        report_link_state(check, in_table->name, false, false);
+    if (!is_up) {
+        return false;
+    }
+    if (state->vip == SLOT_NONE) {
+        /* An earlier reply stays valid, so the subnet's next VIP need not wait for another one. */
+        report_link_state(check, in_table->name, reported->answered, false);
         return false;
     }
 

@@ -10,9 +10,9 @@ import time
 import pytest
 
 import kernel
-from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
+from cluster import CALM, DONE, PATIENCE_S, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 from reported import list_findings, get_placement_causes
-from waits import eventually
+from waits import after, eventually, stays
 
 FAILBACK_S = 6
 WEB, ADDRESS = "web", "10.77.1.1/16"
@@ -124,7 +124,9 @@ def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
     with block_switch_port_of_node_a(cluster):
         node.link("up")
         wait_node_a_and_its_link_up(cluster)
-        b.vipctl("vip", "add", "10.77.1.5/16", "--name", "new", "--prefer", "a=100", "--wait")
+        # vipctl() would wait for the result of node a's link check, but the VIPs must avoid the node before that too.
+        added = b.vipctl_raw("vip", "add", "10.77.1.5/16", "--name", "new", "--prefer", "a=100", "--wait", "--timeout", f"{PATIENCE_S}s")
+        assert added.returncode == DONE, added
         first = cluster.owner(WEB, b)
         b.vipctl("vip", "move", WEB, "--wait")
         second = cluster.owner(WEB, b)
@@ -155,6 +157,34 @@ def test_rebalance_waits_until_the_node_gets_a_reply_from_its_subnet(tried):
             assert [row["to"] for row in b.vipctl("rebalance", "--dry-run")["moves"]] == ["a"]
         b.vipctl("rebalance", "--wait")
         assert len({row["owner"] for row in b.rows("vip", "list")}) == 3
+
+
+def list_untested_links(at, name):
+    return [link["name"] for link in at.vipctl("node", "show", name)["links"] if link.get("untested")]
+
+
+def test_a_link_is_untested_from_its_first_vip_until_the_node_reports():
+    with Cluster(3, CALM, separate=True) as own:
+        own.start().wait_formed()
+        node, leader = own["c"], own["a"]
+        leader.vipctl("leader", "transfer", "a", "--wait")
+        assert list_untested_links(leader, "c") == []
+        node.stop()
+        own.add_vip(ADDRESS, "--name", WEB, "--nodes", "a,b")
+        assert list_untested_links(leader, "c") == ["eth0"]
+        node.cont()
+        eventually(lambda: list_untested_links(leader, "c"), [])
+
+
+def test_the_result_of_a_link_check_outlasts_the_last_vip():
+    with Cluster(2, CALM) as own:
+        for node in own:
+            node.extra["log"] = "debug"
+        own.start().wait_formed()
+        own.add_vip(ADDRESS, "--name", WEB)
+        eventually(lambda: all("hosts_reply=yes" in node.log_text() for node in own))
+        own.any().vipctl("vip", "del", WEB, "--wait")
+        stays(lambda: not any("hosts_reply=unknown" in node.log_text() for node in own), until=after(1))
 
 
 def test_manual_move_waits_until_the_node_gets_a_reply_from_its_subnet(cluster):
