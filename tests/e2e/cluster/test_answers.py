@@ -289,11 +289,8 @@ def test_new_vip_gets_its_owner_in_the_same_log_entry():
     The leader chooses the owners again if another log entry changes the table in the meantime. So the test
     first waits for the reports that the nodes send once their subnet has a VIP."""
     with Cluster(3, profile=CALM) as cluster:
-        for member in cluster:
-            member.extra["log"] = "debug"
         cluster.start().wait_formed()
         cluster.add_vip(cluster.vip4(0), "--name", "web")
-        cluster.wait_subnet_reported("web")
         node = cluster.any()
         added = node.vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
         names = [row["name"] for row in added["vips"]]

@@ -13,15 +13,11 @@ from waits import eventually
 def cluster():
     """Three nodes with two VIPs each, which are named v1 to v6."""
     with Cluster(3, CALM) as cluster:
-        for node in cluster:
-            node.extra["log"] = "debug"
         cluster.start()
         cluster.wait_formed()
         wait_until(lambda: cluster.any().vipctl("version").get("format", 0) >= 2, "the newest format")
         for number in range(1, 7):
             cluster["a"].vipctl("vip", "add", cluster.vip4(number), "--name", f"v{number}", "--no-probe", "--wait")
-            if number == 1:
-                cluster.wait_subnet_reported("v1")
         yield cluster
 
 

@@ -289,11 +289,8 @@ def test_an_arbiter_without_an_answer_means_no(program, words):
 
 def test_the_leader_takes_over_when_a_failed_arbiter_returns():
     with Pair("shared-folder", profile=CALM) as pair:
-        for node in pair:
-            node.extra["log"] = "debug"
         leader = pair.form().leader()
         vip = add_vip_on(pair, 0, leader)
-        pair.wait_subnet_reported(vip)  # A leader with an uncommitted entry would decide nothing.
         marker = pair.shared_folder / "vipd-arbiter"
         marker.unlink()
         pair.power_off(pair.other(leader))

@@ -27,6 +27,7 @@ import time
 import control
 import eternal
 import kernel
+import link_checks
 import witness as witnesses
 from witness import SafetyViolation
 
@@ -248,6 +249,8 @@ class Node:
         done = self.vipctl_raw(*args[:end], *patience, "-o", "json", *args[end:], timeout=timeout)
         if done.returncode != code:
             raise Refused(done, code)
+        if code == DONE and link_checks.adds_vips_and_waits(args):
+            wait_until(lambda: self.cluster.are_links_checked(at=self), "every node has checked its links")
         try:
             return json.loads(done.stdout) if done.stdout.strip() else None
         except json.JSONDecodeError as error:
@@ -501,12 +504,23 @@ class Cluster:
                     return False
                 leaders |= {row["name"] for row in rows if row["leader"]}
                 holders |= {row["name"] for row in rows if row["name"] in wanted and not row["witness"]}
-            return len(leaders) == 1 and leaders <= set(wanted) and all(self.can_hold(name) for name in holders)
+            if len(leaders) != 1 or not leaders <= set(wanted):
+                return False
+            return self.are_links_checked(at=self.any()) and all(self.can_hold(name) for name in holders)
 
         wait_until(formed, f"a cluster of {', '.join(wanted)}", timeout=timeout, every=0.03)
         if self.formed_ms is None:
             self.formed_ms = time.time() * 1000
         return self
+
+    def are_links_checked(self, at):
+        """Returns whether the node `at` knows of every working node if other hosts reply to it in the VIPs' subnets (link_checks.py)."""
+
+        def show_node(name):
+            return control.ask(at.control, "node.show", {"name": name})
+
+        halted = [node.name for node in self if node.process is not None and (not node.running or node.state() == "T")]
+        return link_checks.are_links_checked(at.rows("node", "list"), show_node, skipped=halted)
 
     def list_fences(self, *names):
         """Returns the history's fences of the named nodes, or of all nodes, since the cluster was formed. Earlier ones do not count,
@@ -560,6 +574,8 @@ class Cluster:
 
         def held():
             asked = self.any(but=but)
+            if not self.are_links_checked(at=asked):
+                return None
             owners = [self.owner(name, at=asked) for name in names]
             return owners if all(o is not None and o.name not in but for o in owners) else None
 
@@ -579,20 +595,6 @@ class Cluster:
         """Adds a VIP at any node and waits until its owner's kernel has it; the owner."""
         self.any().vipctl("vip", "add", address, *args, "--wait")
         return self.wait_held(address)[0]
-
-    def wait_subnet_reported(self, vip):
-        """Waits until the leader knows that other hosts reply to every node on eth0. Until then, the planner prefers
-        the nodes that have reported this first. The nodes need `log: debug`, and `vip` names a VIP on eth0."""
-        wait_until(lambda: all("dev=eth0 hosts_reply=yes" in node.log_text() for node in self), "every node has sent its report")
-        for node in self:
-            # These two changes follow the node's report in the log. `explain` does not show the owner's report.
-            node.vipctl("vip", "set", vip, "--reset-connections", "no", "--wait")
-            node.vipctl("vip", "set", vip, "--reset-connections", "yes", "--wait")
-
-        def is_reported():
-            return not any("has replied" in row["because"] for row in self.any().vipctl("explain", "vip", vip)["nodes"])
-
-        wait_until(is_reported, "the leader has every node's report")
 
     def move(self, vip, to):
         """By hand, until it is there. A node that stood still is fenced for a moment, and a move to it refused."""

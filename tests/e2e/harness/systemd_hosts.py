@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import link_checks
 from cluster import BIN, PATIENCE_S, TOP, Cluster, run, wait_until
 from witness import spawn
 
@@ -68,7 +69,13 @@ class SystemdHost:
 
     def vipctl(self, *words):
         """Runs vipctl, which must succeed, and returns its answer."""
-        return json.loads(self.run("vipctl", *words, "--timeout", f"{PATIENCE_S}s", "-o", "json").stdout)
+        answer = json.loads(self.run("vipctl", *words, "--timeout", f"{PATIENCE_S}s", "-o", "json").stdout)
+        if link_checks.adds_vips_and_waits(words):
+            wait_until(self._are_links_checked, "every node has checked its links")
+        return answer
+
+    def _are_links_checked(self):
+        return link_checks.are_links_checked(self.vipctl("node", "list"), lambda name: self.vipctl("node", "show", name))
 
     def read_journal(self, *options):
         return self.run("journalctl", "--output=short-monotonic", *options, check=False).stdout
