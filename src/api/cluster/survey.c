@@ -6,6 +6,7 @@
 
 #include "api/api.h"
 #include "api/request/call.h"
+#include "api/service/service_standby.h"
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "ownership/view/lost_vips.h"
@@ -79,6 +80,14 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
     return survey->next == NODES_MAX;
 }
 
+/* Returns a service that may have no working backend after the node's failure, or NULL. */
+static const struct service *find_service_lost_with(const struct api_call *call, int node)
+{
+    const struct service *service = resting_find_dependent_service(call->table, node);
+
+    return service != NULL ? service : api_find_service_with_unfit_standby(call, node);
+}
+
 bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
 {
     const struct api_survey *survey = call->view->survey;
@@ -97,7 +106,7 @@ bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
             .keeps_quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node),
             .n_unheld = survey->stranded[node],
             .named_vips = survey->named[node],
-            .service = resting_find_dependent_service(call->table, node),
+            .service = find_service_lost_with(call, node),
         };
         if ((needs_quorum && !loss.keeps_quorum) || loss.n_unheld > 0 || loss.service != NULL) {
             ret->items[ret->n] = loss;

@@ -9,6 +9,7 @@
 #include "api/request/object.h"
 #include "api/service/service.h"
 #include "api/service/service_rows.h"
+#include "api/service/service_standby.h"
 #include "base/buffer.h"
 #include "placement/slots.h"
 #include "table/resting.h"
@@ -120,17 +121,19 @@ static unsigned compute_remapped_connections_percent(const struct service *befor
 /* What a set of VIP moves and node failures means for one service. */
 struct move_impact
 {
-    const char *new_owner;  /* the node to which one of the service's VIPs moves, or NULL */
-    const char *unheld_vip; /* one of the service's VIPs that loses its owner, or NULL */
-    uint32_t lost_backends; /* bit set of the backends that run on failed nodes */
+    const char *new_owner;   /* the node to which one of the service's VIPs moves, or NULL */
+    const char *unfit_owner; /* such a node on which no backend passes its check, or NULL */
+    const char *unheld_vip;  /* one of the service's VIPs that loses its owner, or NULL */
+    uint32_t lost_backends;  /* bit set of the backends that run on failed nodes */
     bool is_left_without_backend;
 };
 
-static struct move_impact compute_move_impact_on_service(const struct table *table,
-                                                         const struct service *service,
+static struct move_impact compute_move_impact_on_service(const struct api_call *call, int slot,
                                                          const struct move *moves, uint32_t n_moves,
                                                          const uint64_t *unheld_vips, uint64_t failed_nodes)
 {
+    const struct table *table = call->table;
+    const struct service *service = &table->services[slot];
     struct move_impact impact = {
         .is_left_without_backend = resting_depends_on_nodes(table, service, failed_nodes),
     };
@@ -140,6 +143,9 @@ static struct move_impact compute_move_impact_on_service(const struct table *tab
 
         if (move != NULL && move->to != SLOT_NONE) {
             impact.new_owner = api_get_node_name(table, move->to);
+            if (api_standby_lacks_backends(call, slot, &table->vips[*vip], move->to, failed_nodes)) {
+                impact.unfit_owner = impact.new_owner;
+            }
         }
         if (bitset_test(unheld_vips, *vip)) {
             impact.unheld_vip = table->vips[*vip].name;
@@ -166,6 +172,15 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
         add_service_effect_row(call, rows, slot, n_open, 0,
                                value_format(call->arena, "no node would hold %s: %s would end",
                                             impact->unheld_vip, format_connection_count(call, n_open)));
+        return;
+    }
+    if (impact->unfit_owner != NULL) {
+        add_service_effect_row(
+            call, rows, slot, n_open, 0,
+            value_format(call->arena,
+                         "no working backend would remain, because all fail their check on %s: "
+                         "%s would end",
+                         impact->unfit_owner, format_connection_count(call, n_open)));
         return;
     }
     if (impact->lost_backends == 0) {
@@ -218,7 +233,7 @@ struct value *api_predict_move_effects_on_services(const struct api_call *call, 
             continue;
         }
         struct move_impact impact =
-            compute_move_impact_on_service(table, service, moves, n_moves, unheld_vips, failed_nodes);
+            compute_move_impact_on_service(call, slot, moves, n_moves, unheld_vips, failed_nodes);
         if (impact.new_owner != NULL || impact.unheld_vip != NULL || impact.lost_backends != 0) {
             add_move_impact_row(call, rows, slot, &impact);
         }

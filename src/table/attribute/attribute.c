@@ -160,7 +160,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"arbiter", 0, &ATTRIBUTE_ARBITER, MEMBER(settings, arbiter), .since = 6,
      .help = "decides which of two nodes takes over: auto, none, gateway, or a program in hooks-dir"},
     {"backend-redundancy", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_last_backends), .since = 8, .words = {"on", "off"},
-     .help = "whether a node with a service's last working backends counts against the redundancy, and stops a maintenance"},
+     .help = "whether the redundancy counts a service's backends, and a maintenance refuses to stop the last working ones"},
     {"bgp", .type = &ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
     /** Default: none. */
     {"bgp.as", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,

@@ -10,9 +10,10 @@ import pytest
 from backend_hosts import BackendHost
 from cluster import CALM, PATIENCE_S, Cluster, ip_batch
 from service_probes import serve_folder
-from waits import eventually, wait_listening
+from waits import after, eventually, stays, wait_listening
 
 VIP, GATEWAY, BACKEND = "10.77.1.1", "10.80.0.100", "10.80.0.201"
+SETTLED_S = 12  # With the default check, a standby's verdict counts for the redundancy after ten seconds.
 
 
 def request_page(connection):
@@ -27,6 +28,10 @@ def connect(cluster):
     connection.auto_open = False
     kernel.inside(cluster.client, connection.connect)
     return contextlib.closing(connection)
+
+
+def list_lost_services(node):
+    return [(row["node"], row.get("service")) for row in node.vipctl("status")["losses"]]
 
 
 @pytest.mark.skipif(not shutil.which("nginx"), reason="packages are missing: tests/install all")
@@ -50,6 +55,7 @@ def test_a_new_owner_starts_from_the_verdicts_of_the_old_one():
         cluster.wait_held("web", "gateway")
         a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", BACKEND, "--all-failed", "refuse", "--wait")
         eventually(b.log_text, lambda log: "backend-fails" in log)
+        stays(lambda: list_lost_services(a), [], until=after(SETTLED_S), every=1)
         with connect(cluster) as connection:
             assert request_page(connection) == 200
             cluster.move("web", b)
@@ -58,6 +64,35 @@ def test_a_new_owner_starts_from_the_verdicts_of_the_old_one():
             assert request_page(connection) == 200
         eventually(lambda: a.vipctl("service", "show", "web")["backends"][0]["state"], "up", every=0.2)
         assert not {"backend-fails", "service-down"} & {row["kind"] for row in a.vipctl("history", "--service", "web")}
+
+
+def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
+    (tmp_path / "index.html").write_text("hello")
+    with Cluster(3, profile=CALM) as cluster:
+        a, b, _ = cluster
+        backend = "10.77.0.201"
+        ip_batch([f"addr add {backend}/16 dev eth0"], cluster.client)
+        serve_folder(cluster.client, f"{backend}:8080", tmp_path)
+        ip_batch([f"route add unreachable {backend}"], b.netns)
+        cluster.start().wait_formed()
+        a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--wait")
+        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", f"{backend}:8080", "--every", "1s", "--wait")
+        eventually(lambda: list_lost_services(a), [("a", "site")], every=0.3)
+        (prediction,) = a.vipctl("plan", "--fail", "a")["services"]
+        assert "fail their check on b" in prediction["text"]
+
+        for change, undo in [
+            (("vip", "set", "web", "--nodes", "a,c"), ("vip", "set", "web", "--nodes", "all")),
+            (("vip", "set", "web", "--route", f"{backend}/32 dev eth0 metric 5"), ("vip", "set", "web", "--route", "none")),
+            (("settings", "set", "backend-redundancy=off"), ("settings", "set", "backend-redundancy=on")),
+        ]:
+            a.vipctl(*change)
+            eventually(lambda: a.vipctl("status")["survives"], True, f"the service survives after {change}")
+            a.vipctl(*undo)
+            eventually(lambda: list_lost_services(a), [("a", "site")])
+
+        ip_batch([f"route del unreachable {backend}"], b.netns)
+        eventually(lambda: a.vipctl("status")["survives"], True, every=0.3)
 
 
 def test_a_fenced_node_gets_no_new_connections(tmp_path):

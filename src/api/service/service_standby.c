@@ -1,0 +1,124 @@
+/* Compares the owner's and a standby's health checks of a service's backends. See service_standby.h. */
+
+#include "api/service/service_standby.h"
+
+#include "api/api.h"
+#include "api/service/service.h"
+#include "api/service/service_report.h"
+#include "table/lookup.h"
+#include "table/service_pool.h"
+#include "table/units.h"
+#include "table/vip_texts.h"
+
+#define REPORT_DELAY_MS 2000 /* A node's verdict usually reaches the leader within this time. */
+
+/* Returns whether taking the VIP changes a node's routing, or starts a program there. */
+static bool may_change_paths(const struct table *table, const struct vip *vip)
+{
+    return table_get_vip_string(table, vip, VIP_SET_ROUTE)[0] != '\0' ||
+           table_get_vip_string(table, vip, VIP_SET_RULE)[0] != '\0' || units_follow_vip(table, vip) ||
+           table_hook(table, vip, HOOK_BEFORE_TAKE) != NULL ||
+           table_hook(table, vip, HOOK_AFTER_TAKE) != NULL;
+}
+
+/* Returns whether `addr` is the VIP's address, or is in a subnet that `node` reaches only with the VIP. */
+static bool is_reached_through(const struct vip *vip, const struct node *node, const struct addr *addr)
+{
+    struct addr own;
+
+    return addr_equal(&vip->address.addr, addr) ||
+           (prefix_contains(&vip->address, addr) && !node_address_beside(node, addr, &own));
+}
+
+/* Returns whether the VIP `moved`, or another one of its group, may give `standby` a path to `addr`. */
+static bool may_bring_path(const struct table *table, const struct vip *moved, int standby,
+                           const struct addr *addr)
+{
+    const struct node *node = &table->nodes[standby];
+
+    if (moved->group == SLOT_NONE) {
+        return may_change_paths(table, moved) || is_reached_through(moved, node, addr);
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->group == moved->group &&
+            (may_change_paths(table, vip) || is_reached_through(vip, node, addr))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the node has had this verdict on the backend for so long that all other nodes must have
+ * seen the same change. Nodes check at different times, so their verdicts differ after every change. */
+static bool has_settled_verdict(const struct api_call *call, int slot, int node, int backend,
+                                enum api_backend_health verdict)
+{
+    const struct service *service = &call->table->services[slot];
+    const struct check_spec *check = &service->check;
+    const struct api_service_report *report = api_get_service_report(call, node, slot);
+    const struct api_backend_report *result = api_find_backend_report(report, &service->backends[backend].at);
+
+    if (result == NULL || report->checked < service->changed || result->verdict != verdict) {
+        return false;
+    }
+    int64_t run_ms = MAX(check->every_ms, check->timeout_ms);
+    int64_t settling_ms = (MAX(check->rise, check->fall) + 1) * run_ms + REPORT_DELAY_MS;
+    return call->view->wall_ms - result->since_ms >= settling_ms;
+}
+
+bool api_standby_lacks_backends(const struct api_call *call, int slot, const struct vip *vip, int standby,
+                                uint64_t lost_nodes)
+{
+    const struct table *table = call->table;
+    const struct service *service = &table->services[slot];
+    uint32_t pool = service_get_non_draining_backends(service) &
+                    service_get_backends_of_family(service, vip->address.addr.family);
+    bool works_on_owner = false;
+
+    FOR_BITS(backend, pool) {
+        const struct addr *addr = &service->backends[backend].at.addr;
+        int host = table_node_by_addr(table, addr);
+
+        if (host != SLOT_NONE && has_bit(lost_nodes, host)) {
+            continue;
+        }
+        if (!has_settled_verdict(call, slot, standby, backend, API_BACKEND_FAILS) ||
+            may_bring_path(table, vip, standby, addr)) {
+            return false;
+        }
+        works_on_owner |= has_settled_verdict(call, slot, vip->owner, backend, API_BACKEND_PASSES);
+    }
+    return works_on_owner;
+}
+
+/* The planner does not see a standby's checks, so the VIP may go to any node that can hold it. */
+static bool has_unfit_standby(const struct api_call *call, int slot, const struct vip *vip)
+{
+    FOR_NODES(standby, call->table) {
+        if (standby != vip->owner &&
+            api_standby_lacks_backends(call, slot, vip, standby, UINT64_C(1) << vip->owner) &&
+            table_may_own(call->table, standby, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct service *api_find_service_with_unfit_standby(const struct api_call *call, int node)
+{
+    const struct table *table = call->table;
+
+    if (table->settings.ignores_last_backends) {
+        return NULL;
+    }
+    for (int slot = 0; slot < table->services_end; slot++) {
+        const struct service *service = &table->services[slot];
+
+        FOR_FIRST(vip, service->vips, service->n_vips) {
+            if (table->vips[*vip].owner == node && has_unfit_standby(call, slot, &table->vips[*vip])) {
+                return service;
+            }
+        }
+    }
+    return NULL;
+}
