@@ -12,6 +12,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
+#include "api/service/service_standby.h"
 #include "ownership/core.h"
 #include "placement/plan.h"
 #include "table/author.h"
@@ -117,6 +118,22 @@ static struct value *plan_node(const struct api_call *call, struct plan_input *i
                      n->id == core_leader(call->core), n->draining, rows, back_rows, away, back, role != NULL ? role->spec.name : NULL);
 }
 
+/* Warns if a drain of one of the nodes may move a service to a node that reaches none of its backends. */
+static void warn_of_unfit_standby(const struct api_call *call, const struct turns *turns, struct value *result)
+{
+    struct value *warnings = value_array(call->arena);
+
+    FOR_FIRST(node, turns->nodes, turns->n) {
+        const struct unfit_standby unfit = api_find_unfit_standby(call, *node);
+
+        if (unfit.service != NULL) {
+            value_say(call->arena, warnings, "warning: %s", api_describe_unfit_standby(call, &unfit));
+            break;
+        }
+    }
+    api_put_warnings(call->arena, result, warnings);
+}
+
 struct value *api_plan_maintenance(const struct api_call *call)
 {
     struct value *result = value_map(call->arena), *rows = value_array(call->arena);
@@ -140,6 +157,7 @@ struct value *api_plan_maintenance(const struct api_call *call)
             break;
         }
     }
+    warn_of_unfit_standby(call, &turns, result);
     table_copy(&call->scratch->sandbox, call->table);
     core_fill_plan_fitness(call->core, call->now, &input);
     for (int i = 0; i < planned; i++) {

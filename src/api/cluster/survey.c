@@ -80,12 +80,19 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
     return survey->next == NODES_MAX;
 }
 
-/* Returns a service that may have no working backend after the node's failure, or NULL. */
-static const struct service *find_service_lost_with(const struct api_call *call, int node)
+/* Puts a service into `loss` that may have no working backend after the node's failure, if there is one. */
+static void find_lost_service(const struct api_call *call, struct node_loss *loss)
 {
-    const struct service *service = resting_find_dependent_service(call->table, node);
-
-    return service != NULL ? service : api_find_service_with_unfit_standby(call, node);
+    loss->standby = SLOT_NONE;
+    loss->service = resting_find_dependent_service(call->table, loss->node);
+    if (loss->service != NULL) {
+        return;
+    }
+    const struct unfit_standby unfit = api_find_unfit_standby(call, loss->node);
+    if (unfit.service != NULL) {
+        loss->service = unfit.service;
+        loss->standby = unfit.node;
+    }
 }
 
 bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
@@ -101,13 +108,13 @@ bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
         if (!is_here(call->view, node)) {
             continue;
         }
-        const struct node_loss loss = {
+        struct node_loss loss = {
             .node = node,
             .keeps_quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node),
             .n_unheld = survey->stranded[node],
             .named_vips = survey->named[node],
-            .service = find_service_lost_with(call, node),
         };
+        find_lost_service(call, &loss);
         if ((needs_quorum && !loss.keeps_quorum) || loss.n_unheld > 0 || loss.service != NULL) {
             ret->items[ret->n] = loss;
             ret->n++;
@@ -126,6 +133,9 @@ static struct value *make_loss_row(const struct api_call *call, const struct nod
     struct value *row = value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[loss->node].name, loss->keeps_quorum, loss->n_unheld, names);
     if (loss->service != NULL) {
         value_fill(call->arena, row, "service %s", loss->service->name);
+    }
+    if (loss->standby != SLOT_NONE) {
+        value_fill(call->arena, row, "standby %s", call->table->nodes[loss->standby].name);
     }
     return row;
 }

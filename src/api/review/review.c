@@ -24,6 +24,7 @@ struct vip_pass
     bool has_host_needs;     /* A VIP gets units, tracked interfaces or programs. */
     bool changes_checks;     /* An existing VIP may get other checks. */
     bool closes_ports;
+    bool moves_by_hand;
 };
 
 uint64_t review_find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
@@ -124,6 +125,7 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->changes_checks |= (vip->changed & (VIP_SET_CHECKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
     pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
     pass->closes_ports |= (vip->changed & VIP_SET_PORTS) != 0 && vip->texts->ports[0] != '\0';
+    pass->moves_by_hand |= (vip->changed & VIP_SET_PINNED) != 0 && vip->slot != SLOT_NONE;
     return pass->rule(review, vip);
 }
 
@@ -328,8 +330,12 @@ static bool apply_rules(struct review *review)
     if (pass.closes_ports && !review_vips(review, &pass)) {
         return false;
     }
+    pass.rule = review_move_of_vip;
+    if (pass.moves_by_hand && !review_vips(review, &pass)) {
+        return false;
+    }
     review_bgp_settings(review);
-    return review_arbiter(review) && review_notifications(review);
+    return review_drain(review) && review_arbiter(review) && review_notifications(review);
 }
 
 bool api_review_change(const struct api_call *call, const struct change *change, struct value_arena *arena,

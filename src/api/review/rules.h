@@ -73,4 +73,10 @@ bool review_open_ports(struct review *review);
 /* Warns if a serving VIP loses a port that it lists. */
 bool review_ports_of_vip(struct review *review, const struct vip_change *vip);
 
+/* Warns if a drain may move a service to a node that reaches none of its backends. */
+bool review_drain(struct review *review);
+
+/* Warns if the VIP is moved by hand to such a node. */
+bool review_move_of_vip(struct review *review, const struct vip_change *vip);
+
 #endif

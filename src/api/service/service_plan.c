@@ -175,12 +175,10 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
         return;
     }
     if (impact->unfit_owner != NULL) {
-        add_service_effect_row(
-            call, rows, slot, n_open, 0,
-            value_format(call->arena,
-                         "no working backend would remain, because all fail their check on %s: "
-                         "%s would end",
-                         impact->unfit_owner, format_connection_count(call, n_open)));
+        add_service_effect_row(call, rows, slot, n_open, 0,
+                               value_format(call->arena,
+                                            "all backends fail their check on %s: %s would probably end",
+                                            impact->unfit_owner, format_connection_count(call, n_open)));
         return;
     }
     if (impact->lost_backends == 0) {

@@ -75,6 +75,9 @@ bool api_standby_lacks_backends(const struct api_call *call, int slot, const str
                     service_get_backends_of_family(service, vip->address.addr.family);
     bool works_on_owner = false;
 
+    if (vip->owner == SLOT_NONE || vip->owner == standby) {
+        return false;
+    }
     FOR_BITS(backend, pool) {
         const struct addr *addr = &service->backends[backend].at.addr;
         int host = table_node_by_addr(table, addr);
@@ -92,33 +95,62 @@ bool api_standby_lacks_backends(const struct api_call *call, int slot, const str
 }
 
 /* The planner does not see a standby's checks, so the VIP may go to any node that can hold it. */
-static bool has_unfit_standby(const struct api_call *call, int slot, const struct vip *vip)
+static int find_unfit_standby_of_vip(const struct api_call *call, int slot, const struct vip *vip)
 {
     FOR_NODES(standby, call->table) {
-        if (standby != vip->owner &&
-            api_standby_lacks_backends(call, slot, vip, standby, UINT64_C(1) << vip->owner) &&
+        if (api_standby_lacks_backends(call, slot, vip, standby, UINT64_C(1) << vip->owner) &&
             table_may_own(call->table, standby, vip)) {
-            return true;
+            return standby;
         }
     }
-    return false;
+    return SLOT_NONE;
 }
 
-const struct service *api_find_service_with_unfit_standby(const struct api_call *call, int node)
+struct unfit_standby api_find_unfit_standby(const struct api_call *call, int owner)
 {
     const struct table *table = call->table;
 
     if (table->settings.ignores_last_backends) {
-        return NULL;
+        return (struct unfit_standby){0};
     }
     for (int slot = 0; slot < table->services_end; slot++) {
         const struct service *service = &table->services[slot];
 
         FOR_FIRST(vip, service->vips, service->n_vips) {
-            if (table->vips[*vip].owner == node && has_unfit_standby(call, slot, &table->vips[*vip])) {
-                return service;
+            if (table->vips[*vip].owner != owner) {
+                continue;
+            }
+            int standby = find_unfit_standby_of_vip(call, slot, &table->vips[*vip]);
+            if (standby != SLOT_NONE) {
+                return (struct unfit_standby){.service = service, .node = standby};
             }
         }
     }
-    return NULL;
+    return (struct unfit_standby){0};
+}
+
+struct unfit_standby api_judge_standby_of_vip(const struct api_call *call, int vip_slot, int standby)
+{
+    const struct table *table = call->table;
+
+    for (int slot = 0; slot < table->services_end; slot++) {
+        const struct service *service = &table->services[slot];
+
+        FOR_FIRST(vip, service->vips, service->n_vips) {
+            if (*vip == vip_slot && api_standby_lacks_backends(call, slot, &table->vips[*vip], standby, 0)) {
+                return (struct unfit_standby){.service = service, .node = standby};
+            }
+        }
+    }
+    return (struct unfit_standby){0};
+}
+
+const char *api_describe_unfit_standby(const struct api_call *call, const struct unfit_standby *unfit)
+{
+    const char *node = call->table->nodes[unfit->node].name;
+
+    return api_format(call,
+                      "service %s has no working backend if %s holds its VIP: all backends fail their check "
+                      "there, and the log of %s says why",
+                      unfit->service->name, node, node);
 }

@@ -11,8 +11,21 @@
 bool api_standby_lacks_backends(const struct api_call *call, int slot, const struct vip *vip, int standby,
                                 uint64_t lost_nodes);
 
-/* Returns a service that may have no backend on the next owner of its VIP if `node` fails, or NULL. With
- * `backend-redundancy: off`, the result is always NULL. */
-const struct service *api_find_service_with_unfit_standby(const struct api_call *call, int node);
+/* A service that works on its VIP's owner, and a standby on which it would have no backend. */
+struct unfit_standby
+{
+    const struct service *service; /* NULL if there is no such service */
+    int node;
+};
+
+/* Finds an unfit standby among the nodes that may get a VIP from `owner`. With `backend-redundancy: off`,
+ * there is none. */
+struct unfit_standby api_find_unfit_standby(const struct api_call *call, int owner);
+
+/* Finds a service of the VIP in `vip_slot` for which `standby` is unfit. */
+struct unfit_standby api_judge_standby_of_vip(const struct api_call *call, int vip_slot, int standby);
+
+/* Returns a sentence that names the service and the standby. `unfit->service` must not be NULL. */
+const char *api_describe_unfit_standby(const struct api_call *call, const struct unfit_standby *unfit);
 
 #endif

@@ -5,6 +5,7 @@
 #include "api/cluster/survey.h"
 #include "api/problems/finding.h"
 #include "api/problems/pair.h"
+#include "api/service/service_standby.h"
 #include "api/vip/check.h"
 
 #define NAMED_NODES_MAX 5
@@ -16,6 +17,7 @@ struct risk
     bool keeps_quorum;             /* None of these failures would end the quorum. */
     const struct vip *vip;         /* the first VIP that would have no node, or NULL */
     const struct service *service; /* a service that would have no backend, or NULL */
+    int standby;                   /* as in struct node_loss, for that service */
 };
 
 static struct risk summarise_losses(const struct api_call *call, const struct node_losses *losses)
@@ -30,6 +32,7 @@ static struct risk summarise_losses(const struct api_call *call, const struct no
         }
         if (loss->service != NULL) {
             risk.service = loss->service;
+            risk.standby = loss->standby;
         }
     }
     return risk;
@@ -144,6 +147,16 @@ static const char *describe_risk(const struct api_call *call, const struct risk 
     return api_format(call, "%s: no other node can hold %s", effect, risk->vip->name);
 }
 
+static const char *describe_risk_to_service(const struct api_call *call, const struct risk *risk)
+{
+    if (risk->standby != SLOT_NONE) {
+        return api_describe_unfit_standby(
+            call, &(struct unfit_standby){.service = risk->service, .node = risk->standby});
+    }
+    return api_format(call, "a failure of %s would leave a service without a working backend",
+                      api_join_node_names(call, risk->nodes, NAMED_NODES_MAX));
+}
+
 /* Returns how the cluster gets three voters: by its own members if it has enough, or else by a new node. */
 static const char *get_advice_for_too_few_voters(const struct table *table)
 {
@@ -178,9 +191,7 @@ void api_add_redundancy_finding(const struct api_call *call)
     }
     const struct risk risk = summarise_losses(call, &losses);
     if (risk.keeps_quorum && risk.vip == NULL) {
-        add_note(call,
-                 api_format(call, "a failure of %s would leave a service without a working backend",
-                            api_join_node_names(call, risk.nodes, NAMED_NODES_MAX)),
+        add_note(call, describe_risk_to_service(call, &risk),
                  api_format(call, "for details, run vipctl service show %s", risk.service->name));
         return;
     }

@@ -167,6 +167,7 @@ static int maintenance_plan(struct cli *cli)
         show_plan(cli, result);
         warn_of_own_node(cli, result);
     }
+    tell_warnings(cli, result);
     if (unsafe != NULL && !cli->options.force) {
         struct cli text = *cli;
         text.format = is_json(cli) && cli->options.dry_run ? FORMAT_TABLE : cli->format; /* the plan is the JSON answer, and has it */

@@ -148,7 +148,15 @@ static void print_effect_of_node_failure(struct cli *cli, const struct vipd_valu
         return;
     }
     if (n_unheld == 0) {
-        say(cli, "service %s has no working backend\n", get_text(loss, "service"));
+        const char *service = get_text(loss, "service");
+        const char *standby = get_text_or(loss, "standby", NULL);
+
+        if (standby != NULL) {
+            say(cli, "%s may take over, and all backends of service %s fail their check there\n", standby,
+                service);
+            return;
+        }
+        say(cli, "service %s has no working backend\n", service);
         return;
     }
     say(cli, "no node can hold %s%s\n", JOIN(listed_vips), is_list_truncated ? ", ..." : "");

@@ -172,6 +172,10 @@ function describeRedundancy(status) {
     return `${condition}, the cluster would lose its quorum and all VIPs would be down.`;
   }
   const vips = [...new Set(losses.flatMap((loss) => loss.vips))];
+  if (vips.length === 0 && losses.every((loss) => loss.standby !== undefined)) {
+    const { standby, service } = losses[0];
+    return `If ${losses[0].node} failed, ${standby} could take over, and all backends of ${service} fail their check there.`;
+  }
   if (vips.length === 0) {
     const services = [...new Set(losses.map((loss) => loss.service))];
     return `${condition}, ${formatNameList(services, SIMILAR_SHOWN_MAX)} would have no working backend.`;

@@ -13,6 +13,7 @@ from service_probes import serve_folder
 from waits import after, eventually, stays, wait_listening
 
 VIP, GATEWAY, BACKEND = "10.77.1.1", "10.80.0.100", "10.80.0.201"
+UNFIT_WARNING = "warning: service site has no working backend if b holds its VIP"
 SETTLED_S = 12  # With the default check, a standby's verdict counts for the redundancy after ten seconds.
 
 
@@ -80,6 +81,13 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
         eventually(lambda: list_lost_services(a), [("a", "site")], every=0.3)
         (prediction,) = a.vipctl("plan", "--fail", "a")["services"]
         assert "fail their check on b" in prediction["text"]
+        assert a.vipctl("status")["losses"][0]["standby"] == "b"
+        assert "b may take over" in a.vipctl_raw("status").stdout
+        for words in [("node", "drain", "a"), ("vip", "move", "web", "--to", "b"), ("maintenance", "run", "--force")]:
+            command = ("--", "true") if words[0] == "maintenance" else ()
+            assert UNFIT_WARNING in a.vipctl_raw(*words, "--dry-run", *command).stderr, words
+        for words in [("node", "drain", "c"), ("vip", "move", "web", "--to", "c")]:
+            assert "warnings" not in a.vipctl(*words, "--dry-run"), words
 
         for change, undo in [
             (("vip", "set", "web", "--nodes", "a,c"), ("vip", "set", "web", "--nodes", "all")),
@@ -91,6 +99,10 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
             a.vipctl(*undo)
             eventually(lambda: list_lost_services(a), [("a", "site")])
 
+        assert UNFIT_WARNING in a.vipctl_raw("node", "drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s").stderr
+        a.vipctl("node", "undrain", "a", "--wait")
+        cluster.move("web", a)
+        eventually(lambda: list_lost_services(a), [("a", "site")], every=0.3)
         ip_batch([f"route del unreachable {backend}"], b.netns)
         eventually(lambda: a.vipctl("status")["survives"], True, every=0.3)
 
