@@ -124,7 +124,7 @@ struct move_impact
     const char *new_owner;   /* the node to which one of the service's VIPs moves, or NULL */
     const char *unfit_owner; /* such a node on which no backend passes its check, or NULL */
     const char *unheld_vip;  /* one of the service's VIPs that loses its owner, or NULL */
-    uint32_t lost_backends;  /* bit set of the backends that run on failed nodes */
+    uint32_t lost_backends;  /* bit set of the backends on failed nodes, or out of the new owner's reach */
     bool is_left_without_backend;
 };
 
@@ -143,6 +143,7 @@ static struct move_impact compute_move_impact_on_service(const struct api_call *
 
         if (move != NULL && move->to != SLOT_NONE) {
             impact.new_owner = api_get_node_name(table, move->to);
+            impact.lost_backends |= api_find_backends_lost_by_move(call, slot, &table->vips[*vip], move->to);
             if (api_standby_lacks_backends(call, slot, &table->vips[*vip], move->to, failed_nodes)) {
                 impact.unfit_owner = impact.new_owner;
             }

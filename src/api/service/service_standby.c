@@ -66,32 +66,51 @@ static bool has_settled_verdict(const struct api_call *call, int slot, int node,
     return call->view->wall_ms - result->since_ms >= settling_ms;
 }
 
+/* Returns whether the backend fails its check on `standby`, and would go on failing if that held the VIP. */
+static bool is_out_of_reach(const struct api_call *call, int slot, const struct vip *vip, int standby,
+                            int backend)
+{
+    const struct addr *addr = &call->table->services[slot].backends[backend].at.addr;
+
+    return has_settled_verdict(call, slot, standby, backend, API_BACKEND_FAILS) &&
+           !may_bring_path(call->table, vip, standby, addr);
+}
+
+uint32_t api_find_backends_lost_by_move(const struct api_call *call, int slot, const struct vip *vip,
+                                        int standby)
+{
+    const struct service *service = &call->table->services[slot];
+    uint32_t lost = 0;
+
+    if (vip->owner == SLOT_NONE || vip->owner == standby) {
+        return 0;
+    }
+    FOR_BITS(backend, service_get_backends_of_family(service, vip->address.addr.family)) {
+        if (is_out_of_reach(call, slot, vip, standby, backend) &&
+            has_settled_verdict(call, slot, vip->owner, backend, API_BACKEND_PASSES)) {
+            lost |= 1u << backend;
+        }
+    }
+    return lost;
+}
+
 bool api_standby_lacks_backends(const struct api_call *call, int slot, const struct vip *vip, int standby,
                                 uint64_t lost_nodes)
 {
-    const struct table *table = call->table;
-    const struct service *service = &table->services[slot];
+    const struct service *service = &call->table->services[slot];
     uint32_t pool = service_get_non_draining_backends(service) &
                     service_get_backends_of_family(service, vip->address.addr.family);
-    bool works_on_owner = false;
 
-    if (vip->owner == SLOT_NONE || vip->owner == standby) {
-        return false;
-    }
     FOR_BITS(backend, pool) {
-        const struct addr *addr = &service->backends[backend].at.addr;
-        int host = table_node_by_addr(table, addr);
+        int host = table_node_by_addr(call->table, &service->backends[backend].at.addr);
 
         if (host != SLOT_NONE && has_bit(lost_nodes, host)) {
-            continue;
-        }
-        if (!has_settled_verdict(call, slot, standby, backend, API_BACKEND_FAILS) ||
-            may_bring_path(table, vip, standby, addr)) {
+            pool &= ~(1u << backend);
+        } else if (!is_out_of_reach(call, slot, vip, standby, backend)) {
             return false;
         }
-        works_on_owner |= has_settled_verdict(call, slot, vip->owner, backend, API_BACKEND_PASSES);
     }
-    return works_on_owner;
+    return (pool & api_find_backends_lost_by_move(call, slot, vip, standby)) != 0;
 }
 
 /* The planner does not see a standby's checks, so the VIP may go to any node that can hold it. */

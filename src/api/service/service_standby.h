@@ -5,9 +5,14 @@
 
 #include "api/request/call.h"
 
-/* Returns whether the service in `slot` works on the owner of `vip`, but would have no backend on `standby`.
- * Backends on the bit set `lost_nodes` do not count. The result is false if the VIP may bring the path to a
- * backend with it, because the standby's checks then predict nothing. */
+/* Returns the bit set of the backends of the service in `slot` that work on the owner of `vip`, but not on
+ * `standby`. A backend is left out if the VIP may bring the path to it, because the standby's check then
+ * predicts nothing. */
+uint32_t api_find_backends_lost_by_move(const struct api_call *call, int slot, const struct vip *vip,
+                                        int standby);
+
+/* Returns whether that service works on the owner of `vip`, but would have no backend on `standby`. Backends
+ * on the bit set `lost_nodes` do not count. */
 bool api_standby_lacks_backends(const struct api_call *call, int slot, const struct vip *vip, int standby,
                                 uint64_t lost_nodes);
 

@@ -107,6 +107,26 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
         eventually(lambda: a.vipctl("status")["survives"], True, every=0.3)
 
 
+def test_the_plan_counts_the_connections_that_the_next_owner_cannot_forward(tmp_path):
+    (tmp_path / "index.html").write_text("hello")
+    with Cluster(3, profile=CALM) as cluster:
+        a, b, _ = cluster
+        reached, missed = "10.77.0.201", "10.77.0.202"
+        for backend in (reached, missed):
+            ip_batch([f"addr add {backend}/16 dev eth0"], cluster.client)
+            serve_folder(cluster.client, f"{backend}:8080", tmp_path)
+        ip_batch([f"route add unreachable {missed}"], b.netns)
+        cluster.start().wait_formed()
+        a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--wait")
+        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", f"{reached}:8080,{missed}:8080", "--every", "1s")
+
+        def predict():
+            return a.vipctl("plan", "--fail", "a")["services"][0]["text"]
+
+        eventually(predict, lambda text: f"to {missed}:8080 would end" in text and "through b" in text, every=0.3)
+        assert list_lost_services(a) == []
+
+
 def test_a_fenced_node_gets_no_new_connections(tmp_path):
     """The check is too slow to notice the failure."""
     (tmp_path / "index.html").write_text("hello")
