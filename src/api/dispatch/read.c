@@ -126,14 +126,18 @@ struct value *api_show_vip(const struct api_call *call)
     return value_fill(call->arena, api_make_vip_row(call, slot), "history %p", api_list_vip_history(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 
-/* Returns whether the node is still finding out if other hosts reply on the link. Only links in a VIP's subnet are tested. */
+/* Returns whether the node is still finding out if other hosts reply on the link. A node tests one link in each VIP's subnet. */
 static bool is_link_untested(const struct table *table, const struct node *node, const struct link *link)
 {
     if (table->format < LINK_HOPS_FORMAT || node->witness || !link->up || link->answered || link->alone_ms != 0) {
         return false;
     }
     FOR_VIPS(slot, vip, table) {
-        if (link_carries(link, &vip->address.addr)) {
+        if (!link_carries(link, &vip->address.addr)) {
+            continue;
+        }
+        int tested = reach_find_probe_interface(table, (int)(node - table->nodes), &vip->address.addr);
+        if (tested != SLOT_NONE && streq(node->links[tested].name, link->name)) {
             return true;
         }
     }

@@ -5,12 +5,16 @@
 #define PROBE_NODES_AFTER_TICKS                                                                              \
     7 /* Other nodes are probed on an interface that has had no reply for this long. */
 
+#define REPLY_KEPT_TICKS 50 /* A reply stays valid for this long after the subnet's last VIP is deleted. */
+
 struct link_state
 {
     int16_t vip; /* a VIP in the interface's subnet, or SLOT_NONE */
     /* At the last check, the interface was up and it was unknown whether hosts reply on it. */
     bool is_undecided;
-    uint32_t since_tick; /* Only replies after this tick count. */
+    uint32_t since_tick;  /* Only replies after this tick count. */
+    struct addr last_vip; /* the address of `vip` when the interface last had one */
+    uint32_t reply_kept_until_tick;
 };
 
 struct link_check
@@ -105,6 +109,18 @@ static void solicit_next_node(struct link_check *check, const struct link *link,
     }
 }
 
+/* Returns whether an interface without a VIP keeps its reply, so that a VIP that replaces a deleted one need
+ * not wait for another. It does not if another interface has taken over the subnet's probes, because its
+ * reply would then count for that one. */
+static bool keeps_reply(const struct link_check *check, int link)
+{
+    const struct link_state *state = &check->links[link];
+    int self = reach_round_get_own_node_slot(check->deps.round);
+
+    return reach_round_get_current_tick(check->deps.round) < state->reply_kept_until_tick &&
+           reach_find_probe_interface(check->context->table, self, &state->last_vip) == link;
+}
+
 /*
  * Updates whether hosts reply on one interface, and probes other nodes there if that is due. Returns whether
  * no other node has replied there recently.
@@ -132,16 +148,17 @@ static bool check_replies_on_link(struct link_check *check, int link)
         return false;
     }
     if (state->vip == SLOT_NONE) {
-        /* An earlier reply stays valid, so the subnet's next VIP need not wait for another one. */
-        report_link_state(check, in_table->name, reported->answered, false);
+        report_link_state(check, in_table->name, reported->answered && keeps_reply(check, link), false);
         return false;
     }
+    const struct addr *vip = context_vip_addr(check->context, state->vip);
+    state->last_vip = *vip;
+    state->reply_kept_until_tick = tick + REPLY_KEPT_TICKS;
 
     enum host_presence presence = find_host_presence_on_link(check, link);
     if (presence != HOST_UNKNOWN) {
         report_link_state(check, in_table->name, presence == HOST_PRESENT, presence == HOST_ABSENT);
     }
-    const struct addr *vip = context_vip_addr(check->context, state->vip);
     bool is_due = link >= EAGER_LINKS_MAX || tick % PROBE_TIMEOUT_TICKS == 0;
     if (has_come_up || (is_due && !has_node_replied(check, link, PROBE_NODES_AFTER_TICKS))) {
         reach_probes_send_to_nodes(check->deps.probes, link, vip);

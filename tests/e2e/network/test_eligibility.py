@@ -185,6 +185,24 @@ def test_the_result_of_a_link_check_outlasts_the_last_vip():
         eventually(lambda: all("hosts_reply=yes" in node.log_text() for node in own))
         own.any().vipctl("vip", "del", WEB, "--wait")
         stays(lambda: not any("hosts_reply=unknown" in node.log_text() for node in own), until=after(1))
+        eventually(lambda: all("hosts_reply=unknown" in node.log_text() for node in own), True, "the old replies expire", every=0.3)
+
+
+def test_only_one_link_in_a_subnet_has_a_result():
+    """The reply on the second link must not count for the first, whose switch port may not forward yet."""
+    with Cluster(3, CALM, separate=True) as own:
+        node = own["a"]
+        ip_batch([f"link add r-a type veth peer name lan1 netns {node.netns}", "link set r-a master br0 up"], own.bridge)
+        ip_batch(["link set lan1 up", "addr add 10.77.0.77/16 dev lan1"], node.netns)
+        node.extra.update(interfaces="[eth0, lan1]", log="debug")
+        own.start().wait_formed()
+        own.add_vip(ADDRESS, "--name", WEB, "--nodes", "b,c")
+        assert list_untested_links(own["b"], "a") == []
+        node.link("down")
+        eventually(node.log_text, lambda log: "dev=lan1 hosts_reply=yes" in log)
+        node.link("up")
+        eventually(node.log_text, lambda log: "dev=lan1 hosts_reply=unknown" in log)
+        eventually(lambda: list_untested_links(own["b"], "a"), [])
 
 
 def test_manual_move_waits_until_the_node_gets_a_reply_from_its_subnet(cluster):
