@@ -149,7 +149,9 @@ def test_readers_see_that_a_maintenance_runs_but_not_its_command(cluster):
     by_admin.write_text(f'#!/bin/sh\nexec {" ".join(as_user(USER, USER, admin))} {cluster.folder}/vipctl "$@"\n')
     by_admin.chmod(0o755)
     command = ["sh", "-c", "echo open $0; false", "sesame"]
-    assert vipctl_as(node, admin, "maintenance", "run", "--nodes", "b", "--", *command, timeout=90).returncode == FAILED
+    # A VIP would return to a drained owner during the next test, so the maintenance is of another node.
+    idle = "c" if cluster.wait_held(cluster.vip4(0))[0].name == "b" else "b"
+    assert vipctl_as(node, admin, "maintenance", "run", "--nodes", idle, "--", *command, timeout=90).returncode == FAILED
     try:
         shown = json.loads(vipctl_as(node, admin, "maintenance", "status", "-o", "json").stdout)
         assert shown["command"] == command and "open sesame" in shown["tail"]
@@ -158,7 +160,7 @@ def test_readers_see_that_a_maintenance_runs_but_not_its_command(cluster):
         for told in (page, vipctl_as(node, [CONTROL], "maintenance", "status", "-o", "json").stdout):
             seen = json.loads(told)
             assert "sesame" not in told and seen["command"] == [] and set(shown) - set(seen) == {"tail"}, told
-            assert (seen["state"], seen["node"], seen["status"], seen["why"]) == ("stopped", "b", 1, "the command exited with status 1")
+            assert (seen["state"], seen["node"], seen["status"], seen["why"]) == ("stopped", idle, 1, "the command exited with status 1")
         for words in (["maintenance", "status"], ["status"], ["events"], ["history"], ["maintenance", "resume"], ["doctor"],
                       ["maintenance", "abort", "--dry-run", "-o", "json"]):  # fmt: skip
             told = vipctl_as(node, [CONTROL], *words)
@@ -166,7 +168,7 @@ def test_readers_see_that_a_maintenance_runs_but_not_its_command(cluster):
             assert words[1:] != ["resume"] or (told.returncode == FAILED and "has read-only access" in told.stderr), told
     finally:
         node.vipctl("maintenance", "abort")
-        node.vipctl("undrain", "b", "--wait")
+        node.vipctl("undrain", idle, "--wait")
 
 
 CROWD = """
