@@ -94,8 +94,10 @@ def fabric():
         a.vipctl("settings", "set", f"bgp.as={AS}")
         made.start_birds()
         wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, "all sessions")
-        a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--every-node", "--wait")
+        a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
         a.vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201,10.77.0.202", "--mode", "direct", "--wait")
+        # The nodes announce the VIP even while they still load their programs (docs/design/routed-vips.md), so the service comes first.
+        a.vipctl("vip", "set", "web", "--every-node", "yes", "--wait")
         wait_until(lambda: made.list_next_hops() == {"a", "b", "c"}, "the router has three ways")
         yield made
 
