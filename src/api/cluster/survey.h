@@ -13,8 +13,8 @@ struct node_loss
     uint32_t n_unheld;             /* the VIPs that would have no node */
     const uint16_t *named_vips;    /* the slots of the first API_SURVEY_NAMED of these */
     const struct service *service; /* a service that would have no backend, or NULL */
-    int standby; /* the node on which that service's backends fail, or SLOT_NONE if they run on the lost node
-                  */
+    /* The node on which that service's backends fail. It is SLOT_NONE if they run on the lost node. */
+    int standby;
 };
 
 struct node_losses
