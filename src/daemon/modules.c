@@ -385,6 +385,13 @@ static bool is_resetting_connections(void *ud, int slot)
     return services_is_resetting_vip(modules->services, slot);
 }
 
+static bool can_forward_services(void *ud)
+{
+    const struct modules *modules = ud;
+
+    return services_can_forward(modules->services);
+}
+
 static void on_address_renewal_begins(void *ud)
 {
     struct modules *modules = ud;
@@ -414,7 +421,8 @@ static struct table *build_stored_table(void *ud)
 }
 
 static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
-static const struct vip_routes_ops ROUTES_OPS = {.is_resetting = is_resetting_connections};
+static const struct vip_routes_ops ROUTES_OPS = {.is_resetting = is_resetting_connections,
+                                                 .can_forward = can_forward_services};
 static const struct bgp_ops BGP_OPS = {.sessions_changed = update_links};
 static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states,
                                              .build_stored_table = build_stored_table};

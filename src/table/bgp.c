@@ -137,7 +137,8 @@ bool bgp_find_owner_address_in_subnet(const struct table *table, int node, const
     return false;
 }
 
-uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip)
+/* Returns the VIP's owner, and the nodes that announce the VIP too if their load balancer works. */
+static uint64_t get_possible_announcers(const struct table *table, const struct vip *vip)
 {
     if (!vip->settings.bgp || vip->owner == SLOT_NONE) {
         return 0;
@@ -153,6 +154,19 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
 
         if (table_may_own(table, node, vip) &&
             bgp_find_owner_address_in_subnet(table, node, vip, &owner_address)) {
+            nodes |= 1ull << node;
+        }
+    }
+    return nodes;
+}
+
+uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip)
+{
+    uint64_t possible = get_possible_announcers(table, vip);
+    uint64_t nodes = 0;
+
+    FOR_BITS(node, possible) {
+        if (node == vip->owner || !node_faults_prevent_services(&table->nodes[node].faults)) {
             nodes |= 1ull << node;
         }
     }
@@ -205,13 +219,14 @@ static enum bgp_path choose_as_path_length(const struct table *table, const stru
 }
 
 /* Returns whether the node may have a route to the VIP. The table does not show whether the previous owner
- * has completed its release, unless that node has shut down in an orderly way. */
+ * has completed its release, unless that node has shut down in an orderly way. A node without a load balancer
+ * counts too: versions up to 0.7 announce from there, and all versions must apply the log alike. */
 static bool node_may_have_route_to_vip(const struct table *table, const struct vip *vip, int node)
 {
     if (vip->prev == node && !table->nodes[node].leaving) {
         return true;
     }
-    return has_bit(bgp_get_announcing_nodes(table, vip), node);
+    return has_bit(get_possible_announcers(table, vip), node);
 }
 
 void bgp_record_stale_routes(struct table *table, int node)

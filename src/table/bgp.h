@@ -29,7 +29,7 @@ uint8_t neighbor_get_routed_families(const struct neighbor *neighbor);
 uint8_t bgp_get_vip_families(const struct table *table, int node);
 
 /* Returns the bitmap of the nodes that announce a VIP by BGP. These are its owner and, with `every_node`
- * and a service, all nodes that may own the VIP and share a subnet with the owner. */
+ * and a service, all nodes that may own the VIP, share a subnet with the owner and can run services. */
 uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip);
 
 /*

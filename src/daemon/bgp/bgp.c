@@ -156,8 +156,9 @@ static void apply_bird_status(struct neighbor *session, const struct bgp_neighbo
 }
 
 /* Returns how many routes of these address families this node should be announcing. */
-static uint32_t count_wanted_routes(const struct context *context, uint8_t families)
+static uint32_t count_wanted_routes(const struct bgp *bgp, uint8_t families)
 {
+    const struct context *context = bgp->context;
     int self = context_own_slot(context);
     time_ns now = daemon_now();
     uint32_t n = 0;
@@ -167,7 +168,7 @@ static uint32_t count_wanted_routes(const struct context *context, uint8_t famil
     }
     FOR_VIPS(slot, vip, context->table) {
         if ((link_family_bit(vip->address.addr.family) & families) == 0 ||
-            !has_bit(bgp_get_announcing_nodes(context->table, vip), self)) {
+            !vip_routes_is_announcer(bgp->deps.routes, vip)) {
             continue;
         }
         if (vip->owner != self ||
@@ -182,7 +183,7 @@ static uint32_t count_wanted_routes(const struct context *context, uint8_t famil
 static void describe_lasting_fault(struct bgp *bgp, unsigned index, struct neighbor *session)
 {
     const struct neighbor_details *details = &session->details;
-    uint32_t n_wanted = count_wanted_routes(bgp->context, details->up_families);
+    uint32_t n_wanted = count_wanted_routes(bgp, details->up_families);
     bool lacks_routes = details->n_routes < n_wanted;
     bool lacks_bfd = bgp->context->table->settings.bgp_bfd && details->bfd != NEIGHBOR_BFD_UP;
     uint64_t now_ms = daemon_now_ms();

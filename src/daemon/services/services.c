@@ -103,6 +103,16 @@ static bool are_programs_loaded(const struct services *services)
     return datapath_get_load_balancer(services->deps.datapath) != NULL;
 }
 
+bool services_can_forward(const struct services *services)
+{
+    if (packet_fence_get_ebpf(services->deps.fence) == NULL) {
+        return false;
+    }
+    /* After a restart, the earlier process's programs forward until they are replaced with the fence. */
+    return !packet_fence_is_attached(services->deps.fence) ||
+           attachment_is_balancer_attached(services->deps.attachment);
+}
+
 /* ---------------------------------------------------------------- Writing the eBPF maps */
 
 static void write_maps(struct services *services)

@@ -63,6 +63,9 @@ void services_wait_until_programs_are_loaded(struct services *services);
  */
 void services_poll(struct services *services);
 
+/* Returns whether eBPF programs of services are attached to this node's interfaces. */
+bool services_can_forward(const struct services *services);
+
 /* Returns whether this node has yet to reset connections of the disabled VIP in `slot`. */
 bool services_is_resetting_vip(const struct services *services, int slot);
 

@@ -622,6 +622,16 @@ static void ensure_vip_routes_and_rules(struct vip_routes *routes, int slot, boo
     vip_objects_list(&input, ensure_route_or_rule, &owner);
 }
 
+bool vip_routes_is_announcer(const struct vip_routes *routes, const struct vip *vip)
+{
+    int self = context_own_slot(routes->context);
+
+    if (self == SLOT_NONE || !has_bit(bgp_get_announcing_nodes(routes->context->table, vip), self)) {
+        return false;
+    }
+    return vip->owner == self || routes->ops->can_forward(routes->ud);
+}
+
 /*
  * Marks the BGP route of an anycast VIP as needed, and installs it if it is missing. A disabled VIP keeps
  * the route while its address is still on this host, which is while its connections are being reset.
@@ -629,11 +639,8 @@ static void ensure_vip_routes_and_rules(struct vip_routes *routes, int slot, boo
 static void ensure_anycast_route(struct vip_routes *routes, const struct vip *vip, bool has_address)
 {
     const struct link *link = find_vip_link(routes, vip);
-    int self = context_own_slot(routes->context);
-    bool is_announcer =
-        self != SLOT_NONE && has_bit(bgp_get_announcing_nodes(routes->context->table, vip), self);
 
-    if (!link || (!has_address && !is_announcer)) {
+    if (!link || (!has_address && !vip_routes_is_announcer(routes, vip))) {
         return;
     }
     struct object_owner owner = {.routes = routes, .vip = vip->address.addr, .dev = link->name};

@@ -41,6 +41,8 @@ struct vip_routes_ops
 {
     /* Returns whether the load balancer has yet to reset connections of the disabled VIP in `slot`. */
     bool (*is_resetting)(void *ud, int slot);
+    /* Returns whether the load balancer forwards the packets that reach this node. */
+    bool (*can_forward)(void *ud);
 };
 
 struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps,
@@ -67,6 +69,12 @@ void vip_routes_prepare_subnet(struct vip_routes *routes, int slot);
 
 /* Installs the routes and rules of a VIP whose address was just added. */
 void vip_routes_install(struct vip_routes *routes, int slot);
+
+/*
+ * Returns whether this node is to announce a routed VIP by BGP while it has a lease. A node other than the
+ * owner would drop the VIP's packets until its load balancer forwards them, so it waits for that.
+ */
+bool vip_routes_is_announcer(const struct vip_routes *routes, const struct vip *vip);
 
 /* Adds the missing routes and rules of all VIPs, and deletes those that no VIP needs any more. */
 void vip_routes_reconcile(struct vip_routes *routes);

@@ -8,9 +8,10 @@ import signal
 import socket
 
 import pytest
+import witness
 from backend_host import Host
 from bgp_fabric import AS, ROUTER, Fabric
-from cluster import CALM, UNSAFE, kernel, run, wait_until
+from cluster import CALM, HARNESS, TOP, UNSAFE, kernel, run, wait_until
 from restarts import lengthen_leases
 from waits import eventually
 
@@ -41,6 +42,19 @@ class MultipathFabric(Fabric):
         self.servers = [host.start_server("/usr/bin/python3", "-c", ECHO) for host in self.hosts]
         for host in self.hosts:
             host.run("ip", "route", "add", "default", "via", "10.77.0.250")
+
+    def start_with_vip(self, *vip_options):
+        """Starts the nodes that do not run yet and all BGP sessions, and adds the VIP `web`."""
+        self.start().wait_formed()
+        a = self.any()
+        a.vipctl("settings", "set", f"bgp.as={AS}")
+        self.start_birds()
+        wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, "all sessions")
+        a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--every-node", *vip_options, "--wait")
+
+    def add_echo_service(self):
+        backends = "10.77.0.201,10.77.0.202"
+        self.any().vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", backends, "--mode", "direct", "--wait")
 
     def list_next_hops(self):
         """Returns the names of the nodes that are the router's next hops for the VIP."""
@@ -89,15 +103,8 @@ class Clients:
 @pytest.fixture(scope="module")
 def fabric():
     with MultipathFabric(3, profile=CALM) as made:
-        made.start().wait_formed()
-        a = made.any()
-        a.vipctl("settings", "set", f"bgp.as={AS}")
-        made.start_birds()
-        wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, "all sessions")
-        a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
-        a.vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201,10.77.0.202", "--mode", "direct", "--wait")
-        # The nodes announce the VIP even while they still load their programs (docs/design/routed-vips.md), so the service comes first.
-        a.vipctl("vip", "set", "web", "--every-node", "yes", "--wait")
+        made.start_with_vip()
+        made.add_echo_service()
         wait_until(lambda: made.list_next_hops() == {"a", "b", "c"}, "the router has three ways")
         yield made
 
@@ -189,6 +196,38 @@ def test_status_lists_the_nodes_that_announce_the_vip(fabric):
         said = " ".join(a.vipctl_raw(*command).stdout.split())
         assert re.search(r"announce.*\ba, b and c\b", said), said
     assert f"only {owner} handles other traffic" in said
+
+
+def assert_clients_are_served_through(fabric, names):
+    eventually(fabric.list_next_hops, names)
+    with contextlib.closing(Clients(fabric)) as clients:
+        clients.assert_all_echo()
+    eventually(fabric.list_next_hops, names)
+
+
+def test_node_announces_the_vip_only_after_it_has_loaded_its_programs():
+    library = witness.compiled(TOP / "build" / "e2e", HARNESS / "held_maps.c", ["-shared", "-fPIC"])
+    with MultipathFabric(3, profile=CALM) as fabric:
+        hold = fabric["b"].folder / "hold"
+        fabric["b"].start(before=("env", f"LD_PRELOAD={library}", f"HELD_MAPS={hold}"))
+        fabric.start_with_vip("--prefer", "a=100")
+        hold.touch()
+        try:
+            fabric["a"].vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201", "--mode", "direct")
+            wait_until(lambda: hold.stat().st_size > 0, "b is loading its programs")
+            assert_clients_are_served_through(fabric, {"a", "c"})
+        finally:
+            hold.unlink()
+        assert_clients_are_served_through(fabric, {"a", "b", "c"})
+
+
+def test_node_that_cannot_run_services_does_not_announce_the_vip():
+    with MultipathFabric(3, profile=CALM) as fabric:
+        fabric["b"].extra["fence"] = "nftables"
+        fabric.start_with_vip("--prefer", "a=100")
+        fabric.add_echo_service()
+        assert_clients_are_served_through(fabric, {"a", "c"})
+        wait_until(lambda: "announced by a and c" in " ".join(fabric["a"].vipctl_raw("status").stdout.split()), "the status leaves b out")
 
 
 def test_every_node_option_requires_bgp(fabric):

@@ -1,5 +1,5 @@
 /*
- * This library blocks a worker thread of the daemon. test_reset_deadline.py loads it with LD_PRELOAD.
+ * This library blocks a worker thread of the daemon. Tests load it with LD_PRELOAD.
  *
  * While the file named by the environment variable HELD_MAPS exists, every thread except the main thread
  * blocks when it creates an eBPF map. A thread that blocks writes a byte to the file.

@@ -237,6 +237,9 @@ static void test_nodes_in_owners_subnet_announce_same_metric(void **state)
     table->services[0].n_vips = 1;
     table->services_end = 1;
     assert_int_equal(bgp_get_announcing_nodes(table, vip), 1 << 0 | 1 << 1);
+    TEXT_COPY(table->nodes[0].faults.services, "services need eBPF");
+    TEXT_COPY(table->nodes[1].faults.services, "services need eBPF");
+    assert_int_equal(bgp_get_announcing_nodes(table, vip), 1 << 1); /* The owner needs no load balancer. */
     assert_true(bgp_find_owner_address_in_subnet(table, 0, vip, &owner));
     assert_true(addr_equal(&owner, &table->nodes[1].links[0].prefixes[0].addr));
 
