@@ -51,6 +51,18 @@ def is_daemon_running(node):
     return False
 
 
+def has_busy_worker(pid):
+    """Returns whether a worker thread with normal priority is computing. It may be loading eBPF programs, and the kernel restarts
+    their verification after each freeze. On a slow machine it would never end, whereas a real stall only delays it."""
+    for thread in pathlib.Path(f"/proc/{pid}/task").glob("*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread may have just ended.
+            is_runnable = (thread / "stat").read_text().rpartition(") ")[2].startswith("R")
+            policy = os.sched_getscheduler(int(thread.name)) & ~os.SCHED_RESET_ON_FORK
+            if int(thread.name) != pid and is_runnable and policy == os.SCHED_OTHER:
+                return True
+    return False
+
+
 def move_process(pid, group):
     """Moves the process into a control group of version 2, and returns the one that it has left. Returns None if it has ended."""
     with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -78,6 +90,7 @@ def freeze(pids, group, seconds):
 def freeze_daemons_randomly(group, draw, ended):
     while not ended.wait(REST_S if draw.random() < SHARE_OF_RESTS else draw.uniform(*GAP_S)):
         pids = [node.process.pid for cluster in list(Cluster.live) for node in cluster.nodes if is_daemon_running(node)]
+        pids = [pid for pid in pids if not has_busy_worker(pid)]
         if pids:
             freeze(pids if draw.random() < SHARE_OF_WHOLE_STALLS else [draw.choice(pids)], group, draw.uniform(*STALL_S))
 
