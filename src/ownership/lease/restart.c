@@ -9,6 +9,7 @@
 
 #include "ownership/lease/lease_private.h"
 
+#include "table/bgp.h"
 #include "table/timing.h"
 
 #define RESTART_GRACE_NS (TIMING_RESTART_MS * MS)
@@ -55,10 +56,16 @@ bool restart_fits_ceiling(const struct core *core)
     return timing_get_ceiling_ms(core->table) >= TIMING_RESTART_MS;
 }
 
+/* Returns whether the node owns a VIP, or forwards for an anycast VIP. Both end with its lease. */
+static bool serves_clients(const struct core *core, int node)
+{
+    return in_set(core->owners, node) || bgp_get_vip_families(core->table, node) != 0;
+}
+
 bool restart_needs_longer_lease(const struct core *core, int node, time_ns now)
 {
-    if (core->table->format < format_since(COMMAND_RESTART) || !in_set(core->owners, node) ||
-        core_get_promise_ms(core, node) >= TIMING_RESTART_MS) {
+    if (core->table->format < format_since(COMMAND_RESTART) ||
+        core_get_promise_ms(core, node) >= TIMING_RESTART_MS || !serves_clients(core, node)) {
         return false;
     }
     return restart_fits_ceiling(core) || !has_slow_disk(core, core->table->voters | 1ull << node, now);

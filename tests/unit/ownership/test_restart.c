@@ -133,6 +133,36 @@ static void test_longer_leases_for_a_restart_are_granted_only_during_the_grace_p
     assert_int_equal(send_heartbeat_and_get_lease_ms(bed, NODE_C, true), usual_ms);
 }
 
+/* Lets all nodes announce the VIP in `slot` by BGP, and forward its service. */
+static void make_vip_anycast(struct table *table, int slot)
+{
+    table->vips[slot].settings.bgp = true;
+    table->vips[slot].settings.every_node = true;
+    TEXT_COPY(table->services[0].name, "shop");
+    table->services[0].vips[0] = (uint16_t)slot;
+    table->services[0].n_vips = 1;
+    table->services_end = 1;
+    FOR_EACH_NODE(node, member, table) {
+        table->nodes[node].links[0].bgp = LINK_IPV4;
+    }
+}
+
+static void test_node_that_only_forwards_for_a_vip_waits_for_the_longer_lease(void **state)
+{
+    struct bed *bed = *state;
+    int slot = bed_vip(bed, 0);
+
+    bed->table->format = FORMAT_LAST;
+    bed_move(bed, slot, NODE_B);
+    bed_applied(bed);
+    bed_acked(bed, NODE_B);
+    assert_true(core_is_leased(bed->core, bed->now));
+    assert_true(core_restart_has_longer_lease(bed->core, bed->now)); /* This node serves no client. */
+
+    make_vip_anycast(bed->table, slot);
+    assert_false(core_restart_has_longer_lease(bed->core, bed->now));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -149,6 +179,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_longer_leases_for_a_restart_are_granted_only_during_the_grace_period, set_up_three_voters,
             tear_down_core),
+        cmocka_unit_test_setup_teardown(test_node_that_only_forwards_for_a_vip_waits_for_the_longer_lease,
+                                        set_up_three_voters, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
