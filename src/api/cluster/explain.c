@@ -141,6 +141,10 @@ static struct value *about_hosts(const struct api_call *call, int slot)
         if (!vip_is_everywhere(vip)) {
             return value_format(call->arena, "Routing: routers send clients to node %s, which announces the VIP", by);
         }
+        if (vip->owner != SLOT_NONE && node_faults_prevent_services(&call->table->nodes[vip->owner].faults)) {
+            return value_format(call->arena, "Routing: routers send clients to each node that announces the VIP: %s. The owner %s cannot run "
+                                             "services, so it forwards none of their connections.", by, owner);
+        }
         return value_format(call->arena, "Routing: routers send clients to each node that announces the VIP: %s. All of them forward the connections "
                                   "of services in mode direct; only %s handles other traffic.", by, owner);
     }

@@ -121,10 +121,11 @@ static unsigned compute_remapped_connections_percent(const struct service *befor
 /* What a set of VIP moves and node failures means for one service. */
 struct move_impact
 {
-    const char *new_owner;   /* the node to which one of the service's VIPs moves, or NULL */
-    const char *unfit_owner; /* such a node on which no backend passes its check, or NULL */
-    const char *unheld_vip;  /* one of the service's VIPs that loses its owner, or NULL */
-    uint32_t lost_backends;  /* bit set of the backends on failed nodes, or out of the new owner's reach */
+    const char *new_owner;    /* the node to which one of the service's VIPs moves, or NULL */
+    const char *unfit_owner;  /* such a node on which no backend passes its check, or NULL */
+    const char *unable_owner; /* such a node that cannot run services, or NULL */
+    const char *unheld_vip;   /* one of the service's VIPs that loses its owner, or NULL */
+    uint32_t lost_backends;   /* bit set of the backends on failed nodes, or out of the new owner's reach */
     bool is_left_without_backend;
 };
 
@@ -146,6 +147,9 @@ static struct move_impact compute_move_impact_on_service(const struct api_call *
             impact.lost_backends |= api_find_backends_lost_by_move(call, slot, &table->vips[*vip], move->to);
             if (api_standby_lacks_backends(call, slot, &table->vips[*vip], move->to, failed_nodes)) {
                 impact.unfit_owner = impact.new_owner;
+            }
+            if (node_faults_prevent_services(&table->nodes[move->to].faults)) {
+                impact.unable_owner = impact.new_owner;
             }
         }
         if (bitset_test(unheld_vips, *vip)) {
@@ -173,6 +177,12 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
         add_service_effect_row(call, rows, slot, n_open, 0,
                                value_format(call->arena, "no node would hold %s: %s would end",
                                             impact->unheld_vip, format_connection_count(call, n_open)));
+        return;
+    }
+    if (impact->unable_owner != NULL) {
+        add_service_effect_row(call, rows, slot, n_open, 0,
+                               value_format(call->arena, "%s cannot run services: %s would end",
+                                            impact->unable_owner, format_connection_count(call, n_open)));
         return;
     }
     if (impact->unfit_owner != NULL) {

@@ -229,6 +229,12 @@ def test_node_that_cannot_run_services_does_not_announce_the_vip():
         assert_clients_are_served_through(fabric, {"a", "c"})
         wait_until(lambda: "announced by a and c" in " ".join(fabric["a"].vipctl_raw("status").stdout.split()), "the status leaves b out")
 
+        [effect] = fabric["a"].vipctl("vip", "set", "web", "--nodes", "b", "--dry-run")["services"]
+        assert "b cannot run services" in effect["text"], effect
+        fabric["a"].vipctl("vip", "set", "web", "--nodes", "b", "--wait")
+        said = " ".join(fabric["a"].vipctl_raw("explain", "vip", "web").stdout.split())
+        assert "b cannot run services" in said and "All of them forward" not in said, said
+
 
 def test_every_node_option_requires_bgp(fabric):
     for command in (("add", "10.77.3.9", "--every-node"), ("set", "web", "--bgp", "no")):
