@@ -215,6 +215,8 @@ def test_node_announces_the_vip_only_after_it_has_loaded_its_programs():
         try:
             fabric["a"].vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201", "--mode", "direct")
             wait_until(lambda: hold.stat().st_size > 0, "b is loading its programs")
+            # The owner announces the VIP all along, and refuses connections until it has set up the service.
+            eventually(lambda: fabric["a"].vipctl("service", "show", "echo")["backends"][0]["state"], "up")
             assert_clients_are_served_through(fabric, {"a", "c"})
         finally:
             hold.unlink()
