@@ -54,8 +54,8 @@ def is_daemon_running(node):
 def has_busy_worker(pid):
     """Returns whether a worker thread with normal priority is computing. It may be loading eBPF programs, and the kernel restarts
     their verification after each freeze. On a slow machine it would never end, whereas a real stall only delays it."""
-    for thread in pathlib.Path(f"/proc/{pid}/task").glob("*"):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread may have just ended.
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The daemon or a thread may have just ended.
+        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
             is_runnable = (thread / "stat").read_text().rpartition(") ")[2].startswith("R")
             policy = os.sched_getscheduler(int(thread.name)) & ~os.SCHED_RESET_ON_FORK
             if int(thread.name) != pid and is_runnable and policy == os.SCHED_OTHER:
