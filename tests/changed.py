@@ -2,6 +2,8 @@
 """Prints the end-to-end tests that are new or changed since a commit, as arguments for pytest. Uncommitted work counts too.
 
     changed.py [BASE]      The default is the commit at which this branch left its upstream, or HEAD.
+    changed.py --base [BASE]
+                           Prints the short id of that commit instead.
     changed.py --model [BASE]
                            Prints the changed files that concern the model in tests/model instead.
     changed.py --unit [BASE]
@@ -66,10 +68,14 @@ def select_tests(path, changed_lines):
 
 def main():
     default = run_git("merge-base", "HEAD", "@{upstream}") or "HEAD"
-    arguments = [argument for argument in sys.argv[1:] if argument not in ("--model", "--unit")]
+    arguments = [argument for argument in sys.argv[1:] if argument not in ("--base", "--model", "--unit")]
     base = arguments[0] if arguments else default.strip()
-    if run_git("rev-parse", "--verify", "--end-of-options", f"{base}^{{commit}}") is None:
+    commit = run_git("rev-parse", "--verify", "--short", "--end-of-options", f"{base}^{{commit}}")
+    if commit is None:
         sys.exit(f"changed.py: '{base}' is not a commit of this repository")
+    if "--base" in sys.argv:
+        print(commit, end="")
+        return
     if "--model" in sys.argv:
         print(run_git("ls-files", "--others", "--exclude-standard", "--", *MODEL_FILES), end="")
         print(run_git("diff", "--name-only", base, "--", *MODEL_FILES), end="")

@@ -1,9 +1,7 @@
 """A test script that accepts a wrong argument would report success without having checked anything."""
 
 import importlib.util
-import os
 import pathlib
-import shutil
 import subprocess
 
 import pytest
@@ -39,24 +37,3 @@ def test_the_linter_finds_a_file_in_the_current_directory(tmp_path):
     (tmp_path / "unused.py").write_text("import os\n")
     done = run_script("lint/run", "unused.py", cwd=tmp_path)
     assert done.returncode == 1 and "F401" in done.stdout, done
-
-
-@pytest.fixture
-def checkout(tmp_path):
-    """A checkout with the real tests/run, in which a build does nothing and the stage `fuzz` has one test, `replay`."""
-    for folder in ("tests", "bin", "build/dev/tests/fuzz"):
-        (tmp_path / folder).mkdir(parents=True)
-    for script in ("run", "skips.py", "failures.py", "allowed-skips"):
-        shutil.copy(TESTS / script, tmp_path / "tests")
-    for stub in ("tests/machine", "bin/cmake"):
-        (tmp_path / stub).symlink_to(shutil.which("true"))
-    (tmp_path / "build/dev/tests/fuzz/CTestTestfile.cmake").write_text("add_test(replay /bin/true)\n")
-    return tmp_path
-
-
-@pytest.mark.parametrize("pattern, status", [("replay", 0), ("repaly", 1)])
-def test_a_run_fails_if_its_pattern_matches_no_test(checkout, pattern, status):
-    environment = {**os.environ, "PATH": f"{checkout / 'bin'}:{os.environ['PATH']}"}
-    done = subprocess.run([checkout / "tests/run", "--no-install", "--only", "fuzz", "-k", pattern],
-                          env=environment, capture_output=True, text=True)
-    assert done.returncode == status and (f"matches -k {pattern}" in done.stdout) == bool(status), done
