@@ -81,11 +81,22 @@ def pytest_runtest_teardown(item):
         yield
 
 
-def end_in_order(_number, _frame):
-    """The fixtures are torn down. Once: the terminal and the parent may both tell, and the second one would disturb that."""
+def ignore_end_signals():
     for number in ENDS:
         signal.signal(number, lambda *_: None)
+
+
+def end_in_order(_number, _frame):
+    """The fixtures are torn down. Once: the terminal and the parent may both tell, and the second one would disturb that."""
+    ignore_end_signals()
     raise KeyboardInterrupt
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_sessionfinish():
+    """The run is ending already, so a signal could only interrupt its cleanup and its report."""
+    ignore_end_signals()
+    yield
 
 
 def pytest_addoption(parser):
