@@ -416,9 +416,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--top", type=pathlib.Path, default=pathlib.Path(__file__).resolve().parents[2])
     parser.add_argument("--build", type=pathlib.Path)
+    parser.add_argument("--long-files", action="store_true", help=f"list the sources that have more than {LONG} lines")
     args = parser.parse_args()
-    for line in long_files(args.top):
-        print(f"layers: warning: {line}; is it still one noun?")
+    long = list(long_files(args.top))
+    if args.long_files:
+        for line in long:
+            print(line)
+    elif long:
+        print(f"layers: warning: {len(long)} sources have more than {LONG} lines; tests/layers/check.py --long-files lists them")
     found = problems(args.top, args.build) + list(state_problems(args.top))
     for line in found:
         print(f"layers: {line}", file=sys.stderr)
