@@ -213,6 +213,8 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_PLACEMENT] = {"it cannot forward the VIP's services"},
         /** VIEW_MOVE: The VIP moved because its node cannot forward its services. */
         .in[VIEW_MOVE] = {"{node} cannot forward the VIP's services"},
+        .in[VIEW_SERVING] = {"its owner {node} cannot forward service {detail}"},
+        .problem = {.command = "vipctl explain node {node}"},
     },
     [CONDITION_INTERFACES_DOWN] = {
         .code = "interfaces-down",

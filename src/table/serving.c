@@ -65,11 +65,15 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
     return find_fault_of_weighted_checks(table, vip);
 }
 
-static enum condition_kind find_fault_of_service(const struct service *service, const struct vip *vip)
+static enum condition_kind find_fault_of_service(const struct table *table, const struct service *service,
+                                                 const struct vip *vip)
 {
     const struct service_health health = {.failing = service_get_recorded_failures(service)};
     uint32_t pool = service_get_backends_of_family(service, vip->address.addr.family);
 
+    if (vip->owner != SLOT_NONE && node_faults_prevent_services(&table->nodes[vip->owner].faults)) {
+        return CONDITION_CANNOT_FORWARD_SERVICES;
+    }
     if (pool != 0 && (service_get_non_draining_backends(service) & pool) == 0) {
         return CONDITION_BACKENDS_DRAINED;
     }
@@ -92,7 +96,7 @@ static struct fault find_fault(const struct table *table, int slot)
             if (*member != slot) {
                 continue;
             }
-            enum condition_kind kind = find_fault_of_service(service, vip);
+            enum condition_kind kind = find_fault_of_service(table, service, vip);
             if (kind != CONDITION_NONE) {
                 return (struct fault){.kind = kind, .detail = service->name, .is_role = service->check.role};
             }
@@ -130,7 +134,7 @@ void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX /
     }
     FOR_FIRST(service, table->services, table->services_end) {
         FOR_FIRST(slot, service->vips, service->n_vips) {
-            if (find_fault_of_service(service, &table->vips[*slot]) != CONDITION_NONE) {
+            if (find_fault_of_service(table, service, &table->vips[*slot]) != CONDITION_NONE) {
                 bitset_assign(ret, *slot, true);
             }
         }

@@ -57,6 +57,9 @@ const char *api_service_cause_to_string(enum service_cause cause)
     case SERVICE_CAUSE_VIP_UNHELD:
         /** No node holds the service's VIP. */
         return "vip-unheld";
+    case SERVICE_CAUSE_OWNER_CANNOT_FORWARD:
+        /** The owner of the service's VIP cannot forward services. */
+        return "cannot-forward-services";
     case SERVICE_CAUSE_CLIENT_NOT_ALLOWED:
         /** The client is not in the service's `allow` list. */
         return "client-not-allowed";

@@ -25,6 +25,7 @@ struct vip_pass
     bool changes_checks;     /* An existing VIP may get other checks. */
     bool closes_ports;
     bool moves_by_hand;
+    bool changes_nodes;
 };
 
 uint64_t review_find_allowed_nodes(const struct table *table, const struct vip_settings *settings)
@@ -126,6 +127,7 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->changes_references |= may_join_configuration_and_managed_objects(review->table, vip);
     pass->closes_ports |= (vip->changed & VIP_SET_PORTS) != 0 && vip->texts->ports[0] != '\0';
     pass->moves_by_hand |= (vip->changed & VIP_SET_PINNED) != 0 && vip->slot != SLOT_NONE;
+    pass->changes_nodes |= (vip->changed & VIP_SET_NODES) != 0 && vip->slot != SLOT_NONE;
     return pass->rule(review, vip);
 }
 
@@ -332,6 +334,10 @@ static bool apply_rules(struct review *review)
     }
     pass.rule = review_move_of_vip;
     if (pass.moves_by_hand && !review_vips(review, &pass)) {
+        return false;
+    }
+    pass.rule = review_nodes_of_vip_with_service;
+    if (pass.changes_nodes && !review_vips(review, &pass)) {
         return false;
     }
     review_bgp_settings(review);

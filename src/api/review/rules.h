@@ -79,4 +79,7 @@ bool review_drain(struct review *review);
 /* Warns if the VIP is moved by hand to such a node. */
 bool review_move_of_vip(struct review *review, const struct vip_change *vip);
 
+/* Warns if a VIP with a service is limited to nodes that cannot forward services. */
+bool review_nodes_of_vip_with_service(struct review *review, const struct vip_change *vip);
+
 #endif

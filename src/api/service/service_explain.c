@@ -73,6 +73,8 @@ static const char *describe_service_cause(enum service_cause cause, const struct
         return client->family == 6 ? "the service has no IPv6 VIP" : "the service has no IPv4 VIP";
     case SERVICE_CAUSE_VIP_UNHELD:
         return "no node holds the service's VIP";
+    case SERVICE_CAUSE_OWNER_CANNOT_FORWARD:
+        return "the VIP's owner cannot forward services";
     case SERVICE_CAUSE_CLIENT_NOT_ALLOWED:
         return "the service does not allow this client";
     case SERVICE_CAUSE_ALL_FAILED:
@@ -106,6 +108,7 @@ static enum service_cause find_why_client_gets_no_backend(const struct table *ta
 {
     bool has_vip = false;
     bool has_owned_vip = false;
+    bool has_forwarding_owner = false;
 
     FOR_FIRST(slot, service->vips, service->n_vips) {
         const struct vip *vip = &table->vips[*slot];
@@ -114,8 +117,12 @@ static enum service_cause find_why_client_gets_no_backend(const struct table *ta
             continue;
         }
         has_vip = true;
-        if (vip->owner != SLOT_NONE) {
-            has_owned_vip = true;
+        if (vip->owner == SLOT_NONE) {
+            continue;
+        }
+        has_owned_vip = true;
+        if (!node_faults_prevent_services(&table->nodes[vip->owner].faults)) {
+            has_forwarding_owner = true;
         }
     }
     if (!has_vip) {
@@ -123,6 +130,9 @@ static enum service_cause find_why_client_gets_no_backend(const struct table *ta
     }
     if (!has_owned_vip) {
         return SERVICE_CAUSE_VIP_UNHELD;
+    }
+    if (!has_forwarding_owner) {
+        return SERVICE_CAUSE_OWNER_CANNOT_FORWARD;
     }
     if (!allowed) {
         return SERVICE_CAUSE_CLIENT_NOT_ALLOWED;

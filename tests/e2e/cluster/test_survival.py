@@ -154,6 +154,27 @@ def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
         cluster.wait_held("web", but=[other.name])
 
 
+def test_a_service_on_an_owner_that_cannot_forward_it_is_reported_as_down():
+    with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
+        a, b, _ = cluster
+        b.extra["fence"] = "nftables"
+        cluster.start().wait_formed()
+        stack.enter_context(run_vip_with_service(cluster, owner="a"))
+        wait_until(lambda: service_accepts_connections(cluster), "a client is served")
+
+        assert "forward" not in a.vipctl_raw("vip", "set", "web", "--nodes", "a,b").stderr
+        assert "forward service shop" in a.vipctl_raw("vip", "set", "web", "--nodes", "b", "--wait").stderr
+        wait_until(lambda: cluster.vip("web")["outage"], "the outage is recorded")
+        assert not service_accepts_connections(cluster)
+        wait_warning(a, "VIP web is held, but not serving", "b cannot forward service shop")
+        explanation = a.vipctl("explain", "service", "shop")
+        assert (explanation["cause"], explanation["backend"]) == ("cannot-forward-services", None)
+
+        a.vipctl("vip", "set", "web", "--nodes", "all", "--wait")
+        wait_until(lambda: service_accepts_connections(cluster), "a client is served again")
+        wait_until(lambda: cluster.vip("web")["served"], "the outage has ended")
+
+
 @pytest.mark.parametrize("rejected", [FENCE, SERVICES])
 def test_a_maintenance_stops_at_the_first_node_whose_kernel_rejects_an_ebpf_program(rejected, tmp_path):
     with Cluster(3, profile=CALM) as cluster, Desk(tmp_path) as desk, contextlib.ExitStack() as stack:
