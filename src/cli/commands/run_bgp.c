@@ -316,8 +316,9 @@ static void print_bird_session(const struct router *router, const struct vipd_va
     } else if (is_ibgp_session(session)) {
         say(cli, "direct; ");
     }
-    say(cli, "passive on; %s%s", get_bool(session, "password") ? "password \"PASSWORD\"; " : "",
-        router->uses_bfd ? "bfd on; " : "");
+    /* By default, BIRD refuses a node for at least a minute after its hold timer has expired. */
+    say(cli, "passive on; error wait time 1, 4; %s%s",
+        get_bool(session, "password") ? "password \"PASSWORD\"; " : "", router->uses_bfd ? "bfd on; " : "");
     print_bird_channel(cli, session, 4);
     print_bird_channel(cli, session, 6);
     say(cli, "}\n");

@@ -1,11 +1,13 @@
 """Tests the kinds of BGP sessions that networks have. The routers are configured with the lines of `vipctl bgp router`."""
 
 import re
+import signal
 
 import pytest
 from bgp_fabric import AS, VIP, VIP6
 from bgp_routers import BIRD_BASE, ROUTER_AS, Network, get_router_lines, list_announced
 from cluster import CALM, TOP, ip_batch, run, wait_until
+from waits import eventually
 
 
 def paste_router_lines(network, kind, *prefixes):
@@ -156,6 +158,22 @@ def test_each_node_prints_the_lines_for_its_own_router():
         wait_until(lambda: len(network.get_sessions()) == 3, "both nodes have reported their routers")
         printed = [re.findall(r"For router (\S+)\.", node.vipctl_raw("bgp", "router").stdout) for node in network]
         assert printed == [["10.77.0.250", "fd77::c"], ["10.77.0.199"]]
+
+
+def test_bird_router_soon_accepts_a_node_whose_hold_timer_has_expired():
+    with SilentNetwork(1, profile=CALM) as network:
+        paste_router_lines(network.start_with_bgp(), "bird")
+        network.any().vipctl("settings", "set", "bgp.hold=3s")
+        wait_until(lambda: re.search(r"Hold timer: +\S+/3$", network.ask_router("show", "protocols", "all"), re.MULTILINE), "the session")
+        network.ask_router("debug", "all", "{ events }")
+
+        log = network.folder / f"bird-{network.client}.log"
+        bird = network.birds[network["a"].netns]
+        bird.send_signal(signal.SIGSTOP)
+        delay = wait_until(lambda: re.search(r"Hold timer expired.*?Startup delayed by (\d+) s", log.read_text(), re.DOTALL), "the expiry")
+        bird.send_signal(signal.SIGCONT)
+        assert int(delay[1]) <= 4, log.read_text()
+        eventually(lambda: "Established" in network.ask_router("show", "protocols"))
 
 
 def test_vip_stays_during_a_graceful_restart_of_its_router():
