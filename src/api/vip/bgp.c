@@ -184,18 +184,38 @@ static struct value *list_address_family_names(const struct api_call *call, uint
     return list;
 }
 
-static void add_session_row(const struct api_call *call, struct value *rows, const struct node *node,
-                            const struct neighbor *neighbor, const struct announced_counts *announced)
+/* A node that is out of service reports nothing, so the table has only the last state of its sessions. */
+static void mark_session_as_unknown(const struct api_call *call, struct value *row, const struct node *node)
+{
+    value_fill(call->arena, row, "state %s, vips %u, why %s, cause %s", "unknown", 0u,
+               api_format(call, "node %s is out of service", node->name),
+               problem_cause_to_string(PROBLEM_NODE_DOWN));
+}
+
+static void put_session_state(const struct api_call *call, struct value *row, const struct neighbor *neighbor,
+                              const struct announced_counts *announced)
 {
     static const char *const BFD_WORDS[] = {
         [NEIGHBOR_BFD_OFF] = NULL, [NEIGHBOR_BFD_DOWN] = "down", [NEIGHBOR_BFD_UP] = "up"};
+
+    value_fill(call->arena, row, "state %s, vips %u, since_ms %jd?, bfd %s?",
+               get_session_state_name(neighbor), count_session_routes(neighbor, announced),
+               neighbor->details.since_ms, BFD_WORDS[neighbor->details.bfd]);
+    if (!neighbor->up || neighbor->why[0] != '\0') {
+        struct session_diagnosis diagnosis = diagnose_session(neighbor, call->table->format);
+        value_fill(call->arena, row, "why %s, cause %s, advice %s?", describe_session_error(neighbor),
+                   problem_cause_to_string(diagnosis.cause), diagnosis.advice);
+    }
+}
+
+static void add_session_row(const struct api_call *call, struct value *rows, const struct node *node,
+                            const struct neighbor *neighbor, const struct announced_counts *announced)
+{
     const struct neighbor_details *details = &neighbor->details;
     struct addr local_addr = details->source;
 
-    struct value *row =
-        value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
-                  ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as,
-                  get_session_state_name(neighbor), count_session_routes(neighbor, announced));
+    struct value *row = value_row(call->arena, "node %s, neighbor %s, dev %s, as %u", node->name,
+                                  ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as);
     if (local_addr.family != 0 || node_address_beside(node, &neighbor->at.addr, &local_addr)) {
         value_fill(call->arena, row, "address %s", ADDR_TEXT(&local_addr));
     }
@@ -203,13 +223,12 @@ static void add_session_row(const struct api_call *call, struct value *rows, con
                list_address_family_names(call, neighbor_get_families(neighbor)),
                !api_is_bgp_session_dispensable(call->table, node, neighbor),
                details->uses_host_daemon ? "own" : "vipd");
-    value_fill(call->arena, row, "since_ms %jd?, router_as %u?, bfd %s?, multihop %u?, password %d?",
-               details->since_ms, details->router_as, BFD_WORDS[details->bfd],
+    value_fill(call->arena, row, "router_as %u?, multihop %u?, password %d?", details->router_as,
                (unsigned)details->multihop_ttl, details->has_password);
-    if (!neighbor->up || neighbor->why[0] != '\0') {
-        struct session_diagnosis diagnosis = diagnose_session(neighbor, call->table->format);
-        value_fill(call->arena, row, "why %s, cause %s, advice %s?", describe_session_error(neighbor),
-                   problem_cause_to_string(diagnosis.cause), diagnosis.advice);
+    if (node->status == NODE_ADMITTED) {
+        put_session_state(call, row, neighbor, announced);
+    } else {
+        mark_session_as_unknown(call, row, node);
     }
     value_push(call->arena, rows, row);
 }

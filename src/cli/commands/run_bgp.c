@@ -20,7 +20,7 @@ static const char *format_session_cell(const struct vipd_value *row, const char 
     if (!streq(key, "why")) {
         return NULL;
     }
-    if (has_text(row, "state", "unknown")) {
+    if (has_text(row, "state", "unknown") && get_text(row, "why")[0] == '\0') {
         return "the host's own daemon has the session";
     }
     if (has_text(row, "state", "down") && !vipd_bool(vipd_get(row, "needed"), true)) {

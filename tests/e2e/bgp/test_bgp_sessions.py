@@ -176,6 +176,19 @@ def test_bird_router_soon_accepts_a_node_whose_hold_timer_has_expired():
         eventually(lambda: "Established" in network.ask_router("show", "protocols"))
 
 
+def test_last_sessions_of_a_dead_node_are_not_shown_as_current():
+    with Network(3, profile=CALM) as network:
+        network.start_with_bgp().wait_sessions_up(6)
+        network["c"].kill()
+        network.kill_bird(network["c"].netns)
+        eventually(lambda: [(row["state"], row.get("cause")) for row in network.get_sessions("c")], [("unknown", "node-down")] * 2)
+        assert "own daemon" not in network["a"].vipctl_raw("bgp").stdout
+
+        network["c"].start()
+        network.start_birds()
+        network.wait_sessions_up(6)
+
+
 def test_vip_stays_during_a_graceful_restart_of_its_router():
     """Node b has a session with another router all the time, so it could take the VIP."""
     with SilentNetwork(2, profile=CALM) as network:
