@@ -18,6 +18,9 @@ def run_script(script, *arguments, cwd=TESTS.parent):
     ("lint/run tests/missing.py", "tests/missing.py"),
     ("lint/run --bogus", "--bogus"),
     ("run -k", "-k"),
+    ("run --only fuzz -k not", "-k"),
+    ("run --only fuzz -k a.*b", "-k"),
+    ("run --only fuzz -k a|", "-k"),
     ("run --stalls dsks --only skips", "--stalls"),
     ("install --dry-run nope", "nope"),
 ])

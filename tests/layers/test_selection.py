@@ -56,9 +56,8 @@ def list_passed_stages(done):
 @pytest.mark.parametrize("pattern, stages, builds", [
     ("failover", {"e2e"}, []),
     ("usage", {"build dev", "e2e (sanitized)"}, [[]]),
-    ("parser", {"build dev", "unit (computing)"}, [["test_parser"]]),
-    ("replay", {"build dev", "fuzz"}, [[]]),
-    ("rule", {"layers"}, []),
+    ("replay|missing[1]", {"build dev", "fuzz"}, [[]]),
+    ("rule or parser", {"layers", "build dev", "unit (computing)"}, [["test_parser"]]),
 ])
 def test_a_pattern_runs_and_builds_only_what_its_tests_need(checkout, pattern, stages, builds):
     done = run_tests(checkout, "-k", pattern)
@@ -67,7 +66,7 @@ def test_a_pattern_runs_and_builds_only_what_its_tests_need(checkout, pattern, s
     assert list_sanitized_builds(checkout) == builds
 
 
-@pytest.mark.parametrize("arguments", ["--only fuzz -k repaly", "--only unit -k replay", "--only model -k replay"])
+@pytest.mark.parametrize("arguments", ["--only fuzz -k re.lay", "--only unit -k replay", "--only model -k replay"])
 def test_a_pattern_without_a_match_fails_before_the_sanitized_build(checkout, arguments):
     done = run_tests(checkout, *arguments.split())
     assert done.returncode == 1 and f"matches -k {arguments.split()[-1]}" in done.stdout, done
