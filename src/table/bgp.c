@@ -173,6 +173,40 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
     return nodes;
 }
 
+bool neighbors_lack_route_to_vip(const struct neighbor *neighbors, unsigned n, const struct vip *vip)
+{
+    uint8_t family = link_family_bit(vip->address.addr.family);
+
+    FOR_FIRST(neighbor, neighbors, n) {
+        const struct neighbor_details *details = &neighbor->details;
+
+        if (details->families == 0 || details->uses_host_daemon || (details->up_families & family) != 0) {
+            return false;
+        }
+    }
+    return n > 0;
+}
+
+static bool node_lacks_session_for_vip(const struct node *node, const struct vip *vip)
+{
+    return neighbors_lack_route_to_vip(node->neighbors, node->n_neighbors, vip);
+}
+
+bool bgp_is_vip_unannounced(const struct table *table, const struct vip *vip)
+{
+    /* The owner's sessions usually decide, and finding the other nodes takes longer. */
+    if (!vip->settings.bgp || vip->owner == SLOT_NONE ||
+        !node_lacks_session_for_vip(&table->nodes[vip->owner], vip)) {
+        return false;
+    }
+    FOR_BITS(node, bgp_get_announcing_nodes(table, vip)) {
+        if (!node_lacks_session_for_vip(&table->nodes[node], vip)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Returns whether a fenced node may still be announcing the VIP by BGP. This estimate is for data formats
  * before STALE_ROUTES_FORMAT. Any node that was fenced before the VIP's last move may be announcing it. If
  * every node announces the VIP, any fenced node may. */

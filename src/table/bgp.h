@@ -24,6 +24,13 @@ uint8_t neighbor_get_families(const struct neighbor *neighbor);
  * established or because of a graceful restart. */
 uint8_t neighbor_get_routed_families(const struct neighbor *neighbor);
 
+/* Returns whether these sessions of one node show that no router has its routes of the VIP's address family.
+ * They cannot show that if the host's own daemon has them, or if they were reported without `details`. */
+bool neighbors_lack_route_to_vip(const struct neighbor *neighbors, unsigned n, const struct vip *vip);
+
+/* Returns whether the VIP is routed, and none of the nodes that should announce it has a session for it. */
+bool bgp_is_vip_unannounced(const struct table *table, const struct vip *vip);
+
 /* Returns the address families of the routed VIPs that `node` announces by BGP. If `node` is SLOT_NONE,
  * returns those of all routed VIPs. */
 uint8_t bgp_get_vip_families(const struct table *table, int node);

@@ -344,6 +344,8 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_VIP] = {"no router accepts the route from its owner {node} (vipctl bgp)"},
         /** VIEW_MOVE: The node lost its BGP session. */
         .in[VIEW_MOVE] = {"the BGP session of {node} failed", .code = "bgp-session-lost"},
+        .in[VIEW_SERVING] = {"its owner {node} has no BGP session that carries its route"},
+        .problem = {.command = "vipctl bgp"},
     },
     [CONDITION_TRACKED_INTERFACE_DOWN] = {
         .code = "tracked-interface-down",

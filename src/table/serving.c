@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "table/bgp.h"
 #include "table/refusal.h"
 #include "table/service_pool.h"
 
@@ -62,6 +63,9 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
                 .kind = CONDITION_CHECK_FAILS, .detail = check->spec.name, .is_role = check->spec.role};
         }
     }
+    if (bgp_is_vip_unannounced(table, vip)) {
+        return (struct fault){.kind = CONDITION_NO_BGP_ROUTER, .detail = ""};
+    }
     return find_fault_of_weighted_checks(table, vip);
 }
 
@@ -119,9 +123,11 @@ bool serving_find_condition(const struct table *table, int slot, struct conditio
     return true;
 }
 
-bool serving_lacks_role(const struct table *table, int slot)
+bool serving_fault_needs_long_grace(const struct table *table, int slot)
 {
-    return find_fault(table, slot).is_role;
+    const struct fault fault = find_fault(table, slot);
+
+    return fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
 }
 
 void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX / 64])

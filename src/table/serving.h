@@ -14,9 +14,9 @@
  * condition, which VIEW_SERVING shows. */
 bool serving_find_condition(const struct table *table, int slot, struct condition *ret);
 
-/* Returns whether that condition is the failure of a check for a role, which may be moving to another server.
- */
-bool serving_lacks_role(const struct table *table, int slot);
+/* Returns whether that condition also arises for some seconds in normal operation: a role may be moving to
+ * another server, and a BGP session may be restarting. */
+bool serving_fault_needs_long_grace(const struct table *table, int slot);
 
 /* Fills `ret` with the set of VIPs that have such a fault. This is faster than a search for each VIP. */
 void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX / 64]);

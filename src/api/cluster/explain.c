@@ -136,6 +136,9 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     if (api_describe_routed_vip_in_subnet(call, vip) != NULL) {
         return value_format(call->arena, "%s", api_describe_routed_vip_in_subnet(call, vip));
     }
+    if (bgp_is_vip_unannounced(call->table, vip)) {
+        return value_format(call->arena, "Routing: no node announces the VIP, because a BGP session is missing (see vipctl bgp)");
+    }
     if (vip->settings.bgp) {
         const char *by = api_join_node_names(call, bgp_get_announcing_nodes(call->table, vip), NODES_MAX);
         if (!vip_is_everywhere(vip)) {

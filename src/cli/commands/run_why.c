@@ -76,6 +76,9 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     if (why != NULL && !held) {
         say(cli, "Cause: %s\n", describe_unheld_vip(vip));
     }
+    if (vipd_get(vip, "serving_why") != NULL) {
+        say(cli, "Not serving: %s\n", get_text(vip, "serving_why"));
+    }
     const char *pinned = get_text_or(vip, "pinned", NULL);
     if (pinned != NULL) {
         say(cli, "Pinned to %s; to unpin it: vipctl vip set %s --unpin\n", pinned, get_text(vip, "name"));

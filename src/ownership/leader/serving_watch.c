@@ -8,8 +8,8 @@
 #include "table/units.h"
 
 #define FAULT_GRACE_NS (SERVING_GRACE_MS * MS)
-/* While a role moves, no server passes its check for a few intervals. */
-#define ROLE_GRACE_NS (10000 * MS)
+/* While a role moves, no server passes its check for a few intervals. BIRD has 8 s for a restart. */
+#define LONG_GRACE_NS (10000 * MS)
 /* After a failure, units need time to start on the next node, and to pass their checks. */
 #define START_GRACE_NS (5000 * MS)
 /* systemd calls a simple service active before it has read its configuration, so it must stay up this long.
@@ -99,7 +99,7 @@ static bool has_outage_begun(const struct core *core, int slot, time_ns now)
     if (!bitset_test(core->serving.faulty, slot)) {
         return now >= since + START_GRACE_NS && is_starting_after_failure(core, slot);
     }
-    return now >= since + ROLE_GRACE_NS || !serving_lacks_role(core->table, slot);
+    return now >= since + LONG_GRACE_NS || !serving_fault_needs_long_grace(core->table, slot);
 }
 
 /* Returns whether the VIP's required checks pass on its owner. A restarted owner has no results at first. */

@@ -189,6 +189,26 @@ def test_last_sessions_of_a_dead_node_are_not_shown_as_current():
         network.wait_sessions_up(6)
 
 
+def test_routed_vip_has_an_outage_while_no_node_has_a_session():
+    with Network(3, profile=CALM) as network:
+        network.start_with_bgp().wait_sessions_up(6)
+        a = network["a"]
+        a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
+        network.wait_answers(VIP)
+
+        network.restart_router(BIRD_BASE)
+        eventually(lambda: network.answers_ping(VIP), False)
+        eventually(lambda: network.vip("web")["outage"])
+        assert "no BGP session" in network.vip("web")["serving_why"]
+        explanation = a.vipctl_raw("explain", "vip", "web").stdout
+        assert "Not serving" in explanation and "routers send clients" not in explanation, explanation
+
+        network.restart_router(network.router)
+        network.wait_answers(VIP)
+        eventually(lambda: network.vip("web")["served"])
+        eventually(lambda: "outage" in [event["kind"] for event in a.rows("history")])
+
+
 def test_vip_stays_during_a_graceful_restart_of_its_router():
     """Node b has a session with another router all the time, so it could take the VIP."""
     with SilentNetwork(2, profile=CALM) as network:
