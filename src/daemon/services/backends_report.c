@@ -13,7 +13,7 @@
 #define REPORT_REPEAT_MS 5000u   /* time after which an unchanged report is sent again */
 #define REPORT_EXPIRY_MS 15000u  /* The leader ignores a report that is older than this. */
 #define REPORT_ARENA_BYTES ((size_t)128 << 10)
-#define NO_SERVICES_PREFIX "its node cannot run services: "
+#define NO_SERVICES_PREFIX "the VIP's node cannot run services: "
 
 /* One node's report about one service, and when it was sent or received. */
 struct timed_report

@@ -185,7 +185,7 @@ def test_node_that_cannot_run_services_reports_it(say):
         a = cluster.start()["a"]
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         done = a.vipctl_raw("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
-        assert "its node cannot run services: services need the eBPF packet fence" in done.stderr, done
+        assert "the VIP's node cannot run services: services need the eBPF packet fence" in done.stderr, done
 
 
 def test_new_leader_learns_backend_states_immediately():
