@@ -336,28 +336,28 @@ static void add_bgp_metrics(struct metrics_writer *writer)
     if (slot == SLOT_NONE) {
         return;
     }
-    const struct node *self = &table->nodes[slot];
-    if (self->n_neighbors == 0 || self->neighbors[0].details.uses_host_daemon) {
+    const struct bgp_sessions sessions = api_get_bgp_sessions(writer->call, slot);
+    if (sessions.n == 0 || sessions.neighbors[0].details.uses_host_daemon) {
         return;
     }
     begin_metric_family(writer, METRIC_BGP_SESSION_UP);
-    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
-        if (!api_is_bgp_session_dispensable(table, self, neighbor)) {
+    FOR_FIRST(neighbor, sessions.neighbors, sessions.n) {
+        if (!api_is_bgp_session_dispensable(table, &sessions, neighbor)) {
             add_bgp_sample(writer, neighbor, neighbor->up);
         }
     }
     begin_metric_family(writer, METRIC_BGP_SESSION_FAULTY);
-    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+    FOR_FIRST(neighbor, sessions.neighbors, sessions.n) {
         add_bgp_sample(writer, neighbor, neighbor->up && neighbor->why[0] != '\0');
     }
     begin_metric_family(writer, METRIC_BGP_ROUTES);
-    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+    FOR_FIRST(neighbor, sessions.neighbors, sessions.n) {
         if (neighbor->details.families != 0) {
             add_bgp_sample(writer, neighbor, neighbor->details.n_routes);
         }
     }
     begin_metric_family(writer, METRIC_BGP_BFD_UP);
-    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+    FOR_FIRST(neighbor, sessions.neighbors, sessions.n) {
         if (neighbor->details.bfd != NEIGHBOR_BFD_OFF) {
             add_bgp_sample(writer, neighbor, neighbor->details.bfd == NEIGHBOR_BFD_UP);
         }

@@ -126,7 +126,7 @@ static bool has_interface_for_routed_vips(const struct node *node)
     return false;
 }
 
-bool api_is_bgp_session_dispensable(const struct table *table, const struct node *node,
+bool api_is_bgp_session_dispensable(const struct table *table, const struct bgp_sessions *sessions,
                                     const struct neighbor *neighbor)
 {
     uint8_t families = neighbor_get_families(neighbor);
@@ -135,7 +135,7 @@ bool api_is_bgp_session_dispensable(const struct table *table, const struct node
         (bgp_get_vip_families(table, SLOT_NONE) & families) != 0) {
         return false;
     }
-    FOR_FIRST(other, node->neighbors, node->n_neighbors) {
+    FOR_FIRST(other, sessions->neighbors, sessions->n) {
         if (other->up && (neighbor_get_families(other) & families) == 0) {
             return true;
         }
@@ -184,9 +184,27 @@ static struct value *list_address_family_names(const struct api_call *call, uint
     return list;
 }
 
-/* A node that is out of service reports nothing, so the table has only the last state of its sessions. */
+struct bgp_sessions api_get_bgp_sessions(const struct api_call *call, int slot)
+{
+    const struct node *node = &call->table->nodes[slot];
+    const struct report *own = core_report(call->core);
+    bool has_quorum = api_has_quorum(call->view);
+
+    if (!has_quorum && node->id == call->daemon->id && own->n_neighbors > 0) {
+        return (struct bgp_sessions){.neighbors = own->neighbors, .n = own->n_neighbors, .is_current = true};
+    }
+    return (struct bgp_sessions){.neighbors = node->neighbors,
+                                 .n = node->n_neighbors,
+                                 .is_current = has_quorum && node->status == NODE_ADMITTED};
+}
+
 static void mark_session_as_unknown(const struct api_call *call, struct value *row, const struct node *node)
 {
+    if (!api_has_quorum(call->view)) {
+        value_fill(call->arena, row, "state %s, vips %u, why %s, cause %s", "unknown", 0u,
+                   "sessions are not reported without a quorum", problem_cause_to_string(PROBLEM_NO_QUORUM));
+        return;
+    }
     value_fill(call->arena, row, "state %s, vips %u, why %s, cause %s", "unknown", 0u,
                api_format(call, "node %s is out of service", node->name),
                problem_cause_to_string(PROBLEM_NODE_DOWN));
@@ -208,8 +226,9 @@ static void put_session_state(const struct api_call *call, struct value *row, co
     }
 }
 
-static void add_session_row(const struct api_call *call, struct value *rows, const struct node *node,
-                            const struct neighbor *neighbor, const struct announced_counts *announced)
+/* Returns a row with the definition of the session, and without its state. */
+static struct value *make_session_row(const struct api_call *call, const struct node *node,
+                                      const struct bgp_sessions *sessions, const struct neighbor *neighbor)
 {
     const struct neighbor_details *details = &neighbor->details;
     struct addr local_addr = details->source;
@@ -221,16 +240,29 @@ static void add_session_row(const struct api_call *call, struct value *rows, con
     }
     value_fill(call->arena, row, "families %p, needed %d, daemon %s",
                list_address_family_names(call, neighbor_get_families(neighbor)),
-               !api_is_bgp_session_dispensable(call->table, node, neighbor),
+               !api_is_bgp_session_dispensable(call->table, sessions, neighbor),
                details->uses_host_daemon ? "own" : "vipd");
     value_fill(call->arena, row, "router_as %u?, multihop %u?, password %d?", details->router_as,
                (unsigned)details->multihop_ttl, details->has_password);
-    if (node->status == NODE_ADMITTED) {
-        put_session_state(call, row, neighbor, announced);
-    } else {
-        mark_session_as_unknown(call, row, node);
+    return row;
+}
+
+static void add_session_rows(const struct api_call *call, struct value *rows, int slot,
+                             const struct announced_counts *announced)
+{
+    const struct node *node = &call->table->nodes[slot];
+    const struct bgp_sessions sessions = api_get_bgp_sessions(call, slot);
+
+    FOR_FIRST(neighbor, sessions.neighbors, sessions.n) {
+        struct value *row = make_session_row(call, node, &sessions, neighbor);
+
+        if (sessions.is_current) {
+            put_session_state(call, row, neighbor, announced);
+        } else {
+            mark_session_as_unknown(call, row, node);
+        }
+        value_push(call->arena, rows, row);
     }
-    value_push(call->arena, rows, row);
 }
 
 static bool has_anycast_vip(const struct table *table)
@@ -250,10 +282,8 @@ struct value *api_list_bgp_sessions(const struct api_call *call)
     struct announced_counts announced[NODES_MAX];
 
     count_announced_vips(call->table, announced);
-    FOR_EACH_NODE(slot, node, call->table) {
-        FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
-            add_session_row(call, rows, node, neighbor, &announced[slot]);
-        }
+    FOR_NODES(slot, call->table) {
+        add_session_rows(call, rows, slot, &announced[slot]);
     }
     return value_row(call->arena, "node %s, as %u, bfd %d, every_node %d, rows %p", asked,
                      call->table->settings.bgp_as, call->table->settings.bgp_bfd,
@@ -276,7 +306,8 @@ const char *api_describe_missing_bgp_session(const struct api_call *call, int sl
     }
 
     const struct neighbor *neighbor = &node->neighbors[neighbor_index];
-    if (neighbor->up || api_is_bgp_session_dispensable(call->table, node, neighbor)) {
+    const struct bgp_sessions reported = {.neighbors = node->neighbors, .n = node->n_neighbors};
+    if (neighbor->up || api_is_bgp_session_dispensable(call->table, &reported, neighbor)) {
         return NULL;
     }
 

@@ -5,6 +5,18 @@
 
 #include "api/request/call.h"
 
+/* The BGP sessions of one node. */
+struct bgp_sessions
+{
+    const struct neighbor *neighbors;
+    unsigned n;
+    bool is_current; /* Otherwise this is the node's last report, and the states may have changed since. */
+};
+
+/* Returns the sessions of the node in `slot`. Without a quorum no report reaches the table, so this node
+ * takes its own sessions from its BIRD. */
+struct bgp_sessions api_get_bgp_sessions(const struct api_call *call, int slot);
+
 /* Handles "bgp". Returns the BGP settings, and a row for each session of each node. */
 struct value *api_list_bgp_sessions(const struct api_call *call);
 
@@ -13,7 +25,7 @@ struct value *api_list_bgp_sessions(const struct api_call *call);
  * whose address family no routed VIP has, such as one from a router advertisement, provided that the node has
  * a session of the other family.
  */
-bool api_is_bgp_session_dispensable(const struct table *table, const struct node *node,
+bool api_is_bgp_session_dispensable(const struct table *table, const struct bgp_sessions *sessions,
                                     const struct neighbor *neighbor);
 
 /*

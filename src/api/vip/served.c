@@ -5,6 +5,8 @@
 #include "api/events/notice_events.h"
 #include "api/request/link_holder.h"
 #include "api/service/service_gateway.h"
+#include "api/vip/bgp.h"
+#include "table/bgp.h"
 #include "table/service_pool.h"
 #include "table/serving.h"
 
@@ -74,7 +76,16 @@ void api_begin_served_scan(const struct api_call *call, struct served_scan *ret)
     }
 }
 
-/* Without a quorum, no result of a check or a unit reaches the table. */
+static bool lacks_own_bgp_session(const struct api_call *call, const struct vip *vip, int self)
+{
+    if (!vip->settings.bgp || vip_is_everywhere(vip)) {
+        return false;
+    }
+    const struct bgp_sessions sessions = api_get_bgp_sessions(call, self);
+    return sessions.is_current && neighbors_lack_route_to_vip(sessions.neighbors, sessions.n, vip);
+}
+
+/* Without a quorum, no result of a check or a unit, and no state of a BGP session, reaches the table. */
 static bool find_own_fault(const struct api_call *call, int slot, int self, struct condition *ret)
 {
     const struct table *table = call->table;
@@ -92,7 +103,27 @@ static bool find_own_fault(const struct api_call *call, int slot, int self, stru
         *ret = (struct condition){.kind = CONDITION_UNIT_FAILED, .node = self, .vip = slot};
         return true;
     }
+    if (lacks_own_bgp_session(call, &table->vips[slot], self)) {
+        *ret = (struct condition){.kind = CONDITION_NO_BGP_ROUTER, .node = self, .vip = slot};
+        return true;
+    }
     return false;
+}
+
+/* The faults in the table concern the VIP's owner, but the link's decision may have chosen another node. */
+static bool find_fault_of_link_holder(const struct api_call *call, int slot, int holder,
+                                      struct condition *ret)
+{
+    if (api_has_quorum(call->view) || !node_faults_prevent_services(&call->table->nodes[holder].faults)) {
+        return false;
+    }
+    const struct service *service = table_service_of_vip(call->table, slot);
+    if (service == NULL) {
+        return false;
+    }
+    *ret = (struct condition){.kind = CONDITION_CANNOT_FORWARD_SERVICES, .node = holder, .vip = slot};
+    TEXT_COPY(ret->detail, service->name);
+    return true;
 }
 
 static bool find_recorded_fault(const struct api_call *call, int slot, int holder, bool is_own,
@@ -103,7 +134,7 @@ static bool find_recorded_fault(const struct api_call *call, int slot, int holde
     if (holder != call->table->vips[slot].owner || !serving_find_condition(call->table, slot, &recorded)) {
         return false;
     }
-    if (is_own && recorded.kind == CONDITION_CHECK_FAILS) {
+    if (is_own && (recorded.kind == CONDITION_CHECK_FAILS || recorded.kind == CONDITION_NO_BGP_ROUTER)) {
         return false; /* This node has a newer result. */
     }
     *ret = recorded;
@@ -126,6 +157,9 @@ bool api_find_serving_fault(const struct api_call *call, int slot, struct condit
         return true;
     }
     if (find_recorded_fault(call, slot, holder, is_own, ret)) {
+        return true;
+    }
+    if (find_fault_of_link_holder(call, slot, holder, ret)) {
         return true;
     }
     if (is_down_while_starting(call, slot)) {

@@ -7,6 +7,7 @@ import pytest
 from bgp_fabric import AS, VIP, VIP6
 from bgp_routers import BIRD_BASE, ROUTER_AS, Network, get_router_lines, list_announced
 from cluster import CALM, TOP, ip_batch, run, wait_until
+from service_probes import read_metric
 from waits import eventually
 
 
@@ -187,6 +188,23 @@ def test_last_sessions_of_a_dead_node_are_not_shown_as_current():
         network["c"].start()
         network.start_birds()
         network.wait_sessions_up(6)
+
+
+def test_node_without_a_quorum_knows_only_its_own_sessions():
+    with Network(3, profile=CALM) as network:
+        network.start_with_bgp().wait_sessions_up(6)
+        c = network["c"]
+
+        def read_states():
+            return {(row["node"], row["state"]) for row in c.vipctl("bgp")["rows"]}
+
+        for name in "ab":
+            network[name].kill()
+        eventually(read_states, {("a", "unknown"), ("b", "unknown"), ("c", "up")})
+
+        network.kill_bird(c.netns)
+        eventually(read_states, {("a", "unknown"), ("b", "unknown"), ("c", "down")})
+        assert read_metric(c, 'vipd_bgp_session_up{neighbor="10.77.0.250",dev="eth0"}') == 0
 
 
 def test_routed_vip_has_an_outage_while_no_node_has_a_session():

@@ -292,6 +292,22 @@ def test_a_survivor_without_ebpf_serves_and_yields_to_a_stranger(fence):
             stage.expect_served("c")
 
 
+def test_a_survivor_that_cannot_forward_services_reports_an_outage():
+    with Cluster(3, profile=CALM) as cluster:
+        survivor = cluster["c"]
+        survivor.extra["fence"] = "nftables"
+        stage = Outage(cluster.start().wait_formed())
+        stage.add_vips()
+        survivor.vipctl("service", "add", "site", "--vip", STATELESS[0], "--port", "80", "--to", "10.77.0.250:8080")
+        stage.wait_until_stored()
+
+        with stage.observe():
+            stage.play("cut_power ab; expect_served c; expect_by_link c")
+            eventually(lambda: cluster.vip(STATELESS[0], at=survivor)["outage"])
+            assert "c cannot forward service site" in cluster.vip(STATELESS[0], at=survivor)["serving_why"]
+            assert cluster.vip(STATELESS[1], at=survivor)["served"]
+
+
 def test_a_vip_that_must_exist_once_cannot_be_stateless():
     with Cluster(3) as cluster:
         stage = Outage(cluster.start().wait_formed())
