@@ -161,7 +161,7 @@ static struct value *make_row_without_quorum(const struct api_call *call, int sl
     api_put_reachability(call, row, REACHED_UNKNOWN);
     api_put_serving(call, row, slot, true);
     value_fill(call->arena, row, "without_quorum %d, why %s, cause %s", call->table->nodes[holder].id == call->daemon->id,
-               api_format(call, "%s serves it without a quorum", name), problem_cause_to_string(PROBLEM_SERVED_WITHOUT_QUORUM));
+               api_format(call, "%s holds it without a quorum", name), problem_cause_to_string(PROBLEM_SERVED_WITHOUT_QUORUM));
     value_fill(call->arena, row, "moved %ju, enabled %d, stateless %d", vip->moved, vip->settings.enabled, vip->settings.stateless);
     put_attributes(call, row, vip);
     return row;

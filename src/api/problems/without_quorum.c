@@ -15,7 +15,7 @@ void api_add_quorum_finding(const struct api_call *call, const char *message, co
 
     if (api_are_all_vips_served_by_link(call->view)) {
         corrected.effect =
-            "Every VIP is stateless, and is being served. The configuration cannot be changed now.";
+            "Every VIP is stateless, and a running node holds it. The configuration cannot be changed now.";
     } else if (stateless_is_used(call->table)) {
         corrected.effect = api_format(
             call, "A stateless VIP needs only a node that is healthy and not drained. For exclusive VIPs: %s",
@@ -53,9 +53,9 @@ void api_add_without_quorum_finding(const struct api_call *call)
     }
     const char *nodes = api_join_node_names(call, holders, NAMED_NODES_MAX);
     const char *message =
-        api_format(call, "the stateless VIP %s is served by %s without a quorum", names, nodes);
+        api_format(call, "the stateless VIP %s is held by %s without a quorum", names, nodes);
     if (n_vips > 1) {
-        message = api_format(call, "%u stateless VIPs are served by %s without a quorum: %s%s", n_vips, nodes,
+        message = api_format(call, "%u stateless VIPs are held by %s without a quorum: %s%s", n_vips, nodes,
                              names, n_vips > NAMED_VIPS_MAX ? ", ..." : "");
     }
     api_add_finding(call, message,
@@ -63,7 +63,7 @@ void api_add_without_quorum_finding(const struct api_call *call)
                         .check = "serving",
                         .cause = PROBLEM_SERVED_WITHOUT_QUORUM,
                         .vip = n_vips == 1 ? first : NULL,
-                        .effect = "Clients are served. If that node fails, another running node takes over.",
+                        .effect = "If that node fails, another running node takes over.",
                         .advice =
                             "Start the nodes that are down, or repair their network or disks. A stateless "
                             "VIP needs no takeover.",

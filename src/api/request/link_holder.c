@@ -16,6 +16,13 @@ int api_get_link_holder(const struct api_view *view, int slot)
     return node != SLOT_NONE && view->table->nodes[node].used ? node : SLOT_NONE;
 }
 
+int api_get_holder(const struct api_view *view, int slot)
+{
+    int holder = api_get_link_holder(view, slot);
+
+    return holder != SLOT_NONE ? holder : view->table->vips[slot].owner;
+}
+
 enum vip_state api_get_shown_vip_state(const struct api_view *view, int slot, int *ret_node,
                                        char ret_why[API_EXPLANATION_SIZE])
 {

@@ -10,6 +10,9 @@
  * SLOT_NONE. */
 int api_get_link_holder(const struct api_view *view, int slot);
 
+/* Returns that node if there is one, and otherwise the VIP's owner, which may be SLOT_NONE. */
+int api_get_holder(const struct api_view *view, int slot);
+
 /* Works like api_get_vip_state(), but a VIP that is served by the link's decision is held. `ret_node`
  * receives the node that serves the VIP in that case, and otherwise its owner. */
 enum vip_state api_get_shown_vip_state(const struct api_view *view, int slot, int *ret_node,

@@ -6,6 +6,7 @@
 
 #include "api/request/argument.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "api/request/row_cause.h"
@@ -101,11 +102,12 @@ static bool is_client_allowed(const struct service *service, const struct addr *
  * Returns the reason why a connection from `client` would not be forwarded to any backend, or
  * SERVICE_CAUSE_NONE if it would be.
  */
-static enum service_cause find_why_client_gets_no_backend(const struct table *table,
+static enum service_cause find_why_client_gets_no_backend(const struct api_view *view,
                                                           const struct service *service,
                                                           const struct addr *client, bool allowed,
                                                           unsigned n_used)
 {
+    const struct table *table = view->table;
     bool has_vip = false;
     bool has_owned_vip = false;
     bool has_forwarding_owner = false;
@@ -117,11 +119,12 @@ static enum service_cause find_why_client_gets_no_backend(const struct table *ta
             continue;
         }
         has_vip = true;
-        if (vip->owner == SLOT_NONE) {
+        int holder = api_get_holder(view, *slot);
+        if (holder == SLOT_NONE) {
             continue;
         }
         has_owned_vip = true;
-        if (!node_faults_prevent_services(&table->nodes[vip->owner].faults)) {
+        if (!node_faults_prevent_services(&table->nodes[holder].faults)) {
             has_forwarding_owner = true;
         }
     }
@@ -259,7 +262,8 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
                              ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),
                              has_bit(used, i), reason, api_backend_cause_to_string(backend_cause)));
     }
-    enum service_cause cause = find_why_client_gets_no_backend(table, service, &client.addr, allowed, n_pool);
+    enum service_cause cause =
+        find_why_client_gets_no_backend(call->view, service, &client.addr, allowed, n_pool);
     const char *why = describe_service_cause(cause, &client.addr);
     /*
      * The choice of backend depends on the client's address and, unless the service is sticky, on the

@@ -141,16 +141,9 @@ static bool find_recorded_fault(const struct api_call *call, int slot, int holde
     return true;
 }
 
-static int get_holder(const struct api_call *call, int slot)
-{
-    int holder = api_get_link_holder(call->view, slot);
-
-    return holder != SLOT_NONE ? holder : call->table->vips[slot].owner;
-}
-
 bool api_find_serving_fault(const struct api_call *call, int slot, struct condition *ret)
 {
-    int holder = get_holder(call, slot);
+    int holder = api_get_holder(call->view, slot);
     bool is_own = !api_has_quorum(call->view) && call->table->nodes[holder].id == call->daemon->id;
 
     if (is_own && find_own_fault(call, slot, holder, ret)) {

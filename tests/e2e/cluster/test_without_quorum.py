@@ -306,6 +306,7 @@ def test_a_survivor_that_cannot_forward_services_reports_an_outage():
             eventually(lambda: cluster.vip(STATELESS[0], at=survivor)["outage"])
             assert "c cannot forward service site" in cluster.vip(STATELESS[0], at=survivor)["serving_why"]
             assert cluster.vip(STATELESS[1], at=survivor)["served"]
+            assert survivor.vipctl("explain", "service", "site")["cause"] == "cannot-forward-services"
 
 
 def test_a_vip_that_must_exist_once_cannot_be_stateless():
