@@ -226,13 +226,25 @@ static void add_cluster_link_problem(const struct api_call *call)
     api_add_finding(call, message, &finding);
 }
 
+/* Returns the Unix time since which this node has had no quorum. The end of its lease shows that time, so the
+ * result is 0 while a long lease continues. */
+static int64_t estimate_loss_of_quorum_ms(const struct api_call *call)
+{
+    if (core_is_leased(call->core, call->now)) {
+        return 0;
+    }
+    if (!core_caught_up(call->core)) {
+        return call->daemon->started_ms;
+    }
+    return call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now);
+}
+
 /* Checks the address at which this node listens. If the node has no quorum, also adds problems that say why,
  * and which nodes it cannot reach. The other nodes may still hold every VIP. */
 static void diagnose_lost_quorum(const struct api_call *call)
 {
     const struct api_daemon *daemon = call->daemon;
     int self = table_node_by_name(call->table, daemon->node);
-    int64_t since_ms = call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now);
     bool has_wrong_address =
         diagnose_listen_address_mismatch(call, table_node_by_id(call->table, daemon->id));
     uint64_t others = 0;
@@ -257,8 +269,7 @@ static void diagnose_lost_quorum(const struct api_call *call)
     if (daemon->dead_link != NULL) {
         add_cluster_link_problem(call);
     }
-    add_no_quorum_problem(call, others, core_caught_up(call->core) ? since_ms : daemon->started_ms,
-                          has_wrong_address);
+    add_no_quorum_problem(call, others, estimate_loss_of_quorum_ms(call), has_wrong_address);
 }
 
 /*

@@ -151,16 +151,14 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
     bool is_leased = core_is_leased(call->core, call->now);
     char reason[REASON_SIZE];
 
-    /* `since_ms` is the end of the lease, and so says nothing while the lease continues. */
-    int64_t known_since_ms = is_leased ? 0 : since_ms;
     api_add_quorum_finding(
         call,
         api_format(call, "%s has no quorum%s: it reaches 1 of 2 voters, and needs 2", call->daemon->node,
-                   api_format_since_time(call, known_since_ms)),
+                   api_format_since_time(call, since_ms)),
         &(struct finding){
             .check = "quorum",
             .cause = PROBLEM_NO_QUORUM,
-            .since_ms = known_since_ms,
+            .since_ms = since_ms,
             .effect = api_format(call, "%s It does not take over, because %s.",
                                  describe_effect_of_silent_peer(call, is_leased),
                                  describe_why_no_takeover(&call->daemon->pair, is_leased, reason)),

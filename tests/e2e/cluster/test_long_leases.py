@@ -30,6 +30,8 @@ def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
             cluster.wait_served(witness, vip)
             Pair.power_off(b)
             wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), "a says so", every=0.1)
+            starts = [problem.get("since_ms") for problem in a.vipctl("status")["problems"] if problem["cause"] == "no-quorum"]
+            assert starts == [None], "the end of the lease is still to come"
             wait_until(lambda: witness.answering(vip) == ["a"], "a answers")
             Pair.power_on(b)
             cluster.wait_formed()
