@@ -7,8 +7,9 @@ import pytest
 from bgp_fabric import AS, VIP, VIP6
 from bgp_routers import BIRD_BASE, ROUTER_AS, Network, get_router_lines, list_announced
 from cluster import CALM, TOP, ip_batch, run, wait_until
+from restarts import CALM_LEASE_MS, get_own_lease_ms
 from service_probes import read_metric
-from waits import eventually
+from waits import after, eventually
 
 
 def paste_router_lines(network, kind, *prefixes):
@@ -194,17 +195,23 @@ def test_node_without_a_quorum_knows_only_its_own_sessions():
     with Network(3, profile=CALM) as network:
         network.start_with_bgp().wait_sessions_up(6)
         c = network["c"]
+        c.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--nodes", "c", "--wait")
 
         def read_states():
             return {(row["node"], row["state"]) for row in c.vipctl("bgp")["rows"]}
 
-        for name in "ab":
-            network[name].kill()
+        network["a"].kill()
+        wait_until(lambda: c.vipctl("status")["long_leases"], "long leases are granted")
+        have_earlier_acks_expired = after(CALM_LEASE_MS / 1000)
+        wait_until(lambda: have_earlier_acks_expired() and get_own_lease_ms(c) > 0, "b has acked a long lease of c")
+        network["b"].kill()
         eventually(read_states, {("a", "unknown"), ("b", "unknown"), ("c", "up")})
+        eventually(lambda: network.vip("web", at=c)["served"])
 
         network.kill_bird(c.netns)
         eventually(read_states, {("a", "unknown"), ("b", "unknown"), ("c", "down")})
         assert read_metric(c, 'vipd_bgp_session_up{neighbor="10.77.0.250",dev="eth0"}') == 0
+        eventually(lambda: "no BGP session" in network.vip("web", at=c).get("serving_why", ""))
 
 
 def test_routed_vip_has_an_outage_while_no_node_has_a_session():
@@ -214,9 +221,11 @@ def test_routed_vip_has_an_outage_while_no_node_has_a_session():
         a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
         network.wait_answers(VIP)
 
+        has_restart_time_passed = after(8)
         network.restart_router(BIRD_BASE)
         eventually(lambda: network.answers_ping(VIP), False)
         eventually(lambda: network.vip("web")["outage"])
+        assert has_restart_time_passed(), "a restart of BIRD must not count as an outage"
         assert "no BGP session" in network.vip("web")["serving_why"]
         explanation = a.vipctl_raw("explain", "vip", "web").stdout
         assert "Not serving" in explanation and "routers send clients" not in explanation, explanation
