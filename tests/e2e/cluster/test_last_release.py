@@ -3,14 +3,14 @@
 import pytest
 
 from cluster import CALM, DONE, Cluster, wait_until
-from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
+from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade, upgrade_node
 
 pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 60)]
 
 
 @pytest.mark.parametrize("leader", ["a", "c"], ids=["new-leader", "old-leader"])
 def test_cluster_serves_during_and_after_its_upgrade(leader):
-    old_vipd = build_vipd(LAST_RELEASE)
+    old_vipd = build_vipd(RELEASE_0_7)
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = (node.start(vipd=old_vipd) for node in cluster)
         cluster.wait_formed()
@@ -43,7 +43,7 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
 
 
 def test_drained_node_of_a_pair_keeps_its_vote_until_the_setting_changes():
-    old_vipd = build_vipd(LAST_RELEASE)
+    old_vipd = build_vipd(RELEASE_0_7)
     with Cluster(2, profile=CALM) as cluster:
         a, b = (node.start(vipd=old_vipd) for node in cluster)
         cluster.wait_formed()

@@ -4,7 +4,7 @@ import pytest
 
 from cluster import CALM, DONE, UNSAFE, Cluster, wait_until
 from pairs import Pair
-from releases import BUILD_S, LAST_RELEASE, RELEASE_0_6, build_vipd, finish_upgrade
+from releases import BUILD_S, RELEASE_0_6, RELEASE_0_7, build_vipd, finish_upgrade
 from waits import eventually
 
 pytestmark = [pytest.mark.release, pytest.mark.limit(BUILD_S + 60)]
@@ -34,7 +34,7 @@ def test_a_drained_node_of_a_pair_can_be_switched_off():
             assert cluster.wait_served(witness, vip) is a
 
 
-@pytest.mark.parametrize(("release", "survives", "code"), [(RELEASE_0_6, True, DONE), (LAST_RELEASE, False, UNSAFE)], ids=["0.6", "later"])
+@pytest.mark.parametrize(("release", "survives", "code"), [(RELEASE_0_6, True, DONE), (RELEASE_0_7, False, UNSAFE)], ids=["0.6", "later"])
 def test_a_service_with_one_backend_keeps_its_rule(release, survives, code):
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = start_release(cluster, release)

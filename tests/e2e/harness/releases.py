@@ -16,7 +16,9 @@ from restarts import restart_daemon
 RELEASE_0_5 = "8450897f"
 RELEASE_0_6 = "3db4ff18"
 RELEASE_0_7 = "9a853cd6"
-LAST_RELEASE = RELEASE_0_7  # CI builds only this one. A test that needs another has the marker `release`.
+RELEASE_0_8 = "c6ea4f89"
+LAST_RELEASE = RELEASE_0_8
+RELEASES_IN_CI = (RELEASE_0_7, RELEASE_0_8)  # A test that needs another has the marker `release`.
 BUILD_S = 1200  # A test may wait this long for the build, which has to share the processors with other tests.
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
@@ -61,6 +63,7 @@ def finish_upgrade(*nodes):
     wait_until(has_newest_format, "the switch of the data format")
 
 
-if __name__ == "__main__":  # tests/run builds it at low priority, and the tests that need it have the marker `late`.
+if __name__ == "__main__":  # tests/run builds them at low priority, and the tests that need them have the marker `late`.
     with contextlib.suppress(pytest.skip.Exception):
-        print(build_vipd(LAST_RELEASE))
+        for release in RELEASES_IN_CI:
+            print(build_vipd(release))
