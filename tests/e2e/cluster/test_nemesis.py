@@ -121,7 +121,7 @@ def test_a_fault_accepts_what_another_one_has_just_done():
         assert ground.mend() == [(node, -signal.SIGABRT)], "a later daemon must not hide the crash"
 
 
-@pytest.mark.parametrize("nodes", ["3", "2"])
+@pytest.mark.parametrize("nodes", [pytest.param("3", marks=pytest.mark.release), "2"])
 def test_what_is_planted_is_found(nodes):
     code, text = nemesis("--selftest", "--seed", SEED, "--nodes", nodes)
     assert code == 0 and "selftest: all found" in text, text

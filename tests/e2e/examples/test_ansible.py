@@ -90,6 +90,7 @@ def get_node_ids(machine):
     return {row["name"]: row["id"] for row in machine.vipctl("node list")}
 
 
+@pytest.mark.release
 @pytest.mark.limit(900)
 def test_role_makes_one_cluster_shows_drift_and_replaces_the_first_host():
     with Machines(3) as machines:
@@ -117,6 +118,7 @@ def test_role_makes_one_cluster_shows_drift_and_replaces_the_first_host():
         assert site.play("--limit", "a")[1] == 0
 
 
+@pytest.mark.release
 @pytest.mark.limit(900)
 def test_role_bootstraps_nothing_while_a_cluster_may_exist(tmp_path):
     with Machines(3) as machines:

@@ -1,6 +1,7 @@
 """Runs the example with the real Patroni, etcd and PostgreSQL."""
 
 import re
+import signal
 
 import pytest
 
@@ -8,6 +9,18 @@ from cluster import CALM
 from tour import Tour
 
 
+@pytest.mark.weight(2)
+@pytest.mark.limit(600)
+def test_the_vip_and_the_service_lead_to_the_primary():
+    """The tour verifies that before its first switchover, where this test interrupts it."""
+    with Tour("patroni", TOUR_TIMING=CALM) as tour:
+        tour.read_until(r"doctor found no problem", timeout=500)
+        tour.signal(signal.SIGINT)
+        assert tour.ended_by(signal.SIGINT), tour.text
+        tour.assert_gone()
+
+
+@pytest.mark.release
 @pytest.mark.weight(2)
 @pytest.mark.limit(600)
 def test_doctor_is_content_and_no_writer_reaches_a_replica(say):

@@ -5,13 +5,31 @@ import time
 
 import pytest
 
-from bounds import timed_in_release
-from cluster import CALM, Cluster, ip, wait_until
-from restarts import LONG_LEASE
+from cluster import CALM, FAILED, Cluster, ip, wait_until
 
+NODES_MAX = 64
 VIPS_MAX = 16384
 
 
+def test_the_last_of_sixty_four_members_holds_a_vip_and_fails_over():
+    """Only the three voters and the last member run."""
+    with Cluster(4, founders=3) as cluster:
+        a, last = cluster["a"], cluster["d"]
+        cluster.start("a", "b", "c").wait_formed()
+        for number in range(NODES_MAX - len(cluster.nodes)):
+            a.vipctl("node", "add", f"absent{number}", f"127.0.0.1:{8000 + number}")
+        a.vipctl("node", "add", last.name, last.endpoint)
+        assert "64" in a.vipctl("node", "add", "surplus", "127.0.0.1:9000", code=FAILED)["error"]
+        last.extra["join"] = json.dumps([a.endpoint])
+        cluster.start(last.name).wait_formed()
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        cluster.move(vip, last)
+        last.kill()
+        cluster.wait_held(vip, but=[last.name])
+
+
+@pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.limit(600)
 def test_sixty_four_nodes(say):
@@ -83,12 +101,12 @@ def events(cluster, kind):
     return [row for row in cluster.any().rows("history", "--limit", "100000") if row["kind"].startswith(kind)]
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.limit(400)
-@timed_in_release
-def test_a_node_with_thousands_of_vips_dies_and_runs_again(is_timed, say):
+def test_a_node_with_thousands_of_vips_dies_and_runs_again(say):
     """At once: it has them still. Later: another node has them, and neither takes the other for a stranger."""
-    with Cluster(3, profile=CALM if is_timed else LONG_LEASE) as cluster:
+    with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         a, b = cluster["a"], cluster["b"]
         many = [f"10.77.{10 + number // 250}.{number % 250 + 1}" for number in range(9000)]

@@ -101,7 +101,7 @@ def get_doctor_output(node):
 
 
 @pytest.mark.exclusive
-@pytest.mark.parametrize("own_addresses", [True, False], ids=["own-addresses", "no-addresses"])
+@pytest.mark.parametrize("own_addresses", [True, pytest.param(False, marks=pytest.mark.release)], ids=["own-addresses", "no-addresses"])
 @timed_in_release
 def test_256_interfaces_carry_vips_and_fail_over(own_addresses, is_timed):
     """If the routers have their own addresses in the VLANs, vipd selects the interfaces itself, and eth0

@@ -13,8 +13,12 @@ from traffic import run_script
 SETTLE_S = 3
 
 
-@pytest.mark.parametrize("family", [4, 6])
-@pytest.mark.parametrize("translated", [False, True])
+@pytest.mark.parametrize(("translated", "family"), [
+    (True, 4),
+    (False, 6),
+    pytest.param(False, 4, marks=pytest.mark.release),
+    pytest.param(True, 6, marks=pytest.mark.release),
+])
 def test_local_clients_keep_connections_when_the_vip_moves(say, family, translated):
     with contextlib.ExitStack() as stack:
         scene = Scene(stack, family, translated)
