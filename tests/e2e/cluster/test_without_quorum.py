@@ -18,6 +18,7 @@ from waits import after, eventually, stays
 STATELESS = ("10.77.1.1", "fd77::1:1")
 EXCLUSIVE = "10.77.1.9"
 SERVER = "10.99.9.9"  # A check passes on the nodes that have this address.
+DECISION_S = 8  # A lease of the timing CALM ends within this time, and the last candidate has had its turn.
 
 
 def read_applied_index(node):
@@ -39,6 +40,7 @@ class Outage(DaemonStage):
             cluster["a"].vipctl("vip", "set", address, "--unpin")
         self.wait_until_stored()
 
+    @verb
     def wait_until_stored(self):
         index = self.network["a"].vipctl("status")["index"]
         wait_until(lambda: all(read_applied_index(node) >= index for node in self.network), "every node has stored the VIPs")
@@ -74,6 +76,11 @@ class Outage(DaemonStage):
     @verb
     def expect_silence(self):
         eventually(self.list_answering_nodes, [[], []])
+
+    @verb
+    def expect_lasting_silence(self):
+        self.expect_silence()
+        stays(self.list_answering_nodes, [[], []], until=after(DECISION_S), every=0.1)
 
     @verb
     def expect_exclusive_down(self):
@@ -115,16 +122,16 @@ PAIR_ROWS = {
 }
 THREE_ROWS_IN_CI = {
     "holder-dies-too": "partition a; partition b; cut_power a; expect_served bc; cut_power b; expect_served c; pause c; expect_silence",
-}
-THREE_ROWS = {
     "two-die": "cut_power ab; expect_served c; boot b; expect_served bc; boot a; expect_leased",
     "blackout-one-boots": "cut_power abc; boot c; expect_served c; boot ab; expect_leased",
+    "drained-stays-out": "vipctl drain b --wait; wait_until_stored; cut_power ac; expect_lasting_silence",
+}
+THREE_ROWS = {
     "owner-cut-off": "port a off; expect_served bc; wait; port a on; expect_leased",
     "owner-behind-firewall": "partition a; expect_served bc; wait; expect_served bc; heal; expect_leased",
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",
     "bystander-returns": "port c off; expect_by_link c; port c on; wait; expect_leased; expect_served a",
     "long-lease": "repair c; cut_power a; expect_served b; boot c; wait; expect_served bc",
-    "drained-stays-out": "vipctl drain b --wait; cut_power ac; wait 8; expect_silence",
 }
 
 

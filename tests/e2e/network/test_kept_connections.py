@@ -9,24 +9,27 @@ import select
 import signal
 import socket
 import subprocess
-import time
 
 import pytest
 
+import control
 import kernel
 from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, ip, ip_batch, wait_until
 from reported import has_logged
+from restarts import client_can_ping, lengthen_leases
 from service_probes import read_metric
 from stories import cut_power
+from waits import after, stays
 
-PORT, FORWARDED_PORT = 7070, 7071
+PORT, FORWARDED_PORT, HEALTH_PORT = 7070, 7071, 7072
 VIP4, VIP6, EXCLUSIVE_VIP = "10.77.1.1", "fd77::1:1", "10.77.1.2"
 VIPS = (VIP4, VIP6)
 CONNECTIONS_MAX = 65536
 SHARE = 5000
+BEYOND_GRACE_S = 7
 EXTRA_MEMORY_MAX_BYTES = 64 << 20
 TCP_REPAIR, IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 19, 10, 0
-# A pause of 1.5 s moves the VIPs, and the node returns well within the grace.
+# A node that is cut off until its VIPs have moved reconnects well within the grace.
 BRISK = "{interval: 50ms, suspect: 500ms, promise: 600ms, margin: 20ms, election: 700ms}"
 
 
@@ -36,11 +39,11 @@ class Site:
     def __init__(self, cluster, sockets):
         self.cluster = cluster
         self.sockets = sockets
-        self.servers = {node: self._listen(node) for node in cluster}
+        self.servers = {node: self._listen(node, PORT) for node in cluster}
 
-    def _listen(self, node):
+    def _listen(self, node, port):
         server = kernel.inside(
-            node.netns, lambda: socket.create_server(("::", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
+            node.netns, lambda: socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=socket.SOMAXCONN)
         )
         server.settimeout(PATIENCE_S)
         return self.sockets.enter_context(server)
@@ -54,6 +57,24 @@ class Site:
     def set_vips(self, *options):
         for vip in VIPS:
             self.cluster.any().vipctl("vip", "set", vip, *options)
+
+    def require_check(self):
+        """Makes the VIPs require a check. Returns a socket for each node, whose closing makes the check fail there."""
+        listeners = {node: self._listen(node, HEALTH_PORT) for node in self.cluster}
+        self.cluster.any().vipctl("check", "add", "server", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s")
+        self.set_vips("--require", "server", "--wait")
+        return listeners
+
+    def wait_until_taken_from(self, node):
+        """Waits until the client's packets go to another node, which has the VIPs."""
+
+        def is_taken(vip):
+            successors = [other.mac() for other in self.cluster if other is not node and other.has(vip)]
+            if not successors or not client_can_ping(self.cluster, vip):
+                return False
+            return successors[0] in ip("-n", self.cluster.client, "neigh", "show", vip).stdout
+
+        wait_until(lambda: all(map(is_taken, VIPS)), f"the VIPs have left {node.name}")
 
     def move(self, node):
         for vip in VIPS:
@@ -115,6 +136,10 @@ def exchange(pairs):
         server.send(b"r")
     for client, _ in pairs:
         assert client.recv(1) == b"r"
+
+
+def keep_exchanging(pairs, until):
+    stays(lambda: exchange(pairs), None, until=until, every=0.1)
 
 
 def close(pairs):
@@ -195,7 +220,6 @@ def test_connections_are_reset_after_the_drain_timeout(site):
     wait_until(lambda: has_logged(a, "keeping-ended", "drain-timeout"), "a logs the end")
 
 
-@pytest.mark.release
 def test_the_default_timeout_of_a_wait_allows_for_the_drain_timeout(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -206,7 +230,6 @@ def test_the_default_timeout_of_a_wait_allows_for_the_drain_timeout(site):
     expect_reset(pairs)
 
 
-@pytest.mark.release
 def test_a_thousand_connections_outlive_several_moves_and_the_loss_of_a_holder(site):
     a, b, c = site.cluster
     site.add_vips()
@@ -230,23 +253,23 @@ def test_a_thousand_connections_outlive_several_moves_and_the_loss_of_a_holder(s
     exchange(on_a + on_b)
 
 
-@pytest.mark.release
-@pytest.mark.short_lease
-@pytest.mark.parametrize("fault", ["pause", "cut"])
-def test_new_connections_outlive_a_short_absence_of_the_owner(fault):
-    with open_site(BRISK) as site:
-        a = site.cluster["a"]
+@pytest.mark.parametrize(("fault", "profile"), [
+    pytest.param("pause", CALM, id="pause"),
+    pytest.param("cut", BRISK, id="cut", marks=[pytest.mark.release, pytest.mark.short_lease]),
+])
+def test_new_connections_outlive_a_short_absence_of_the_owner(fault, profile):
+    with open_site(profile) as site:
+        a, _, c = site.cluster
+        c.vipctl("leader", "transfer", "c", "--wait")  # An election would use up most of the grace.
         site.add_vips()
-        pairs = site.connect(a, count=500)
-        begun = time.monotonic()
+        pairs = site.connect(a, count=100)
         if fault == "pause":
             a.stop()
         else:
             site.cluster.isolate("a", everything=True)
-        wait_until(lambda: all(any(node.has(vip) for node in site.cluster if node is not a) for vip in VIPS), "the VIPs move")
+        site.wait_until_taken_from(a)
         for client, _ in pairs:
             client.send(b"p")
-        time.sleep(max(begun + 1.5 - time.monotonic(), 0))
         a.cont()
         site.cluster.heal()
         for _, server in pairs:
@@ -254,7 +277,6 @@ def test_new_connections_outlive_a_short_absence_of_the_owner(fault):
         exchange(pairs)
 
 
-@pytest.mark.release
 @pytest.mark.parametrize("how", ["kill", "announced"])
 def test_connections_outlive_restarts_of_both_daemons(site, how):
     a, b, _ = site.cluster
@@ -262,18 +284,18 @@ def test_connections_outlive_restarts_of_both_daemons(site, how):
     site.add_vips()
     pairs = site.connect(a, count=20) + site.connect(a, port=FORWARDED_PORT)
     site.move(b)
+    site.wait_until_kept(a, len(pairs))
+    lengthen_leases(site.cluster)
     for node in (a, b):
         exchange(pairs)
         node.signal(signal.SIGKILL if how == "kill" else signal.SIGUSR2)
         node.process.wait(PATIENCE_S)
         node.start()
-        until = time.monotonic() + 7  # This is longer than the grace.
-        while time.monotonic() < until:
-            exchange(pairs)
+        keep_exchanging(pairs, until=lambda node=node: (control.ask(node.control, "daemon") or {}).get("caught_up"))
+        keep_exchanging(pairs, until=after(BEYOND_GRACE_S))
     site.wait_until_kept(a, len(pairs))
 
 
-@pytest.mark.release
 def test_a_clean_stop_waits_for_a_download_that_the_server_has_closed(site):
     a = site.cluster["a"]
     site.add_vips()
@@ -290,7 +312,6 @@ def test_a_clean_stop_waits_for_a_download_that_the_server_has_closed(site):
     assert not has_local_route(a)
 
 
-@pytest.mark.release
 def test_a_maintenance_waits_for_the_connections(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -303,24 +324,22 @@ def test_a_maintenance_waits_for_the_connections(site):
         assert maintenance.wait(PATIENCE_S) == 0
 
 
-@pytest.mark.release
 def test_a_maintenance_reports_the_connections_that_it_has_reset(site):
     a, b, _ = site.cluster
     site.add_vips()
     pairs = site.connect(a)
-    b.vipctl("settings", "set", "drain-timeout=2s")
-    done = b.vipctl_raw("maintenance", "run", "--nodes", "a,b", "--yes", "--", "true")
-    assert done.returncode == 0, done.stderr
-    assert [line.split(maxsplit=1)[1][:22] for line in done.stdout.splitlines() if "reset" in line] == ["a: reset 2 connections"]
+    with run_in_background(b, "maintenance", "run", "--nodes", "a,b", "--yes", "--", "true") as maintenance:
+        read_until(maintenance, "waiting for 2 open connections")
+        b.vipctl("settings", "set", "drain-timeout=1s")
+        output = maintenance.stdout.read()
+        assert maintenance.wait(PATIENCE_S) == 0, output
+    assert re.findall(r"\w+: reset \d+ connections", output) == ["a: reset 2 connections"]
     expect_reset(pairs)
 
 
-@pytest.mark.release
 @pytest.mark.parametrize("end", ["disable", "del", "exclusive", "check", "power"])
 def test_kept_connections_are_reset(site, end):
     a, b, _ = site.cluster
-    server = site.servers[a]
-    b.vipctl("check", "add", "server", "--tcp", f"127.0.0.1:{PORT}", "--every", "200ms")
     site.add_vips()
     pairs = site.connect(a)
     site.move(b)
@@ -329,9 +348,9 @@ def test_kept_connections_are_reset(site, end):
     if end == "exclusive":
         site.set_vips("--stateless", "no")
     elif end == "check":
-        site.set_vips("--require", "server")
+        listeners = site.require_check()
         exchange(pairs)
-        server.close()
+        listeners[a].close()
     elif end == "power":
         cut_power([a])
     else:
@@ -341,7 +360,6 @@ def test_kept_connections_are_reset(site, end):
         wait_until(lambda: not has_local_route(a), "a has removed its routes")
 
 
-@pytest.mark.release
 def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -355,7 +373,6 @@ def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
     exchange(site.connect(b, [VIP4], source=source))
 
 
-@pytest.mark.release
 def test_connections_to_a_virtual_mac_address_are_kept(site):
     a, b, _ = site.cluster
     site.add_vips("--vmac", "true")
@@ -364,7 +381,6 @@ def test_connections_to_a_virtual_mac_address_are_kept(site):
     exchange(pairs + site.connect(b))
 
 
-@pytest.mark.release
 def test_a_holder_without_the_ebpf_fence_resets_and_doctor_says_so():
     with open_site(b={"fence": "nftables"}) as site:
         a, b, _ = site.cluster
@@ -378,7 +394,6 @@ def test_a_holder_without_the_ebpf_fence_resets_and_doctor_says_so():
         expect_reset(on_b)
 
 
-@pytest.mark.release
 @pytest.mark.parametrize("how", ["pause", "kill"])
 def test_an_owner_that_returns_after_the_grace_keeps_nothing(site, how):
     a, b, _ = site.cluster
@@ -398,7 +413,6 @@ def test_an_owner_that_returns_after_the_grace_keeps_nothing(site, how):
             server.recv(1)
 
 
-@pytest.mark.release
 def test_a_keeper_accepts_no_new_connection_and_nothing_without_a_lease(site):
     a, b, _ = site.cluster
     site.forward_port(a)
@@ -420,7 +434,6 @@ def test_a_keeper_accepts_no_new_connection_and_nothing_without_a_lease(site):
     assert select.select([server], [], [], 1)[0] == []
 
 
-@pytest.mark.release
 def test_icmp_errors_and_fragments_reach_the_keeper(site):
     a, b, _ = site.cluster
     router, far = site.cluster.client, site.cluster.watcher
