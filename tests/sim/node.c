@@ -12,7 +12,7 @@
 #include "sim.h"
 #include "wire/report.h"
 
-#define IDLE_MAX 200 /* timers in a row that find nothing to do, and are due again at once */
+#define IDLE_MAX 200 /* timers in a row after which the core is due again at once */
 
 /* ------------------------------------------------------------------ when it runs next */
 
@@ -132,10 +132,10 @@ static void step(struct sim_node *node, struct event *event)
     node->next_action = 0;
     world.stats->steps++;
     world_note("step", node->slot, (uint64_t)event->type, node->actions->n);
-    bool idle = event->type == EV_TIMER && node->actions->n == 0 && !node->actions->more && node->actions->deadline <= event->now;
-    node->idle_steps = idle ? node->idle_steps + 1 : 0;
+    bool is_due_at_once = node->actions->more || node->actions->deadline <= event->now;
+    node->idle_steps = is_due_at_once ? node->idle_steps + (event->type == EV_TIMER) : 0;
     if (node->idle_steps > IDLE_MAX && !world.broken) { /* a rule that is due, and broken, stays due */
-        world_violated(VIOLATION_BUG, "%c turns without end: a deadline stays due, though there is nothing to do", 'a' + node->slot);
+        world_violated(VIOLATION_BUG, "%c turns without end: its core asks for step after step", 'a' + node->slot);
     }
     uint64_t bound = event->now + 1000 * MS;
     node->core_due = node->actions->more            ? event->now

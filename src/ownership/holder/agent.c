@@ -237,6 +237,16 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
     }
 }
 
+/* Returns whether the VIP waits because the kernel has recently refused to add or remove its address. */
+static bool awaits_retry(const struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    if (!bit_get(core->agent.failed, vip) || now >= core->agent.retry_at) {
+        return false;
+    }
+    core_deadline(actions, core->agent.retry_at);
+    return true;
+}
+
 /* Drops what N2 forbids; whether everything that must go has been asked to go. */
 static bool drop_forbidden(struct core *core, time_ns now, struct actions *actions)
 {
@@ -246,8 +256,7 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
             continue;
         }
-        if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
-            core_deadline(actions, core->agent.retry_at);
+        if (awaits_retry(core, vip, now, actions)) {
             continue;
         }
         if (n + asked >= ADDR_BATCH) {
@@ -266,98 +275,113 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
     return n == 0 && asked == 0;
 }
 
-/* What was in the kernel before this run had the right to it; false: there may be more of it. */
-static bool announce_kept(struct core *core, time_ns now, struct actions *actions)
+/* Returns how much of a batch the step's earlier actions have used. Half of it always remains, so every batch makes progress. */
+static unsigned count_used_room(const struct actions *actions)
 {
-    unsigned n = 0;
-    if (now >= core->agent.gate) {
+    return MIN(actions->n - actions->n_logs, ADDR_BATCH / 2);
+}
+
+static bool may_announce_kept(const struct core *core, unsigned vip, time_ns now)
+{
+    if (bit_get(core->link.granted, vip)) {
         return true;
     }
+    return core_is_leased(core, now) && now < core->agent.gate && !right_denied(core, vip) && right_allowed(core, vip, now);
+}
+
+/* Announces one batch of the addresses that were in the kernel before this node had the right to them. Returns whether there were any. */
+static bool announce_kept(struct core *core, time_ns now, struct actions *actions)
+{
+    const unsigned room = ADDR_BATCH - count_used_room(actions);
+    unsigned n = 0;
+
     FOR_VIP_BITS(vip, core, core->agent.silent[w] & ~core->agent.late[w]) {
-        if (n == ADDR_BATCH) {
-            return false;
+        if (n == room) {
+            return true;
         }
-        if (!right_denied(core, vip) && right_allowed(core, vip, now)) {
+        if (may_announce_kept(core, vip, now)) {
             n++;
             begin_hold(core, vip, now, actions);
-        }
-    }
-    return n == 0;
-}
-
-/* Adds one batch of the VIPs from the slot `first` on. */
-static void add_permitted(struct core *core, int first, time_ns now, struct actions *actions)
-{
-    unsigned n = 0;
-    for (int vip = first; vip < core->table->vips_end; vip++) {
-        const struct vip *v = &core->table->vips[vip];
-        if (!v->used || v->owner != core->slot || bit_get(core->agent.present, (unsigned)vip) ||
-            !core_link_for(core, vip) || !core_link_for(core, vip)->up) {
-            continue;
-        }
-        if (n >= ADDR_BATCH) {
-            core->agent.next_to_add = vip;
-            actions->more = true;
-            return;
-        }
-        if (roll_call_delays_vip(core, (unsigned)vip) || bit_get(core->link.granted, (unsigned)vip) ||
-            link_decision_blocks_vip(core, (unsigned)vip)) {
-            continue;
-        }
-        if (link_decision_delays_vip(core, (unsigned)vip, now)) {
-            core->hook.due = MIN(core->hook.due, now + core_interval(core));
-            continue;
-        }
-        if (rival_may_have_vip(core, (unsigned)vip)) { /* No hook may run for a VIP that another branch serves. */
-            if (right_permitted(core, (unsigned)vip, now)) {
-                (void)address_conflict_prepare_add(core, (unsigned)vip, &n, now, actions);
-            }
-            continue;
-        }
-        bool ready = hook_prepare_take(core, (unsigned)vip, &n, now, actions); /* asked for while others still let go */
-        if (!right_permitted(core, (unsigned)vip, now)) {
-            continue;
-        }
-        outage_start_on_release(core, vip, now);
-        if (bit_get(core->agent.failed, (unsigned)vip) && now < core->agent.retry_at) {
-            core_deadline(actions, core->agent.retry_at);
-            continue;
-        }
-        if (n >= ADDR_BATCH) {
-            core->agent.next_to_add = vip;
-            actions->more = true;
-            return;
-        }
-        if (!ready && vip_is_attached(v)) {
-            continue; /* its programs run one after the other */
-        }
-        if (tenure_prepare_add(core, (unsigned)vip, &n, now, actions) && ready) {
-            n++;
-            core_act(actions, ACT_ADDR_ADD, 0)->vip = (uint16_t)vip;
-        }
-    }
-}
-
-/* Adds and announces one batch of the VIPs that the link has given to this node. Returns whether there were any. */
-static bool add_granted(struct core *core, time_ns now, struct actions *actions)
-{
-    unsigned n = 0;
-
-    FOR_VIP_BITS(vip, core, core->link.granted[w] & (~core->agent.present[w] | core->agent.silent[w]) & ~core->agent.late[w]) {
-        if (actions->n >= ADDR_BATCH) {
-            break;
-        }
-        if (bit_get(core->agent.present, vip)) {
-            n++;
-            begin_hold(core, vip, now, actions);
-        } else if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
-            core_deadline(actions, core->agent.retry_at);
-        } else if (hook_prepare_take(core, vip, &n, now, actions)) {
-            n++;
-            core_act(actions, ACT_ADDR_ADD, 0)->vip = (uint16_t)vip;
         }
     }
     return n > 0;
+}
+
+/* Requests what precedes the address of a VIP that the table gives to this node, and counts that in `n`. Returns whether the address may be added. */
+static bool prepare_owned_add(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions)
+{
+    if (roll_call_delays_vip(core, vip) || link_decision_blocks_vip(core, vip)) {
+        return false;
+    }
+    if (link_decision_delays_vip(core, vip, now)) {
+        core->hook.due = MIN(core->hook.due, now + core_interval(core));
+        return false;
+    }
+    if (rival_may_have_vip(core, vip)) { /* No hook may run for a VIP that another branch serves. */
+        if (right_permitted(core, vip, now)) {
+            (void)address_conflict_prepare_add(core, vip, n, now, actions);
+        }
+        return false;
+    }
+    bool ready = hook_prepare_take(core, vip, n, now, actions); /* asked for while others still let go */
+    if (!right_permitted(core, vip, now)) {
+        return false;
+    }
+    outage_start_on_release(core, (int)vip, now);
+    if (awaits_retry(core, vip, now, actions)) {
+        return false;
+    }
+    if (!ready && vip_is_attached(&core->table->vips[vip])) {
+        return false; /* its programs run one after the other */
+    }
+    return tenure_prepare_add(core, vip, n, now, actions) && ready;
+}
+
+/* Does the same for a VIP that this node has by the table or by the link's decision. */
+static bool prepare_add(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions)
+{
+    if (bit_get(core->link.granted, vip)) {
+        return !awaits_retry(core, vip, now, actions) && hook_prepare_take(core, vip, n, now, actions);
+    }
+    return prepare_owned_add(core, vip, n, now, actions);
+}
+
+static bool lacks_address(const struct core *core, int vip, bool is_leased)
+{
+    const struct vip *v = &core->table->vips[vip];
+
+    if (bit_get(core->agent.present, (unsigned)vip)) {
+        return false;
+    }
+    if (bit_get(core->link.granted, (unsigned)vip)) {
+        return !bit_get(core->agent.late, (unsigned)vip);
+    }
+    return is_leased && v->used && v->owner == core->slot && core_link_for(core, vip) && core_link_for(core, vip)->up;
+}
+
+/* Adds one batch of the VIPs from the slot `first` on.
+ *
+ * While the kernel is slow, the caller drops these actions. So only their results, or the EV_LINKS that ends the wait, lead to the next batch.
+ * If this function set `due.vips`, the loop would repeat the batch without a pause, and starve the process for which the kernel waits. */
+static void add_missing(struct core *core, int first, time_ns now, struct actions *actions)
+{
+    const bool is_leased = core_is_leased(core, now);
+    unsigned n = count_used_room(actions);
+
+    for (int vip = first; vip < core->table->vips_end; vip++) {
+        if (!lacks_address(core, vip, is_leased)) {
+            continue;
+        }
+        if (n >= ADDR_BATCH) {
+            core->agent.next_to_add = vip;
+            actions->more = true;
+            return;
+        }
+        if (prepare_add(core, (unsigned)vip, &n, now, actions)) {
+            n++;
+            core_act(actions, ACT_ADDR_ADD, 0)->vip = (uint16_t)vip;
+        }
+    }
 }
 
 /* The leader can give such a VIP to the node that is serving it only if its last move is complete. */
@@ -447,17 +471,14 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
     if (core->agent.awaits_fence && RULE(N7_ADD)) {
         return;
     }
-    if (all_dropped && core->link.n_granted > 0 && add_granted(core, now, actions) && core_is_leased(core, now)) {
+    if ((!all_dropped && RULE(N3_ORDER)) || (!core_is_leased(core, now) && core->link.n_granted == 0)) {
+        return;
+    }
+    if (announce_kept(core, now, actions)) {
         core->due.vips = actions->more = true; /* The batch has used this step's room. */
         return;
     }
-    if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
-        if (announce_kept(core, now, actions)) {
-            add_permitted(core, 0, now, actions);
-        } else {
-            core->due.vips = actions->more = true;
-        }
-    }
+    add_missing(core, 0, now, actions);
 }
 
 /* What came of address operations. */
@@ -488,7 +509,7 @@ static void continue_adding(struct core *core, time_ns now, struct actions *acti
 
     core->agent.next_to_add = 0;
     core->agent.breath = false;
-    add_permitted(core, first, now, actions);
+    add_missing(core, first, now, actions);
     core->due.vips = actions->more = true; /* All VIPs are examined after the last batch. */
 }
 
