@@ -32,14 +32,40 @@ static int set_policy(int policy, int priority)
 }
 
 /* The kernel raises the soft limit with each signal. */
-static bool limit_time(void)
+static bool limit_time(rlim_t ms)
 {
     struct rlimit limit;
     if (getrlimit(RLIMIT_RTTIME, &limit) < 0 || limit.rlim_max <= 2 * PRIORITY_BUSY_MS * 1000) {
         return false; /* at the hard limit the kernel kills */
     }
-    limit.rlim_cur = PRIORITY_BUSY_MS * 1000;
+    limit.rlim_cur = ms * 1000;
     return setrlimit(RLIMIT_RTTIME, &limit) == 0;
+}
+
+static long count_sleeps(void)
+{
+    struct rusage usage = {0};
+    (void)getrusage(RUSAGE_THREAD, &usage);
+    return usage.ru_nvcsw;
+}
+
+/* Rests in place of leaving the real-time priority. A spinning thread gets about half of a processor, in slices that are short
+ * enough for its heartbeats. The limit applies to all threads, so it is lowered only while one of them spins. */
+static void rest_instead(void)
+{
+    static _Thread_local long n_sleeps_after_rest = -1;
+    static _Thread_local int n_rests_in_a_row;
+    const struct timespec rest = {.tv_nsec = PRIORITY_REST_MS * 1000000};
+
+    if (count_sleeps() != n_sleeps_after_rest) {
+        n_rests_in_a_row = 0;
+    }
+    if (n_rests_in_a_row < PRIORITY_SPIN_RESTS) {
+        n_rests_in_a_row++;
+    }
+    (void)nanosleep(&rest, NULL);
+    (void)limit_time(n_rests_in_a_row == PRIORITY_SPIN_RESTS ? PRIORITY_SLICE_MS : PRIORITY_BUSY_MS);
+    n_sleeps_after_rest = count_sleeps();
 }
 
 /* The kernel sends it to the thread that is meant. The nice value has been there all the while. */
@@ -51,9 +77,7 @@ static void on_busy(int signal)
         stopped_ms = now_ms();
         (void)set_policy(SCHED_OTHER, 0);
     } else {
-        struct timespec rest = {.tv_nsec = PRIORITY_REST_MS * 1000000};
-        (void)nanosleep(&rest, NULL);
-        (void)limit_time();
+        rest_instead();
     }
     errno = error;
 }
@@ -74,7 +98,7 @@ void priority_raise(void)
         (void)setpriority(PRIO_PROCESS, 0, PRIORITY_NICE);
     }
     struct sigaction busy = {.sa_handler = on_busy, .sa_flags = SA_RESTART};
-    if (sigaction(SIGXCPU, &busy, NULL) == 0 && limit_time()) {
+    if (sigaction(SIGXCPU, &busy, NULL) == 0 && limit_time(PRIORITY_BUSY_MS)) {
         returns = allow_again();
         (void)set_policy(SCHED_RR, REALTIME_PRIORITY);
     }
@@ -88,7 +112,7 @@ bool priority_was_raised(void)
 
 void priority_again(void)
 {
-    if (stopped_ms && now_ms() - stopped_ms >= PRIORITY_PAUSE_MS && limit_time()) {
+    if (stopped_ms && now_ms() - stopped_ms >= PRIORITY_PAUSE_MS && limit_time(PRIORITY_BUSY_MS)) {
         stopped_ms = 0;
         (void)set_policy(SCHED_RR, REALTIME_PRIORITY);
     }

@@ -9,12 +9,15 @@
  *
  * So it is a real-time process, of the lowest such priority, for as long as it behaves like one: a thread that computes for
  * PRIORITY_BUSY_MS without a rest - with thousands of addresses at a time, or by a bug - goes on with PRIORITY_NICE, and
- * nobody is kept from ending it. Where it could not become a real-time thread again after that, it takes a rest instead. */
+ * nobody is kept from ending it. Where it could not become a real-time thread again after that, it takes a rest instead.
+ * After PRIORITY_SPIN_RESTS such rests without any other sleep, it is spinning, and rests after each PRIORITY_SLICE_MS until it sleeps. */
 
 #define PRIORITY_NICE (-15)
 #define PRIORITY_BUSY_MS 200  /* as the kernel counts: in ticks */
 #define PRIORITY_PAUSE_MS 1000 /* until it may be a real-time thread again */
 #define PRIORITY_REST_MS 10
+#define PRIORITY_SPIN_RESTS 4
+#define PRIORITY_SLICE_MS 8
 #define PRIORITY_TURN_MS 1
 
 /* Raises the calling process, to both if they are to be had, and to PRIORITY_NICE only from below. Needs CAP_SYS_NICE or

@@ -85,17 +85,37 @@ static int64_t processor_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* Where it could not come back: it rests, is back to work, and stays what it is. */
-static int resting(void)
+static long count_sleeps(void)
 {
     struct rusage usage;
-    for (int64_t began = processor_ms(); processor_ms() - began < 5 * PRIORITY_BUSY_MS;) {
-        if (!priority_is_realtime()) {
-            return 6;
-        }
-    }
     getrusage(RUSAGE_THREAD, &usage);
-    return usage.ru_nvcsw >= 3 ? 0 : 7;
+    return usage.ru_nvcsw;
+}
+
+/* Computes for `ms` of processor time, and returns how often the thread slept meanwhile. */
+static long compute(int64_t ms)
+{
+    long before = count_sleeps();
+    for (int64_t began = processor_ms(); processor_ms() - began < ms;) {
+    }
+    return count_sleeps() - before;
+}
+
+/* A thread that could not become a real-time thread again rests instead: seldom at first, often once it spins, and seldom again after it
+ * has slept. With 100 ticks a second, the kernel lets a slice last for up to 20 ms. */
+static int resting(void)
+{
+    const int64_t slice_max_ms = 25;
+
+    (void)compute(PRIORITY_BUSY_MS * (PRIORITY_SPIN_RESTS + 1));
+    if (compute(PRIORITY_BUSY_MS) < PRIORITY_BUSY_MS / slice_max_ms) {
+        return 7;
+    }
+    usleep(1000);
+    if (compute(PRIORITY_BUSY_MS / 2) > 2) {
+        return 8;
+    }
+    return priority_is_realtime() ? 0 : 9;
 }
 
 /* It goes on with its nice value, has to wait, and is what it was when it rests again: as often as it happens, and though
