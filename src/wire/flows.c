@@ -40,8 +40,10 @@ enum flow_flag
     FLAG_ENDED = 8,
     FLAG_DNAT = 16,
     FLAG_KEPT = 32,
+    FLAG_BEGAN_IN_DRAIN = 64,
 };
-#define KNOWN_FLAGS (FLAG_IPV6 | FLAG_UDP | FLAG_SEEN | FLAG_ENDED | FLAG_DNAT | FLAG_KEPT)
+#define KNOWN_FLAGS                                                                                          \
+    (FLAG_IPV6 | FLAG_UDP | FLAG_SEEN | FLAG_ENDED | FLAG_DNAT | FLAG_KEPT | FLAG_BEGAN_IN_DRAIN)
 
 _Static_assert(FLOWS_MAX == (DATAGRAM_SENT_MAX - HEADER_BYTES) / IPV4_FLOW_BYTES,
                "FLOWS_MAX IPv4 flows fill a datagram");
@@ -111,7 +113,7 @@ static uint8_t *encode_flow(uint8_t *at, const struct flow_copy *flow)
 
     *at = (uint8_t)((is_ipv6 ? FLAG_IPV6 : 0) | (flow->udp ? FLAG_UDP : 0) | (flow->seen ? FLAG_SEEN : 0) |
                     (flow->ended ? FLAG_ENDED : 0) | (flow->dnat ? FLAG_DNAT : 0) |
-                    (flow->kept ? FLAG_KEPT : 0));
+                    (flow->kept ? FLAG_KEPT : 0) | (flow->began_in_drain ? FLAG_BEGAN_IN_DRAIN : 0));
     at++;
     memcpy(at, flow->client.addr.bytes, addr_bytes);
     at += addr_bytes;
@@ -256,6 +258,7 @@ static bool decode_flow(const uint8_t **at, const uint8_t *end, struct flow_copy
     ret->udp = (flags & FLAG_UDP) != 0;
     ret->dnat = (flags & FLAG_DNAT) != 0;
     ret->kept = (flags & FLAG_KEPT) != 0;
+    ret->began_in_drain = (flags & FLAG_BEGAN_IN_DRAIN) != 0;
     ret->seen = (flags & FLAG_SEEN) != 0;
     ret->ended = (flags & FLAG_ENDED) != 0;
     return true;

@@ -13,7 +13,7 @@
 static const char DRAIN_HINT[] = "the backend stays drained; to wait longer, use --timeout 10m";
 static const char STICKY_DRAIN_HINT[] =
     "the backend stays drained; to wait longer, use --timeout 10m; but the service is sticky, so a client "
-    "whose connections overlap stays until you stop the server";
+    "stays while a connection from before the drain is open";
 /* timeout of one "wait" request; the daemon replies within a second */
 #define WAIT_REQUEST_TIMEOUT_MS 3000u
 
@@ -133,8 +133,8 @@ static const char *describe_drain_result(const struct vipd_value *service, const
         return "drained, no connections remain";
     }
     if (has_text(service, "sticky", "client")) {
-        return "drained: new clients go to other backends, and sticky clients stay while they have a "
-               "connection there";
+        return "drained: new clients go to other backends, and sticky clients follow when their present "
+               "connections have ended";
     }
     return "drained: new connections go to other backends";
 }

@@ -254,7 +254,8 @@ static __always_inline int create_flow(struct work *work, const struct backend_v
     }
     work->flow.ifindex = work->from;
     work->flow.seen_s = work->now_s;
-    work->flow.flags = work->flow.answer_flags = 0;
+    work->flow.flags = flow_get_initial_flags(backend);
+    work->flow.answer_flags = 0;
     work->flow.sequence = work->flow.acknowledged = work->flow.stamp = work->flow.echo = 0;
     work->flow.kind = choose_flow_kind(work, backend);
     work->flow.port = work->packet.source_port;
@@ -646,6 +647,7 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             }
             work->from = client_ifindex ? client_ifindex : work->from;
             work->needs_reply_refresh = flow->ifindex != work->from || flow->seen_s != work->now_s;
+            forget_ended_drain(flow, backend);
             update_flow_for_client_packet(flow, work);
             if (work->tcp_flags & TCP_ACK &&
                 (flow->kind == FLOW_LINK || work->needs_reply_refresh || !flow->acknowledged)) {
@@ -787,7 +789,8 @@ static __always_inline int handle_packet_from_owner(struct __sk_buff *skb, struc
         work->needs_reply_refresh = flow->seen_s != work->now_s;
         if ((work->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN) {
             /* The flags belong to an earlier connection from this port. */
-            flow->flags = flow->answer_flags = 0;
+            flow->flags = flow_get_initial_flags(backend);
+            flow->answer_flags = 0;
         }
         update_flow_for_client_packet(flow, work);
     }

@@ -263,7 +263,7 @@ static void count_and_probe_open_flow(void *ud, const struct tuple *key, const s
 
     tally->n_open_flows++;
     if (backend) {
-        sticky_update_flow(balance, key, &backend->value, true);
+        sticky_update_flow(balance, key, flow, &backend->value, true);
     }
     if (is_co_forwarded_flow_of_removed_service(flow, port)) {
         inject_keepalive_if_due(&tally->keepalive, key, flow, KEEPALIVE_RESET);

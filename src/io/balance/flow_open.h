@@ -23,6 +23,20 @@ static inline __attribute__((always_inline)) int flow_is_translated(const struct
     return flow->kind == FLOW_NAT || flow->kind == FLOW_DNAT;
 }
 
+/* Returns the flags with which a flow to this backend begins. */
+static inline __attribute__((always_inline)) __u16 flow_get_initial_flags(const struct backend_value *backend)
+{
+    const __u16 state = backend->flags & (BACKEND_STICKY | BACKEND_WORKING | BACKEND_ACCEPTS_NEW);
+    return state == (BACKEND_STICKY | BACKEND_WORKING) ? FLOW_BEGAN_IN_DRAIN : 0;
+}
+
+/* Returns whether the flow's backend is being drained, and already was when the flow began. */
+static inline __attribute__((always_inline)) int flow_began_in_drain(const struct flow_value *flow,
+                                                                     const struct backend_value *backend)
+{
+    return flow->flags & FLOW_BEGAN_IN_DRAIN && !(backend->flags & BACKEND_ACCEPTS_NEW);
+}
+
 /*
  * Returns whether a flow is neither closed nor timed out. If the flow's packets are forwarded unchanged
  * (FLOW_LINK), this host sees only those of the client, so the client's FIN alone closes the flow.

@@ -99,6 +99,19 @@ static struct tuple make_flow_key(const struct flow_copy *flow)
     return make_tuple(&flow->client, &flow->vip, flow->udp ? IPPROTO_UDP : IPPROTO_TCP);
 }
 
+static uint16_t get_flags_of_received_flow(const struct flow_copy *flow)
+{
+    uint16_t flags = FLOW_ANSWERED;
+
+    if (flow->ended) {
+        flags |= FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;
+    }
+    if (flow->began_in_drain) {
+        flags |= FLOW_BEGAN_IN_DRAIN;
+    }
+    return flags;
+}
+
 /*
  * Adds a received flow to the batch. If the flow's client is behind this host, such as a container,
  * `transit_ifindex` is the interface that leads to it. Otherwise it is 0.
@@ -111,11 +124,8 @@ static void add_flow_to_batch(const struct backend_value *backend, const struct 
                                .ifindex = transit_ifindex,
                                .seen_s = now_s,
                                .port = htons(flow->port),
-                               .flags = FLOW_ANSWERED};
+                               .flags = get_flags_of_received_flow(flow)};
 
-    if (flow->ended) {
-        value.flags |= FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;
-    }
     if (flow->seen && !flow->dnat) {
         value.kind = transit_ifindex ? FLOW_TRANSIT : FLOW_LINK;
     } else {
@@ -158,7 +168,8 @@ int balance_import_flows(struct balance *balance, const struct flow_copy *flows,
         uint32_t transit_ifindex = transit_import_flow(balance, &flow);
         if (backend) {
             const struct tuple key = make_flow_key(&flow);
-            sticky_update_flow(balance, &key, backend, !flow.ended);
+            const struct flow_value value = {.flags = get_flags_of_received_flow(&flow)};
+            sticky_update_flow(balance, &key, &value, backend, !flow.ended);
         }
         /*
          * A flow is skipped if its backend is on this host and sees the client's address, because this host

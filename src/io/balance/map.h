@@ -271,6 +271,8 @@ enum flow_flag
     /* In answer_flags, the bits from this one up count the keepalive probes that were sent since the client's
      * last packet. */
     FLOW_PROBE_UNIT = 256,
+    /* This bit is only in `flags`. The flow got a backend that accepted no new clients (sticky.bpf.h). */
+    FLOW_BEGAN_IN_DRAIN = 0x8000,
 };
 
 /* The traffic from clients to a backend through this node. The key is the backend's id. */

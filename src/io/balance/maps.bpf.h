@@ -422,6 +422,7 @@ struct work
     struct tuple sticky_key;
     struct sticky_flows sticky_flows; /* Only the first position is ever written. */
     __u64 sticky_backend;             /* the result of find_sticky_backend(), or 0 */
+    __u64 began_in_drain;             /* whether the flow that this function has just read began in a drain */
     struct
     {
         __u16 unused, mtu;

@@ -167,7 +167,7 @@ void neighbours_expire(const struct balance *balance);
 
 /* Lists an open flow in the map `sticky`, or removes a closed one, if its backend works and belongs to a
  * sticky service. */
-void sticky_update_flow(const struct balance *balance, const struct tuple *key,
+void sticky_update_flow(const struct balance *balance, const struct tuple *key, const struct flow_value *flow,
                         const struct backend_value *backend, bool is_open);
 
 /* Makes open sockets look up their route to an IPv6 address again. */

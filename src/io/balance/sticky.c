@@ -3,6 +3,8 @@
 
 #include "io/balance/private.h"
 
+#include "io/balance/flow_open.h"
+
 /* Returns the position of the flow, or else a free one, or else the last. */
 static struct flow_ports *find_position(struct sticky_flows *known, const struct tuple *key)
 {
@@ -19,7 +21,7 @@ static struct flow_ports *find_position(struct sticky_flows *known, const struct
     return position;
 }
 
-void sticky_update_flow(const struct balance *balance, const struct tuple *key,
+void sticky_update_flow(const struct balance *balance, const struct tuple *key, const struct flow_value *flow,
                         const struct backend_value *backend, bool is_open)
 {
     if (!(backend->flags & BACKEND_STICKY) || !(backend->flags & BACKEND_WORKING)) {
@@ -36,6 +38,9 @@ void sticky_update_flow(const struct balance *balance, const struct tuple *key,
     bool is_listed = position->client == key->source_port && position->vip == key->target_port;
     if (is_listed == is_open) {
         return;
+    }
+    if (is_open && position->vip != 0 && flow_began_in_drain(flow, backend)) {
+        return; /* The flow must not displace one that keeps the client on the backend. */
     }
     *position = (struct flow_ports){.client = key->source_port, .vip = is_open ? key->target_port : 0};
     (void)bpf_map_update_elem(MAP_FD(balance, sticky), &client, &known,

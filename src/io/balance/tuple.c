@@ -79,7 +79,8 @@ void make_flow_sync_record(const struct tuple *key, const struct flow_value *val
         .seen = value->kind != FLOW_NAT,
         .dnat = value->kind == FLOW_DNAT,
         .ended = flags & (FLOW_RESET | FLOW_MUST_RESET) || (flags & closing_fins) == closing_fins,
-        .begins = flags == 0,
+        .began_in_drain = value->flags & FLOW_BEGAN_IN_DRAIN,
+        .begins = (flags & ~(uint32_t)FLOW_BEGAN_IN_DRAIN) == 0,
         .backend = value->backend,
     };
 }

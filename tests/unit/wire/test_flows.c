@@ -29,6 +29,7 @@ static struct flow_copy make_flow(uint8_t family, uint8_t i)
     made.seen = i % 3 == 0;
     made.ended = i % 5 == 0;
     made.kept = i % 7 == 0;
+    made.began_in_drain = i % 4 == 0;
     made.backend = 0xfedcba9876543210ull - i;
     return made;
 }
