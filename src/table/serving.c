@@ -27,12 +27,13 @@ static bool passes_on_any_node(const struct table *table, const struct check *ch
 }
 
 /* A weighted check only ranks the nodes. But if a VIP has no other checks, and they all fail everywhere, then
- * nothing shows that its application runs. */
+ * nothing shows that its application runs. With basic alarms that is no fault, because such a check may be a
+ * mere preference. */
 static struct fault find_fault_of_weighted_checks(const struct table *table, const struct vip *vip)
 {
     uint64_t checks = table_checks_of(table, vip);
 
-    if (checks == 0 || (checks & table->required) != 0) {
+    if (table->settings.has_basic_alarms || checks == 0 || (checks & table->required) != 0) {
         return (struct fault){.kind = CONDITION_NONE};
     }
     FOR_BITS(slot, checks) {

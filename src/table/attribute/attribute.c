@@ -138,7 +138,8 @@ const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
  * users. */
 const struct attribute SETTING_ATTRIBUTES[] = {
     /** With `all`, notifications [warn of every lasting problem](messages.md#alerts). With `basic`, they
-     * report only outages and failures, and `/healthz` ignores the faults of held VIPs. */
+     * report only outages and failures, `/healthz` ignores the faults of held VIPs, and weighted checks
+     * only rank the nodes. */
     {"alarms", 0, &ATTRIBUTE_WORD, MEMBER(settings, has_basic_alarms), .since = 8, .words = {"all", "basic"},
      .help = "whether notifications warn of every lasting problem, and /healthz fails while a held VIP is not served"},
     {"announce", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys count, interval and refresh, and optionally rate",
