@@ -105,8 +105,47 @@ static bool ends_older_problem(const struct table *table, const struct notice_ev
     return false;
 }
 
+/* Returns whether `alert` has paged for the outage that the history entry `outage` records. */
+static bool is_alert_of_outage(const struct alert *alert, const struct history *outage)
+{
+    const int64_t start_ms = outage->at_ms - outage->took_ms;
+
+    if (alert->severity != SEVERITY_CRITICAL || alert->since_ms > outage->at_ms) {
+        return false;
+    }
+    if (outage->subject[0] == '\0' || alert->subject_kind != ALERT_SUBJECT_VIP) {
+        return alert->since_ms >= start_ms; /* An older alert is about a VIP that was down already. */
+    }
+    return streq(alert->subject, outage->subject) && (alert->ended_ms == 0 || alert->ended_ms >= start_ms);
+}
+
+/*
+ * Returns the severity of the event that records a past outage. The outage is over, so nobody needs to be
+ * woken. But with basic alarms, a receiver relies on a page for every outage. The table does not know whether
+ * a node without a quorum has sent one, and after a power cut none has.
+ */
+static enum severity get_severity_of_past_outage(const struct table *table, const struct receiver *receiver,
+                                                 const struct history *outage)
+{
+    const int slot = table_receiver_by_name(table, receiver->name);
+
+    if (!table->settings.has_basic_alarms || slot == SLOT_NONE) {
+        return SEVERITY_WARNING;
+    }
+    if (outage->no_majority) {
+        return SEVERITY_CRITICAL;
+    }
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        if (alert->announced[slot] != 0 && is_alert_of_outage(alert, outage)) {
+            return SEVERITY_WARNING;
+        }
+    }
+    return SEVERITY_CRITICAL;
+}
+
 /* Adapts an event to a table that stores alerts. Returns false if an alert reports the same. */
-static bool adapt_event_to_alerts(const struct table *table, struct notice_event *event)
+static bool adapt_event_to_alerts(const struct table *table, const struct receiver *receiver,
+                                  struct notice_event *event)
 {
     bool is_about_problem =
         (EVENT_KINDS[event->entry->kind].flags & (EVENT_BEGINS_PROBLEM | EVENT_ENDS_PROBLEM)) != 0;
@@ -115,15 +154,15 @@ static bool adapt_event_to_alerts(const struct table *table, struct notice_event
         return true;
     }
     if (event->entry->kind == HISTORY_OUTAGE) {
-        event->severity = SEVERITY_WARNING; /* It is over, so nobody needs to be woken. */
+        event->severity = get_severity_of_past_outage(table, receiver, event->entry);
     }
     return !is_about_problem || event->severity == SEVERITY_INFO || ends_older_problem(table, event);
 }
 
-void notice_start_event_iterator(struct notice_walk *walk, const struct table *table, uint64_t from,
-                                 uint64_t end)
+void notice_start_event_iterator(struct notice_walk *walk, const struct table *table,
+                                 const struct receiver *receiver, uint64_t from, uint64_t end)
 {
-    *walk = (struct notice_walk){.at = {.table = table, .entry = from}, .end = end};
+    *walk = (struct notice_walk){.at = {.table = table, .entry = from}, .receiver = receiver, .end = end};
 }
 
 bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
@@ -137,7 +176,7 @@ bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
             walk->event.to = event.to;
             memcpy(walk->event.subject, event.subject, sizeof walk->event.subject);
             ret->entry = &walk->event;
-            if (adapt_event_to_alerts(walk->at.table, ret)) {
+            if (adapt_event_to_alerts(walk->at.table, walk->receiver, ret)) {
                 return true;
             }
         }
@@ -350,7 +389,10 @@ static bool is_aftermath(const struct notice_event *event)
     if (event->severity == SEVERITY_INFO) {
         return kind != HISTORY_NOTIFY_TEST;
     }
-    return event->over || kind == HISTORY_MOVE || kind == HISTORY_OUTAGE || kind == HISTORY_UNIT_RUNS;
+    if (kind == HISTORY_OUTAGE) {
+        return event->severity != SEVERITY_CRITICAL;
+    }
+    return event->over || kind == HISTORY_MOVE || kind == HISTORY_UNIT_RUNS;
 }
 
 /*
@@ -377,8 +419,8 @@ void notice_check_if_message_is_due(const struct api_view *view, const struct re
     struct notice_walk walk;
 
     *ret = check_unheld_vips(view, receiver, end);
-    notice_start_event_iterator(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver),
-                                end);
+    notice_start_event_iterator(&walk, view->table, receiver,
+                                notice_get_first_unsent_entry(view->table, receiver), end);
     while (notice_get_next_event(&walk, &event)) {
         if (!notice_filter_matches_event(view->table, receiver, &event) ||
             is_deferred_delivery_failure_event(receiver, event.entry)) {

@@ -27,13 +27,14 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
 struct notice_walk
 {
     struct history_iterator at;
-    uint64_t end;         /* the number of the first history entry after the range */
-    struct history event; /* the current event, expanded to an entry of its own */
+    const struct receiver *receiver; /* An event's severity may depend on what this receiver has been sent. */
+    uint64_t end;                    /* the number of the first history entry after the range */
+    struct history event;            /* the current event, expanded to an entry of its own */
 };
 
 /* Starts `walk` over the history entries from number `from` up to, but not including, `end`. */
-void notice_start_event_iterator(struct notice_walk *walk, const struct table *table, uint64_t from,
-                                 uint64_t end);
+void notice_start_event_iterator(struct notice_walk *walk, const struct table *table,
+                                 const struct receiver *receiver, uint64_t from, uint64_t end);
 
 /* Stores the next event of `walk` in `*ret`, whose `entry` is valid until the next call. Returns false at the
  * end of the range. */

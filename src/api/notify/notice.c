@@ -352,6 +352,8 @@ static void write_title_of_events(struct notice *notice, struct buffer *title)
 
     if (outage != NULL) {
         buffer_print(title, "%s", outage->text);
+    } else if (notice->over && notice->n_items == 0 && notice->unheld > 0) {
+        buffer_append(title, "resolved: the reported outage is over"); /* Other VIPs have their own alerts. */
     } else if (notice->over) {
         buffer_print(title, "resolved: %s",
                      notice->n_items > 0 ? notice->items[notice->n_items - 1].text
@@ -430,7 +432,7 @@ static void set_notice_severity_and_flags(struct notice *notice)
         const struct notice_item *item = &notice->items[i];
 
         notice->severity = MAX(item->severity, notice->severity);
-        if (notice->view->table->format < ALERTS_FORMAT) {
+        if (notice->view->table->format < ALERTS_FORMAT || item->severity == SEVERITY_CRITICAL) {
             notice->missed = MAX(item->entry->missed, notice->missed);
         }
         if (item->entry->kind == HISTORY_NOTIFY_TEST) {
@@ -459,7 +461,8 @@ static void collect_notice_items(struct notice *notice)
     struct notice_event event;
     struct notice_walk walk;
 
-    notice_start_event_iterator(&walk, table, notice_get_first_unsent_entry(table, notice->receiver),
+    notice_start_event_iterator(&walk, table, notice->receiver,
+                                notice_get_first_unsent_entry(table, notice->receiver),
                                 notice->receiver->end);
     while (notice_get_next_event(&walk, &event)) {
         if (notice_filter_matches_event(table, notice->receiver, &event)) {

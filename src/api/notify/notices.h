@@ -72,9 +72,9 @@ struct notice
     uint32_t unheld;
     uint32_t disabled;
 
-    /* Before format 8, these members count the VIPs that are down, and those of the largest past outage. */
-    uint32_t down;
-    uint32_t missed;
+    /* If either count is not 0, a later message reports that the VIPs are back. */
+    uint32_t down;   /* the VIPs that are down, but only before format 8 */
+    uint32_t missed; /* the VIPs of the largest past outage that this message reports as critical */
 
     struct buffer text; /* the message's body, as plain text */
 };

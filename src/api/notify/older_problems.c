@@ -104,7 +104,7 @@ static void replay_problem_entry(struct notice *notice, uint64_t number)
     struct notice_event event;
     struct notice_walk walk;
 
-    notice_start_event_iterator(&walk, table, number, number + 1);
+    notice_start_event_iterator(&walk, table, notice->receiver, number, number + 1);
     while (notice_get_next_event(&walk, &event) && event.number == number) {
         struct notice_item item = {.event = *event.entry, .backend = "", .severity = event.severity, .n = 1};
         bool begins = (EVENT_KINDS[event.entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0;

@@ -55,8 +55,9 @@ static const char *receive_after(struct story *story, const char *steps, struct 
     TEXT_COPY(ret->incident, notice->incident);
     notice_write_json(notice, false, &json);
     assert_int_equal(json.lost, 0);
-    story_commit_delivery(
-        story, (struct delivery_item){.what = DELIVERY_DONE, .end = receiver->end, .unheld = notice->down});
+    story_commit_delivery(story, (struct delivery_item){.what = DELIVERY_DONE,
+                                                        .end = receiver->end,
+                                                        .unheld = MAX(notice->down, notice->missed)});
     return ret->summary;
 }
 
@@ -201,6 +202,64 @@ static void test_weighted_check_that_fails_everywhere_is_an_outage(void **state)
                    "critical firing: VIP web is held, but*");
 }
 
+static void test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->settings.has_basic_alarms = true;
+    story->cluster->table->checks[0].spec.weight = 10;
+    table_index(story->cluster->table);
+    assert_matches(receive_after(story, "fail_check abc; wait 5s", &first), "warning firing: *");
+    assert_string_equal(receive_after(story, "wait 10s", &first), "");
+}
+
+/* Records that the VIP web was not held during the last 20 seconds. */
+static void record_past_outage(struct story *story, bool lacked_quorum)
+{
+    const int64_t now_ms = cluster_view(story->cluster).wall_ms;
+    uint16_t web = (uint16_t)story_find_web(story);
+    struct command command = {
+        .type = COMMAND_OUTAGE,
+        .outage = {.from_ms = now_ms - 20000,
+                   .until_ms = now_ms,
+                   .no_majority = lacked_quorum,
+                   .n_vips = 1,
+                   .vips = &web},
+    };
+
+    story_commit(story, &command);
+}
+
+static void test_unannounced_outage_pages_only_if_alarms_are_basic(void **state)
+{
+    struct story *story = *state;
+
+    for (int lacked_quorum = 0; lacked_quorum <= 1; lacked_quorum++) {
+        story->cluster->table->settings.has_basic_alarms = false;
+        record_past_outage(story, lacked_quorum);
+        assert_matches(receive_after(story, "", &first), "warning firing: *VIP web was not held*");
+        assert_string_equal(receive_after(story, "", &first), "");
+
+        story->cluster->table->settings.has_basic_alarms = true;
+        record_past_outage(story, lacked_quorum);
+        assert_matches(receive_after(story, "", &first), "critical firing: *VIP web was not held*");
+        assert_string_equal(receive_after(story, "", &first),
+                            "critical resolved: resolved: every VIP is held again");
+        assert_string_equal(receive_after(story, "", &first), "");
+    }
+}
+
+static void test_announced_outage_pages_once_if_alarms_are_basic(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->settings.has_basic_alarms = true;
+    assert_matches(receive_after(story, "limit c web; kill c; wait 10s", &first), "critical firing: DOWN: *");
+    assert_matches(receive_after(story, "limit abc web; wait 5s", &second), "critical resolved: *");
+    assert_matches(second.json, "*\"VipdOutage\"*");
+    assert_string_equal(receive_after(story, "wait 5s", &second), "");
+}
+
 static void test_unreachable_vip_is_recorded_as_an_outage(void **state)
 {
     const char *const outage[REPORT_PHRASES_MAX] = {"kind=outage subject=web"};
@@ -298,6 +357,9 @@ int main(void)
         STORY_TEST(test_stopped_node_is_a_warning_once_it_lasts),
         STORY_TEST(test_problem_without_an_event_is_sent_unless_alarms_are_basic),
         STORY_TEST(test_weighted_check_that_fails_everywhere_is_an_outage),
+        STORY_TEST(test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic),
+        STORY_TEST(test_unannounced_outage_pages_only_if_alarms_are_basic),
+        STORY_TEST(test_announced_outage_pages_once_if_alarms_are_basic),
         STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
         STORY_TEST(test_many_outages_fit_into_one_page),
         STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
