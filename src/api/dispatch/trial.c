@@ -68,12 +68,11 @@ static struct value *predict_service_effects(const struct api_call *call, const 
 
 /*
  * Returns whether a dry run treats the interface `name` of `node` as up. If the node has reported the
- * interface's state, that state is used. Any other interface counts as up, except for the loopback
- * interface, which cannot be an uplink.
+ * interface's state, that state is used. Any other interface counts as up.
  */
 static bool guess_link_is_up(const struct node *node, const char *name)
 {
-    bool up = !streq(name, "lo");
+    bool up = true;
 
     FOR_FIRST(link, node->links, node->n_links) {
         if (streq(link->name, name)) {

@@ -83,13 +83,19 @@ void view_set_notifications(struct view_source *r, struct api_notices notificati
 
 /* ---------------------------------------------------------------- the view */
 
-static unsigned interfaces(const void *netlink, const char **ret, unsigned max)
+/* Lists every name by which mirror_link_named() finds an interface. */
+static unsigned list_interface_names(const void *netlink, const char **ret, unsigned max)
 {
     unsigned n = 0;
 
     FOR_MIRROR_LINKS(link, netlink_mirror(netlink)) {
-        if (n < max && !link->loopback && !mirror_is_vmac(link)) {
+        if (n < max) {
             ret[n++] = link->name;
+        }
+        FOR_ALL(altname, link->altnames) {
+            if (n < max && (*altname)[0] != '\0') {
+                ret[n++] = *altname;
+            }
         }
     }
     return n;
@@ -257,7 +263,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .metrics = r->context->metrics,
         .notices = &r->notices,
         .interfaces_ud = r->context->netlink,
-        .interfaces = interfaces,
+        .interfaces = list_interface_names,
         .unit_listing = r->permitted_units,
         .program_listing = r->programs,
         .check_listing = r->check_programs,
