@@ -1,0 +1,185 @@
+"""Tests that the manual of vipd 0.7 still holds for a cluster that 0.7 has made, after its upgrade to this version."""
+
+import contextlib
+import json
+import socket
+
+import kernel
+import pytest
+from backend_hosts import BackendHost
+from cluster import CALM, PATIENCE_S, UNSAFE, Cluster, ip, ip_batch
+from receivers import WEB, run_inbox
+from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade, upgrade_node
+from restarts import client_can_ping
+from waits import eventually, stays, wait_listening
+
+pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 120)]
+
+VIP = "10.77.1.1"
+BACKENDS = ["10.77.0.201", "10.77.0.202"]
+CLIENTS = ["10.77.3.1", "10.77.3.2", "10.77.3.3"]  # Two of three clients must share a backend.
+PORT = 80
+# This server sends its own address, and keeps the connection until the client closes it.
+SERVER = f"""
+import contextlib, socketserver
+
+class Handler(socketserver.BaseRequestHandler):
+    def handle(self):
+        with contextlib.suppress(OSError):
+            self.request.sendall(self.request.getsockname()[0].encode())
+            self.request.recv(1)
+
+socketserver.ThreadingTCPServer(("", {PORT}), Handler).serve_forever()
+"""
+
+
+@contextlib.contextmanager
+def run_cluster_of_0_7(n_nodes):
+    """Yields a cluster that runs vipd 0.7, and holds the VIP web."""
+    old_vipd = build_vipd(RELEASE_0_7)
+    with Cluster(n_nodes, profile=CALM) as cluster:
+        for node in cluster:
+            node.start(vipd=old_vipd)
+        cluster.wait_formed()
+        cluster["a"].vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--wait")
+        yield cluster
+
+
+def upgrade(cluster):
+    finish_upgrade(*cluster)
+    cluster.wait_held("web")
+
+
+@contextlib.contextmanager
+def connect(cluster, client):
+    """Keeps a connection to the VIP open during the block, and yields the address of its backend."""
+    with kernel.inside(cluster.client, lambda: socket.create_connection((VIP, PORT), PATIENCE_S, (client, 0))) as connection:
+        yield connection.recv(100).decode()
+        connection.shutdown(socket.SHUT_WR)
+        assert connection.recv(1) == b""
+
+
+def find_backend(cluster, client):
+    with connect(cluster, client) as backend:
+        return backend
+
+
+def find_clients_of_one_backend(cluster):
+    """Returns a backend, and two clients that the hash sends to it."""
+    choices = {client: find_backend(cluster, client) for client in CLIENTS}
+    backend = max(BACKENDS, key=list(choices.values()).count)
+    return backend, [client for client in CLIENTS if choices[client] == backend][:2]
+
+
+def add_sticky_service(cluster, stack):
+    """Adds the service shop, whose servers run until the ExitStack `stack` is closed."""
+    for number, address in enumerate(BACKENDS):
+        host = BackendHost(cluster, stack, f"server{number}", [f"{address}/16"])
+        host.start("/usr/bin/python3", "-c", SERVER)
+        wait_listening(host.netns, f":{PORT}")
+    ip_batch([f"addr add {client}/16 dev eth0" for client in CLIENTS], cluster.client)
+    options = ["--to", ",".join(BACKENDS), "--sticky", "client", "--fall", "100"]  # A busy machine must not make a backend fail.
+    cluster["a"].vipctl("service", "add", "shop", "--vip", "web", "--port", str(PORT), *options, "--wait")
+
+
+def wait_until_backends_are_used(cluster):
+    owner = cluster.owner("web")
+    owner.vipctl("service", "undrain", "shop", BACKENDS[0], "--wait")
+    eventually(lambda: [backend["state"] for backend in owner.vipctl("service", "show", "shop")["backends"]], ["up", "up"])
+
+
+@contextlib.contextmanager
+def drain_under_a_client(cluster):
+    """Drains a backend, at which one client has a connection from before the drain, and one that began during the drain.
+
+    Yields the backend, the client, and a function that closes the older connection. Both connections must end in order."""
+    wait_until_backends_are_used(cluster)
+    drained, (proxy, other_client) = find_clients_of_one_backend(cluster)
+    with contextlib.ExitStack() as before_drain:
+        assert before_drain.enter_context(connect(cluster, proxy)) == drained
+        cluster["a"].vipctl("service", "drain", "shop", drained)
+        eventually(lambda: find_backend(cluster, other_client) != drained, what="the drain has begun")
+        with connect(cluster, proxy) as backend:
+            assert backend == drained
+            yield drained, proxy, before_drain.close
+
+
+def move_to_another_node(cluster):
+    cluster.move("web", next(other for other in cluster if other is not cluster.owner("web")))
+
+
+def test_drain_of_a_sticky_service_ends_although_the_connections_of_a_client_overlap():
+    with run_cluster_of_0_7(3) as cluster, contextlib.ExitStack() as stack:
+        add_sticky_service(cluster, stack)
+        upgrade(cluster)
+        with drain_under_a_client(cluster) as (drained, proxy, close_older_connection):
+            move_to_another_node(cluster)
+            eventually(lambda: find_backend(cluster, proxy), drained, "the older connection keeps its client after the move")
+            close_older_connection()
+            eventually(lambda: find_backend(cluster, proxy) != drained, what="the client leaves with its older connection")
+        cluster["a"].vipctl("service", "drain", "shop", drained, "--wait")
+
+
+def test_connection_that_began_in_a_drain_survives_a_move_to_a_node_with_0_7():
+    with run_cluster_of_0_7(3) as cluster, contextlib.ExitStack() as stack:
+        add_sticky_service(cluster, stack)
+        upgrade_node(cluster["a"])
+        cluster.move("web", cluster["a"])
+        with drain_under_a_client(cluster):
+            move_to_another_node(cluster)
+
+
+def test_weighted_check_that_fails_everywhere_only_ranks_the_nodes():
+    with run_cluster_of_0_7(1) as cluster:
+        node = cluster["a"]
+        node.vipctl("check", "add", "wanted", "--file", cluster.folder / "wanted", "--weight", "50")
+        node.vipctl("vip", "set", "web", "--require", "wanted", "--prefer", "a=100")
+        upgrade(cluster)
+        eventually(lambda: node.vipctl("check", "show", "wanted")["nodes"], {"a": "fails"})
+        eventually(lambda: client_can_ping(cluster, VIP))
+        stays(lambda: cluster.vip("web")["serving"])
+
+        node.vipctl("settings", "set", "alarms=all")
+        eventually(lambda: cluster.vip("web")["serving"], False)
+
+
+def test_critical_receiver_learns_of_a_power_cut():
+    with run_cluster_of_0_7(3) as cluster, run_inbox(cluster) as list_messages:
+
+        def list_messages_since_report():
+            """Returns the severity and the status of the message that reports the outage, and of all later ones."""
+            bodies = [json.loads(message["body"]) for message in list_messages("http")]
+            for position, body in enumerate(bodies):
+                if any(alert["labels"]["alertname"] == "VipdOutage" for alert in body["alerts"]) and "no quorum from" in body["text"]:
+                    return [(later["severity"], later["status"]) for later in bodies[position:]]
+            return []
+
+        cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+        upgrade(cluster)
+        for node in cluster:
+            node.kill()
+        eventually(lambda: not any(node.has(VIP) for node in cluster), what="the address has expired")
+        cluster.start().wait_formed()
+
+        assert eventually(list_messages_since_report)[0] == ("critical", "firing")
+        eventually(lambda: list_messages_since_report()[-1], ("critical", "resolved"))
+
+
+def test_interface_is_tracked_by_any_name_that_the_daemon_knows(tmp_path):
+    with run_cluster_of_0_7(1) as cluster:
+        node, document = cluster["a"], tmp_path / "cluster.yaml"
+        for name in ("uplink", "wan0"):
+            ip("-n", node.netns, "link", "property", "add", "dev", "eth0", "altname", name)
+        upgrade(cluster)
+
+        for name in ("uplink", "lo"):
+            assert "warning" not in node.vipctl("vip", "set", "web", "--track", name, "--wait")
+        for name in ("wan0", "lo"):
+            document.write_text(f"vips:\n  web: {{address: {VIP}/16, track: [{name}]}}\n")
+            assert node.vipctl("apply", "-f", document, "--dry-run")["moves"] == []
+            node.vipctl("apply", "-f", document, "--wait")
+        eventually(lambda: client_can_ping(cluster, VIP))
+
+        misspelt = node.vipctl_raw("vip", "set", "web", "--track", "uplnk")
+        assert misspelt.returncode == UNSAFE
+        assert 'did you mean "uplink"' in misspelt.stderr
