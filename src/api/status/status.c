@@ -133,6 +133,17 @@ static void put_slow_disks(const struct api_call *call, struct value *result)
     value_fill(call->arena, result, "slow_disks %p", disks);
 }
 
+/* Counts the connections that stay on former owners of stateless VIPs. Each node's row has its share. */
+static void put_kept_connections(const struct api_call *call, struct value *result)
+{
+    uint64_t n_kept = 0;
+
+    FOR_NODES(slot, call->table) {
+        n_kept += core_count_kept_connections(call->core, slot, call->now);
+    }
+    value_put_uint(call->arena, result, "kept_connections", n_kept);
+}
+
 struct value *api_show_status(const struct api_call *call)
 {
     struct value *result = value_row(call->arena, "cluster %s, quorum %d, leader %s, index %ju",
@@ -148,6 +159,7 @@ struct value *api_show_status(const struct api_call *call)
     struct value *maintenance = api_make_maintenance_summary(call);
     value_fill(call->arena, result, "maintenance %p?", maintenance);
     put_slow_disks(call, result);
+    put_kept_connections(call, result);
     api_put_pair(call, result);
     value_put_bool(call->arena, result, "long_leases", call->table->long_lease.phase != LONG_LEASE_NONE);
     put_problems(call, result);

@@ -19,6 +19,7 @@
 #define MOVES_SHOWN_MAX 5
 #define LOSSES_SHOWN_MAX 5
 #define SLOW_DISKS_SHOWN_MAX 3
+#define KEEPERS_SHOWN_MAX 3
 #define DEFAULT_SCREEN_ROWS 24 /* screen height that is assumed if standard output is not a terminal */
 #define FIXED_ROWS 10          /* screen rows reserved for the summary, table headings and blank lines */
 #define NODE_SUMMARY_ROWS 3    /* screen rows reserved for the node summary of a large cluster */
@@ -325,6 +326,36 @@ static unsigned print_slow_disks(struct cli *cli, const struct vipd_value *disks
     }
     if (vipd_count(disks) > n_shown) {
         say(cli, "; and %u more", vipd_count(disks) - n_shown);
+    }
+    say(cli, "\n");
+    return 1;
+}
+
+/* Prints a line such as "Connections kept on former owners: 22 on a, 3 on c". Returns the number of lines. */
+static unsigned print_kept_connections(struct cli *cli, const struct vipd_value *nodes)
+{
+    const char *separator = "Connections kept on former owners:";
+    uint64_t n_elsewhere = 0;
+    unsigned n_shown = 0;
+
+    FOR_EACH(node, nodes) {
+        uint64_t n_kept = get_uint(node, "kept_connections");
+        if (n_kept == 0) {
+            continue;
+        }
+        if (n_shown == KEEPERS_SHOWN_MAX) {
+            n_elsewhere += n_kept;
+            continue;
+        }
+        say(cli, "%s %ju on %s", separator, n_kept, get_text(node, "name"));
+        separator = ",";
+        n_shown++;
+    }
+    if (n_shown == 0) {
+        return 0;
+    }
+    if (n_elsewhere > 0) {
+        say(cli, ", %ju on other nodes", n_elsewhere);
     }
     say(cli, "\n");
     return 1;
@@ -664,6 +695,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
+    n_used_rows += print_kept_connections(cli, nodes);
     n_used_rows += print_arbiter(cli, status);
     if (!get_bool(daemon, "quorum")) {
         n_used_rows += print_note_on_stopped_nodes(cli, nodes);
