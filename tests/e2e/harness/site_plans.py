@@ -12,6 +12,7 @@ import random
 # These services end on the node that accepts the connection, or in its container.
 PROXIES = ("proxy", "proxy-from-vip", "proxy-from-gateway", "proxy-as-client", "proxy-to-far", "proxy-in-container")
 LOCAL_SERVICES = ("server", "redirect", "container", *PROXIES)
+PUBLISHED_SERVICES = ("redirect", "container", "proxy-in-container")  # A NAT rule leads to these.
 # The nodes only forward these. The first three are ports of the VIP, and the others pass through the site in either direction.
 PORT_FORWARDS = ("port-forward", "port-forward-masquerade", "port-forward-snat")
 FORWARDED_SERVICES = (*PORT_FORWARDS, "inbound", "outbound")

@@ -13,7 +13,7 @@ import time
 
 import kernel
 from drawn_networks import FAMILIES, address
-from site_plans import FORWARDED_SERVICES, PROXIES
+from site_plans import FORWARDED_SERVICES, PROXIES, PUBLISHED_SERVICES
 from twin_sites import FAR_HOST, LAN_HOST, LANES, VIP
 
 MESSAGE = struct.Struct("=HH")
@@ -197,10 +197,9 @@ class Traffic:
             self._listen("far" if service in ("proxy-to-far", "outbound") else "lan", lane.get_remote_port(service), self._echo)
         if service in FORWARDED_SERVICES:
             return
-        is_translated = "container" in service or service == "redirect"
         for node in self.site:
             host = f"{'container' if 'container' in service else 'node'}-{node.name}"
-            port = lane.get_inner_port(service) if is_translated else lane.get_port(service)
+            port = lane.get_inner_port(service) if service in PUBLISHED_SERVICES else lane.get_port(service)
             self._listen(host, port, self._relay if service in PROXIES else self._echo)
 
     def _listen(self, host, port, serve):

@@ -12,9 +12,10 @@ import pytest
 from cluster import PATIENCE_S, wait_until
 from drawn_networks import FAMILIES
 from seeds import RUN_SEED
-from site_plans import FORWARDED_SERVICES, draw_plan
+from site_plans import FORWARDED_SERVICES, PUBLISHED_SERVICES, draw_plan
 from twin_sites import LANES, TwinSite
 from twin_traffic import Kind, Traffic, list_kinds
+from waits import after
 
 SEEDS = [RUN_SEED * 1000 + i for i in range(int(os.environ.get("MOVE_SEEDS", "20")))]
 if "MOVE_SEED" in os.environ:
@@ -32,6 +33,11 @@ class Fate(enum.IntEnum):
     HANGS = 0
     FAILS = 1
     LIVES = 2
+
+
+def is_caught_by_keeper(kind):
+    """A keeper's NAT rules take an IPv4 VIP for a local address, and so catch its own new connections (docs/design/kept-connections.md)."""
+    return kind.family == 4 and kind.client in ("node-a", "container-a", "guest-a") and kind.service in PUBLISHED_SERVICES
 
 
 class Trial:
@@ -90,21 +96,19 @@ class Trial:
 
     def try_server(self, lane, family):
         connection = self.traffic.connect(lane, Kind("server", "far", family, "idle"))
-        wait_until(lambda: self.get_fate(connection) != Fate.HANGS, f"the {lane.kind} IPv{family} VIP answers")
+        self.wait_for_answers([connection])
         self.traffic.abort(connection)
         return self.get_fate(connection) == Fate.LIVES
+
+    def wait_for_answers(self, connections):
+        is_over = after(CONNECT_S)
+        wait_until(lambda: is_over() or Fate.HANGS not in map(self.get_fate, connections), "the clients have had time to connect")
 
     def open_connections(self):
         """Keeps the kinds of connection that the site allows with an exclusive VIP."""
         self.round_began_at = time.monotonic()
         opened = self.connect(list_kinds(self.site.plan, ["busy", "idle", "listening"]))
-        end = time.monotonic() + CONNECT_S
-
-        def is_settled():
-            has_silent_one = any(self.get_fate(connection) == Fate.HANGS for twins in opened for connection in twins)
-            return not has_silent_one or time.monotonic() > end
-
-        wait_until(is_settled, "the clients have connected")
+        self.wait_for_answers([connection for twins in opened for connection in twins])
         self.twins = [twins for twins in opened if self.get_fate(twins.exclusive) == Fate.LIVES]
         self.abort(twins for twins in opened if twins not in self.twins)
         self.wait_for_none(lambda twins: self.get_fate(twins.stateless) != Fate.LIVES, PATIENCE_S, "before the move")
@@ -167,7 +171,7 @@ class Trial:
         """Returns how many connections of the stateless VIP had each fate after the move."""
         self.wait_until_site_works()
         self.open_connections()
-        possible = {twins.stateless.kind._replace(style="new") for twins in self.twins}
+        possible = {twins.stateless.kind._replace(style="new") for twins in self.twins if not is_caught_by_keeper(twins.stateless.kind)}
         self.site.move_vips()
         self.site.forget_neighbours(self.site["a"])
         self.judge_round("after the move", sorted(possible), RESET_BOUND_S if self.is_timed else 0)
