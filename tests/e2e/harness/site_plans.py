@@ -31,12 +31,15 @@ class Plan:
     move: str = "vip move"  # "vip move", "drain" or "weighted check"
     services: tuple = ("server",)
     clients: tuple = ("far", "near")
+    styles: tuple = ("busy", "idle", "listening")  # See twin_traffic.Kind.
+    proxies_reconnect: bool = False  # For an idle client, a proxy opens a connection to its server for each request.
     own_front: str = "subnet"  # The nodes' own addresses are in the VIP's "subnet", in a "transfer" network, or there are "none".
     is_host_prefix: bool = False  # The VIP is a /32 or a /128.
     way_to_far: str = "host-route"
     management: str = "none"  # The nodes have a default route there, and the router lets it be "open" or "filtered".
     gateway: str = "none"  # The LAN's gateway is a VIP "in-group", or one that moves "before" or "after", or an "exclusive" one.
     has_own_lan_address: bool = True
+    is_gateway_source: bool = False  # The gateway has `source-subnet`.
     outbound_nat: str = "none"  # "none", "snat" or "masquerade"
     has_conntrackd: bool = False
     firewall: str = "none"  # a key of twin_sites.FIREWALLS
@@ -85,14 +88,20 @@ def draw_plan(seed):
     )
     # conntrackd's copy of an entry would race with the entry that b makes for a client of its own.
     tracks_clients_on_b = plan.filters_bridge or "node-b" in clients or "container-b" in clients
-    return dataclasses.replace(plan, has_conntrackd=plan.forwards() and rng.random() < 0.6 and not tracks_clients_on_b)
+    return dataclasses.replace(
+        plan,
+        has_conntrackd=plan.forwards() and rng.random() < 0.6 and not tracks_clients_on_b,
+        styles=("idle",) if rng.random() < 0.25 else plan.styles,
+        proxies_reconnect=any(service in PROXIES for service in plan.services) and rng.random() < 0.5,
+        is_gateway_source=gateway != "none" and plan.has_own_lan_address and rng.random() < 0.25,
+    )
 
 
 def _list_ways(own_front, gateway, management):
     ways = list(WAYS_OF_THE_VIP)
     if own_front != "none":
         ways += [way for way in WAYS_THAT_NEED_AN_ADDRESS if way != "gateway-route" or gateway != "none"]
-        ways += ["host-route"] * 3  # It is the commonest way, and the one with which most connections can be kept.
+        ways += ["host-route"] * 10  # It is the commonest way, and the one with which most connections can be kept.
     if management == "open":
         ways += ["management"] * 2
     return ways

@@ -334,6 +334,8 @@ class TwinSite(Cluster):
         }
         if role == "vip" and plan.has_vmac:
             vip["vmac"] = family
+        if role == "gateway" and plan.is_gateway_source:
+            vip["source-subnet"] = True
         for owner, kind, text in self._list_ways_to_far(lane, family):
             if owner == role:
                 vip.setdefault(kind, []).append(text)

@@ -232,16 +232,30 @@ class Traffic:
         connection.server = end
         end.on_message = functools.partial(self._send, end)
 
-    def _relay(self, connection, end, host, peer):
-        """Makes `end` the front of a proxy, which resets one side when the other fails."""
-        lane, (service, _, family, _) = connection.lane, connection.kind
+    def _relay(self, connection, front, host, peer):
+        """Makes `front` the client's side of a proxy, which resets one side when the other fails."""
+        back = None
 
         def close_both(_):
-            self._close(end)
+            self._close(front)
             self._close(back)
 
-        back = End(self._open_socket(host, family), functools.partial(self._send, end), close_both)
-        end.on_message, end.on_failure = functools.partial(self._send, back), close_both
+        def relay_request(message):
+            nonlocal back
+            if back is None or back.sock.fileno() < 0:
+                back = End(self._open_socket(host, connection.kind.family), relay_reply, close_both)
+                self._connect_to_server(connection, back, peer)
+            self._send(back, message)
+
+        def relay_reply(message):
+            if self.site.plan.proxies_reconnect and connection.kind.style == "idle":
+                self._close(back)
+            self._send(front, message)
+
+        front.on_message, front.on_failure = relay_request, close_both
+
+    def _connect_to_server(self, connection, back, peer):
+        lane, (service, _, family, _) = connection.lane, connection.kind
         connection.ends.append(back)
         if service == "proxy-as-client":
             back.sock.setsockopt(*((socket.SOL_IP, socket.IP_TRANSPARENT) if family == 4 else (socket.IPPROTO_IPV6, IPV6_TRANSPARENT)), 1)
@@ -262,12 +276,12 @@ def _get_target(lane, kind):
     return address(kind.family, lane.front, VIP), lane.get_port(kind.service)
 
 
-def list_kinds(plan, styles):
+def list_kinds(plan):
     only_clients = {"inbound": ["far"], "outbound": ["lan"]}
     return [
         Kind(service, client, family, style)
         for service in plan.services
         for client in only_clients.get(service, plan.clients)
         for family in FAMILIES
-        for style in styles
+        for style in plan.styles
     ]
