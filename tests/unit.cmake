@@ -1,7 +1,7 @@
 # A unit test is one file tests/unit/LAYER/test_NAME.c with its own main. Its labels follow from what the file uses:
 #   kernel   It makes network namespaces. Without root it is skipped, as a whole or in part.
 #   timed    It has deadlines, because it uses sockets, processes or a clock. The others only compute.
-# The label `long` marks those that compute for minutes with the sanitizers. tests/run leaves them to --all.
+# The label `long` marks those that compute for minutes with the sanitizers. `tests/run --quick` leaves them out.
 set(kernel_pattern "#include \"(netns|fence_|balance_)")
 set(timed_pattern "${kernel_pattern}|#include (<(uv|sys/socket|sys/wait)\\.h>|\"(io|daemon|client|web|notify|vipd))|clock_gettime")
 
