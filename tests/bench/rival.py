@@ -52,7 +52,7 @@ class Keepalived:
             (self.node.folder / name).unlink(missing_ok=True)
         with open(self.node.log, "ab") as log:
             self.process = start_in(
-                self.node.netns, PROGRAM, "--dont-fork", "--log-console", "--vrrp", "-f", self.config,
+                self.node.netns, PROGRAM, "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "-f", self.config,
                 *[str(part) for option, name in files for part in (option, self.node.folder / name)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
             )  # fmt: skip

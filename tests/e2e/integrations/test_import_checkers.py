@@ -102,7 +102,7 @@ def test_keepalived_checkers_give_the_expected_results(node):
     config.write_text("global_defs {\nscript_user root\n}\n" + format_virtual_server(80, "".join(format_real_server(i)
                                                                                                  for i in range(len(CHECKERS)))))
     files = ["-f", config, "-p", node.folder / "pid", "-c", node.folder / "checkers-pid"]
-    command = [rival.PROGRAM, "--dont-fork", "--log-console", "--check", *files]
+    command = [rival.PROGRAM, "--dont-fork", "--log-console", "--no-syslog", "--check", *files]
     wanted = {get_server_address(i) for i, (_, _, passes) in enumerate(CHECKERS) if passes}
 
     def list_ipvs_servers():
