@@ -10,7 +10,7 @@ import random
 import time
 
 import rival
-from programs import CALM_S, clusters, read_promises_ms, side_by_side, sleep_until
+from programs import CALM_S, clusters, read_promises_ms, run_in, side_by_side, sleep_until, start_daemons
 from statistics import median
 
 NODES = 3
@@ -26,14 +26,48 @@ EXCLUSIVE, STATELESS = "vipd, auto", "vipd, stateless"
 PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalived would take over at once.
 # The outage of a power loss varies by a heartbeat interval, which is a third of it. So those that have a target get more rounds.
 POWER_LOSSES = {"power, IPv6": 1, "power": 3, "leader too": 3, "stalling host": 1, "after a stall": 2}
+CALM_POWER_LOSSES = ["power, IPv6", "power", "leader too"]  # The benchmark causes no stall before these.
+CALM_PROMISE_MAX_MS = 100  # The owner of a stateless VIP gets a longer promise only after a stall of 50 ms.
+DISTURBANCES_MAX = 3  # stalls of the machine, each of which disturbs all clusters of a pool
+
+PARTITION = """\
+table bridge partition {{
+    chain forward {{
+        type filter hook forward priority 0;
+        iifname "p-{name}" oifname {{ {other_ports} }} drop
+        oifname "p-{name}" iifname {{ {other_ports} }} drop
+    }}
+}}
+"""
+
+
+class Disturbed(Exception):
+    """The machine has stalled, and the cluster remembers that for a minute."""
 
 
 class System:
     """What one_round() measures. A subclass has `name`, `cluster`, `vip`, `interval_s`, ready(), strike(), heal() and close()."""
 
+    is_partitioned = False
+
     def get_daemon(self, node):
         """Returns the object whose stop() and cont() suspend and resume the node's daemon."""
         return node
+
+    def require_calm(self, _fault, _owner):
+        """Raises Disturbed if the round would measure an earlier stall of the machine."""
+
+    def partition(self, node):
+        """The switch passes no frame between the node and the other nodes, not even ARP. The client still reaches all of them."""
+        other_ports = ", ".join(f'"p-{other.name}"' for other in self.cluster if other is not node)
+        run_in(self.cluster.bridge, "nft", "-f", "-", input=PARTITION.format(name=node.name, other_ports=other_ports))
+        self.is_partitioned = True
+
+    def heal_network(self):
+        self.cluster.heal()
+        if self.is_partitioned:
+            run_in(self.cluster.bridge, "nft", "delete", "table", "bridge", "partition")
+            self.is_partitioned = False
 
     def stall_repeatedly(self, node):
         """Imitates a host whose processors stall."""
@@ -49,12 +83,12 @@ class Vipd(System):
     """The product, with one of its timings."""
 
     # The faults that a daemon survives come last, because it remembers them as stalls.
-    FAULTS = ["drain", "SIGTERM", "killed", *POWER_LOSSES, "partitioned", "deaf", "stopped"]
+    FAULTS = ["drain", "SIGTERM", "killed", *POWER_LOSSES, "firewall", "deaf", "stopped"]
 
     def __init__(self, profile, is_stateless=False):
         self.name, self.is_stateless = STATELESS if is_stateless else f"vipd, {profile}", is_stateless
         self.interval_s = 0.1 if profile == "default" else 0.02
-        self.cluster = clusters.Cluster(NODES, profile=profile).start().wait_formed()
+        self.cluster = start_daemons(clusters.Cluster(NODES, profile=profile))
         self.started = time.monotonic()
         self.cluster.any().vipctl("settings", "set", "hold-down.first=0s", "hold-down.max=0s")  # so many faults are not flapping
         self.vip, self.vip6 = self.cluster.vip4(0), self.cluster.vip6(0)
@@ -102,6 +136,10 @@ class Vipd(System):
             print(f"  {self.name}: {fault}: the owner's promise is {read_promises_ms(self.cluster)[owner]} ms ({why})", flush=True)
         return owner
 
+    def require_calm(self, fault, owner):
+        if self.is_stateless and fault in CALM_POWER_LOSSES and read_promises_ms(self.cluster)[owner] > CALM_PROMISE_MAX_MS:
+            raise Disturbed("a stall of the machine has lengthened the owner's lease")
+
     def move_away(self, owner):
         self.cluster.move(self.vip, self.cluster.any(but=[owner.name]))
 
@@ -113,8 +151,10 @@ class Vipd(System):
             owner.kill()
         elif fault == "stopped":
             owner.stop()
-        elif fault == "partitioned":
+        elif fault == "firewall":
             self.cluster.isolate(owner.name, everything=True)
+        elif fault == "partition":
+            self.partition(owner)
         elif fault == "deaf":
             others = [node.name for node in self.cluster if node is not owner]
             self.cluster.block(others, [owner.name], one_way=True, everything=True)
@@ -129,11 +169,11 @@ class Vipd(System):
             return
         if self.fault in POWER_LOSSES:
             self.victim.kill()  # No daemon survives a power loss.
-        self.cluster.heal()
+        self.heal_network()
         self.victim.carry(True)
         if self.fault == "stopped":
             self.victim.cont()
-        self.cluster.start().wait_formed().wait_held(self.vip)
+        start_daemons(self.cluster).wait_held(self.vip)
         self.started = time.monotonic()
 
     def close(self):
@@ -144,7 +184,7 @@ class Keepalived(System):
     """The other one; the first node is preferred, and takes the address back when it can (its default)."""
 
     # A deaf one goes on, because VRRP asks nothing of it.
-    FAULTS = ["power", "power, IPv6", "stalling host", "killed", "stopped", "partitioned", "SIGTERM"]
+    FAULTS = ["power", "power, IPv6", "stalling host", "killed", "stopped", "firewall", "SIGTERM"]
 
     def __init__(self, advert_s, nodes=NODES):
         shown = "its defaults" if advert_s is None else f"advert_int {advert_s:g}"
@@ -184,13 +224,15 @@ class Keepalived(System):
             first.kill()
         elif fault == "stopped":
             first.stop()
-        elif fault == "partitioned":
+        elif fault == "firewall":
             self.cluster.isolate(first.name, everything=True)
+        elif fault == "partition":
+            self.partition(first.node)
         elif fault == "SIGTERM":
             first.terminate()
 
     def heal(self):
-        self.cluster.heal()
+        self.heal_network()
         for one in self.all:
             one.node.carry(True)
             if one.running:
@@ -227,6 +269,7 @@ def measure_handover_ms(pings, owner, since):
 def one_round(system, fault):
     """(outage, held twice) in milliseconds."""
     owner = system.ready(fault)
+    system.require_calm(fault, owner)
     vip = system.vip6 if fault == "power, IPv6" else system.vip
     with system.cluster.witness(vip, ping_ms=PROBE_MS) as witness:
         time.sleep(random.uniform(0, system.interval_s))  # The outage depends on the time since the last heartbeat.
@@ -251,7 +294,7 @@ class Pool:
     """Equal systems that take turns, so that each recovers from its fault while the others are measured."""
 
     def __init__(self, make, size=1):
-        self.make, self.failures = make, 0
+        self.make, self.failures, self.disturbances = make, 0, 0
         self.systems = collections.deque(make() for _ in range(size))
         self.name = self.systems[0].name
 
@@ -261,10 +304,15 @@ class Pool:
         self.systems[0] = self.make()
 
     def round(self, fault, measure_round=one_round):
-        """Returns the result of measure_round(). A round that does not finish is reported and repeated."""
+        """Returns the result of measure_round(). A round that is disturbed or does not finish is reported and repeated."""
         while True:
             try:
                 return measure_round(self.systems[0], fault)
+            except Disturbed as disturbance:
+                self.disturbances += 1
+                if self.disturbances > DISTURBANCES_MAX * len(self.systems):
+                    raise
+                self.replace_first(f"{fault}: {disturbance}")
             except AssertionError as late:  # a Timeout, or a command that was refused as the machine had stood still
                 self.failures += 1
                 if self.failures > FAILURES_MAX:

@@ -1,6 +1,8 @@
 """The measuring programs of the build, and how they and others are started inside of a namespace."""
 
+import contextlib
 import multiprocessing
+import os
 import pathlib
 import signal
 import sys
@@ -30,6 +32,35 @@ def start_in(netns, *command, **kwargs):
     """A process in the namespace that does not outlive this one."""
     command = ["ip", "netns", "exec", netns, *[str(part) for part in command]]
     return witnesses.spawn(command, text=True, **kwargs)
+
+
+@contextlib.contextmanager
+def on_one_processor(pids=()):
+    """Confines the processes, the calling thread and whatever it starts to the first processor. What it has started stays there."""
+    allowed = os.sched_getaffinity(0)
+    try:
+        for pid in (0, *pids):
+            os.sched_setaffinity(pid, {min(allowed)})
+        yield
+    finally:
+        for pid in (0, *pids):
+            os.sched_setaffinity(pid, allowed)
+
+
+def start_daemons(cluster):
+    """Starts the daemons that do not run, and waits until the cluster has formed.
+
+    A starting daemon computes for about 60 ms at real-time priority, while the kernel verifies its packet fence. Here all hosts share
+    the processors, so two starts at once would stall all other daemons. All starts therefore share one processor."""
+    starting = [node for node in cluster if not node.running]
+    with on_one_processor():
+        cluster.start()
+    cluster.wait_formed()
+    for node in starting:
+        for thread in os.listdir(f"/proc/{node.pid}/task"):
+            with contextlib.suppress(ProcessLookupError):  # The thread has ended.
+                os.sched_setaffinity(int(thread), os.sched_getaffinity(0))
+    return cluster
 
 
 def sleep_until(moment):

@@ -6,6 +6,7 @@ import plot
 import tables
 import targets
 from scale import AIM, LEASE_MS
+from split_brain import FAULT_S
 
 SERIES = [("add", "add_ms"), ("failover", "failover_ms"), ("drain", "drain_ms"),
           ("kernel: add", "floor_add_ms"), ("kernel: move", "floor_move_ms"), ("ip -batch: add", "floor_ip_batch_add_ms")]  # fmt: skip
@@ -17,7 +18,8 @@ FAULTS = {
     "after a stall": "Power loss after another node's stall",
     "killed": "Daemon killed",
     "stopped": "Daemon hangs",
-    "partitioned": "Network partition",
+    "firewall": "Firewall between the nodes",
+    "partition": "Partition of the network",
     "deaf": "Owner cannot receive",
     "drain": "Drain",
     "SIGTERM": "Daemon stopped",
@@ -71,7 +73,20 @@ METHODS = {
 }
 NOT_MEASURED = "-"
 STALL_MS = 10  # Shorter stalls of the machine are not counted.
-COMPARED_PARTS = {"outage", "split-brain", "connections", "pair"}  # The README's table needs these.
+COMPARED_SYSTEMS = ["vipd, auto", "vipd, stateless", "keepalived, its defaults", "keepalived, advert_int 0.02"]
+# Each row of the README's table has its title, the part that measures it, and the fault.
+COMPARISON = [
+    ("Outage when the active node loses power", "outage", "power"),
+    ("The same in a pair without a tie-breaker", "pair", "power"),
+    ("Outage when its daemon is stopped for maintenance", "outage", "SIGTERM"),
+    ("Connections that outlive a planned move", "connections", "move"),
+    ("Connections that outlive a pause of 0.3 s", "connections", "pause 0.3"),
+    ("Connections that outlive a pause of 1.5 s", "connections", "pause 1.5"),
+    (f"Split brain in a partition of the network for {FAULT_S} s", "split-brain", "partition"),
+    (f"Split brain with a firewall between the nodes for {FAULT_S} s", "split-brain", "firewall"),
+    (f"Split brain while its daemon hangs for {FAULT_S} s", "split-brain", "stopped"),
+    (f"Split brain in the {FAULT_S} s after its daemon is killed", "split-brain", "killed"),
+]
 ROUNDS_MIN = 5  # of a published figure
 
 
@@ -154,32 +169,29 @@ def kubernetes_table(rows):
     return ["Measurement", "Result"], [[row["what"], row["value"]] for row in rows]
 
 
-def comparison_table(results):
-    """Returns the README's table: the main outages, surviving connections and split brains."""
-    systems = list_systems(results["split-brain"]["rows"])
-    fault_s = results["split-brain"]["rows"][0]["fault_s"]
-    outages = {(row["fault"], row["system"]): duration(row["median_ms"]) for row in results["outage"]["rows"]}
-    splits = {(row["fault"], row["system"]): describe_split_brain(row) for row in results["split-brain"]["rows"]}
-    survivors = {(row["fault"], row["system"]): describe_survivors(row) for row in results["connections"]["rows"]}
-    in_pair = {row["system"]: duration(row["median_ms"]) for row in results["pair"]["rows"]}
-    without_arbiter = {
-        ("power", "vipd, auto"): "until `vipctl takeover`",
-        ("power", "vipd, stateless"): in_pair["vipd, none"],
-        ("power", "keepalived, its defaults"): in_pair["keepalived, its defaults"],
-    }
-    lines = [
-        ("Outage when the active node loses power", outages, "power"),
-        ("The same in a pair without a tie-breaker", without_arbiter, "power"),
-        ("Outage when its daemon is stopped for maintenance", outages, "SIGTERM"),
-        ("Connections that outlive a planned move", survivors, "move"),
-        ("Connections that outlive a pause of 0.3 s", survivors, "pause 0.3"),
-        ("Connections that outlive a pause of 1.5 s", survivors, "pause 1.5"),
-        (f"Split brain in a network partition of {fault_s} s", splits, "partitioned"),
-        (f"Split brain while its daemon hangs for {fault_s} s", splits, "stopped"),
-        (f"Split brain in the {fault_s} s after its daemon is killed", splits, "killed"),
-    ]
-    columns = ["Measurement", *[SYSTEMS[system] for system in systems]]
-    return columns, [[title, *[cells.get((fault, system), NOT_MEASURED) for system in systems]] for title, cells, fault in lines]
+def list_compared_cells(part, rows):
+    """Returns a part's cells of the README's table, by fault and system."""
+    if part == "pair":
+        outages = {row["system"]: duration(row["median_ms"]) for row in rows}
+        return {
+            ("power", "vipd, auto"): "until `vipctl takeover`",
+            ("power", "vipd, stateless"): outages["vipd, none"],
+            ("power", "keepalived, its defaults"): outages["keepalived, its defaults"],
+        }
+    describe = {"outage": lambda row: duration(row["median_ms"]), "connections": describe_survivors, "split-brain": describe_split_brain}
+    return {(row["fault"], row["system"]): describe[part](row) for row in rows}
+
+
+def comparison_table(results, published):
+    """Returns the README's table. A row whose part has no results keeps its cells in `published`."""
+    body = []
+    for title, part, fault in COMPARISON:
+        if part in results:
+            cells = list_compared_cells(part, results[part]["rows"])
+            body.append([title, *[cells.get((fault, system), NOT_MEASURED) for system in COMPARED_SYSTEMS]])
+        elif title in published:
+            body.append([title, *published[title]])
+    return ["Measurement", *[SYSTEMS[system] for system in COMPARED_SYSTEMS]], body
 
 
 def of_aim(took, floor):
@@ -342,6 +354,13 @@ def describe_machine(machine):
     return textwrap.fill(text, 100, break_on_hyphens=False) + "\n"
 
 
+def read_rows(page, name):
+    """Returns the rows of the table after <!-- NAME -->, by their first cells."""
+    section = page.read_text().partition(f"<!-- {name} -->\n")[2].partition("<!-- end -->")[0]
+    rows = [[cell.strip() for cell in line.strip("|").split("|")] for line in section.splitlines()]
+    return {row[0]: row[1:] for row in rows}
+
+
 def replace_section(page, name, section):
     """Replaces the text between <!-- NAME --> and <!-- end -->."""
     before, mark, rest = page.read_text().partition(f"<!-- {name} -->\n")
@@ -364,7 +383,7 @@ def write_docs(top, results):
     if "outage" in results:
         for page in (details, summary):
             replace_section(page, "about", describe_machine(results["outage"]["machine"]))
-    if COMPARED_PARTS <= results.keys():
-        replace_section(top / "README.md", "comparison", tables.as_markdown(*comparison_table(results)) + "\n")
+    readme = top / "README.md"
+    replace_section(readme, "comparison", tables.as_markdown(*comparison_table(results, read_rows(readme, "comparison"))) + "\n")
     write_plots(details, results)
     return list(results)

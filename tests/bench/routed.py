@@ -31,7 +31,7 @@ FRR = pathlib.Path("/usr/lib/frr")
 WATCH_S = 14
 LOSS_FREE_S = 1.5  # An outage is over after this time without loss.
 DEADLINE_S = 60
-LANES = [["power"], ["killed", "stopped"], ["partitioned", "drain"]]  # Each list of faults gets its own fabric.
+LANES = [["power"], ["killed", "stopped"], ["firewall", "drain"]]  # Each list of faults gets its own fabric.
 MANY_VIPS, MANY_VIPS_TARGET_MS = 2000, 2000
 
 BIRD = """\
@@ -222,7 +222,7 @@ class Vipd:
             owner.kill()
         elif fault == "stopped":
             owner.stop()
-        elif fault == "partitioned":
+        elif fault == "firewall":
             self.cluster.isolate(owner.name)
         elif fault == "drain":
             self.cluster.any(but=[owner.name]).vipctl("drain", owner.name)
@@ -276,7 +276,7 @@ class Keepalived:
             first.kill()
         elif fault == "stopped":
             first.stop()
-        elif fault == "partitioned":
+        elif fault == "firewall":
             self.cluster.isolate(first.name, everything=True)
         elif fault == "drain":
             first.terminate()

@@ -12,7 +12,7 @@ import outage
 from programs import clusters, side_by_side
 
 FAULT_S = 10
-FAULTS = ["killed", "stopped", "partitioned"]  # After these faults, the client still reaches the old owner.
+FAULTS = ["killed", "stopped", "firewall", "partition"]  # After these faults, the client still reaches the old owner.
 SYSTEMS = [lambda: outage.Vipd("auto"), lambda: outage.Vipd("auto", is_stateless=True),
            lambda: outage.Keepalived(None), lambda: outage.Keepalived(0.02)]  # fmt: skip
 
@@ -39,7 +39,7 @@ def measure_system(make_system, fault, rounds):
     with contextlib.closing(outage.Pool(make_system)) as pool:
         split_ms, until_repair = zip(*[pool.round(fault, measure_fault) for _ in range(rounds)])
     # A median of zero must not hide a split brain in a single round.
-    return [{"system": pool.name, "fault": fault, "fault_s": FAULT_S, "split_ms": median(split_ms) or max(split_ms),
+    return [{"system": pool.name, "fault": fault, "split_ms": median(split_ms) or max(split_ms),
              "until_repair": all(until_repair)}]  # fmt: skip
 
 
