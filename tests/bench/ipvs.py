@@ -69,11 +69,11 @@ def measure_instruction_costs(bed, rounds):
     ways = bed.ways | {way: (address, services.NFT_PORT) for way, address in directors.items()}
     columns = ["nat", "IPVS, SNAT", "dnat", "range", "IPVS, NAT", "direct", "IPVS", "nodes", *services.ROUTED]
     rows = []
-    for what, target in zip(OPERATIONS, ("1.30", "1.15", "1.20")):
+    for what in OPERATIONS:
         took = {way: count_instructions(bed, *at, what, rounds) for way, at in ways.items()}
         ratio = {way: took[way] / took[services.choose_baseline_method(way)] for way in columns}
         title = f"Instructions per {services.NAMES[what]}, relative to a direct connection"
-        rows.append(services.make_result_row(title, target, ratio, "one more host on the way"))
+        rows.append(services.make_result_row(title, ratio))
     return rows
 
 

@@ -1,4 +1,4 @@
-"""Two plots in one SVG, written by hand: bars of the outages, lines of the scale, both on logarithmic axes."""
+"""Draws the benchmarks' charts as SVG: bars for the outages and for load balancing, and lines for the times of many VIPs."""
 
 import math
 from html import escape
@@ -125,12 +125,9 @@ def drawing(parts, height):
             + "\n".join(parts) + "\n</svg>\n")  # fmt: skip
 
 
-def svg(outages, scale, series):
-    parts, top = [], 60
-    if outages:
-        parts += bars(outages, top)
-        top += PANEL + 100
-    if scale:
-        parts += lines(scale, series, top)
-        top += PANEL + 100
-    return drawing(parts, top)
+def outages(rows):
+    return drawing(bars(rows, 60), PANEL + 160)
+
+
+def scale(rows, series):
+    return drawing(lines(rows, series, 60), PANEL + 160)

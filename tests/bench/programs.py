@@ -68,7 +68,7 @@ def sleep_until(moment):
 
 
 def read_promises_ms(cluster):
-    """Returns the length of the promise that each node gets. In release 0.6, all nodes get the same."""
+    """Returns the length of the promise that each node gets."""
     status = cluster.any().vipctl("status")
     return {cluster[row["name"]]: row.get("promise_ms") or status["timing"]["promise_ms"] for row in status["nodes"]}
 

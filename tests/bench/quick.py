@@ -17,6 +17,7 @@ from programs import Failed, side_by_side
 SECONDS = 2
 QUIET_S = 6  # of waiting for a cluster at rest
 SPARE = 4  # times the aim: what a neighbour on the machine may take from one side of a ratio alone
+RENEWAL_PERCENT_MAX = 2
 ATTEMPTS = 3  # a neighbour may be worse than that, but not each time
 AT_ONCE = {"no split brain"}  # what no neighbour excuses
 
@@ -92,16 +93,16 @@ def check_plan():
 
 
 def check_renewal():
-    """The target is a share of a core, so a busy machine, whose caches are cold, gets the usual allowance."""
+    """The limit is a share of a core, and allows for a busy machine, whose caches are cold."""
     rows = renewal.measure(SECONDS)
-    return rows, {"share of a core": all(row["percent"] < renewal.TARGET_PERCENT * SPARE for row in rows)}
+    return rows, {"share of a core": all(row["percent"] < RENEWAL_PERCENT_MAX for row in rows)}
 
 
 def check_services():
     """Arithmetic alone: what a client sees of services is tested in tests/e2e."""
     rows = services.spread()
     *shares, moved = (row["values"]["nat"] for row in rows)
-    return rows, {"even": max(shares) <= 7, "nobody else moves": moved == 0}
+    return rows, {"even": max(shares) <= services.EXCESS_LOAD_MAX_PERCENT, "nobody else moves": moved == 0}
 
 
 CHECKS = {"outage": check_outage, "scale": check_scale, "rest": check_rest, "changes": check_changes, "alarms": check_alarms,

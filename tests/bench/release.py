@@ -1,4 +1,4 @@
-"""Compares the main figures with those of release 0.6, to which the targets refer. The same code measures both versions."""
+"""Compares the main figures with those of the last release. The same code measures both versions."""
 
 import contextlib
 import functools
@@ -11,7 +11,7 @@ import rest
 import scale
 from programs import TOP, clusters, side_by_side
 
-from releases import GIT, RELEASE_0_6  # isort: skip  # `programs` has put tests/e2e on the path.
+from releases import GIT, LAST_RELEASE  # isort: skip  # `programs` has put tests/e2e on the path.
 
 BUILD_S = 1800
 CHANGE_TURNS, CHANGE_TURN_S = 20, 0.05  # for each round
@@ -19,13 +19,13 @@ IDLE_CPU, IDLE_TOTAL_CPU = "CPU at rest, busiest node (% of a core)", "CPU at re
 IDLE_MEMORY, HTTPS_CPU = "Memory at rest (MB)", "CPU for one HTTPS check (ms)"
 
 
-def build(commit=RELEASE_0_6):
-    """Builds a release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
-    source = TOP / "build" / "baseline" / commit
+def build():
+    """Builds the last release, and returns the folder with its programs. The end-to-end tests' build of it is not optimised."""
+    source = TOP / "build" / "baseline" / LAST_RELEASE
     programs = source / "build" / "release"
     if not (programs / "build.ninja").exists():
         source.mkdir(parents=True, exist_ok=True)
-        clusters.run(*GIT, "archive", "-o", source / "source.tar", commit)
+        clusters.run(*GIT, "archive", "-o", source / "source.tar", LAST_RELEASE)
         clusters.run("tar", "-xf", "source.tar", cwd=source)
         clusters.run("cmake", "--preset", "release", cwd=source, timeout=BUILD_S)
     clusters.run("ninja", "-C", programs, "vipd", "vipctl", timeout=BUILD_S)
@@ -33,9 +33,7 @@ def build(commit=RELEASE_0_6):
 
 
 def measure_rest(rounds):
-    """Uses the default settings. Release 0.6 sends fewer heartbeats after any delay, so it gets the timing that it has on a calm host."""
-    timing = "fast" if " 0.6." in clusters.run(clusters.VIPD, "--version").stdout else "auto"
-    row = rest.measure(3, 1, 2 * rounds * rest.LOOK_S, timing=timing)
+    row = rest.measure(3, 1, 2 * rounds * rest.LOOK_S, timing="auto")
     return {IDLE_CPU: row["cpu_median_percent"], IDLE_TOTAL_CPU: row["cpu_total_percent"], IDLE_MEMORY: row["memory_mb"]}
 
 
@@ -80,9 +78,9 @@ def list_rows(before, now):
     return [{"what": what, "before": before[what], "now": now[what]} for what in now]
 
 
-def measure(baseline, rounds):
+def measure(earlier, rounds):
     """The versions run at the same time, so that the machine treats them alike, unless they would compete for the processors."""
-    versions = [(baseline or build()).resolve(), clusters.BIN]
+    versions = [earlier.resolve(), clusters.BIN]
 
     def list_jobs(measure_figures):
         return [functools.partial(measure_version, programs, measure_figures, rounds) for programs in versions]

@@ -3,7 +3,6 @@
 from programs import clusters, program
 
 INTERVAL_US = 20000
-TARGET_PERCENT = 0.5
 KINDS = {"persistent": "Linux 6.9 or later", "spare": "Before Linux 6.9"}
 
 

@@ -205,9 +205,9 @@ def moves_table(rows):
 
 
 def troubles_table(rows):
-    columns = ["Situation", "Measured", "Target", "vipd, median", "vipd, worst", "keepalived"]
-    keys = ["trouble", "measure", "target", "vipd", "vipd_worst", "keepalived"]
-    return columns, [[r[key] for key in keys] for r in rows]
+    columns = ["Situation", "Measured", "vipd, median", "vipd, worst", "keepalived", "Target for the median", "Met"]
+    keys = ["trouble", "measure", "vipd", "vipd_worst", "keepalived", "target"]
+    return columns, [[*[r[key] for key in keys], targets.describe_verdict(r["vipd"], r["target"])] for r in rows]
 
 
 def pair_table(rows):
@@ -226,8 +226,8 @@ def growth_table(rows):
 
 
 def routes_table(rows):
-    columns = ["Routed VIPs", "Rounds", "Time after the lease expires", "Target"]
-    return columns, [[r["vips"], r["rounds"], median_and_worst(r["median_ms"], r["worst_ms"]), duration(r["target_ms"])] for r in rows]
+    columns = ["Routed VIPs", "Rounds", "Time after the lease expires"]
+    return columns, [[r["vips"], r["rounds"], median_and_worst(r["median_ms"], r["worst_ms"])] for r in rows]
 
 
 def rest_table(rows):
@@ -282,8 +282,8 @@ def services_table(rows):
     """Leaves out the detail rows, whose titles begin with "..."."""
     methods = dict.fromkeys(method for r in rows for method in r["values"])
     main_rows = [r for r in rows if not r["what"].startswith("...")]
-    columns = ["Measurement", "Target", *[METHODS.get(method, method) for method in methods]]
-    return columns, [[r["what"], r["target"], *[r["values"].get(method) for method in methods]] for r in main_rows]
+    columns = ["Measurement", *[METHODS.get(method, method) for method in methods]]
+    return columns, [[r["what"], *[r["values"].get(method) for method in methods]] for r in main_rows]
 
 
 TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
@@ -323,22 +323,19 @@ def as_markdown(part, result):
     return as_section(list_tables(part, result), result)
 
 
-def as_plot(results):
-    rows = {part: results.get(part, {}).get("rows", []) for part in TABLES}
-    outages = [{**row, "fault": FAULTS[row["fault"]], "system": SYSTEMS[row["system"]].replace("`", "")} for row in rows["outage"]]
+def plot_outages(rows):
+    outages = [{**row, "fault": FAULTS[row["fault"]], "system": SYSTEMS[row["system"]].replace("`", "")} for row in rows]
     outages.sort(key=lambda row: list(FAULTS.values()).index(row["fault"]))
-    return plot.svg(outages, rows["scale"], SERIES)
+    return plot.outages(outages)
+
+
+PLOTS = {"outage": plot_outages, "scale": lambda rows: plot.scale(rows, SERIES), "services": lambda rows: plot.services(rows, METHODS)}
 
 
 def write_plots(page, results):
     """Writes the plots for which there are results into the page's directory."""
-    plots = {}
-    if "outage" in results and "scale" in results:
-        plots[page.with_suffix(".svg")] = as_plot(results)
-    if "services" in results:
-        plots[page.with_name("services.svg")] = plot.services(results["services"]["rows"], METHODS)
-    for path, drawn in plots.items():
-        path.write_text(drawn)
+    for part in PLOTS.keys() & results.keys():
+        page.with_name(f"{part}.svg").write_text(PLOTS[part](results[part]["rows"]))
 
 
 def write(folder, results):

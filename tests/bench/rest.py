@@ -2,8 +2,7 @@
 
 The nodes speak over a network of their own (eth1), so that what they say to each other and what they announce to the
 clients (eth0) are counted apart. The VIPs are spread over all nodes. The figures are of the node that costs the most.
-Leading and owning a VIP both cost time, so a single VIP is always added on the leader. It is not moved there, because release 0.6
-sends more datagrams for good after a move.
+Leading and owning a VIP both cost time, so a single VIP is always added on the leader.
 
 A virtual machine on a busy host takes up to ten times as long for the same work, for half a minute at a time, and nothing in
 it tells: so each node's share of the processor is that of its least look, and the median stands beside it."""

@@ -32,7 +32,7 @@ WATCH_S = 14
 LOSS_FREE_S = 1.5  # An outage is over after this time without loss.
 DEADLINE_S = 60
 LANES = [["power"], ["killed", "stopped"], ["firewall", "drain"]]  # Each list of faults gets its own fabric.
-MANY_VIPS, MANY_VIPS_TARGET_MS = 2000, 2000
+MANY_VIPS = 2000
 
 BIRD = """\
 log stderr all;
@@ -362,8 +362,7 @@ def measure_many_vips(rounds):
             took_ms.append(1000 * (time.monotonic() - struck) - lease_ms)
             print(f"  {MANY_VIPS} VIPs: {took_ms[-1]:.0f} ms after the lease's end", flush=True)
             system.heal()
-    return [{"vips": MANY_VIPS, "rounds": rounds, "median_ms": round(median(took_ms)), "worst_ms": round(max(took_ms)),
-             "target_ms": MANY_VIPS_TARGET_MS}]  # fmt: skip
+    return [{"vips": MANY_VIPS, "rounds": rounds, "median_ms": round(median(took_ms)), "worst_ms": round(max(took_ms))}]
 
 
 def run_node_name_udp_server(name):

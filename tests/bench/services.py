@@ -15,7 +15,7 @@ import subprocess
 import time
 from statistics import median
 
-from programs import clusters, program, run_in, start_in
+from programs import clusters, on_one_processor, program, run_in, start_in
 
 PORT = 9000  # port of the servers; the forwarding methods use the following ports
 # The nftables NAT needs servers on a separate port. vipd's service would otherwise intercept their replies,
@@ -38,6 +38,9 @@ ROUTER, ROUTED_ADDRESSES, SOURCE = "10.77.0.111", ["10.78.0.1", "10.78.0.2"], "1
 OPERATIONS = {"connect": 1000, "request": 2000, "stream": 150}  # number of operations in one measurement; for a stream, megabytes
 NAMES = {"connect": "new connection", "request": "request", "stream": "gigabyte"}
 FLOWS = 100000
+EXCESS_LOAD = "Excess load of the busiest of 10 backends (%)"
+EXCESS_LOAD_MAX_PERCENT = 7
+MOVED_SLOTS = "Hash slots that move needlessly when a backend is removed"
 
 HAPROXY = shutil.which("haproxy", path=os.environ.get("PATH", "") + ":/usr/sbin:/sbin")
 HAPROXY_CONFIG = """\
@@ -245,8 +248,8 @@ def choose_baseline_method(way):
     return "node" if way == "nodes" else "server"
 
 
-def make_result_row(what, target, values, limit=""):
-    return {"what": what, "target": target, "values": values, "limit": limit}
+def make_result_row(what, values):
+    return {"what": what, "values": values}
 
 
 def count_survivors(bed, each):
@@ -271,9 +274,8 @@ def measure_power_loss(bed, each, rounds):
     reports = [count_survivors(bed, each) for _ in range(rounds)]
     found = {way: min((report[way] for report in reports), key=count_all) for way in bed.WAYS}
     total = {way: count_all(found[way]) for way in bed.WAYS}
-    rows = [make_result_row(f"Connections that survive a power loss, of {5 * each:,}", "99.9 %", total,
-                            "flows that began in the last 20 ms before it") | {"opened": 5 * each}]
-    return rows + [make_result_row(f"... of {each}: {kind.replace('_', ' ')}", "", {way: found[way][kind] for way in bed.WAYS})
+    rows = [make_result_row(f"Connections that survive a power loss, of {5 * each:,}", total) | {"opened": 5 * each}]
+    return rows + [make_result_row(f"... of {each}: {kind.replace('_', ' ')}", {way: found[way][kind] for way in bed.WAYS})
                    for kind in KINDS]
 
 
@@ -281,11 +283,10 @@ def spread():
     """Computes how evenly clients are distributed over backends. The result is the same for all modes."""
     found = json.loads(clusters.run(program("spread"), 10).stdout)
     every = lambda key: {way: found[key] for way in VIPD_WAYS}  # noqa: E731
-    return [make_result_row("Excess load of the busiest of 10 backends (%)", "7", every("percent"),
-                            "whole slots, of which there are 16,381"),
-            make_result_row("... while one of them is down, the worst case", "7", every("without_one"), "chance"),
-            make_result_row("... 10 that are left of 32, the worst of 500 cases", "7", every("left"), "chance"),
-            make_result_row("Hash slots that move needlessly when a backend is removed", "0", every("others_moved"))]  # fmt: skip
+    return [make_result_row(EXCESS_LOAD, every("percent")),
+            make_result_row("... while one of them is down, the worst case", every("without_one")),
+            make_result_row("... 10 that are left of 32, the worst of 500 cases", every("left")),
+            make_result_row(MOVED_SLOTS, every("others_moved"))]  # fmt: skip
 
 
 def list_bpf_maps(process):
@@ -336,8 +337,7 @@ def measure_flow_sync_after_restart(bed, count, rounds):
         # A few datagrams may be lost, and the map also contains closed connections.
         open_flows = min(count, wait_for_bpf_map_entry_count(find_flow_map_id(bed.owner()), 0)[0])
         took_ms.append(measure_restart_ms(cluster.any(but=[bed.owner().name]), open_flows))
-    return [make_result_row(f"Time for a starting node to receive {count:,} open connections (ms)", "1,000", {"nat": median(took_ms)},
-                            "joining the others")]  # fmt: skip
+    return [make_result_row(f"Time for a starting node to receive {count:,} open connections (ms)", {"nat": median(took_ms)})]
 
 
 def measure_idle_cpu_share(bed):
@@ -362,26 +362,34 @@ def measure_operation_cost(bed, way, what, count, rest):
     return (found["cpu_ns"] / 1000 + took * 1e6) / count, found["p10_ns"] / 1000
 
 
-def measure_cpu_costs(bed, rounds):
-    """Measures each method's cost as a ratio to a direct connection. Both are measured in the same round, so other load affects them
-    equally."""
+def measure_operations(bed, rounds):
+    """Returns the processor time and the latency in each round, by method and operation.
+
+    A request takes 20 to 50 µs longer if it has to wake another processor, and the scheduler decides that anew for each client. The
+    clients, servers and proxies therefore all run on one processor."""
     ways = ["server", "node", *WAYS, *ROUTED]
     took = {(way, what): [] for way in ways for what in OPERATIONS}
-    for n in range(rounds):
-        rest = measure_idle_cpu_share(bed)
-        for what, count in OPERATIONS.items():
-            for way in ways if n % 2 else reversed(ways):
-                took[way, what].append(measure_operation_cost(bed, way, what, count, rest))
-    rows = []
-    for what, target in (("connect", "1.30"), ("request", "1.15"), ("stream", "1.20")):
-        pairs = {way: zip(took[way, what], took[choose_baseline_method(way), what]) for way in ways[2:]}
-        ratio = {way: median(one[0] / direct[0] for one, direct in both) for way, both in pairs.items()}
-        rows.append(make_result_row(f"CPU time per {NAMES[what]}, relative to a direct connection", target, ratio,
-                                    "one more host on the way"))
-    best = {way: min(one[1] for one in took[way, "request"]) for way in ways}
-    rows.append(make_result_row("Latency added to a request (µs)", "5",
-                                {way: best[way] - best[choose_baseline_method(way)] for way in ways[2:]}, "the same"))
-    return rows
+    with on_one_processor([process.pid for process in bed.running]):
+        for n in range(rounds):
+            rest = measure_idle_cpu_share(bed)
+            for what, count in OPERATIONS.items():
+                for way in ways if n % 2 else reversed(ways):
+                    took[way, what].append(measure_operation_cost(bed, way, what, count, rest))
+    return took
+
+
+def measure_cpu_costs(bed, rounds):
+    """Compares each method with a direct connection. Both are measured in the same round, so other load affects them equally."""
+    took = measure_operations(bed, rounds)
+
+    def compare_with_baseline(what, compare):
+        return {way: median(map(compare, took[way, what], took[choose_baseline_method(way), what])) for way in [*WAYS, *ROUTED]}
+
+    rows = [make_result_row(f"CPU time per {NAMES[what]}, relative to a direct connection",
+                            compare_with_baseline(what, lambda one, direct: one[0] / direct[0])) for what in OPERATIONS]
+    added_us = compare_with_baseline("request", lambda one, direct: one[1] - direct[1])
+    assert all(added_us[way] > 0 for way in ROUTED), f"the baseline is wrong, because a router cannot shorten a request: {added_us}"
+    return [*rows, make_result_row("Latency added to a request (µs)", added_us)]
 
 
 def measure(rounds):

@@ -1,4 +1,4 @@
-"""The project's targets. Each compares two figures of one part, so it depends little on the machine."""
+"""The project's targets. Each is a count, a time that timers determine, or a ratio of two figures, so it depends little on the machine."""
 
 import math
 
@@ -43,10 +43,10 @@ def compare_kept_costs(rows):
 def compare_releases(rows):
     ratios = {row["what"]: row["now"] / row["before"] for row in rows}
     return [
-        ("CPU of the busiest node at rest, to release 0.6", ratios[release.IDLE_CPU], 1.2),
-        ("CPU of all nodes at rest, to release 0.6", ratios[release.IDLE_TOTAL_CPU], 1.2),
-        ("Memory at rest, to release 0.6", ratios[release.IDLE_MEMORY], 1.2),
-        ("CPU for one HTTPS check, to release 0.6", ratios[release.HTTPS_CPU], 0.1),
+        ("CPU of the busiest node at rest, to the last release", ratios[release.IDLE_CPU], 1.2),
+        ("CPU of all nodes at rest, to the last release", ratios[release.IDLE_TOTAL_CPU], 1.2),
+        ("Memory at rest, to the last release", ratios[release.IDLE_MEMORY], 1.2),
+        ("CPU for one HTTPS check, to the last release", ratios[release.HTTPS_CPU], 1.2),
     ]
 
 
@@ -66,7 +66,22 @@ def compare_sizes(rows):
 
 def compare_connections(rows):
     survival = next(row for row in rows if "opened" in row)
-    return [("DNAT connections that a power loss breaks, to all", 1 - survival["values"]["dnat"] / survival["opened"], 0)]
+    values = {row["what"]: row["values"] for row in rows}
+    fewest = min(survival["values"][way] for way in services.VIPD_WAYS)
+    return [
+        ("Connections that a power loss breaks, in the worst mode", survival["opened"] - fewest, 0),
+        (services.EXCESS_LOAD, values[services.EXCESS_LOAD]["nat"], services.EXCESS_LOAD_MAX_PERCENT),
+        (services.MOVED_SLOTS, values[services.MOVED_SLOTS]["nat"], 0),
+    ]
+
+
+def compare_routed_outages(rows):
+    own = {row["fault"]: row["median_ms"] for row in rows if row["system"] == "vipd, default"}
+    return [("Longest outage of vipd in a fault (ms)", max(own.values()), 650), ("Outage in a drain (ms)", own["drain"], 250)]
+
+
+def compare_route_changes(rows):
+    return [(f"Time for {row['vips']:,} routed VIPs (s)", round(row["median_ms"] / 1000, 1), 2) for row in rows]
 
 
 def compare_instructions(rows):
@@ -90,6 +105,7 @@ def compare_with_last_release(rows):
 COMPARISONS = {"kubernetes": kubernetes.compare,
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
+               "bgp": compare_routed_outages, "routes": compare_route_changes,
                "kept": compare_kept_costs, "instructions": compare_with_last_release}  # fmt: skip
 
 
