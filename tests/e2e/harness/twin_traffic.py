@@ -17,6 +17,7 @@ from site_plans import FORWARDED_SERVICES, PROXIES, PUBLISHED_SERVICES
 from twin_sites import FAR_HOST, LAN_HOST, LANES, VIP
 
 MESSAGE = struct.Struct("=HH")
+PROMPT = 0xFFFF  # A server sends this in place of a round, to make a listening client send.
 BUSY_INTERVAL_S = 0.05
 FIRST_CLIENT_PORT = 10000  # Each connection has its own source port, so that no NAT has to change one.
 IPV6_TRANSPARENT = 75
@@ -24,7 +25,7 @@ ADDRESS_FAMILY = {4: socket.AF_INET, 6: socket.AF_INET6}
 ANY_ADDRESS = {4: "0.0.0.0", 6: "::"}
 RESET_AT_CLOSE = struct.pack("ii", 1, 0)
 
-# A "busy" client sends all the time, and an "idle" one when a round begins. A "listening" one only receives what its server then sends.
+# A "busy" client sends all the time, and an "idle" one when a round begins. A "listening" one is silent until its server prompts it.
 # A "new" one connects after the move.
 Kind = collections.namedtuple("Kind", "service client family style")
 
@@ -45,8 +46,8 @@ class Connection:
 class End:
     """A socket that sends and receives whole messages."""
 
-    def __init__(self, sock, on_message, on_failure):
-        self.sock, self.on_message, self.on_failure = sock, on_message, on_failure
+    def __init__(self, sock, on_messages, on_failure):
+        self.sock, self.on_messages, self.on_failure = sock, on_messages, on_failure
         self.is_connecting = False
         self.received = self.unsent = b""
 
@@ -88,14 +89,16 @@ class Traffic:
             self._send(connection.client, MESSAGE.pack(connection.number, self.round))
             return connection
 
-    def begin_round(self):
-        """Sends a message on every open connection."""
+    def begin_round(self, n_bytes=0):
+        """Sends a message on every open connection, after `n_bytes` of old messages."""
         with self.lock:
             self.round += 1
             for connection in self.connections:
-                sender = connection.server if connection.kind.style == "listening" else connection.client
-                if sender is not None:
-                    self._send(sender, MESSAGE.pack(connection.number, self.round))
+                padding = MESSAGE.pack(connection.number, 0) * (n_bytes // MESSAGE.size)
+                if connection.kind.style != "listening":
+                    self._send(connection.client, padding + MESSAGE.pack(connection.number, self.round))
+                elif connection.server is not None:
+                    self._send(connection.server, padding + MESSAGE.pack(connection.number, PROMPT))
 
     def abort(self, connection):
         """Closes the connection's sockets on all hosts."""
@@ -128,14 +131,14 @@ class Traffic:
         self.selector.modify(end.sock, selectors.EVENT_READ, functools.partial(self._receive, end))
         self._send(end, b"")
 
-    def _send(self, end, message):
-        end.unsent += message
+    def _send(self, end, messages):
+        end.unsent += messages
         if end.is_connecting or end.sock.fileno() < 0:
             return
         try:
             end.unsent = end.unsent[end.sock.send(end.unsent) :]
         except BlockingIOError:
-            pass  # The connection hangs.
+            pass  # The loop tries again.
         except OSError as error:
             end.on_failure(error)
 
@@ -154,7 +157,7 @@ class Traffic:
         n_whole = len(end.received) - len(end.received) % MESSAGE.size
         messages, end.received = end.received[:n_whole], end.received[n_whole:]
         if messages:
-            end.on_message(messages[-MESSAGE.size :])  # The last message has the latest round.
+            end.on_messages(messages)
 
     def _close(self, end):
         if end.sock.fileno() >= 0:
@@ -172,6 +175,13 @@ class Traffic:
                 if time.monotonic() >= send_at:
                     send_at = time.monotonic() + BUSY_INTERVAL_S
                     self._send_on_busy_connections()
+                    self._send_leftovers()
+
+    def _send_leftovers(self):
+        for connection in self.connections:
+            for end in connection.ends:
+                if end.unsent:
+                    self._send(end, b"")
 
     # -- clients --
 
@@ -180,10 +190,11 @@ class Traffic:
             if connection.kind.style == "busy" and connection.failed_at is None and connection.answered_round >= 0:
                 self._send(connection.client, MESSAGE.pack(connection.number, self.round))
 
-    @staticmethod
-    def _record_answer(connection, message):
-        _, answered_round = MESSAGE.unpack(message)
-        if answered_round > connection.answered_round:
+    def _record_answer(self, connection, messages):
+        _, answered_round = MESSAGE.unpack(messages[-MESSAGE.size :])
+        if answered_round == PROMPT:
+            self._send(connection.client, MESSAGE.pack(connection.number, self.round))
+        elif answered_round > connection.answered_round:
             connection.answered_round, connection.answered_at = answered_round, time.monotonic()
 
     def _fail(self, connection, error):
@@ -218,41 +229,44 @@ class Traffic:
             return
         sock.setblocking(False)
 
-        def serve_first_message(message):
-            connection = self.connections[MESSAGE.unpack(message)[0]]
+        def serve_first_messages(messages):
+            connection = self.connections[MESSAGE.unpack_from(messages)[0]]
             connection.hosts.add(host)
             connection.ends.append(end)
             serve(connection, end, host, peer[0])
-            end.on_message(message)
+            end.on_messages(messages)
 
-        end = End(sock, serve_first_message, lambda _: self._close(end))
+        end = End(sock, serve_first_messages, lambda _: self._close(end))
         self.selector.register(sock, selectors.EVENT_READ, functools.partial(self._receive, end))
 
     def _echo(self, connection, end, _host, _peer):
         connection.server = end
-        end.on_message = functools.partial(self._send, end)
+        end.on_messages = functools.partial(self._send, end)
 
     def _relay(self, connection, front, host, peer):
         """Makes `front` the client's side of a proxy, which resets one side when the other fails."""
-        back = None
+        back, n_unanswered = None, 0
 
         def close_both(_):
             self._close(front)
             self._close(back)
 
-        def relay_request(message):
-            nonlocal back
+        def relay_request(messages):
+            nonlocal back, n_unanswered
+            n_unanswered += len(messages)
             if back is None or back.sock.fileno() < 0:
                 back = End(self._open_socket(host, connection.kind.family), relay_reply, close_both)
                 self._connect_to_server(connection, back, peer)
-            self._send(back, message)
+            self._send(back, messages)
 
-        def relay_reply(message):
-            if self.site.plan.proxies_reconnect and connection.kind.style == "idle":
+        def relay_reply(messages):
+            nonlocal n_unanswered
+            n_unanswered -= len(messages)
+            if self.site.plan.proxies_reconnect and connection.kind.style == "idle" and n_unanswered == 0:
                 self._close(back)
-            self._send(front, message)
+            self._send(front, messages)
 
-        front.on_message, front.on_failure = relay_request, close_both
+        front.on_messages, front.on_failure = relay_request, close_both
 
     def _connect_to_server(self, connection, back, peer):
         lane, (service, _, family, _) = connection.lane, connection.kind

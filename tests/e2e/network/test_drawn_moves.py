@@ -26,6 +26,7 @@ RESET_BOUND_S = 5
 BEHIND_TWIN_S = 2  # A client may learn its fate this much later than its twin, even beyond the bound.
 DIAGNOSIS_S = 10  # A timed run waits so long, to tell a late reset from a hang.
 
+TRANSFER_BYTES = 100_000  # This exceeds a TCP window, so a firewall that sees only one direction begins to drop segments.
 IS_TIMED = True
 
 ROUTERS = {"gateway": "in-group", "outbound_nat": "snat", "services": ("server", "port-forward", "inbound", "outbound")}
@@ -153,9 +154,9 @@ class Trial:
                     pytest.fail(f"{when}, these connections fare worse:{self.describe_twins(wrong)}")
             time.sleep(0.05)
 
-    def judge_round(self, when, new_kinds=(), least_s=0):
+    def judge_round(self, when, new_kinds=(), least_s=0, n_bytes=0):
         self.round_began_at = time.monotonic()
-        self.traffic.begin_round()
+        self.traffic.begin_round(n_bytes)
         self.twins += self.connect(new_kinds)
 
         def are_twins_settled():
@@ -194,7 +195,7 @@ class Trial:
         self.judge_round("after the move", sorted(possible), RESET_BOUND_S if self.is_timed else 0)
         fates = collections.Counter(self.get_fate(twins.stateless) for twins in self.twins)
         print(f"After the move:{self.describe_twins(self.twins)}")
-        self.judge_round("later")
+        self.judge_round("after a large transfer", n_bytes=TRANSFER_BYTES)
         self.close_local_connections()
         self.judge_round("when the former owner has finished")
         return fates
