@@ -23,12 +23,12 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         a = cluster.start().wait_formed()["a"]
         eventually(lambda: (version := a.vipctl("version"))["reads"].endswith(f" {version['format']}"), what="the newest format")
         assert not a.vipctl("diff", "-f", FOLDER / f"format-{data_format}.yaml", "--force")["differs"]
-        assert a.vipctl("settings")["backend_redundancy"] == ("off" if data_format < 7 else "on")
-        assert a.vipctl("settings")["alarms"] == "basic"
-        assert a.vipctl("settings")["min_lease"] == "timing"  # The cluster of format 7 was given this value.
+        assert a.vipctl("settings")["backend_redundancy"] == ("on" if data_format == 7 else "off")  # The cluster of format 8 was given this value.
+        assert a.vipctl("settings")["alarms"] == ("basic" if data_format < 8 else "all")
+        assert a.vipctl("settings")["min_lease"] == "timing"  # The clusters of formats 7 and 8 were given this value.
         assert (a.vipctl("settings")["unit_failure_expiry_ms"] == 0) == (data_format < 8)
         assert (a.vipctl("settings")["unit_kill_after_ms"] == 0) == (data_format < 8)
-        assert a.vipctl("settings")["restore_votes"] == "off"
-        assert a.vipctl("settings")["pair_drain"] == ("keeps-vote" if data_format == 7 else "moves-vote")
+        assert a.vipctl("settings")["restore_votes"] == ("off" if data_format < 8 else "on")
+        assert a.vipctl("settings")["pair_drain"] == ("keeps-vote" if data_format >= 7 else "moves-vote")
         with cluster.witness("10.77.9.1") as witness:
             cluster.wait_served(witness, "10.77.9.1")

@@ -19,7 +19,7 @@ from restarts import LONG_LEASE, lengthen_leases, restart_daemon
 
 CONVERSION_DELAY_S = 30  # docs/operate/upgrading.md promises this delay.
 VERSION = run(VIPD, "--version").stdout.split()[1]
-LAST = 8  # the format of this version
+LAST = 9  # the format of this version
 OURS, THEIRS = f"1 to {LAST}", f"1 to {LAST + 1}"
 OF_THE_MACHINE = ("clock", "disk", "timing")  # its clock may be set just now, its disk be slow, and it be busy
 
