@@ -73,6 +73,9 @@ static const char *const CAUSES[] = {
     /** A node serves a stateless VIP [without a quorum](../configure/stateless.md#without-a-quorum). That is
      * a warning, and no outage. */
     [PROBLEM_SERVED_WITHOUT_QUORUM] = "served-without-quorum",
+    /** A stateless VIP was [made exclusive](../configure/stateless.md#make-a-vip-exclusive-again), but some
+     * node may not know that yet. */
+    [PROBLEM_VIP_NOT_YET_EXCLUSIVE] = "vip-not-yet-exclusive",
     /** VIPs cannot fail over until a fenced node's [long lease](without-quorum.md#long-leases) expires. If
      * that node is off, `vipctl takeover` ends the wait. */
     [PROBLEM_LONG_LEASE_WAIT] = "long-lease-wait",

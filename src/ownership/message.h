@@ -148,6 +148,8 @@ struct heartbeat
     uint64_t ceded_vips;    /* the stateless VIPs that it owns but cedes (ceding.c), in the same form */
     uint8_t ceded_to;       /* one more than the slot of the node that has bid for them last, or 0 */
     uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
+    /* Since format 9: */
+    bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
 };
 
 #define ANSWER_REPORTS_MAX 64

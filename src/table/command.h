@@ -59,12 +59,13 @@ enum command_type
     COMMAND_ALARM,       /* It records the state of a service's backends, or of a role (table/alarm.h). Since format 6. */
     COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/long_lease.h). Since format 6. */
     COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/serving.h). Since format 7. */
+    COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/kind_change.h). Since format 9. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_SERVING
+#define COMMAND_LAST COMMAND_KINDS
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -252,6 +253,7 @@ struct command
     uint32_t answer_size; /* bytes that the table keeps for who asks for the request again; since format 2 */
     const void *answer;
     enum probe_rule probe_rule; /* of COMMAND_VIP_ADD, COMMAND_VIP_SET and COMMAND_APPLY */
+    bool is_forced; /* The client gave --force. Those three commands and COMMAND_VIP_DELETE store it, since format 9. */
     union {
         struct
         {
@@ -274,6 +276,7 @@ struct command
             int8_t node;
             uint64_t fence; /* the fence's (or addition's) index */
             uint64_t since; /* node.since that it was decided on */
+            bool is_unaware; /* A node that is deleted may not know of its removal. Since format 9. */
         } node;
         struct
         {
@@ -395,6 +398,7 @@ struct command
             const uint16_t *vips;      /* slots */
         } outage;
         struct serving_command serving;
+        struct kinds_command kinds;
         char mark[NAME_SIZE]; /* COMMAND_MARK */
         struct group group;
         struct apply_command apply;

@@ -19,6 +19,14 @@
 
 /* ------------------------------------------------------------------ format 9 */
 
+/* This format adds:
+ * - The changes of the VIPs' kinds (stateless.md) in the table, and `COMMAND_KINDS`, which confirms them.
+ *   The commands for VIPs say whether they had --force, and the deletion of a node whether that node knew of
+ *   it. A heartbeat says whether the node has an address that its lease does not cover.
+ */
+
+#define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
+
 /* ------------------------------------------------------------------ format 8 */
 
 /* This format adds:

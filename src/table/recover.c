@@ -60,6 +60,7 @@ void table_recover(struct table *table, uint64_t index, uint64_t self, uint64_t 
     struct node *node = &table->nodes[slot];
     node->listed = true;
     node->removing = node->draining = node->leaving = false;
+    node->removal_index = 0;
     node->drained_ms = 0;
     memset(node->drained_by, 0, sizeof node->drained_by);
     memset(node->drained_by_sudo_user, 0, sizeof node->drained_by_sudo_user);

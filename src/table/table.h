@@ -12,6 +12,7 @@
 #include "table/epoch.h"
 #include "table/format.h"
 #include "table/kernel_error.h"
+#include "table/kind_change.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
 #include "table/long_lease.h"
@@ -113,6 +114,7 @@ struct node
     uint64_t gen;   /* index of the admit under which it heartbeats; 0 = never admitted */
     uint64_t fence; /* index of its last fence, or of its addition */
     uint64_t added; /* index of its addition */
+    uint64_t removal_index; /* the index of the entry that set `removing`; since format 9 */
     uint64_t since; /* index of its last fence, clear, admit or addition: what a decision about it names (L0) */
     int64_t since_ms; /* Unix time in ms of that entry, by its proposer's wall clock: to show, never to decide */
     uint16_t capacity; /* its share of the VIPs beside others', 1..1000; 0 = CAPACITY_DEFAULT */
@@ -279,6 +281,7 @@ struct table
     struct takeover takeover;
     struct epoch epoch;
     struct long_lease long_lease;
+    struct kind_changes kinds;
     uint64_t next_id; /* of the next node that is added: no id is ever used twice */
     int8_t next_slot; /* slots are given out in turn: a deleted node's name stays in its slot, for history */
     uint64_t changed;      /* index of the last entry that changed nodes, VIPs, groups or settings */

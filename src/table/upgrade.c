@@ -56,6 +56,8 @@ uint32_t format_since(enum command_type type)
         return 6;
     case COMMAND_SERVING:
         return 7;
+    case COMMAND_KINDS:
+        return 9;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         return FORMAT_LAST;

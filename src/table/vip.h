@@ -174,12 +174,21 @@ struct text_store
     char bytes[1 + VIPS_MAX * VIP_TEXTS_RECORD];
 };
 
+/* The last change of an address's kind, which is stateless or exclusive (table/kind_change.h). */
+struct kind_change
+{
+    uint64_t index; /* of the entry; 0 if the address is not known to have been stateless */
+    bool is_forced; /* An administrator has vouched for the nodes that cannot confirm the change. */
+    bool is_known_to_removed_node; /* A former member may take the address for stateless. */
+};
+
 /* There are many: the members stand in an order that leaves no gaps. */
 struct vip
 {
     char name[NAME_SIZE];
     struct vip_settings settings;
     struct node_lists former;
+    struct kind_change kind_change;
     uint64_t moved;  /* index of the last move */
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */

@@ -42,7 +42,8 @@ static FIELDS(FENCE,
 static FIELDS(MEMBER_STATE,
     NODE(command, node.node),
     UINT(command, node.fence),
-    UINT(command, node.since));
+    UINT(command, node.since),
+    BOOL(command, node.is_unaware, .since = 9));
 
 static FIELDS(NODE_REPORT,
     NODE(command, report.node),
@@ -107,16 +108,24 @@ static FIELDS(VIP_ADD,
     POINTER(command, vip_add.vips, vip_add.n_vips, VIPS_MAX, SPEC_ITEM),
     UINT(command, vip_add.planned, .since = 5),
     BYTES(command, vip_add.owners, vip_add.n_owners, .since = 5),
-    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6));
+    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6),
+    BOOL(command, is_forced, .since = 9));
 
 static FIELDS(VIP_SET,
     VIP(command, vip_set.vip),
     TEXT(command, vip_set.name),
     OTHER(command, vip_set.set, attribute_set),
     OTHER(command, vip_set.spec, vip_spec),
-    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6));
+    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6),
+    BOOL(command, is_forced, .since = 9));
 
-static FIELDS(VIP_DELETE, POINTER(command, vip_del.vips, vip_del.n_vips, VIPS_MAX, MOVE));
+static FIELDS(VIP_DELETE,
+    POINTER(command, vip_del.vips, vip_del.n_vips, VIPS_MAX, MOVE),
+    BOOL(command, is_forced, .since = 9));
+
+static FIELDS(KINDS,
+    UINT(command, kinds.committed),
+    UINT(command, kinds.observed));
 
 static FIELDS(GROUP_SET, PART(command, group, GROUP_FIELDS));
 
@@ -387,7 +396,8 @@ static FIELDS(APPLY_FIELDS,
 
 static FIELDS(APPLY,
     PART(command, apply, APPLY_FIELDS),
-    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6));
+    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6),
+    BOOL(command, is_forced, .since = 9));
 /* clang-format on */
 
 #if VIPD_PRETEND_FORMAT
@@ -441,6 +451,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_ALARM] = ALARM,
         [COMMAND_LONG_LEASE] = LONG_LEASE,
         [COMMAND_SERVING] = SERVING,
+        [COMMAND_KINDS] = KINDS,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

@@ -113,6 +113,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, supporting_standbys, .since = 8),
     UINT(heartbeat, ceded_vips, .since = 8),
     UINT(heartbeat, ceded_to, .since = 8),
+    BOOL(heartbeat, has_unleased_address, .since = 9),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

@@ -38,6 +38,24 @@ static FIELDS(EPOCH,
     UINT(epoch, index),
     UINT(epoch, awaited));
 
+static FIELDS(KIND_CHANGE,
+    UINT(kind_change, index),
+    BOOL(kind_change, is_forced),
+    BOOL(kind_change, is_known_to_removed_node));
+
+static FIELDS(DELETED_ADDRESS,
+    PREFIX(deleted_address, address),
+    PART(deleted_address, change, KIND_CHANGE));
+
+static FIELDS(KIND_CHANGES,
+    UINT(kind_changes, last_grant),
+    UINT(kind_changes, last_revocation),
+    UINT(kind_changes, committed),
+    UINT(kind_changes, observed),
+    INT_FROM(kind_changes, open_since_ms, 0, INT64_MAX),
+    TEXT(kind_changes, removed_node),
+    LIST(kind_changes, deleted, n_deleted, DELETED_ADDRESSES_MAX, DELETED_ADDRESS));
+
 FIELDS(SNAPSHOT_HEAD,
     TEXT(table, cluster),
     UINT(table, cluster_id),
@@ -65,7 +83,8 @@ FIELDS(SNAPSHOT_HEAD,
     LIST(table, alerts.items, alerts.n, ALERTS_MAX, ALERT_FIELDS, .since = 8),
     UINT(table, managed_index, .since = 8),
     INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8),
-    BOOL(table, keeps_unsuitable_gateway, .since = 8));
+    BOOL(table, keeps_unsuitable_gateway, .since = 8),
+    STRUCT(table, kinds, KIND_CHANGES, .since = 9));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),
@@ -102,7 +121,8 @@ FIELDS(SNAPSHOT_NODE,
     TEXT(node, faults.fence, .since = 6),
     TEXT(node, faults.services, .since = 6),
     LIST(node, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
-    UINT(node, yielded_ms, .since = 8));
+    UINT(node, yielded_ms, .since = 8),
+    UINT(node, removal_index, .since = 9));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),
@@ -153,7 +173,8 @@ FIELDS(SNAPSHOT_VIP_STATE,
     BOOL(vip, has_dry_run_passed, .since = 6),
     UINT_UPTO(vip, first_probe, FIRST_PROBE_MET_HOST, .since = 6),
     INT64(vip, unserved_since_ms, .since = 7),
-    UINT_UPTO(vip, fallback_node, NODES_MAX, .since = 7));
+    UINT_UPTO(vip, fallback_node, NODES_MAX, .since = 7),
+    PART(vip, kind_change, KIND_CHANGE, .since = 9));
 
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),

@@ -1074,7 +1074,7 @@ static const char *PROPOSALS[] = {
     [COMMAND_NODE_DELETE] = "gone", [COMMAND_VOTERS] = "voters", [COMMAND_VOTING] = "voting",
     [COMMAND_HEALTH] = "health", [COMMAND_MAINTENANCE] = "maintenance", [COMMAND_TIMING_DONE] = "timing-done",
     [COMMAND_TUNE] = "tune", [COMMAND_OUTAGE] = "outage", [COMMAND_REACHED] = "reached", [COMMAND_RESTART] = "restart",
-    [COMMAND_PAIR] = "pair", [COMMAND_ALARM] = "alarm", [COMMAND_LONG_LEASE] = "long-lease", [COMMAND_SERVING] = "serving",
+    [COMMAND_PAIR] = "pair", [COMMAND_ALARM] = "alarm", [COMMAND_LONG_LEASE] = "long-lease", [COMMAND_SERVING] = "serving", [COMMAND_KINDS] = "kinds",
 };
 
 static void describe(const struct pile *p, char *buf, size_t size)

@@ -82,6 +82,9 @@
     X(S1, "the link also decides exclusive VIPs")                                                                      \
     X(S2, "the deadline of stateless VIPs opens the packet fence for all VIPs")                                        \
     X(S3, "a node without a quorum ignores the hosts that answer for a VIP")                                           \
+    X(S4, "a VIP counts as exclusive before every member has applied the change")                                      \
+    X(S4_REMOVED, "a VIP counts as exclusive although a removed node takes it for stateless")                          \
+    X(S5, "a node without a quorum serves a VIP that an uncommitted entry made stateless")                             \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
     X(P1_RESUME, "a node of a pair that has paused needs the other one's ack")                                         \
     X(P1_ASK, "after a long pause, a node of a pair goes on without waiting for news of a takeover")                   \

@@ -206,6 +206,9 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
     if (vip->settings.stateless) {
         value_put_bool(call->arena, row, "without_quorum", false);
     }
+    if (kind_change_is_pending(table, vip)) {
+        value_put_bool(call->arena, row, "becoming_exclusive", true);
+    }
     if (vip->prev != SLOT_NONE && vip->prev != vip->owner && vip_state_moves(state)) {
         value_fill(call->arena, row, "from %s", api_get_node_name(table, vip->prev));
     }

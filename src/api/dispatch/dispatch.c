@@ -195,6 +195,7 @@ int api_command(const struct api_view *view, const struct control_request *reque
     command.format = view->table->format;
     command.at_ms = view->wall_ms;
     command.request = request->id;
+    command.is_forced = request->force;
     TEXT_COPY(command.who, who);
     if (!translate_request(&call, &command)) {
         *ret_reply = reply;

@@ -93,7 +93,7 @@ static bool preview(const struct api_call *call, bool force, struct command *ret
     if (!judge(call, force, &document)) {
         return false;
     }
-    *ret = (struct command){.type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = document->changes};
+    *ret = (struct command){.type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .is_forced = force, .apply = document->changes};
     *ret_warnings = value_array(call->arena);
     const struct change change = {.command = ret, .document = call->view->note->document, .is_forced = force};
     return !cluster_changes(&document->changes) || api_review_change(call, &change, call->arena, *ret_warnings);

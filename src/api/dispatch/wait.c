@@ -18,6 +18,7 @@
 #include "api/request/refusal.h"
 #include "api/request/row_cause.h"
 #include "api/service/service_rows.h"
+#include "api/vip/exclusivity.h"
 #include "api/vip/provider.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
@@ -316,6 +317,10 @@ static bool settled(const struct api_view *view, const struct control_request *r
     if (view->table->applied < value_get_uint(request->args, "index", 0)) {
         *ret_cause = WAIT_CAUSE_NOT_APPLIED;
         snprintf(why, WHY_SIZE, "the answering node has not applied the change yet");
+        return false;
+    }
+    if (node == NULL && value_get(request->args, "service") == NULL && !api_are_kinds_in_effect(view, request->args, why, WHY_SIZE)) {
+        *ret_cause = WAIT_CAUSE_VIP_PENDING;
         return false;
     }
     if (vips != NULL) {

@@ -79,6 +79,7 @@ static const struct alert_rule RULES[PROBLEM_CAUSES_N] = {
         "the pair cannot use its gateway as the arbiter, so it does not fail over",
         "the pair no longer waits for its gateway"},
     [PROBLEM_NODE_LINKS_DOWN] = WARNING(30),
+    [PROBLEM_VIP_NOT_YET_EXCLUSIVE] = WARNING(30),
     [PROBLEM_PATH_BROKEN] = WARNING(30),
     [PROBLEM_DISK_STALLED] = WARNING(30),
     [PROBLEM_LINK_ISOLATED] = WARNING(30),

@@ -263,7 +263,8 @@ static bool may_change_stateless_vips(const struct review *review, const struct 
     bool changes_vips = type == COMMAND_VIP_ADD || type == COMMAND_VIP_SET || type == COMMAND_APPLY ||
                         type == COMMAND_GROUP_SET || type == COMMAND_CHECK_SET || type == COMMAND_VIP_DELETE;
 
-    return changes_vips && (pass->has_stateless || stateless_is_used(review->table));
+    return changes_vips &&
+           (pass->has_stateless || review->table->kinds.n_deleted > 0 || stateless_is_used(review->table));
 }
 
 /* A new managed VIP may refer to anything, so a manager's most frequent change needs no copy of the table. */

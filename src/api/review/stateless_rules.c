@@ -48,6 +48,38 @@ static bool review_vips_that_stop_being_stateless(struct review *review, const s
     return true;
 }
 
+static bool awaits_removed_node(const struct table *table, const struct vip *vip)
+{
+    return kind_change_is_pending(table, vip) && vip->kind_change.is_known_to_removed_node;
+}
+
+/* A removed node never learns of a change, so only the administrator can vouch for it. */
+static bool review_vips_known_to_removed_node(struct review *review, const struct table *result)
+{
+    const char *node = result->kinds.removed_node;
+
+    FOR_VIPS(slot, vip, result) {
+        if (!awaits_removed_node(result, vip) ||
+            awaits_removed_node(review->table, &review->table->vips[slot])) {
+            continue;
+        }
+        const struct objection objection = {
+            .level = OBJECTION_REFUSES,
+            .cause = ERROR_INVALID_ARGUMENT,
+            .section = "vips",
+            .name = vip->name,
+            .hint =
+                "use --force once every removed node is wiped (vipctl reset), reinstalled or off for good",
+        };
+        return review_object(
+            review, &objection,
+            "VIP %s cannot become exclusive: node %s was removed without learning of it, and "
+            "would serve %s as a stateless VIP if it started with its old data",
+            vip->name, node, ADDR_TEXT(&vip->address.addr));
+    }
+    return true;
+}
+
 bool review_stateless_vips(struct review *review)
 {
     static const struct objection INVALID = {
@@ -66,5 +98,6 @@ bool review_stateless_vips(struct review *review)
     if (!stateless_validate_table(result, error)) {
         return review_object(review, &INVALID, "%s", error);
     }
-    return review_vips_that_stop_being_stateless(review, result);
+    return review_vips_that_stop_being_stateless(review, result) &&
+           review_vips_known_to_removed_node(review, result);
 }

@@ -34,6 +34,7 @@
 #include "api/vip/check.h"
 #include "api/vip/check_warnings.h"
 #include "api/vip/group.h"
+#include "api/vip/exclusivity.h"
 #include "api/vip/provider.h"
 #include "api/vip/serving.h"
 #include "base/buffer.h"
@@ -545,6 +546,7 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
         find_foreign(call);
         find_checks(call);
         find_unheld(call);
+        api_add_exclusivity_finding(call);
         api_add_unit_findings(call);
         api_add_provider_findings(call);
         find_restless(call);

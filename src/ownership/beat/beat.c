@@ -224,6 +224,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     time_ns rest = rest_of(core);
     beat.rests = rest && now < core->lease.supported + rest + 9 * core_interval(core) / 4;
     beat.seq = ++core->beat.seq;
+    beat.has_unleased_address = core->table->kinds.observed < core->table->kinds.last_revocation && right_has_unleased_address(core, now);
     reach_fill_heartbeat(core, &beat, now);
     delay_fill_heartbeat(core, &beat);
     lease_request_fill_heartbeat(core, &beat);

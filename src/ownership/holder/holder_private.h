@@ -83,6 +83,8 @@ bool core_lacks_all_links(const struct core *core); /* There are VIPs, but none 
 bool right_denied(const struct core *core, unsigned vip); /* by the table alone; `released` is about that */
 bool right_permitted(const struct core *core, unsigned vip, time_ns now); /* N2 but for the lease */
 bool right_allowed(const struct core *core, unsigned vip, time_ns now); /* ... and no other host has it (N6): it may be in the kernel */
+/* Returns whether the kernel may have an address that neither N2 nor the link's decision allows. */
+bool right_has_unleased_address(const struct core *core, time_ns now);
 
 /* ---------------------------------------------------------------- units.c */
 

@@ -95,9 +95,13 @@ static void wait_for_turn(struct core *core, unsigned vip, time_ns now)
 
 /* ---------------------------------------------------------------- Which VIPs take part */
 
-static bool has_link_to_ask(const struct table *table, const struct vip *vip)
+static bool has_link_to_ask(const struct core *core, const struct vip *vip)
 {
-    return stateless_applies_to_vip(table, vip) && vip_is_announced(vip);
+    /* The entry that made the VIP stateless may be one that the cluster has never committed. */
+    if (core->has_stored_table && !kind_change_is_committed(core->table, vip) && RULE(S5)) {
+        return false;
+    }
+    return stateless_applies_to_vip(core->table, vip) && vip_is_announced(vip);
 }
 
 static void find_governed_vips(struct core *core, uint64_t ret[BIT_WORDS])
@@ -105,13 +109,13 @@ static void find_governed_vips(struct core *core, uint64_t ret[BIT_WORDS])
     bool is_group_excluded[GROUPS_MAX] = {0};
 
     FOR_VIPS(slot, vip, core->table) {
-        if (vip->group != SLOT_NONE && vip->settings.enabled && !has_link_to_ask(core->table, vip)) {
+        if (vip->group != SLOT_NONE && vip->settings.enabled && !has_link_to_ask(core, vip)) {
             is_group_excluded[vip->group] = true;
         }
     }
     memset(core->link.first_of_group, UINT8_MAX, sizeof core->link.first_of_group);
     FOR_VIPS(slot, vip, core->table) {
-        if (!vip->settings.enabled || !(has_link_to_ask(core->table, vip) || !RULE(S1))) {
+        if (!vip->settings.enabled || !(has_link_to_ask(core, vip) || !RULE(S1))) {
             continue;
         }
         if (vip->group != SLOT_NONE && is_group_excluded[vip->group] && RULE(S1)) {

@@ -34,6 +34,23 @@ bool right_allowed(const struct core *core, unsigned vip, time_ns now)
     return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip) && !link_decision_blocks_vip(core, vip);
 }
 
+bool right_has_unleased_address(const struct core *core, time_ns now)
+{
+    /* The addresses and the packet fence of an earlier process are not known yet. */
+    if (!core->caught_up || core->agent.awaits_fence) {
+        return true;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (core_holds_by_link(core, (int)vip)) {
+            continue;
+        }
+        if (bit_get(core->link.granted, vip) || right_denied(core, vip) || !right_allowed(core, vip, now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct link *core_link_for(const struct core *core, int vip)
 {
     return links_find(core->agent.report.links, core->agent.report.n_links, &core->table->vips[vip]);

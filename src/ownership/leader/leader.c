@@ -156,6 +156,9 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (dry_run_propose_steps(core, actions)) {
         return true;
     }
+    if (kinds_propose_confirmation(core, actions)) {
+        return true;
+    }
     if (upgrade_propose_format(core, now, actions)) {
         return true;
     }

@@ -45,6 +45,9 @@ void leader_step(struct core *core, time_ns now, struct actions *actions);
 
 /* ---------------------------------------------------------------- lease_changes.c */
 
+/* Proposes to confirm the changes of the VIPs' kinds (rules S4 and S5). Returns whether it proposed a command. */
+bool kinds_propose_confirmation(struct core *core, struct actions *actions);
+
 /* Proposes the timing that follows from the bounds of `timing: auto`. Returns whether it proposed a command. */
 bool pace_propose_base_timing(struct core *core, struct actions *actions);
 bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions); /* the leader ends a change; whether something was proposed */

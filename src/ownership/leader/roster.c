@@ -10,6 +10,7 @@
 #include "ownership/lease/acking_standbys.h"
 #include "ownership/pair/pair.h"
 #include "ownership/standing/departure.h"
+#include "ownership/standing/kind_changes.h"
 #include "table/format.h"
 
 #define FURTHER_STOPS_WAIT_NS (500 * MS)
@@ -405,6 +406,7 @@ static bool remove_one(struct core *core, int node, time_ns now, struct actions 
     command->node.node = (int8_t)node;
     command->node.fence = n->fence;
     command->node.since = n->since;
+    command->node.is_unaware = kind_changes_is_unaware_of_removal(core, node) && RULE(S4_REMOVED);
     core_log(actions, LOG_REMOVED, node, SLOT_NONE, 0);
     leader_propose(core, actions);
     return true;

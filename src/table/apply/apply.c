@@ -95,6 +95,8 @@ static void apply_body(const struct apply *apply)
         return apply_long_lease(apply);
     case COMMAND_SERVING:
         return apply_serving(apply);
+    case COMMAND_KINDS:
+        return kind_change_apply_confirmation(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_CHECK_SET:

@@ -251,7 +251,8 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
     FOR_FIRST(item, wanted->vips, wanted->n_vips) {
         bool is_new = bitset_test(added, item->slot);
 
-        const struct vip *vip = &apply->table->vips[item->slot];
+        struct vip *vip = &apply->table->vips[item->slot];
+        bool was_stateless = vip->settings.stateless;
         char was[NAME_SIZE];
 
         memcpy(was, vip->name, sizeof was);
@@ -261,7 +262,11 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
         if (!is_whole) {
             is_changed = apply_vip_change(apply, item);
         }
+        if (!is_new && (item->set & VIP_SET_STATELESS) != 0) {
+            kind_change_record_attribute(apply, vip, was_stateless);
+        }
         if (is_new) {
+            kind_change_record_addition(apply, vip);
             apply_add_simple_history_event(apply, HISTORY_VIP_ADD, vip->name);
         } else if (is_changed) {
             apply_record_vip_attribute_change(apply, REASON_NEW, vip, was, item->set);

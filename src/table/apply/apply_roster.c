@@ -283,6 +283,7 @@ void apply_node_remove(const struct apply *apply)
     if (!node->removing) {
         fallback_apply_drain(apply->table, slot);
         node->removing = node->draining = true;
+        node->removal_index = apply->table->format >= KIND_CHANGES_FORMAT ? apply->index : 0;
         apply_record_drain_time_and_user(apply, node);
         apply_role(apply->table, slot);
         apply_record_node_change(apply, HISTORY_NODE_REMOVE, REASON_DRAIN, slot);
@@ -368,6 +369,9 @@ void apply_node_delete(const struct apply *apply)
     }
     if (!check_nobodys_only(apply, slot)) {
         return;
+    }
+    if (apply->command->node.is_unaware && table->format >= KIND_CHANGES_FORMAT) {
+        kind_change_record_unaware_removal(table, node->name);
     }
     former_record_lists(table, slot);
     apply_forget_node(apply, slot);

@@ -202,6 +202,7 @@ void apply_vip_add(const struct apply *apply)
     FOR_FIRST(vip, command->vip_add.vips, n) {
         int slot = table_vip_by_addr(apply->table, &vip->address.addr);
 
+        kind_change_record_addition(apply, &apply->table->vips[slot]);
         apply_add_simple_history_event(apply, HISTORY_VIP_ADD, apply->table->vips[slot].name);
         apply_add_to_scope(apply, &scope, OBJECT_VIP, slot);
     }
@@ -290,6 +291,10 @@ void apply_vip_set(const struct apply *apply)
     if ((command->vip_set.set & VIP_SET_UNIT) != 0 && table->vips[slot].refused != vip.refused) {
         table->vips[slot].refused = vip.refused; /* Giving the same units again forgets where they have failed. */
         apply_mark_table_changed(apply);
+    }
+    if ((command->vip_set.set & VIP_SET_STATELESS) != 0) {
+        kind_change_record_attribute(apply, &vip, table->vips[slot].settings.stateless);
+        table->vips[slot].kind_change = vip.kind_change; /* --force may change only this. */
     }
     if (same_attributes(&table->vips[slot], &vip) && !changed) {
         return;
@@ -386,6 +391,7 @@ void apply_vip_remove(const struct apply *apply, int slot)
     int8_t prev = vip->prev;
     int8_t from = vip->owner;
 
+    kind_change_record_deletion(apply, vip);
     apply_vip_take_hooks(apply, slot);
     lookup_remove_name(apply->table, slot);
     apply_set_vip_owner(apply, vip, SLOT_NONE, REASON_DELETED);

@@ -46,6 +46,28 @@ static uint64_t digest_addr(uint64_t hash, const struct addr *addr)
     return digest_bytes(digest_number(hash, addr->family), addr->bytes, sizeof addr->bytes);
 }
 
+static uint64_t digest_kind_change(uint64_t hash, const struct kind_change *change)
+{
+    if (change->index == 0 && !change->is_known_to_removed_node) { /* as before format 9 */
+        return hash;
+    }
+    return digest_number(digest_number(digest_number(hash, change->index), change->is_forced), change->is_known_to_removed_node);
+}
+
+static uint64_t digest_kind_changes(uint64_t hash, const struct kind_changes *kinds)
+{
+    if (kinds->last_grant == 0 && kinds->last_revocation == 0 && kinds->removed_node[0] == '\0') { /* as before format 9 */
+        return hash;
+    }
+    hash = digest_number(digest_number(hash, kinds->last_grant), kinds->last_revocation);
+    hash = digest_number(digest_number(hash, kinds->committed), kinds->observed);
+    hash = digest_text(digest_number(hash, (uint64_t)kinds->open_since_ms), kinds->removed_node);
+    FOR_FIRST(deleted, kinds->deleted, kinds->n_deleted) {
+        hash = digest_kind_change(digest_addr(hash, &deleted->address.addr), &deleted->change);
+    }
+    return hash;
+}
+
 static uint64_t digest_prefers(uint64_t hash, const struct prefer *prefers, unsigned n)
 {
     hash = digest_number(hash, n);
@@ -90,6 +112,7 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
     hash = digest_number(digest_number(hash, node->identity), node->capacity);
     hash = digest_number(digest_number(hash, node->reads_first), node->reads_last);
     hash = digest_text(digest_links(hash, node->links, node->n_links), node->version);
+    hash = node->removal_index != 0 ? digest_number(hash, node->removal_index) : hash; /* since format 9 */
     if (node->yielded_ms != 0) { /* since format 8 */
         hash = digest_number(hash, node->yielded_ms);
     }
@@ -179,6 +202,7 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
         hash = digest_number(digest_number(hash, vip->stale_long_paths), vip->stale_shorter_paths);
     }
     hash = vip->held_ms != 0 ? digest_number(hash, (uint64_t)vip->held_ms) : hash; /* of the third format */
+    hash = digest_kind_change(hash, &vip->kind_change);
     hash = vip->fallback_node != 0 ? digest_number(hash, vip->fallback_node) : hash;
     hash = vip->unserved_since_ms != 0 ? digest_number(hash, (uint64_t)vip->unserved_since_ms) : hash;
     hash = vip->provider_node != 0 ? digest_number(hash, vip->provider_node) : hash;
@@ -393,6 +417,7 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, table->long_lease.phase), table->long_lease.index);
         hash = digest_number(digest_number(hash, table->long_lease.granted_index), table->long_lease.lease_ms);
     }
+    hash = digest_kind_changes(hash, &table->kinds);
     if (table->keeps_unsuitable_gateway) {
         hash = digest_number(hash, 1);
     }
