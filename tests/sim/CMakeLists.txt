@@ -95,6 +95,9 @@ set_tests_properties(sim_takeovers_few_faults PROPERTIES COST 40)
 # Stateless VIPs are served without a quorum, and the exclusive VIPs beside them keep their guarantee.
 add_test(NAME sim_stateless COMMAND sim --stateless --faults 30 --seeds 1..60)
 add_test(NAME sim_stateless_pair COMMAND sim --stateless --pair --auto --faults 30 --seeds 1..60)
+# VIPs change their kind while hosts are cut off.
+add_test(NAME sim_kinds COMMAND sim --kinds --faults 30 --seeds 1..80)
+add_test(NAME sim_kinds_pair COMMAND sim --kinds --pair --auto --faults 30 --seeds 1..40)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)
@@ -113,6 +116,7 @@ foreach(row
     "most_pair             ${most} --auto --reach --pair --seeds 1..12"
     "most_pair_takeovers   ${most} --auto --pair --takeovers --seeds 1..18"
     "most_stateless        ${most} --auto --reach --stateless --seeds 1..8"
+    "most_kinds            ${most} --auto --reach --kinds --seeds 1..8"
     "stateless_takeovers   --stateless --takeovers --faults 30 --seeds 14..33"
     "takeovers_answers     --takeovers --answers --faults 60 --seeds 1..20"
     "faulty                --faulty --auto --answers --maintenance --reach --faults 30 --seeds 3..5"

@@ -8,6 +8,7 @@
 #include "table/timing.h"
 
 #define PACES 80 /* permille of the changes that are about the timing, where it changes */
+#define KINDS_CHANGED 250 /* permille of the changes that set the attribute `stateless`, where VIPs change their kind */
 #define MEMBERS 120 /* permille of the changes that are about who is a member and who votes, where these change */
 
 enum op_kind
@@ -23,6 +24,7 @@ enum op_kind
     OP_TRANSFER,
     OP_NODES, /* the set that it may be on */
     OP_RULES, /* its group, what it is apart from, what it prefers */
+    OP_KIND, /* whether it is stateless */
     OP_MAINTAIN, /* of session SESSIONS alone */
     OP_NODE_ADD,
     OP_NODE_REMOVE,
@@ -34,7 +36,7 @@ enum op_kind
 };
 
 static const char *const OP_NAMES[OP_KINDS_N] = {"add",  "delete", "enable",  "disable", "pin",
-                                                 "unpin", "drain",  "undrain", "transfer", "nodes", "rules", "maintain",
+                                                 "unpin", "drain",  "undrain", "transfer", "nodes", "rules", "kind", "maintain",
                                                  "node-add", "node-remove", "node-wish", "voting", "timing", "back"};
 
 enum existence
@@ -101,7 +103,7 @@ static void choose(int s)
         client.sessions[s].kind = OP_MAINTAIN;
         return;
     }
-    static const unsigned SHARES[OP_NODE_ADD] = {250, 100, 70, 70, 90, 40, 40, 80, 60, 100, 100, 0};
+    static const unsigned SHARES[OP_NODE_ADD] = {250, 100, 70, 70, 90, 40, 40, 80, 60, 100, 100, 0, 0};
     unsigned at = (unsigned)chance_below(&world.client, 1000);
     enum op_kind kind = OP_ADD;
 
@@ -111,6 +113,9 @@ static void choose(int s)
     client.sessions[s].kind = kind == OP_RULES && world.seed % 3 != 0 ? OP_ADD : kind;
     client.sessions[s].address = own_address(s);
     client.sessions[s].node = (int)chance_below(&world.client, (uint64_t)world.n);
+    if (world.kinds && chance_permille(&world.client, KINDS_CHANGED)) {
+        client.sessions[s].kind = OP_KIND;
+    }
     if (world.roster && chance_permille(&world.client, MEMBERS)) {
         choose_member_op(s);
     }
@@ -288,6 +293,7 @@ static void done(const struct sim_node *node, int s, const struct outcome *outco
     case OP_TRANSFER:
     case OP_NODES:
     case OP_RULES:
+    case OP_KIND:
     case OP_MAINTAIN:
     case OP_NODE_ADD:
     case OP_NODE_REMOVE:
@@ -440,7 +446,7 @@ static bool fill(struct sim_node *node, int s)
         node->spec.settings.yield = world.seed % 4 == 0 && address % 4 == 0;
         /* Such a VIP makes every returning node wait, which would hide what happens without the wait. */
         node->spec.settings.no_probe = address % 8 == 1 && (!world.takeovers || world.seed / 4 % 2 == 0);
-        node->spec.settings.stateless = stateless_has_address(address);
+        node->spec.settings.stateless = world.kinds ? chance_permille(&world.client, 500) : stateless_has_address(address);
         c->format = node->spec.settings.stateless ? node->table->format : 0;
         hooks_of(address, &node->spec);
         c->type = COMMAND_VIP_ADD;
@@ -481,6 +487,12 @@ static bool fill(struct sim_node *node, int s)
     c->vip_set.vip = (uint16_t)vip;
     memcpy(c->vip_set.name, name, sizeof name);
     c->vip_set.spec = node->spec;
+    if (kind == OP_KIND) {
+        c->format = node->table->format;
+        c->vip_set.set = VIP_SET_STATELESS;
+        c->vip_set.spec.settings.stateless = !node->table->vips[vip].settings.stateless;
+        return true;
+    }
     if (kind == OP_RULES) {
         c->vip_set.set = VIP_SET_GROUP | VIP_SET_APART | VIP_SET_PREFERS;
         fill_rules(node);

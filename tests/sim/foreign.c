@@ -174,7 +174,7 @@ void foreign_step(struct sim_node *node, const struct event *event)
         caught_up(node);
     }
     int address = event->type == EV_FOREIGN && !event->foreign.probes ? address_index(&event->foreign.addr) : -1;
-    if (address >= 0 && !stateless_has_address(address) && node->shut == SHUT_NOT && node->kernel.addresses[address].present &&
+    if (address >= 0 && !kinds_is_address_shared(address) && node->shut == SHUT_NOT && node->kernel.addresses[address].present &&
         core_may_hold(node->core, table_vip_by_addr(node->table, &event->foreign.addr), event->now)) {
         node->shut = SHUT_NEXT;
         node->shut_since = event->now;

@@ -173,7 +173,7 @@ void kernel_sent(struct sim_node *node, int address)
     }
     world.stats->announcements++;
     world_note("announced", node->slot, (uint64_t)address, 0);
-    if (stateless_has_address(address)) {
+    if (kinds_is_address_shared(address)) {
         net_announce(node->slot, address);
         return;
     }

@@ -39,6 +39,7 @@ static const char *USAGE =
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
     "  --stateless        some VIPs are stateless, and must be served without a quorum in the end\n"
+    "  --kinds            as --stateless, and VIPs change their kind while hosts are cut off\n"
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
     "  --long-leases      voters stay away until no further one may fail, and the others get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
@@ -309,7 +310,7 @@ int main(int argc, char **argv)
         {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
-        {"voters", no_argument, NULL, 'v'},
+        {"voters", no_argument, NULL, 'v'},        {"kinds", no_argument, NULL, 'K'},
         {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
@@ -384,6 +385,9 @@ int main(int argc, char **argv)
             break;
         case 'p':
             options.pair = true;
+            break;
+        case 'K':
+            options.kinds = true;
             break;
         case 'Z':
             options.stateless = true;

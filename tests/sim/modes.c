@@ -8,6 +8,7 @@ enum mode_trait
     MODE_SCRIPTED = 1u << 1,     /* Its checks assume that only its own events happen. */
     MODE_FAILS_NODES = 1u << 2,  /* It stops, delays or isolates nodes, or makes one lie. */
     MODE_NEEDS_HEALTH = 1u << 3, /* Its checks assume that no other mode makes a node fail. */
+    MODE_SPLITS_LINK = 1u << 4,  /* It decides which hosts are cut off from the VIPs' link. */
 };
 
 struct mode
@@ -26,6 +27,9 @@ static const char *find_conflict(const struct mode *mode, const struct mode *oth
     if ((mode->traits & MODE_NEEDS_HEALTH) != 0 && (other->traits & MODE_FAILS_NODES) != 0) {
         return "assumes that no other mode makes a node fail";
     }
+    if ((mode->traits & other->traits & MODE_SPLITS_LINK) != 0) {
+        return "must be the only mode that cuts hosts off from the link";
+    }
     return NULL;
 }
 
@@ -40,8 +44,9 @@ bool modes_validate(const struct options *options)
         {"--restarts", options->restarts, MODE_FAILS_NODES},
         {"--pair", options->pair, MODE_FAILS_NODES},
         {"--long-leases", options->long_leases, MODE_FAILS_NODES},
-        {"--takeovers", options->takeovers, MODE_FAILS_NODES},
+        {"--takeovers", options->takeovers, MODE_FAILS_NODES | MODE_SPLITS_LINK},
         {"--stateless", options->stateless, MODE_FAILS_NODES},
+        {"--kinds", options->kinds, MODE_FAILS_NODES | MODE_SPLITS_LINK},
         {"--slow-disks", options->slow_disks, MODE_SCRIPTED},
         {"--survival", options->survival, MODE_SCRIPTED},
         {"--voters", options->voters, MODE_SCRIPTED},

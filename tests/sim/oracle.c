@@ -12,7 +12,7 @@ void oracle_holders(int address)
 {
     int first = -1;
 
-    if (stateless_has_address(address)) {
+    if (kinds_is_address_shared(address)) {
         return; /* stateless.c checks these. */
     }
     for (int i = 0; i < world.n; i++) {
@@ -46,6 +46,9 @@ void oracle_applied(const struct sim_node *node)
     if (index >= INDEX_MAX) {
         world_violated(VIOLATION_LIVENESS, "more than %d entries: somebody writes without end", INDEX_MAX);
         return;
+    }
+    if (index > world.newest) {
+        kinds_handle_new_entry(node->table);
     }
     world.newest = index > world.newest ? index : world.newest;
     keeper_check(node);

@@ -188,6 +188,9 @@ static void dispatch(struct timer *timer)
     case TIMER_TAKEOVER:
         takeovers_handle_timer();
         break;
+    case TIMER_KINDS:
+        kinds_handle_timer();
+        break;
     case TIMER_STATELESS:
         stateless_handle_timer();
         break;
@@ -329,7 +332,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
     world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION) || sim_broken[SIM_RULE_P1_ASK] ||
                       is_any_rule_broken(SIM_RULE_N8, SIM_RULE_N8_REMOVED);
-    world.stateless = options->stateless || is_any_rule_broken(SIM_RULE_S1, SIM_RULE_S3);
+    world.kinds = options->kinds || is_any_rule_broken(SIM_RULE_S4, SIM_RULE_S5);
+    world.stateless = options->stateless || world.kinds || is_any_rule_broken(SIM_RULE_S1, SIM_RULE_S3);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -368,6 +372,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
         slow_disks_start_mode();
     } else {
         client_open();
+    }
+    if (world.kinds) {
+        kinds_start_mode();
     }
     if (options->restarts) {
         restarts_start_mode();

@@ -434,6 +434,7 @@ struct world
     bool slow_disks, survival, voters; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
     bool stateless; /* some VIPs are stateless (stateless.c) */
+    bool kinds;     /* VIPs change their kind (kinds.c) */
     bool takeovers; /* hosts are switched off, and an administrator takes over (takeovers.c) */
     bool long_leases; /* voters stay away for long (long_leases.c) */
     bool pair;        /* two nodes with an arbiter (pair.c) */
@@ -521,6 +522,7 @@ enum timer_kind
     TIMER_TAKEOVER,
     TIMER_HELLO,
     TIMER_STATELESS,
+    TIMER_KINDS,
 };
 struct timer
 {
@@ -577,6 +579,14 @@ uint32_t disk_sync_ms(const struct sim_node *node);
 /* restarts.c */
 void restarts_start_mode(void);
 void restarts_handle_timer(int host); /* host -1: the next announcement */
+
+/* kinds.c */
+void kinds_start_mode(void);
+void kinds_handle_timer(void);
+/* Returns whether two hosts may hold the address now. */
+bool kinds_is_address_shared(int address);
+/* Handles the table of the first node that has applied an entry. */
+void kinds_handle_new_entry(const struct table *table);
 
 /* stateless.c */
 bool stateless_has_address(int address);
@@ -846,7 +856,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, long_leases, takeovers, stateless;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, long_leases, takeovers, stateless, kinds;
     bool automatic, stalls;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
