@@ -86,11 +86,12 @@ def draw_plan(seed):
         filters_bridge=is_bridged and rng.random() < 0.7,
         has_vmac=own_front == "subnet" and not is_bridged and rng.random() < 0.15,
     )
-    # conntrackd's copy of an entry would race with the entry that b makes for a client of its own.
-    tracks_clients_on_b = plan.filters_bridge or "node-b" in clients or "container-b" in clients
+    if plan.forwards() and rng.random() < 0.3:
+        # conntrackd's copy of an entry would race with the entry that the other node makes, if both saw the same packets.
+        clients = ("far", "near", "lan", *plan.clients[3:])
+        plan = dataclasses.replace(plan, has_conntrackd=True, clients=clients, filters_bridge=False)
     return dataclasses.replace(
         plan,
-        has_conntrackd=plan.forwards() and rng.random() < 0.6 and not tracks_clients_on_b,
         styles=("idle",) if rng.random() < 0.25 else plan.styles,
         proxies_reconnect=any(service in PROXIES for service in plan.services) and rng.random() < 0.5,
         is_gateway_source=gateway != "none" and plan.has_own_lan_address and rng.random() < 0.25,
