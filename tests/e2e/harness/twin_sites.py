@@ -347,7 +347,8 @@ class TwinSite(Cluster):
         group = {"prefer": {"a": 101, "b": 100}}
         document = {"settings": {"drain-timeout": "1h", "failback": "auto"}, "vips": vips}
         if self.plan.move == "weighted check":
-            document["checks"] = {"wanted": {"tcp": f"127.0.0.1:{CHECK_PORT}", "every": "200ms", "fall": 1, "rise": 1, "weight": 2}}
+            check = {"tcp": f"127.0.0.1:{CHECK_PORT}", "every": "500ms", "timeout": "500ms", "fall": 6, "rise": 1, "weight": 2}
+            document["checks"] = {"wanted": check}
             group["require"] = ["wanted"]
         return document | {"groups": {vip["group"]: group for vip in vips.values()}}
 

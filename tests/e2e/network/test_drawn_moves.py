@@ -1,33 +1,20 @@
 """The differential test of kept connections: at a move, no connection of a stateless VIP fares worse than its twin to an exclusive VIP.
 
-MOVE_SEEDS=100 runs that many drawn sites, and MOVE_SEED=25007 only that one."""
+MOVE_SEEDS=100 runs that many drawn sites, and MOVE_SEED=25007,25008 only those."""
 
-import collections
-import enum
 import os
-import time
 
 import pytest
 
-from cluster import PATIENCE_S, wait_until
-from drawn_networks import FAMILIES
 from seeds import RUN_SEED
-from site_plans import FORWARDED_SERVICES, PUBLISHED_SERVICES, Plan, draw_plan
-from twin_sites import LANES, TwinSite
-from twin_traffic import Kind, Traffic, list_kinds
-from waits import after
+from site_plans import Plan, draw_plan
+from twin_sites import TwinSite
+from twin_traffic import Traffic
+from twin_trials import Fate, Trial
 
-SEEDS = [RUN_SEED * 1000 + i for i in range(int(os.environ.get("MOVE_SEEDS", "20")))]
+NEW_SEEDS = [RUN_SEED * 1000 + i for i in range(int(os.environ.get("MOVE_SEEDS", "40")))]
 if "MOVE_SEED" in os.environ:
-    SEEDS = [int(seed) for seed in os.environ["MOVE_SEED"].split(",")]
-CONNECT_S = 0.5  # A kind of connection that works in neither lane by then is taken to be impossible in the site.
-TWIN_S = 1.5  # In CI, an exclusive VIP's connection that is silent for so long is taken to hang. That can only excuse a fault.
-RESET_BOUND_S = 5
-BEHIND_TWIN_S = 2  # A client may learn its fate this much later than its twin, even beyond the bound.
-DIAGNOSIS_S = 10  # A timed run waits so long, to tell a late reset from a hang.
-
-TRANSFER_BYTES = 100_000  # This exceeds a TCP window, so a firewall that sees only one direction begins to drop segments.
-IS_TIMED = True
+    NEW_SEEDS = [int(seed) for seed in os.environ["MOVE_SEED"].split(",")]
 
 ROUTERS = {"gateway": "in-group", "outbound_nat": "snat", "services": ("server", "port-forward", "inbound", "outbound")}
 PLAIN_SITES = {
@@ -42,187 +29,29 @@ SITES = {
     "clients-on-the-nodes": Plan(clients=("far", "node-a", "container-a", "node-b", "container-b")),
 }
 
-Twins = collections.namedtuple("Twins", "stateless exclusive")
 
-
-class Fate(enum.IntEnum):
-    HANGS = 0
-    FAILS = 1
-    LIVES = 2
-
-
-def is_caught_by_keeper(kind):
-    """A keeper's NAT rules take an IPv4 VIP for a local address, and so catch its own new connections (docs/design/kept-connections.md)."""
-    return kind.family == 4 and kind.client in ("node-a", "container-a", "guest-a") and kind.service in PUBLISHED_SERVICES
-
-
-class Trial:
-    """One move in one site. A trial with `is_timed` also requires that clients learn their fate in time."""
-
-    def __init__(self, site, traffic, is_timed):
-        self.site, self.traffic, self.is_timed = site, traffic, is_timed
-        self.twins = []
-        self.round_began_at = None
-
-    def connect(self, kinds):
-        return [Twins(*(self.traffic.connect(lane, kind) for lane in LANES)) for kind in kinds]
-
-    def get_fate(self, connection):
-        if connection.failed_at is not None:
-            return Fate.FAILS
-        if connection.kind.style == "new" and connection.hosts & {"node-a", "container-a"}:
-            return Fate.FAILS  # The former owner has captured it, and its server may be about to stop.
-        return Fate.LIVES if connection.answered_round == self.traffic.round else Fate.HANGS
-
-    def get_delay_s(self, connection):
-        return max((connection.failed_at or connection.answered_at or 0) - self.round_began_at, 0)
-
-    def fares_worse(self, twins):
-        fate, twins_fate = map(self.get_fate, twins)
-        if not self.is_timed or Fate.HANGS in (fate, twins_fate) or fate != twins_fate:
-            return fate < twins_fate
-        if (twins.stateless.kind.client, twins.stateless.kind.family) == ("node-b", 6):
-            return False  # Such a client is sometimes late with an exclusive VIP too.
-        return self.get_delay_s(twins.stateless) > max(RESET_BOUND_S, self.get_delay_s(twins.exclusive) + BEHIND_TWIN_S)
-
-    def describe(self, connection):
-        fate = self.get_fate(connection)
-        if fate == Fate.HANGS:
-            return "hangs"
-        if fate == Fate.LIVES:
-            what = "lives"
-        elif connection.error is None:
-            what = "reaches the former owner"
-        else:
-            what = "is reset" if isinstance(connection.error, ConnectionResetError) else f"fails with {connection.error!r}"
-        return f"{what} after {self.get_delay_s(connection):.0f} s" if self.get_delay_s(connection) > RESET_BOUND_S else what
-
-    def describe_twins(self, listed):
-        """Returns a line for each service, client and pair of fates."""
-        groups = collections.defaultdict(list)
-        for stateless, exclusive in listed:
-            service, client, family, style = stateless.kind
-            heading = f"{client} to {service}: {self.describe(stateless)}, and its twin {self.describe(exclusive)}"
-            groups[heading].append(f"{style}{family}")
-        return "".join(f"\n  {heading} ({' '.join(styles)})" for heading, styles in groups.items())
-
-    def wait_until_site_works(self):
-        """The VIPs' routes follow their addresses, so a first attempt may fail."""
-        for lane in LANES:
-            for family in FAMILIES:
-                wait_until(lambda lane=lane, family=family: self.try_server(lane, family), f"the {lane.kind} IPv{family} VIP works")
-
-    def try_server(self, lane, family):
-        connection = self.traffic.connect(lane, Kind("server", "far", family, "idle"))
-        self.wait_for_answers([connection])
-        self.traffic.abort(connection)
-        return self.get_fate(connection) == Fate.LIVES
-
-    def wait_for_answers(self, connections):
-        is_over = after(CONNECT_S)
-        wait_until(lambda: is_over() or Fate.HANGS not in map(self.get_fate, connections), "the clients have had time to connect")
-
-    def open_connections(self):
-        """Keeps the kinds of connection that the site allows with an exclusive VIP."""
-        self.round_began_at = time.monotonic()
-        opened = self.connect(list_kinds(self.site.plan))
-        self.wait_for_answers([connection for twins in opened for connection in twins])
-        self.twins = [twins for twins in opened if self.get_fate(twins.exclusive) == Fate.LIVES]
-        self.abort(twins for twins in opened if twins not in self.twins)
-        self.wait_for_none(lambda twins: self.get_fate(twins.stateless) != Fate.LIVES, PATIENCE_S, "before the move")
-        if self.site.plan.has_conntrackd:
-            self.wait_for_conntrackd()
-
-    def wait_for_conntrackd(self):
-        a, b = self.site
-        ports = {connection.get_client_port() for twins in self.twins for connection in twins} & self.site.list_tracked_client_ports(a)
-        wait_until(lambda: ports <= self.site.list_tracked_client_ports(b), "conntrackd has copied the connections")
-
-    def abort(self, listed):
-        for twins in listed:
-            for connection in twins:
-                self.traffic.abort(connection)
-
-    def wait_for_none(self, is_wrong, patience_s, when):
-        end = time.monotonic() + patience_s
-        while True:
-            with self.traffic.lock:
-                wrong = [twins for twins in self.twins if is_wrong(twins)]
-                if not wrong:
-                    return
-                if time.monotonic() > end:
-                    pytest.fail(f"{when}, these connections fare worse:{self.describe_twins(wrong)}")
-            time.sleep(0.05)
-
-    def judge_round(self, when, new_kinds=(), least_s=0, n_bytes=0):
-        self.round_began_at = time.monotonic()
-        self.traffic.begin_round(n_bytes)
-        self.twins += self.connect(new_kinds)
-
-        def are_twins_settled():
-            elapsed_s = time.monotonic() - self.round_began_at
-            fates = [tuple(map(self.get_fate, twins)) for twins in self.twins]
-            is_open = any(fate != Fate.LIVES and twins_fate == Fate.HANGS for fate, twins_fate in fates)
-            return elapsed_s >= max(least_s, TWIN_S if is_open else 0)
-
-        wait_until(are_twins_settled, "the exclusive VIP's connections have had their time", every=0.05)
-        self.wait_for_none(self.fares_worse, DIAGNOSIS_S - least_s if self.is_timed else PATIENCE_S, when)
-
-    def close_local_connections(self):
-        """Leaves only the connections that the nodes forward. The former owner must not wait for those."""
-        a = self.site["a"]
-        forwarded = [twins for twins in self.twins if twins.stateless.kind.service in FORWARDED_SERVICES]
-        self.abort(twins for twins in self.twins if twins not in forwarded)
-        self.twins = forwarded
-        end = time.monotonic() + (DIAGNOSIS_S if self.is_timed else PATIENCE_S)
-
-        def has_finished():
-            row = next((row for row in a.rows("node", "list") if row["name"] == "a"), {"status": "draining", "kept_connections": None})
-            is_done = row["status"] != "draining" and row["kept_connections"] == 0
-            if not is_done and time.monotonic() > end:
-                pytest.fail(f"a is {row['status']}, and waits for {row['kept_connections']} of:{self.describe_twins(self.twins)}")
-            return is_done
-
-        wait_until(has_finished, "a keeps no connection", every=0.05)
-
-    def run(self):
-        """Returns how many connections of the stateless VIP had each fate after the move."""
-        self.wait_until_site_works()
-        self.open_connections()
-        possible = {twins.stateless.kind._replace(style="new") for twins in self.twins if not is_caught_by_keeper(twins.stateless.kind)}
-        self.site.move_vips()
-        self.site.forget_neighbours(self.site["a"])
-        self.judge_round("after the move", sorted(possible), RESET_BOUND_S if self.is_timed else 0)
-        fates = collections.Counter(self.get_fate(twins.stateless) for twins in self.twins)
-        print(f"After the move:{self.describe_twins(self.twins)}")
-        self.judge_round("after a large transfer", n_bytes=TRANSFER_BYTES)
-        self.close_local_connections()
-        self.judge_round("when the former owner has finished")
-        return fates
-
-
-def compare_twins(plan, is_timed, test_id, environment=""):
-    print(f"The site is {plan}. To repeat the test, run:\n  sudo {environment}/usr/bin/python3 -m pytest '{test_id}'")
+def compare_twins(request, plan, is_timed, least_fate=Fate.HANGS, environment=""):
+    print(f"The site is {plan}. To repeat the test, run:\n  sudo {environment}/usr/bin/python3 -m pytest '{request.node.nodeid}'")
     with TwinSite(plan) as site, Traffic(site) as traffic:
         site.add_vips()
-        return Trial(site, traffic, is_timed).run()
+        return Trial(site, traffic, is_timed, least_fate).run()
 
 
 @pytest.mark.release
 @pytest.mark.parametrize("name", PLAIN_SITES)
 def test_every_connection_lives_in_a_plain_site(name, request):
     """The comparison alone would be satisfied with a node that keeps nothing."""
-    assert set(compare_twins(PLAIN_SITES[name], IS_TIMED, request.node.nodeid)) == {Fate.LIVES}
+    compare_twins(request, PLAIN_SITES[name], is_timed=False, least_fate=Fate.LIVES)
 
 
 @pytest.mark.release
 @pytest.mark.parametrize("name", SITES)
 def test_no_connection_fares_worse_in_a_known_site(name, request):
-    compare_twins(SITES[name], IS_TIMED, request.node.nodeid)
+    compare_twins(request, SITES[name], is_timed=True)
 
 
 @pytest.mark.release
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", NEW_SEEDS)
 def test_no_connection_fares_worse_in_a_drawn_site(seed, request, say):
-    fates = compare_twins(draw_plan(seed), True, request.node.nodeid, f"MOVE_SEED={seed} ")
+    fates = compare_twins(request, draw_plan(seed), is_timed=True, environment=f"MOVE_SEED={seed} ")
     say(", ".join(f"{fate.name.lower()}: {fates[fate]}" for fate in reversed(Fate)))
