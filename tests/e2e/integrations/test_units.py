@@ -65,14 +65,14 @@ class Scene:
     def wait_runs_only_on(self, *names, unit="app"):
         wait_until(lambda: self.find_hosts_running(unit) == list(names), f"{unit} runs on {names} alone")
 
-    def wait_runs_elsewhere(self, name, unit="app"):
-        """Waits until the unit runs on one host other than `name`, and returns that host."""
+    def wait_runs_elsewhere(self, name):
+        """Waits until app runs on one host other than `name`, and returns that host."""
 
         def find_successor():
-            running = self.find_hosts_running(unit)
+            running = self.find_hosts_running()
             return len(running) == 1 and running != [name] and self.hosts[running[0]]
 
-        return wait_until(find_successor, f"{unit} runs on one host other than {name}")
+        return wait_until(find_successor, "app runs on one host other than {name}")
 
     def read_events(self):
         """Returns all events as (host, unit, event, holds), in the order of time."""
@@ -271,10 +271,10 @@ def test_a_restart_of_the_unit_by_hand_moves_nothing(scene):
 def test_stopping_the_daemon_hands_the_unit_over(scene):
     scene.add_vip_on_a()
     scene.a.systemctl("stop", "vipd")
-    successor = scene.wait_runs_elsewhere("a")
+    scene.wait_runs_only_on("b")
     scene.a.systemctl("start", "vipd")
     assert scene.read_events() == [
-        ("a", "app", "start", True), ("a", "app", "stopping", True), ("a", "app", "stopped", True), (successor.name, "app", "start", True),
+        ("a", "app", "start", True), ("a", "app", "stopping", True), ("a", "app", "stopped", True), ("b", "app", "start", True),
     ]  # fmt: skip
 
 
@@ -348,7 +348,7 @@ def test_a_crash_loop_moves_the_vip(scene):
     scene.add_vip_on_a("looping", server="looping")
     scene.a.write("/root/looping.broken", "")
     scene.a.systemctl("kill", "--signal=KILL", "looping")
-    scene.wait_runs_elsewhere("a", unit="looping")
+    scene.wait_runs_only_on("b", unit="looping")
     assert scene.read_events().count(("a", "looping", "start", True)) >= 3, "systemd's first restarts move nothing"
 
 
@@ -476,13 +476,13 @@ def test_a_check_of_the_vips_own_unit_does_not_prevent_a_failover(scene):
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", "app", "--require", "active", "--wait")
     assert scene.find_hosts_running() == ["a"]
     scene.a.systemctl("stop", "app")
-    scene.wait_runs_elsewhere("a")
+    scene.wait_runs_only_on("b")
 
 
 def test_an_umbrella_fails_with_its_server(scene):
     scene.add_vip_on_a("umbrella", server="part")
     scene.a.systemctl("kill", "part")
-    scene.wait_runs_elsewhere("a", unit="part")
+    scene.wait_runs_only_on("b", unit="part")
 
 
 def test_a_move_waits_for_the_server_of_an_umbrella(scene):
