@@ -20,6 +20,7 @@
 #define STEP_MS 10
 #define STEPS_MAX 1000
 #define HALF_A_SECOND_IN_STEPS 50
+#define PAUSE_MS 1500
 
 /* Returns the bitmap of the VIPs that the core's last step has announced. */
 static uint64_t list_announced_vips(const struct bed *bed)
@@ -130,6 +131,22 @@ static void test_a_holder_announces_when_it_becomes_the_leased_owner(void **stat
     assert_int_equal(announced, 1u << VIP | 1u << OTHER_VIP);
 }
 
+/* The other node has taken the VIPs during the pause, and its clients would lose their connections. */
+static void test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_A);
+    bed->now += PAUSE_MS * MS;
+    assert_int_equal(advance_clock(bed, 1), 0);
+    assert_false(core_holds_by_link(bed->core, VIP));
+    receive_claim_of_b(bed);
+    assert_int_equal(list_announced_vips(bed), 0);
+    assert_int_equal(advance_clock(bed, HALF_A_SECOND_IN_STEPS), 0);
+    assert_false(core_holds_by_link(bed->core, VIP));
+    assert_false(core_holds_by_link(bed->core, OTHER_VIP));
+}
+
 static int set_up_core(void **state)
 {
     struct bed *bed = bed_open_up(3);
@@ -154,6 +171,7 @@ int main(void)
         CORE_TEST(test_a_holder_that_finds_a_better_node_announces_once_before_it_yields),
         CORE_TEST(test_the_remaining_holder_announces_the_whole_group),
         CORE_TEST(test_a_holder_announces_when_it_becomes_the_leased_owner),
+        CORE_TEST(test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,264 @@
+/* Tests which nodes may serve a stateless VIP without a quorum, and in which order (link_candidates.c). */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/buffer.h"
+#include "core_bed.h"
+#include "ownership/holder/link_candidates.h"
+#include "table/vip_texts.h"
+
+#define NODE_A 0 /* The core under test is this node's. */
+#define NODE_B 1
+#define NODE_C 2
+#define NODES_N 3
+#define ONLY_A (1u << NODE_A)
+#define ONLY_B (1u << NODE_B)
+#define ONLY_C (1u << NODE_C)
+#define CHECK_BIT 1u
+
+enum verdict
+{
+    NO_CANDIDATE,
+    UNFIT,
+    KEEPS_ONLY, /* The node would not take the VIP, but goes on serving it. */
+    SERVES,
+};
+
+enum check_use
+{
+    CHECK_UNUSED,
+    CHECK_WEIGHTED,
+    CHECK_REQUIRED,
+    CHECK_REQUIRED_BY_GROUP,
+    CHECK_REQUIRED_BY_OTHER_VIP,
+};
+
+/* How node a and the VIP differ from a healthy node and a plain VIP. */
+struct situation
+{
+    bool is_no_member;
+    bool is_witness;
+    bool is_being_removed;
+    bool is_drained;
+    bool is_shutting_down;
+    bool is_yielding;
+    bool has_met_host;
+    bool is_managed;
+    uint64_t allowed_nodes;
+    bool lacks_link;
+    bool is_link_down;
+    const char *track; /* The node reports the interfaces up0, up1 and down0. */
+    enum check_use check;
+    bool does_check_pass;
+    bool does_check_fail;
+};
+
+static struct vip *add_vip(struct bed *bed)
+{
+    struct vip *vip = &bed->table->vips[bed_vip(bed, 0)];
+
+    vip->settings.stateless = true;
+    return vip;
+}
+
+static void arrange_node(struct bed *bed, const struct situation *situation)
+{
+    static const struct tracked_link TRACKED[] = {{"down0", false}, {"up0", true}, {"up1", true}};
+    struct node *node = &bed->table->nodes[NODE_A];
+    struct report *report = &bed->core->agent.report;
+
+    node->witness = situation->is_witness;
+    node->removing = situation->is_being_removed;
+    node->draining = situation->is_drained;
+    bed->core->slot = situation->is_no_member ? SLOT_NONE : NODE_A;
+    bed->core->shutdown.has_begun = situation->is_shutting_down;
+    bed->core->pair.yield_at = situation->is_yielding ? bed->now : 0;
+    bed->core->health.passing = situation->does_check_pass ? CHECK_BIT : 0;
+    bed->core->health.failing = situation->does_check_fail ? CHECK_BIT : 0;
+    report->n_links = situation->lacks_link ? 0 : 1;
+    report->links[0].up = !situation->is_link_down;
+    report->n_tracked = sizeof TRACKED / sizeof TRACKED[0];
+    memcpy(report->tracked, TRACKED, sizeof TRACKED);
+}
+
+static void arrange_check(struct table *table, struct vip *vip, enum check_use use)
+{
+    switch (use) {
+    case CHECK_UNUSED:
+        break;
+    case CHECK_WEIGHTED:
+        vip->settings.checks = CHECK_BIT;
+        break;
+    case CHECK_REQUIRED:
+        vip->settings.checks = CHECK_BIT;
+        table->required = CHECK_BIT;
+        break;
+    case CHECK_REQUIRED_BY_GROUP:
+        vip->group = 0;
+        table->groups[0].checks = CHECK_BIT;
+        table->required = CHECK_BIT;
+        break;
+    case CHECK_REQUIRED_BY_OTHER_VIP:
+        table->required = CHECK_BIT;
+        break;
+    }
+}
+
+static void arrange_vip(struct table *table, struct vip *vip, const struct situation *situation)
+{
+    struct vip_texts texts = {0};
+
+    TEXT_COPY(texts.track, situation->track != NULL ? situation->track : "");
+    TEXT_COPY(texts.managed_by, situation->is_managed ? "kubernetes" : "");
+    (void)table_set_vip_strings(table, (int)(vip - table->vips), &texts, VIP_SET_TRACK | VIP_SET_MANAGED_BY);
+    vip->first_probe = situation->has_met_host ? FIRST_PROBE_MET_HOST : FIRST_PROBE_UNGUARDED;
+    vip->settings.nodes = situation->allowed_nodes;
+    arrange_check(table, vip, situation->check);
+}
+
+static enum verdict get_verdict(const struct core *core, const struct vip *vip)
+{
+    if (!link_is_candidate(core, vip)) {
+        return NO_CANDIDATE;
+    }
+    if (!link_can_serve_vip(core, vip, true)) {
+        assert_false(link_can_serve_vip(core, vip, false));
+        return UNFIT;
+    }
+    return link_can_serve_vip(core, vip, false) ? SERVES : KEEPS_ONLY;
+}
+
+static void test_each_reason_keeps_a_node_from_serving(void **state)
+{
+    static const struct
+    {
+        const char *name;
+        enum verdict verdict;
+        struct situation situation;
+    } ROWS[] = {
+        {"healthy", SERVES, {0}},
+        {"no member", NO_CANDIDATE, {.is_no_member = true}},
+        {"witness", NO_CANDIDATE, {.is_witness = true}},
+        {"being removed", NO_CANDIDATE, {.is_being_removed = true}},
+        {"shutting down", NO_CANDIDATE, {.is_shutting_down = true}},
+        {"yielding to another branch", NO_CANDIDATE, {.is_yielding = true}},
+        {"first probe met a host", NO_CANDIDATE, {.has_met_host = true}},
+        {"not among the VIP's nodes", NO_CANDIDATE, {.allowed_nodes = ONLY_B | ONLY_C}},
+        {"among the VIP's nodes", SERVES, {.allowed_nodes = ONLY_A | ONLY_C}},
+        {"drained", NO_CANDIDATE, {.is_drained = true}},
+        {"drained, the VIP's only node", NO_CANDIDATE, {.is_drained = true, .allowed_nodes = ONLY_A}},
+        {"drained, managed VIP", NO_CANDIDATE, {.is_drained = true, .is_managed = true}},
+        {"drained, VIP bound here",
+         SERVES,
+         {.is_drained = true, .is_managed = true, .allowed_nodes = ONLY_A}},
+        {"drained, VIP bound to b",
+         NO_CANDIDATE,
+         {.is_drained = true, .is_managed = true, .allowed_nodes = ONLY_B}},
+        {"no interface in the subnet", UNFIT, {.lacks_link = true}},
+        {"interface down", UNFIT, {.is_link_down = true}},
+        {"tracked interfaces up", SERVES, {.track = "up0,up1"}},
+        {"tracked interface down", UNFIT, {.track = "down0"}},
+        {"second tracked interface down", UNFIT, {.track = "up0,down0"}},
+        {"tracked interface unreported", UNFIT, {.track = "missing0"}},
+        {"required check passes", SERVES, {.check = CHECK_REQUIRED, .does_check_pass = true}},
+        {"required check fails", UNFIT, {.check = CHECK_REQUIRED, .does_check_fail = true}},
+        {"required check without a result", KEEPS_ONLY, {.check = CHECK_REQUIRED}},
+        {"group's check fails", UNFIT, {.check = CHECK_REQUIRED_BY_GROUP, .does_check_fail = true}},
+        {"other VIP's check fails", SERVES, {.check = CHECK_REQUIRED_BY_OTHER_VIP, .does_check_fail = true}},
+        {"weighted check fails", SERVES, {.check = CHECK_WEIGHTED, .does_check_fail = true}},
+    };
+
+    FOR_ALL(row, ROWS) {
+        struct bed *bed = bed_open_up(NODES_N);
+        struct vip *vip = add_vip(bed);
+
+        arrange_node(bed, &row->situation);
+        arrange_vip(bed->table, vip, &row->situation);
+        enum verdict verdict = get_verdict(bed->core, vip);
+        bed_close(bed);
+        if (verdict != row->verdict) {
+            fail_msg("%s: the verdict is %d instead of %d", row->name, verdict, row->verdict);
+        }
+    }
+}
+
+struct order_row
+{
+    const char *order;
+    unsigned rank_of_a;
+    int owner;
+    uint16_t weights[NODES_N];
+    uint16_t group_weights[NODES_N];
+    uint64_t drained_nodes;
+};
+
+static uint8_t list_prefers(const uint16_t weights[NODES_N], struct prefer *ret_prefers)
+{
+    uint8_t n_prefers = 0;
+
+    for (int node = 0; node < NODES_N; node++) {
+        if (weights[node] != 0) {
+            ret_prefers[n_prefers] = (struct prefer){.node = (int8_t)node, .weight = weights[node]};
+            n_prefers++;
+        }
+    }
+    return n_prefers;
+}
+
+static void arrange_order(struct table *table, struct vip *vip, const struct order_row *row)
+{
+    vip->owner = (int8_t)row->owner;
+    vip->group = 0;
+    vip->settings.n_prefers = list_prefers(row->weights, vip->settings.prefers);
+    table->groups[0].n_prefers = list_prefers(row->group_weights, table->groups[0].prefers);
+    FOR_BITS(node, row->drained_nodes) {
+        table->nodes[node].draining = true;
+    }
+}
+
+static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
+{
+    static const struct order_row ROWS[] = {
+        {"abc", 0, .owner = SLOT_NONE},
+        {"cab", 1, .owner = NODE_C},
+        {"cba", 2, .owner = SLOT_NONE, .weights = {0, 50, 100}},
+        {"bca", 2, .owner = SLOT_NONE, .weights = {10, 50, 50}},
+        {"acb", 0, .owner = NODE_A, .weights = {0, 50, 100}},
+        {"bac", 1, .owner = SLOT_NONE, .weights = {0, 0, 100}, .group_weights = {0, 10, 0}},
+        {"cba", 1, .owner = SLOT_NONE, .weights = {0, 50, 100}, .drained_nodes = ONLY_C},
+    };
+
+    FOR_ALL(row, ROWS) {
+        struct bed *bed = bed_open_up(NODES_N);
+        struct vip *vip = add_vip(bed);
+        char order[] = "???";
+
+        arrange_order(bed->table, vip, row);
+        for (int node = 0; node < NODES_N; node++) {
+            int place = 0;
+            for (int other = 0; other < NODES_N; other++) {
+                place += link_goes_before(bed->table, vip, other, node);
+            }
+            assert_in_range(place, 0, NODES_N - 1);
+            order[place] = (char)('a' + node);
+        }
+        assert_string_equal(order, row->order);
+        assert_int_equal(link_get_rank(bed->core, vip), row->rank_of_a);
+        bed_close(bed);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_reason_keeps_a_node_from_serving),
+        cmocka_unit_test(test_the_owner_goes_first_and_then_the_preferred_nodes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
