@@ -8,17 +8,19 @@ import pytest
 import control
 from cluster import CALM, USAGE, Cluster, SafetyViolation, ip, ip_batch, run, wait_until
 from hook_scripts import events, with_hooks
-from other_hosts import Rogue
+from other_hosts import Rogue, wait_for_conflict
 from pairs import Pair
 from restarts import client_can_ping
 from service_probes import read_metric, serve_folder
 from stories import SWITCHED_GATEWAY, DaemonStage, verb
+from uplinks import UPLINK, add_uplinks, set_uplink_carrier
 from waits import after, eventually, stays
 
 STATELESS = ("10.77.1.1", "fd77::1:1")
 EXCLUSIVE = "10.77.1.9"
 SERVER = "10.99.9.9"  # A check passes on the nodes that have this address.
 DECISION_S = 8  # A lease of the timing CALM ends within this time, and the last candidate has had its turn.
+LAST_TURN_S = 3  # The last candidate has its turn within this time after the first one.
 
 
 def read_applied_index(node):
@@ -30,12 +32,12 @@ class Outage(DaemonStage):
 
     witness = None
 
-    def add_vips(self, *options):
+    def add_vips(self, *options, is_group=True):
         cluster = self.network
         cluster.add_vip(f"{EXCLUSIVE}/16")
         for address in (f"{STATELESS[0]}/16", f"{STATELESS[1]}/64"):
-            cluster.add_vip(address, "--stateless", "yes", "--group", "front", *options)
-        for address in (EXCLUSIVE, STATELESS[0]):
+            cluster.add_vip(address, "--stateless", "yes", *(["--group", "front"] if is_group else []), *options)
+        for address in (EXCLUSIVE, *(STATELESS[:1] if is_group else STATELESS)):
             cluster.move(address, cluster["a"])
             cluster["a"].vipctl("vip", "set", address, "--unpin")
         self.wait_until_stored()
@@ -132,6 +134,14 @@ THREE_ROWS = {
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",
     "bystander-returns": "port c off; expect_by_link c; port c on; wait; expect_leased; expect_served a",
     "long-lease": "repair c; cut_power a; expect_served b; boot c; wait; expect_served bc",
+    "hung-holder-returns": (
+        "partition b; partition c; pause c; cut_power a; expect_served b; resume c; pause b; expect_served c; resume b; "
+        "wait; expect_served c"
+    ),
+    "preferred-node-remains": (
+        "vipctl vip set 10.77.1.1 --prefer b=100; vipctl vip move 10.77.1.1 --to c --wait; wait_until_stored; "
+        "partition a; split on; cut_power c; wait; split off; wait; expect_served b"
+    ),
 }
 
 
@@ -206,18 +216,73 @@ def test_the_serving_node_does_not_prevent_a_takeover(fault):
             wait_until(try_to_take_over, "the exclusive VIP is served")
 
 
+@contextlib.contextmanager
+def leave_c_alone(cluster, *addresses):
+    """Adds a plain stateless VIP, and cuts the power of a and b. Once c serves that VIP, it has also decided about the `addresses`.
+    Yields a function that lists those of them for which a node answers."""
+    stage = Outage(cluster)
+    cluster.add_vip(f"{STATELESS[0]}/16", "--stateless", "yes")
+    cluster.move(STATELESS[0], cluster["a"])
+    stage.wait_until_stored()
+    with cluster.witness(STATELESS[0], *addresses, period_ms=20) as witness:
+        stage.cut_power("ab")
+        eventually(lambda: witness.answering(STATELESS[0]), ["c"])
+        yield lambda: [address for address in addresses if witness.answering(address)]
+
+
+def test_a_router_serves_the_gateways_address_only_while_it_has_its_uplink():
+    gateway = "10.77.1.2"
+    with Cluster(3) as cluster:
+        add_uplinks(cluster)
+        cluster.start().wait_formed()
+        cluster.add_vip(f"{gateway}/16", "--stateless", "yes", "--track", UPLINK)
+        cluster.move(gateway, cluster["a"])
+        set_uplink_carrier(cluster["c"], False)
+        with leave_c_alone(cluster, gateway) as list_served:
+            stays(list_served, [], until=after(LAST_TURN_S), every=0.1)
+            set_uplink_carrier(cluster["c"], True)
+            wait_until(lambda: client_can_ping(cluster, gateway), "the client reaches its gateway")
+            set_uplink_carrier(cluster["c"], False)
+            eventually(list_served, [])
+            eventually(lambda: cluster["c"].has(gateway), False)
+
+
+def test_a_survivor_does_not_take_the_address_of_a_host_that_is_rebooting():
+    address = "10.77.1.2"
+    with Cluster(3) as cluster:
+        cluster.start().wait_formed()
+        with Rogue(cluster).has(address):
+            cluster["a"].vipctl("vip", "add", f"{address}/16", "--name", "mistake", "--stateless", "yes")
+            wait_for_conflict(cluster, "mistake")
+        with leave_c_alone(cluster, address) as list_served:
+            stays(list_served, [], until=after(LAST_TURN_S), every=0.1)
+
+
+def test_a_survivor_serves_no_vip_that_the_configuration_withholds_from_it():
+    disabled, restricted, grouped, companion = addresses = [f"10.77.1.{number}" for number in range(2, 6)]
+    with Cluster(3) as cluster:
+        cluster.start().wait_formed()
+        cluster["a"].vipctl("vip", "add", f"{disabled}/16", "--stateless", "yes", "--disabled")
+        cluster.add_vip(f"{restricted}/16", "--stateless", "yes", "--nodes", "a,b")
+        cluster.add_vip(f"{grouped}/16", "--stateless", "yes", "--nodes", "a,b", "--group", "front")
+        cluster.add_vip(f"{companion}/16", "--stateless", "yes", "--group", "front")
+        with leave_c_alone(cluster, *addresses) as list_served:
+            stays(list_served, [], until=after(LAST_TURN_S), every=0.1)
+
+
 def fetch(cluster, url):
     return run("ip", "netns", "exec", cluster.client, "curl", "--silent", "--max-time", "2", url, check=False).stdout
 
 
-def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off():
+@pytest.mark.parametrize("is_group", [True, False], ids=["group", "single"])
+def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off(is_group):
     with Cluster(3, CALM) as cluster:
         cluster.start().wait_formed()
         stage = Outage(cluster)
         for node in cluster:
             ip("-n", node.netns, "address", "add", SERVER, "dev", "lo")
         cluster["a"].vipctl("check", "add", "ready", "--ping", SERVER, "--every", "100ms")
-        stage.add_vips("--require", "ready", "--nodes", "a,c")
+        stage.add_vips("--require", "ready", "--nodes", "a,c", is_group=is_group)
 
         with stage.observe():
             stage.play("partition c")

@@ -8,6 +8,7 @@ import resource
 import select
 import signal
 import socket
+import struct
 import subprocess
 
 import pytest
@@ -19,6 +20,7 @@ from reported import has_logged
 from restarts import client_can_ping, lengthen_leases
 from service_probes import read_metric
 from stories import cut_power
+from uplinks import UPLINK, add_uplinks, set_uplink_carrier
 from waits import after, stays
 
 PORT, FORWARDED_PORT, HEALTH_PORT = 7070, 7071, 7072
@@ -29,8 +31,15 @@ SHARE = 5000
 BEYOND_GRACE_S = 7
 EXTRA_MEMORY_MAX_BYTES = 64 << 20
 TCP_REPAIR, IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 19, 10, 0
+TOTAL_RETRANSMISSIONS = struct.Struct("100xI")  # This is the member tcpi_total_retrans of struct tcp_info.
 # A node that is cut off until its VIPs have moved reconnects well within the grace.
 BRISK = "{interval: 50ms, suspect: 500ms, promise: 600ms, margin: 20ms, election: 700ms}"
+DROP_RESETS = f"""table inet lossy {{
+    chain output {{
+        type filter hook output priority 0;
+        oifname eth0 tcp sport {PORT} tcp flags rst drop
+    }}
+}}"""
 
 
 class Site:
@@ -47,6 +56,11 @@ class Site:
         )
         server.settimeout(PATIENCE_S)
         return self.sockets.enter_context(server)
+
+    def open_udp_socket(self, node):
+        opened = self.sockets.enter_context(kernel.inside(node.netns, lambda: socket.socket(type=socket.SOCK_DGRAM)))
+        opened.settimeout(PATIENCE_S)
+        return opened
 
     def add_vips(self, *options):
         """Adds a stateless VIP of each family on node a."""
@@ -155,6 +169,10 @@ def expect_reset(pairs):
             client.recv(1)
 
 
+def count_retransmissions(connection):
+    return TOTAL_RETRANSMISSIONS.unpack(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TOTAL_RETRANSMISSIONS.size))[0]
+
+
 def has_local_route(node):
     return any(node.exec("ip", family, "route", "show", "table", "local", "proto", "118").stdout for family in ("-4", "-6"))
 
@@ -195,7 +213,6 @@ def test_a_drain_waits_for_the_connections_which_stay_on_their_node(site):
         for vip in VIPS:
             (holder,) = site.cluster.wait_held(vip)
             exchange(site.connect(holder, [vip]))
-        site.connect(a, netns=a.netns)
         wait_until(lambda: read_metric(b, 'vipd_kept_connections{node="a"}') == 22, "the metric is right", every=0.1)
         assert drain.poll() is None
 
@@ -337,7 +354,7 @@ def test_a_maintenance_reports_the_connections_that_it_has_reset(site):
     expect_reset(pairs)
 
 
-@pytest.mark.parametrize("end", ["disable", "del", "exclusive", "check", "power"])
+@pytest.mark.parametrize("end", ["disable", "del", "exclusive", "check", "uplink", "power"])
 def test_kept_connections_are_reset(site, end):
     a, b, _ = site.cluster
     site.add_vips()
@@ -351,6 +368,11 @@ def test_kept_connections_are_reset(site, end):
         listeners = site.require_check()
         exchange(pairs)
         listeners[a].close()
+    elif end == "uplink":
+        add_uplinks(site.cluster)
+        site.set_vips("--track", UPLINK, "--force", "--wait")
+        exchange(pairs)
+        set_uplink_carrier(a, False)
     elif end == "power":
         cut_power([a])
     else:
@@ -358,6 +380,46 @@ def test_kept_connections_are_reset(site, end):
     expect_reset(pairs)
     if end != "power":
         wait_until(lambda: not has_local_route(a), "a has removed its routes")
+
+
+def test_after_a_failed_check_the_first_request_to_the_new_owner_is_reset(site):
+    """The former owner's own resets are lost. The new owner's kernel replies at once, so the client need not repeat its request."""
+    a = site.cluster["a"]
+    ip_batch([f"route add {vip} dev eth0 rto_min 2s" for vip in VIPS], site.cluster.client)
+    site.add_vips()
+    listeners = site.require_check()
+    pairs = site.connect(a)
+    a.exec("nft", "-f", "-", input=DROP_RESETS)
+    listeners[a].close()
+    site.wait_until_taken_from(a)
+
+    for client, _ in pairs:
+        n_before = count_retransmissions(client)
+        with pytest.raises(ConnectionResetError):
+            client.send(b"q")
+            client.recv(1)
+        assert count_retransmissions(client) == n_before
+
+
+def test_without_a_drain_timeout_a_move_resets_the_connections(site):
+    a, b, _ = site.cluster
+    b.vipctl("settings", "set", "drain-timeout=0s")
+    site.add_vips()
+    pairs = site.connect(a)
+    site.move(b)
+    expect_reset(pairs)
+
+
+def test_kept_connections_follow_a_new_mac_address_of_their_node(site):
+    """A bond changes its address like this when it fails over to another port."""
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs = site.connect(a)
+    site.move(b)
+    site.wait_until_taken_from(a)
+    exchange(pairs)
+    ip("-n", a.netns, "link", "set", "eth0", "address", "02:77:00:00:00:0a")
+    exchange(pairs)
 
 
 def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
@@ -432,6 +494,39 @@ def test_a_keeper_accepts_no_new_connection_and_nothing_without_a_lease(site):
     assert has_local_route(a)
     client.send(b"q")
     assert select.select([server], [], [], 1)[0] == []
+
+
+def test_a_killed_keeper_accepts_nothing_for_the_vip_on_its_other_interfaces(site):
+    a, b, c = site.cluster
+    site.add_vips()
+    site.connect(a, [VIP4])
+    site.move(b)
+    site.wait_until_kept(a, 1)
+    a.kill()
+    wait_until(lambda: has_logged(site.cluster.leader(b), "clear", "node=a"), "the lease of a has expired")
+
+    server, client = (site.open_udp_socket(node) for node in (a, c))
+    server.bind(("", PORT))
+    ip("-n", c.netns, "route", "add", VIP4, "via", a.cluster_ip4)
+    for address in (VIP4, a.cluster_ip4):
+        client.sendto(address.encode(), (address, PORT))
+    assert server.recv(100).decode() == a.cluster_ip4
+
+
+def test_a_keeper_does_not_answer_for_a_vip_that_is_on_its_way_back(site):
+    """The VIP's holder is paused, so its kernel answers until its lease ends."""
+    a, b, c = site.cluster
+    c.vipctl("leader", "transfer", "c", "--wait")
+    site.add_vips()
+    pairs = site.connect(a, [VIP4])
+    site.move(b)
+    site.wait_until_kept(a, 1)
+    with site.cluster.witness(VIP4, period_ms=20) as witness:
+        site.cluster.wait_served(witness, VIP4)
+        b.stop()
+        c.vipctl("vip", "move", VIP4, "--to", "a", "--wait")
+        exchange(pairs)
+        witness.assert_single()
 
 
 def test_icmp_errors_and_fragments_reach_the_keeper(site):
