@@ -216,8 +216,8 @@ static const char *const CAUSES[] = {
     [PROBLEM_KEY_ROTATION_UNFINISHED] = "key-rotation-unfinished",
     /** A node's kernel cannot reset connections. */
     [PROBLEM_RESET_UNSUPPORTED] = "reset-unsupported",
-    /** A node has no eBPF packet fence, so the connections of stateless VIPs are reset when those move to it
-       or from it. This is a note. */
+    /** A node [cannot keep the connections](../configure/stateless.md#connections-that-are-not-kept) of some
+       stateless VIPs at a move. The message names them, and the reason. This is a note. */
     [PROBLEM_KEEPING_UNSUPPORTED] = "keeping-unsupported",
     /** In the last hour, many VIPs have replied to the node's probes only late, as behind [a switch that
      * limits ARP](../design/reachability.md#a-switch-that-limits-arp). This is a note. */

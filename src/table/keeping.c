@@ -4,18 +4,175 @@
 
 #include <string.h>
 
+#include "table/lookup.h"
+#include "table/route.h"
 #include "table/stateless.h"
 #include "table/track.h"
+#include "table/vip_texts.h"
+
+#define MAIN_TABLE 254
+
+static enum keeping_limit find_limit_of_settings(const struct table *table, const struct vip *vip)
+{
+    if (table->settings.drain_timeout_ms == 0) {
+        return KEEPING_NO_DRAIN_TIMEOUT;
+    }
+    if (!vip_is_announced(vip)) {
+        return KEEPING_NOT_ANNOUNCED;
+    }
+    /* The keeper's local route has no zone, and would catch the replies of a service's backend. */
+    if (addr_zone(&vip->address.addr) != 0) {
+        return KEEPING_LINK_LOCAL;
+    }
+    if (table_service_of_vip(table, (int)(vip - table->vips)) != NULL) {
+        return KEEPING_HAS_SERVICE;
+    }
+    return KEEPING_POSSIBLE;
+}
 
 bool keeping_suits_vip(const struct table *table, const struct vip *vip)
 {
-    if (!stateless_applies_to_vip(table, vip) || !vip->settings.enabled ||
-        table->settings.drain_timeout_ms == 0) {
+    return stateless_applies_to_vip(table, vip) && vip->settings.enabled &&
+           find_limit_of_settings(table, vip) == KEEPING_POSSIBLE;
+}
+
+/* ---------------------------------------------------------------- What leaves a node with a VIP */
+
+static bool has_mac(const struct link *link)
+{
+    static const uint8_t NO_MAC[MAC_SIZE];
+
+    return memcmp(link->mac, NO_MAC, MAC_SIZE) != 0;
+}
+
+/* Returns whether the host can use the interface without a VIP. */
+static bool has_own_way(const struct link *link, uint8_t family)
+{
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        if (prefix->addr.family == family) {
+            return true;
+        }
+    }
+    return (link->out & link_family_bit(family)) != 0;
+}
+
+/* Returns whether the route only repeats the default route that the host has on the VIP's interface. */
+static bool repeats_default_route(const struct link *link, const struct vip_route *route)
+{
+    const struct vip_hop *hop = &route->hops[0];
+    bool is_in_main_table = (route->table == 0 || route->table == MAIN_TABLE) && route->vrf[0] == '\0';
+    bool is_gateway = false;
+
+    if (route->to.len != 0 || route->n_hops != 1 || !is_in_main_table) {
         return false;
     }
-    /* The keeper's local route would catch the replies of a service's backend, and has no zone. */
-    return vip_is_announced(vip) && addr_zone(&vip->address.addr) == 0 &&
-           table_service_of_vip(table, (int)(vip - table->vips)) == NULL;
+    FOR_FIRST(gateway, link->hops, link->n_hops) {
+        if (addr_equal(gateway, &hop->via)) {
+            is_gateway = true;
+        } else if (gateway->family == hop->via.family) {
+            return false; /* The table does not say which of the gateways is the default one. */
+        }
+    }
+    return is_gateway && (link->out & link_family_bit(hop->via.family)) != 0;
+}
+
+static bool has_routes_or_rules(const struct table *table, const struct link *link, const struct vip *vip)
+{
+    const char *routes = table_get_vip_string(table, vip, VIP_SET_ROUTE);
+    struct vip_route route;
+
+    while (routes[0] != '\0' && vip_route_parse_next(&routes, &route, NULL)) {
+        if (!repeats_default_route(link, &route)) {
+            return true;
+        }
+    }
+    return table_get_vip_string(table, vip, VIP_SET_RULE)[0] != '\0';
+}
+
+bool keeping_vip_takes_routes(const struct table *table, int node, const struct vip *vip)
+{
+    const struct addr *addr = &vip->address.addr;
+    const struct link *link = table_link_for(table, node, vip);
+
+    if (link == NULL) {
+        return false;
+    }
+    bool brings_subnet = prefix_is_subnet(&vip->address) && addr_zone(addr) == 0;
+    return (brings_subnet && !has_own_way(link, addr->family)) || has_routes_or_rules(table, link, vip);
+}
+
+void keeping_survey_groups(const struct table *table, int node, struct keeping_survey *ret)
+{
+    *ret = (struct keeping_survey){.node = node};
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->group == SLOT_NONE || vip->deleted || !vip->settings.enabled) {
+            continue;
+        }
+        ret->group_takes_routes[vip->group] |= keeping_vip_takes_routes(table, node, vip);
+    }
+}
+
+enum keeping_limit keeping_find_limit(const struct table *table, const struct keeping_survey *survey,
+                                      const struct vip *vip)
+{
+    const struct link *link = table_link_for(table, survey->node, vip);
+    enum keeping_limit limit = find_limit_of_settings(table, vip);
+
+    if (limit != KEEPING_POSSIBLE || link == NULL) {
+        return limit;
+    }
+    if (!has_mac(link)) {
+        return KEEPING_NO_MAC;
+    }
+    if (!has_own_way(link, vip->address.addr.family)) {
+        return KEEPING_NO_OWN_ADDRESS;
+    }
+    /* Nobody can tell which of these routes the server behind a connection is going to need. */
+    if (has_routes_or_rules(table, link, vip)) {
+        return KEEPING_TAKES_ROUTES;
+    }
+    if (vip->group != SLOT_NONE && survey->group_takes_routes[vip->group]) {
+        return KEEPING_GROUP_TAKES_ROUTES;
+    }
+    return KEEPING_POSSIBLE;
+}
+
+const char *keeping_describe_limit(enum keeping_limit limit)
+{
+    switch (limit) {
+    case KEEPING_POSSIBLE:
+        return NULL;
+    case KEEPING_NO_DRAIN_TIMEOUT:
+        return "drain-timeout is 0";
+    case KEEPING_NOT_ANNOUNCED:
+        return "clients reach the VIP by BGP or through a provider";
+    case KEEPING_LINK_LOCAL:
+        return "the VIP is link-local";
+    case KEEPING_HAS_SERVICE:
+        return "the VIP has a service (whose own connections survive)";
+    case KEEPING_NO_MAC:
+        return "the VIP's interface has no MAC address";
+    case KEEPING_NO_OWN_ADDRESS:
+        return "the node has no address of its own on the VIP's interface";
+    case KEEPING_TAKES_ROUTES:
+        return "routes or rules leave the node with the VIP";
+    case KEEPING_GROUP_TAKES_ROUTES:
+        return "routes or rules leave the node with another VIP of the group";
+    }
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- The last move, and the node's health */
+
+bool keeping_has_moved_for_fault(const struct table *table, const struct vip *vip)
+{
+    if (vip->reason != REASON_HEALTH) {
+        return false;
+    }
+    if (vip->cause.kind != CONDITION_CHECK_FAILS || vip->cause.check == 0) {
+        return true;
+    }
+    return has_bit(table->required, vip->cause.check - 1);
 }
 
 /* A result that is not known yet, as after a restart, is no failure. */
@@ -29,31 +186,31 @@ static bool fails_required_check(const struct table *table, int node, const stru
     return false;
 }
 
-const char *keeping_find_obstacle(const struct table *table, int node, const struct vip *vip)
+const char *keeping_find_obstacle(const struct table *table, const struct keeping_survey *survey,
+                                  const struct vip *vip)
 {
     char dev[DEV_SIZE];
 
     if (!keeping_suits_vip(table, vip)) {
         return "the VIP's settings have changed";
     }
-    if (vip->reason == REASON_HEALTH && vip->prev == node) {
+    if (vip->prev == survey->node && keeping_has_moved_for_fault(table, vip)) {
         return "the VIP has moved because of a fault";
     }
-    if (fails_required_check(table, node, vip)) {
+    if (fails_required_check(table, survey->node, vip)) {
         return "a required check fails";
     }
-    if (track_find_down_interface(table, vip, node, true, dev)) {
+    if (track_find_down_interface(table, vip, survey->node, true, dev)) {
         return "a tracked interface is down";
     }
-    return NULL;
+    return keeping_describe_limit(keeping_find_limit(table, survey, vip));
 }
 
 const struct link *keeping_find_link(const struct table *table, int node, const struct vip *vip)
 {
-    static const uint8_t NO_MAC[MAC_SIZE];
     const struct link *link = table_link_for(table, node, vip);
 
-    if (link == NULL || !link->up || memcmp(link->mac, NO_MAC, MAC_SIZE) == 0) {
+    if (link == NULL || !link->up || !has_mac(link)) {
         return NULL;
     }
     return link;

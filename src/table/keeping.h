@@ -6,11 +6,50 @@
 
 #include "table/table.h"
 
+/* Why a node cannot keep any connection of a stateless VIP, however the VIP moves. */
+enum keeping_limit
+{
+    KEEPING_POSSIBLE,
+    KEEPING_NO_DRAIN_TIMEOUT,
+    KEEPING_NOT_ANNOUNCED,
+    KEEPING_LINK_LOCAL,
+    KEEPING_HAS_SERVICE,
+    KEEPING_NO_MAC,
+    KEEPING_NO_OWN_ADDRESS,
+    KEEPING_TAKES_ROUTES,
+    KEEPING_GROUP_TAKES_ROUTES,
+};
+#define KEEPING_LIMITS_N (KEEPING_GROUP_TAKES_ROUTES + 1)
+
+/* What the groups of the table mean for one node. Finding that out visits every VIP. */
+struct keeping_survey
+{
+    int node;
+    bool group_takes_routes[GROUPS_MAX];
+};
+
 /* Returns whether the VIP is of a kind whose connections are kept. */
 bool keeping_suits_vip(const struct table *table, const struct vip *vip);
 
-/* Returns why the node must reset its connections to the VIP, or NULL if it may keep them. */
-const char *keeping_find_obstacle(const struct table *table, int node, const struct vip *vip);
+/* Returns whether the node loses a way to other hosts when the VIP leaves it. */
+bool keeping_vip_takes_routes(const struct table *table, int node, const struct vip *vip);
+
+/* Surveys the groups for a node. The result is valid until the table changes. */
+void keeping_survey_groups(const struct table *table, int node, struct keeping_survey *ret);
+
+/* Returns what prevents the surveyed node from keeping the connections of a stateless VIP. */
+enum keeping_limit keeping_find_limit(const struct table *table, const struct keeping_survey *survey,
+                                      const struct vip *vip);
+
+/* Returns a clause that can follow "because", or NULL for KEEPING_POSSIBLE. */
+const char *keeping_describe_limit(enum keeping_limit limit);
+
+/* Returns whether a fault has caused the VIP's last move. A weighted check only lowers a preference. */
+bool keeping_has_moved_for_fault(const struct table *table, const struct vip *vip);
+
+/* Returns why the surveyed node must reset its connections to the VIP now, or NULL if it may keep them. */
+const char *keeping_find_obstacle(const struct table *table, const struct keeping_survey *survey,
+                                  const struct vip *vip);
 
 /* Returns the node's interface for the VIP if frames can be forwarded to it or by it, and otherwise NULL. */
 const struct link *keeping_find_link(const struct table *table, int node, const struct vip *vip);

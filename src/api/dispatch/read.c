@@ -4,6 +4,7 @@
 
 #include "api/cluster/rows.h"
 #include "api/events/history.h"
+#include "api/problems/keeping_report.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/link_holder.h"
@@ -123,7 +124,9 @@ struct value *api_show_vip(const struct api_call *call)
     if (slot == SLOT_NONE) {
         return NULL;
     }
-    return value_fill(call->arena, api_make_vip_row(call, slot), "history %p", api_list_vip_history(call, call->table->vips[slot].name, SHOWN_HISTORY));
+    struct value *row = api_make_vip_row(call, slot);
+    api_put_vip_keeping(call, &call->table->vips[slot], row);
+    return value_fill(call->arena, row, "history %p", api_list_vip_history(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 
 /* Returns whether the node is still finding out if other hosts reply on the link. A node tests one link in each VIP's subnet. */

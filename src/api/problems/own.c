@@ -10,12 +10,12 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/problems/hook.h"
+#include "api/problems/keeping_report.h"
 #include "api/problems/service_limits.h"
 #include "api/problems/without_quorum.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
 #include "table/format.h"
-#include "table/keeping.h"
 #include "table/vip_texts.h"
 #include "wire/value.h"
 
@@ -577,36 +577,6 @@ static void diagnose_connection_reset_support(const struct api_call *call)
     }
 }
 
-/* If the connections of any VIP are to be kept, adds a finding that says whether this node can do that. */
-static void diagnose_kept_connection_support(const struct api_call *call)
-{
-    int self = table_node_by_id(call->table, call->daemon->id);
-
-    if (self == SLOT_NONE || call->table->nodes[self].witness) {
-        return;
-    }
-    FOR_VIPS(slot, vip, call->table) {
-        if (!keeping_suits_vip(call->table, vip)) {
-            continue;
-        }
-        if (streq(call->daemon->fence, "kernel")) {
-            api_add_ok_finding(call, "connections", "open connections to stateless VIPs outlive a move");
-            return;
-        }
-        api_add_finding(
-            call,
-            api_format(call,
-                       "this node has no eBPF packet fence, so open connections are reset when a stateless "
-                       "VIP such as %s moves to it or from it",
-                       vip->name),
-            &(struct finding){.check = "connections",
-                              .cause = PROBLEM_KEEPING_UNSUPPORTED,
-                              .ok = true,
-                              .advice = "to keep them, let this node use the eBPF packet fence"});
-        return;
-    }
-}
-
 static void diagnose_arp_limit(const struct api_call *call)
 {
     if (!call->daemon->suspects_arp_limit) {
@@ -662,7 +632,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     api_add_own_unit_findings(&call);
     api_add_arbiter_finding(&call);
     diagnose_connection_reset_support(&call);
-    diagnose_kept_connection_support(&call);
+    api_diagnose_keeping(&call);
     api_append_finding_rows(&call, api_take_findings(&call, false), rows);
     api_append_finding_rows(&call, api_take_findings(&call, true), rows);
 

@@ -6,15 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/connections/keep_rules.h"
 #include "daemon/connections/kept_entries.h"
 #include "daemon/timer.h"
 #include "io/net/interim_route.h"
 #include "table/keeping.h"
 #include "table/stateless.h"
 
-#define GRACE_MS 5000
 #define GRACE_AFTER_UPDATE_MS 1000 /* A grace does not end this soon after a keeper has reported more. */
 #define TICK_MS 100
+/* A server may still wait on a route that the node has lost this recently. */
+#define LOST_ROUTES_MS 30000
 #define ROUTE_OVERLAP_MS 500 /* An IPv6 address does not work at once, so the route stays for a moment. */
 #define ROUTE_REQUESTS_PER_UPDATE 64
 /* An update visits every VIP. The pause after it grows by 1 ms for this many VIPs. */
@@ -70,6 +72,10 @@ struct keeper
     uint64_t absent_since_ms[NODES_MAX];
     int n_route_requests; /* in the running update */
     struct kept_count count;
+    uint64_t surveyed_change; /* the table's `changed` as of the next three members */
+    struct keeping_survey survey;
+    uint64_t is_owned[VIPS_MAX / 64];
+    uint64_t lost_routes_until_ms;
     int vips_end;
     struct kept_vip vips[VIPS_MAX];
 };
@@ -122,14 +128,56 @@ static bool shares_link_with_owner(const struct context *context, const struct v
     return interface != NULL && !interface->in_vrf;
 }
 
-bool keeper_will_keep(const struct keeper *keeper, int slot)
+/* Finds out which routes this node may lose with a group, and whether it has just lost some. */
+static void survey_table(struct keeper *keeper)
 {
     const struct context *context = keeper->context;
-    const struct vip *vip = &context->table->vips[slot];
+    int self = context_own_slot(context);
 
-    return keeper_is_in_charge(keeper, slot) && !keeper->was_absent_too_long &&
-           shares_link_with_owner(context, vip) &&
-           keeping_find_obstacle(context->table, context_own_slot(context), vip) == NULL;
+    if (keeper->surveyed_change == context->table->changed || self == SLOT_NONE) {
+        return;
+    }
+    keeper->surveyed_change = context->table->changed;
+    keeping_survey_groups(context->table, self, &keeper->survey);
+    FOR_USED_VIPS(slot, vip, context->table) {
+        bool is_owned = context_owns_vip(context, vip);
+        bool has_left = !is_owned && bitset_test(keeper->is_owned, slot);
+        if (has_left && keeping_vip_takes_routes(context->table, self, vip)) {
+            keeper->lost_routes_until_ms = daemon_now_ms() + LOST_ROUTES_MS;
+        }
+        bitset_assign(keeper->is_owned, slot, is_owned);
+    }
+}
+
+static bool has_limit(const struct keeper *keeper, int slot)
+{
+    const struct table *table = keeper->context->table;
+
+    return keeping_find_limit(table, &keeper->survey, &table->vips[slot]) != KEEPING_POSSIBLE;
+}
+
+/* Collects the facts that are known before the VIP has left. */
+static struct departure_facts collect_departure_facts(const struct keeper *keeper, int slot)
+{
+    const struct table *table = keeper->context->table;
+
+    return (struct departure_facts){
+        .obstacle = keeping_find_obstacle(table, &keeper->survey, &table->vips[slot]),
+        .has_lost_routes = daemon_now_ms() < keeper->lost_routes_until_ms,
+        .was_absent_too_long = keeper->was_absent_too_long,
+    };
+}
+
+bool keeper_will_keep(struct keeper *keeper, int slot)
+{
+    const struct context *context = keeper->context;
+
+    if (!keeper_is_in_charge(keeper, slot) || !shares_link_with_owner(context, &context->table->vips[slot])) {
+        return false;
+    }
+    survey_table(keeper);
+    const struct departure_facts facts = collect_departure_facts(keeper, slot);
+    return keep_find_reason_to_end(&facts) == NULL;
 }
 
 /* ---------------------------------------------------------------- A VIP's entry in the fence, and its route
@@ -212,11 +260,11 @@ static void remove_route(struct keeper *keeper, struct kept_vip *kept)
 
 /* ---------------------------------------------------------------- From state to state */
 
-static enum socket_tracking choose_tracking(enum keeper_state state)
+static enum socket_tracking choose_tracking(const struct keeper *keeper, int slot)
 {
-    switch (state) {
+    switch (keeper->vips[slot].state) {
     case STATE_HOLDING:
-        return TRACKING_HELD;
+        return has_limit(keeper, slot) ? TRACKING_ORDINARY : TRACKING_HELD;
     case STATE_KEEPING:
         return TRACKING_DEPARTED;
     case STATE_IDLE:
@@ -242,7 +290,7 @@ static void enter_state(struct keeper *keeper, int slot, enum keeper_state state
     kept->grace_end_ms = 0;
     kept->unable_since_ms = 0;
     kept->has_logged = false;
-    socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(state));
+    socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(keeper, slot));
     kept_entries_schedule_update(keeper->entries);
     tickles_schedule_acks(keeper->deps.tickles);
 }
@@ -265,19 +313,26 @@ void keeper_prepare_vip(struct keeper *keeper, int slot)
     if (!keeper_is_in_charge(keeper, slot) || is_slot_reused) {
         return;
     }
+    survey_table(keeper);
     if (kept->state != STATE_HOLDING) {
         enter_state(keeper, slot, STATE_HOLDING);
     }
     kept->may_have_sockets = true;
     keeper->holds_any = true;
     keeper->count.is_incomplete = true;
-    /* After a fault the previous owner keeps nothing, and its clients need their resets at once. */
-    if (vip->reason == REASON_HEALTH && context_owns_vip(keeper->context, vip)) {
-        update_fence_entry(keeper, slot);
-        schedule_update(keeper);
+    const struct arrival_facts facts = {
+        .is_owner = context_owns_vip(keeper->context, vip),
+        .has_moved_for_fault = keeping_has_moved_for_fault(keeper->context->table, vip),
+        .was_owner_running = reason_is_planned(vip->reason) || vip->reason == REASON_HEALTH,
+        .has_limit = has_limit(keeper, slot),
+    };
+    uint64_t grace_ms = keep_choose_grace_ms(&facts);
+    if (grace_ms > 0) {
+        extend_grace(keeper, slot, grace_ms);
         return;
     }
-    extend_grace(keeper, slot, GRACE_MS);
+    update_fence_entry(keeper, slot);
+    schedule_update(keeper);
 }
 
 static void begin_resetting(struct keeper *keeper, int slot, const char *why)
@@ -313,7 +368,7 @@ static void update_idle_vip(struct keeper *keeper, int slot)
         enter_state(keeper, slot, STATE_HOLDING);
         keeper->vips[slot].may_have_sockets = true;
         if (!keeper->has_started) {
-            extend_grace(keeper, slot, GRACE_MS); /* The keepers have yet to send their tables. */
+            extend_grace(keeper, slot, KEEP_GRACE_MS); /* The keepers have yet to send their tables. */
         }
         return;
     }
@@ -345,6 +400,7 @@ static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         begin_resetting(keeper, slot, "");
         return;
     }
+    socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(keeper, slot));
     if (kept->grace_end_ms != 0 && now_ms >= kept->grace_end_ms) {
         kept->grace_end_ms = 0;
         tickles_schedule_acks(keeper->deps.tickles);
@@ -372,22 +428,15 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     if (!is_same_vip(keeper, slot) || !keeper_is_in_charge(keeper, slot)) {
         return "the VIP's settings have changed";
     }
-    const char *obstacle = keeping_find_obstacle(context->table, context_own_slot(context), vip);
-    if (obstacle != NULL) {
-        return obstacle;
-    }
-    if (vip->owner == SLOT_NONE && context->phase == PHASE_SHUTTING_DOWN) {
-        return "the VIP has no owner";
-    }
-    if (keeper->was_absent_too_long) {
-        return "this node has had no lease";
-    }
-    bool has_lease = core_is_leased(context->core, daemon_now());
-    bool is_unable = !has_lease || !shares_link_with_owner(context, vip);
-    if (measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms) >= GRACE_MS) {
-        return has_lease ? "no owner shares a link with this node" : "this node has no lease";
-    }
-    return has_drain_timed_out(keeper, kept, now_ms) ? "drain-timeout has passed, so they are reset" : NULL;
+    struct departure_facts facts = collect_departure_facts(keeper, slot);
+    facts.lacks_owner_at_shutdown = vip->owner == SLOT_NONE && context->phase == PHASE_SHUTTING_DOWN;
+    facts.has_lease = core_is_leased(context->core, daemon_now());
+    bool is_unable = !facts.has_lease || !shares_link_with_owner(context, vip);
+    facts.unable_ms = measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms);
+    facts.has_drain_timed_out = has_drain_timed_out(keeper, kept, now_ms);
+    facts.is_empty = socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_KEPT &&
+                     socket_table_count_kept(keeper->deps.sockets, slot) == 0;
+    return keep_find_reason_to_end(&facts);
 }
 
 static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
@@ -400,9 +449,6 @@ static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
 
     kept->may_have_sockets |= n_connections > 0;
     const char *why = find_reason_to_give_up(keeper, slot, now_ms);
-    if (why == NULL && is_counted && n_connections == 0) {
-        why = "all connections have ended";
-    }
     if (why != NULL && is_same_vip(keeper, slot) && context_owns_vip(context, vip)) {
         enter_state(keeper, slot, STATE_HOLDING); /* The VIP returns, so a reset could hit new connections. */
         return;
@@ -474,7 +520,7 @@ static void update_lost_nodes(struct keeper *keeper, uint64_t now_ms)
     for (int node = 0; node < NODES_MAX; node++) {
         const struct node *member = &context->table->nodes[node];
         bool is_absent = !has_lease || !member->used || member->status != NODE_ADMITTED;
-        if (measure_duration_ms(&keeper->absent_since_ms[node], is_absent, now_ms) >= GRACE_MS) {
+        if (measure_duration_ms(&keeper->absent_since_ms[node], is_absent, now_ms) >= KEEP_GRACE_MS) {
             lost_nodes |= UINT64_C(1) << node;
         }
     }
@@ -526,6 +572,7 @@ static void update_vips(void *ud)
         context->phase == PHASE_SHUTTING_DOWN || (self != SLOT_NONE && context->table->nodes[self].draining);
     (void)measure_duration_ms(&keeper->draining_since_ms, is_draining, now_ms); /* Its start is needed. */
     update_lost_nodes(keeper, now_ms);
+    survey_table(keeper);
     keeper->n_route_requests = 0;
     keeper->count = (struct kept_count){.n_timed_out = is_draining ? keeper->count.n_timed_out : 0};
     keeper->holds_any = false;
@@ -584,7 +631,7 @@ void keeper_poll(struct keeper *keeper)
         return;
     }
     keeper->has_had_lease |= core_is_leased(context->core, daemon_now());
-    keeper->was_absent_too_long |= measure_own_absence_ms(keeper) >= GRACE_MS;
+    keeper->was_absent_too_long |= measure_own_absence_ms(keeper) >= KEEP_GRACE_MS;
     if (keeper->has_started && !has_table_changed && !keeper->awaits_removal &&
         !keeper->was_absent_too_long) {
         return;
@@ -703,7 +750,7 @@ static void on_remote_table_cleared(void *ud, int node)
     }
     for (int slot = 0; slot < keeper->vips_end; slot++) {
         if (keeper->vips[slot].state == STATE_HOLDING && kept_entries_include_vip(keeper->entries, slot)) {
-            extend_grace(keeper, slot, GRACE_MS);
+            extend_grace(keeper, slot, KEEP_GRACE_MS);
         }
     }
     kept_entries_schedule_update(keeper->entries);

@@ -33,7 +33,7 @@ void keeper_prepare_vip(struct keeper *keeper, int slot);
 bool keeper_is_in_charge(const struct keeper *keeper, int slot);
 
 /* Returns whether the connections of a VIP that is about to leave this node will be kept. */
-bool keeper_will_keep(const struct keeper *keeper, int slot);
+bool keeper_will_keep(struct keeper *keeper, int slot);
 
 /* Returns the number of connections that this node keeps. */
 struct kept_count keeper_get_count(const struct keeper *keeper);
