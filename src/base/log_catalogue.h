@@ -55,6 +55,7 @@ X(NOTIFY_FAILED, LOG_WARN, "a notification could not be delivered; vipd will ret
 X(NOTIFY_LOST, LOG_ERROR, "a notification could not be delivered, and was discarded", "vipctl notify show NAME; vipctl notify test NAME")
 X(RESET, LOG_INFO, "reset the connections of VIPs that are leaving this node", "")
 X(CONNECTIONS_KEPT, LOG_NOTE, "this node goes on serving the open connections of a stateless VIP that has moved", "")
+X(CONNECTIONS_NOT_KEPT, LOG_NOTE, "some connections of a stateless VIP that has moved cannot work on this node, and are reset", "their clients must connect again")
 X(KEEPING_ENDED, LOG_NOTE, "this node has stopped serving the connections of a stateless VIP that has moved", "")
 X(KEEPING_FAILED, LOG_WARN, "some connections of a stateless VIP cannot stay on their node, and are reset", "their clients must connect again")
 X(TICKLED, LOG_INFO, "sent tickle ACKs to the clients of a VIP's previous owner, so that they reconnect at once", "")

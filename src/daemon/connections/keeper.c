@@ -434,9 +434,21 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     bool is_unable = !facts.has_lease || !shares_link_with_owner(context, vip);
     facts.unable_ms = measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms);
     facts.has_drain_timed_out = has_drain_timed_out(keeper, kept, now_ms);
-    facts.is_empty = socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_KEPT &&
+    facts.is_source = socket_table_is_source(keeper->deps.sockets, slot);
+    facts.is_empty = socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED &&
                      socket_table_count_kept(keeper->deps.sockets, slot) == 0;
     return keep_find_reason_to_end(&facts);
+}
+
+static void add_route(struct keeper *keeper, int slot)
+{
+    int err = request_route(keeper, &keeper->vips[slot], true);
+
+    if (err < 0 && !requester_is_overdue_or_busy(err)) {
+        log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"", keeper->context->table->vips[slot].name,
+                  strerror(-err));
+        begin_resetting(keeper, slot, "the kernel refuses the routes for kept connections");
+    }
 }
 
 static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
@@ -462,13 +474,12 @@ static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         kept->has_logged = true;
         log_write(LOG_CONNECTIONS_KEPT, "vip=%s connections=%u", vip->name, n_connections);
     }
-    if (n_connections == 0 || kept->route == ROUTE_PRESENT) {
-        return;
+    if (n_connections > 0 && kept->route != ROUTE_PRESENT) {
+        add_route(keeper, slot);
     }
-    int err = request_route(keeper, kept, true);
-    if (err < 0 && !requester_is_overdue_or_busy(err)) {
-        log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"", vip->name, strerror(-err));
-        begin_resetting(keeper, slot, "the kernel refuses the local route");
+    if (kept->state == STATE_KEEPING && kept->route == ROUTE_PRESENT &&
+        socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_LISTED) {
+        socket_table_set_tracking(keeper->deps.sockets, slot, TRACKING_ROUTED);
     }
 }
 
@@ -547,8 +558,11 @@ static bool add_to_summary(struct keeper *keeper, int slot)
         return kept->is_in_fence || kept->route != ROUTE_ABSENT || keeper->awaits_removal;
     case STATE_KEEPING:
         keeper->keeps_any = true;
-        keeper->count.n_connections += socket_table_count_kept(keeper->deps.sockets, slot);
-        keeper->count.is_incomplete |= socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_KEPT;
+        if (socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_KEPT) {
+            keeper->count.n_connections += socket_table_count_kept(keeper->deps.sockets, slot);
+        } else {
+            keeper->count.is_incomplete = true;
+        }
         return true;
     case STATE_RESETTING:
         keeper->count.is_incomplete = true;

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/connections/port_forwards.h"
 #include "io/net/connections.h"
-#include "io/net/conntrack.h"
 
 struct asked
 {
@@ -32,6 +32,7 @@ struct sweep_job
     struct addr addrs[VIPS_MAX];
     uint32_t n_abandoned;
     struct addr abandoned[VIPS_MAX];
+    struct topology topology; /* is valid if there are abandoned addresses */
 };
 
 struct resets
@@ -65,7 +66,7 @@ static void reset(void *data)
 {
     struct sweep_job *sweep = data;
     connections_reset(sweep->addrs, sweep->n_addrs, &sweep->result);
-    int err = conntrack_delete_port_forwards(sweep->abandoned, sweep->n_abandoned);
+    int err = port_forwards_delete(&sweep->topology, sweep->abandoned, sweep->n_abandoned, NULL);
     if (sweep->result.err == 0) {
         sweep->result.err = err;
     }
@@ -151,6 +152,9 @@ void resets_poll(struct resets *r)
             if (asked->is_abandoned) {
                 r->sweep.abandoned[r->sweep.n_abandoned++] = asked->addr;
             }
+        }
+        if (r->sweep.n_abandoned > 0) {
+            topology_collect(r->context, &r->sweep.topology);
         }
         r->n_waiting = 0;
         r->begun = daemon_now();

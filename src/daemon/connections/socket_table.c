@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/connections/kept_needs.h"
+#include "daemon/connections/port_forwards.h"
 #include "daemon/timer.h"
-#include "io/net/conntrack.h"
 #include "table/format.h"
 #include "table/keeping.h"
 
@@ -28,6 +29,7 @@ struct local_socket
     struct connection connection;
     bool is_used;
     bool is_kept;
+    bool is_abandoned; /* The connection could not work without the VIP. */
     uint16_t vip; /* the slot of the VIP with the local address */
 };
 
@@ -48,6 +50,7 @@ struct scan_job
     uint32_t n_kept_addrs;
     struct addr stateless_addrs[VIPS_MAX]; /* of the VIPs whose tracking is not ordinary */
     struct addr kept_addrs[VIPS_MAX];      /* of those among them that have left */
+    struct kept_needs *needs;              /* describes those, and has results too */
 
     /* The scan stores its results in the following fields. */
     struct connection_counters counters;
@@ -55,6 +58,7 @@ struct scan_job
     int err;
     struct connection_list added;
     uint64_t is_open[BITSET_WORDS]; /* bit set of the entries whose connections still exist */
+    uint64_t is_abandoned[BITSET_WORDS]; /* bit set of the open ones that this scan has given up */
     uint64_t cpu_time_ns;
 };
 
@@ -77,6 +81,7 @@ struct socket_table
     uint8_t tracking[VIPS_MAX]; /* enum socket_tracking */
     uint64_t
         is_scan_outdated[VIPS_MAX / 64]; /* the VIPs whose tracking has changed since they were collected */
+    uint64_t is_source[VIPS_MAX / 64]; /* see socket_table_is_source() */
     uint32_t n_kept[VIPS_MAX];
     uint32_t end;
     struct scan_job scan;
@@ -125,21 +130,11 @@ static bool update_connection_counters(struct scan_job *scan)
     return memcmp(&previous, &scan->counters, sizeof previous) != 0;
 }
 
-/* Lists the connections of `n` addresses with `list_connections`, and appends them to scan->added. */
-static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_t n,
-                              int (*list_connections)(struct addr *addrs, uint32_t n,
-                                                      struct connection_list *ret))
+/* Appends a list to scan->added, and takes its items. */
+static int append_list(struct scan_job *scan, struct connection_list more)
 {
     struct connection_list *all = &scan->added;
-    struct connection_list more;
 
-    if (n == 0) {
-        return 0;
-    }
-    int err = list_connections(addrs, n, &more);
-    if (err < 0) {
-        return err;
-    }
     if (all->items == NULL) {
         *all = more;
         return 0;
@@ -160,6 +155,23 @@ static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_
     return 0;
 }
 
+/* Lists the sockets of `n` addresses with `list_connections`, and appends them to scan->added. */
+static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_t n,
+                              int (*list_connections)(struct addr *addrs, uint32_t n,
+                                                      struct connection_list *ret))
+{
+    struct connection_list more;
+
+    if (n == 0) {
+        return 0;
+    }
+    int err = list_connections(addrs, n, &more);
+    if (err < 0) {
+        return err;
+    }
+    return append_list(scan, more);
+}
+
 static int list_all_connections(struct scan_job *scan)
 {
     int err = append_connections(scan, scan->addrs, scan->n_addrs, connections_list_established);
@@ -170,7 +182,30 @@ static int list_all_connections(struct scan_job *scan)
     if (err < 0) {
         return err;
     }
-    return append_connections(scan, scan->kept_addrs, scan->n_kept_addrs, conntrack_list_port_forwards);
+    struct connection_list forwards;
+    err = port_forwards_list(kept_needs_get_topology(scan->needs), scan->kept_addrs, scan->n_kept_addrs, &forwards);
+    if (err < 0) {
+        return err;
+    }
+    return append_list(scan, forwards);
+}
+
+/* Resets the kept connections that cannot work without their VIP. */
+static int abandon_hopeless_connections(struct scan_job *scan)
+{
+    int err = kept_needs_begin_pass(scan->needs);
+
+    if (err < 0) {
+        return err;
+    }
+    for (uint32_t i = 0; i < scan->end; i++) {
+        if (scan->entries[i].is_kept && bitset_test(scan->is_open, (int)i)) {
+            bool may_stay = kept_needs_judge_connection(scan->needs, &scan->entries[i].connection);
+            bitset_assign(scan->is_abandoned, (int)i, !may_stay);
+        }
+    }
+    kept_needs_end_pass(scan->needs);
+    return 0;
 }
 
 /* Resets the connections of departed VIPs for which the table has no room. */
@@ -192,12 +227,16 @@ static void run_scan_job(void *data)
                        scan->n_kept_addrs > 0; /* The counters omit port forwards and closing sockets. */
     if (scan->has_listed) {
         memset(scan->is_open, 0, sizeof scan->is_open);
+        memset(scan->is_abandoned, 0, sizeof scan->is_abandoned);
         scan->err = list_all_connections(scan);
         if (scan->err == 0 && scan->has_departed_vip && scan->added.n_omitted > 0) {
             reset_omitted_connections(scan);
         }
         if (scan->added.n_items > 0) {
             match_entries_with_kernel_sockets(scan);
+        }
+        if (scan->err == 0 && scan->n_kept_addrs > 0) {
+            scan->err = abandon_hopeless_connections(scan);
         }
     }
     scan->cpu_time_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID) - begin_ns;
@@ -214,14 +253,24 @@ static bool should_track_vip_connections(const struct context *context, const st
            !vip_is_everywhere(vip);
 }
 
-static void collect_stateless_vip(struct scan_job *scan, const struct addr *addr,
-                                  enum socket_tracking tracking)
+static bool has_departed(enum socket_tracking tracking)
 {
+    return tracking != TRACKING_ORDINARY && tracking != TRACKING_HELD;
+}
+
+static void collect_stateless_vip(struct socket_table *table, int slot)
+{
+    const struct addr *addr = context_vip_addr(table->context, slot);
+    enum socket_tracking tracking = table->tracking[slot];
+    struct scan_job *scan = &table->scan;
+
     scan->stateless_addrs[scan->n_stateless_addrs++] = *addr;
-    if (tracking != TRACKING_HELD) {
-        scan->kept_addrs[scan->n_kept_addrs++] = *addr;
+    if (!has_departed(tracking)) {
+        return;
     }
+    scan->kept_addrs[scan->n_kept_addrs++] = *addr;
     scan->has_departed_vip |= tracking == TRACKING_DEPARTED;
+    kept_needs_add_vip(scan->needs, table->context, slot, tracking == TRACKING_ROUTED || tracking == TRACKING_KEPT);
 }
 
 /* Collects the addresses of the VIPs whose connections are tracked, and the set of the other nodes that may
@@ -238,6 +287,7 @@ static void collect_tracked_vips(struct socket_table *table)
     scan->n_stateless_addrs = 0;
     scan->n_kept_addrs = 0;
     scan->has_departed_vip = false;
+    kept_needs_clear(scan->needs);
     table->has_stateless_vips = false;
     if (table->has_tracking_changed) {
         table->has_tracking_changed = false;
@@ -256,12 +306,13 @@ static void collect_tracked_vips(struct socket_table *table)
             table->standby_nodes |= standby_nodes;
         }
         if (table->tracking[slot] != TRACKING_ORDINARY) {
-            collect_stateless_vip(scan, &vip->address.addr, table->tracking[slot]);
+            collect_stateless_vip(table, slot);
         } else if (standby_nodes != 0 && should_track_vip_connections(context, vip)) {
             scan->addrs[scan->n_addrs++] = vip->address.addr;
             table->standby_nodes |= standby_nodes;
         }
     }
+    kept_needs_copy_cluster(scan->needs, context);
 }
 
 /* Returns whether an entry that the scan has not found must stay, because its VIP has left only recently. */
@@ -270,7 +321,7 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     const struct vip *vip = &table->context->table->vips[entry->vip];
     uint64_t *left_ms = &table->left_ms[entry->vip];
 
-    if (table->tracking[entry->vip] == TRACKING_DEPARTED || table->tracking[entry->vip] == TRACKING_KEPT) {
+    if (has_departed(table->tracking[entry->vip]) && !entry->is_abandoned) {
         return false; /* The connection has ended in the ordinary way. */
     }
     if (!vip_is_there(vip) || !addr_equal(&vip->address.addr, &entry->connection.local.addr) ||
@@ -290,31 +341,10 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     return true;
 }
 
-/* Returns whether this node can serve an open connection without its VIP. */
+/* Returns whether this node serves an open connection even without its VIP. */
 static bool can_keep_connection(const struct socket_table *table, const struct local_socket *entry)
 {
-    const struct context *context = table->context;
-    const struct addr *client = &entry->connection.remote.addr;
-    int8_t owner = context->table->vips[entry->vip].owner;
-
-    switch ((enum socket_tracking)table->tracking[entry->vip]) {
-    case TRACKING_ORDINARY:
-        return false;
-    case TRACKING_HELD:
-        return true;
-    case TRACKING_DEPARTED:
-        break;
-    case TRACKING_KEPT:
-        if (!entry->is_kept || !table->scan.is_forced) {
-            return entry->is_kept; /* Only a change of the cluster's table forces a scan, and can end that. */
-        }
-        break;
-    }
-    /* A program on this host must not delay a drain. One on the owner sends to that host's own VIP now. */
-    if (addr_equal(client, &entry->connection.local.addr) || netlink_has(context->netlink, client)) {
-        return false;
-    }
-    return owner == SLOT_NONE || !node_has_address(&context->table->nodes[owner], client);
+    return table->tracking[entry->vip] != TRACKING_ORDINARY && !entry->is_abandoned;
 }
 
 static void set_entry_kept(struct socket_table *table, uint32_t index, bool is_kept)
@@ -340,7 +370,14 @@ static void remove_closed_entries(struct socket_table *table)
     table->next_expiry_ms = 0;
     for (uint32_t i = 0; i < table->end; i++) {
         struct local_socket *entry = &table->entries[i];
-        if (!entry->is_used || bitset_test(table->is_scan_outdated, entry->vip)) {
+        if (!entry->is_used) {
+            continue;
+        }
+        entry->is_abandoned |= bitset_test(table->scan.is_abandoned, (int)i);
+        if (table->tracking[entry->vip] == TRACKING_HELD) {
+            entry->is_abandoned = false; /* A new connection may get the same ports. */
+        }
+        if (bitset_test(table->is_scan_outdated, entry->vip)) {
             continue;
         }
         bool is_open = bitset_test(table->scan.is_open, (int)i);
@@ -366,9 +403,11 @@ static uint32_t add_new_entries(struct socket_table *table)
 
     for (uint32_t i = 0; i < added->n_items; i++) {
         int slot = table_vip_by_addr(table->context->table, &added->items[i].local.addr);
-        if (slot == SLOT_NONE || table->tracking[slot] == TRACKING_KEPT ||
-            bitset_test(table->is_scan_outdated, slot)) {
+        if (slot == SLOT_NONE || bitset_test(table->is_scan_outdated, slot)) {
             continue;
+        }
+        if (has_departed(table->tracking[slot]) && table->tracking[slot] != TRACKING_DEPARTED) {
+            continue; /* The set is fixed. */
         }
         while (index < CONNECTIONS_MAX && table->entries[index].is_used) {
             index++;
@@ -386,15 +425,33 @@ static uint32_t add_new_entries(struct socket_table *table)
     return 0;
 }
 
-/* Fixes the set of connections of each VIP that this scan has found departed. */
-static void finish_departures(struct socket_table *table)
+/* Records what this scan has found out about each departed VIP. */
+static void advance_departures(struct socket_table *table)
 {
     for (int slot = 0; slot < table->context->table->vips_end; slot++) {
-        if (table->tracking[slot] == TRACKING_DEPARTED && !bitset_test(table->is_scan_outdated, slot)) {
+        if (!has_departed(table->tracking[slot]) || bitset_test(table->is_scan_outdated, slot)) {
+            continue;
+        }
+        if (kept_needs_is_source(table->scan.needs, slot)) {
+            bitset_assign(table->is_source, slot, true);
+        }
+        if (table->tracking[slot] == TRACKING_DEPARTED) {
+            table->tracking[slot] = TRACKING_LISTED;
+        } else if (table->tracking[slot] == TRACKING_ROUTED) {
             table->tracking[slot] = TRACKING_KEPT;
         }
     }
     table->scan.has_departed_vip = false;
+}
+
+static void log_abandoned_connections(const struct kept_needs *needs)
+{
+    for (int verdict = VERDICT_KEEP + 1; verdict < CONNECTION_VERDICTS_N; verdict++) {
+        uint32_t n = kept_needs_count_verdicts(needs, verdict);
+        if (n > 0) {
+            log_write(LOG_CONNECTIONS_NOT_KEPT, "connections=%u why=\"%s\"", n, keep_describe_verdict(verdict));
+        }
+    }
 }
 
 static void apply_scan_results(struct socket_table *table)
@@ -411,13 +468,14 @@ static void apply_scan_results(struct socket_table *table)
     remove_closed_entries(table);
     scan->is_forced = false;
     uint32_t n_omitted = add_new_entries(table) + scan->added.n_omitted;
-    if (scan->has_departed_vip) {
-        if (n_omitted > 0) {
-            log_write(LOG_KEEPING_FAILED,
-                      "what=list connections=%u error=\"the node has more than %u connections\"", n_omitted,
-                      CONNECTIONS_MAX);
-        }
-        finish_departures(table);
+    if (scan->has_departed_vip && n_omitted > 0) {
+        log_write(LOG_KEEPING_FAILED,
+                  "what=list connections=%u error=\"the node has more than %u connections\"", n_omitted,
+                  CONNECTIONS_MAX);
+    }
+    if (scan->n_kept_addrs > 0) {
+        log_abandoned_connections(scan->needs);
+        advance_departures(table);
     }
     if (n_omitted > 0 && !table->has_logged_overflow) {
         log_write(LOG_TICKLE_FAILED,
@@ -502,6 +560,11 @@ uint32_t socket_table_count_kept(const struct socket_table *table, int slot)
     return table->n_kept[slot];
 }
 
+bool socket_table_is_source(const struct socket_table *table, int slot)
+{
+    return bitset_test(table->is_source, slot);
+}
+
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking)
 {
     if (table->tracking[slot] == tracking) {
@@ -510,6 +573,9 @@ void socket_table_set_tracking(struct socket_table *table, int slot, enum socket
     table->tracking[slot] = (uint8_t)tracking;
     table->has_tracking_changed = true;
     bitset_assign(table->is_scan_outdated, slot, true);
+    if (!has_departed(tracking)) {
+        bitset_assign(table->is_source, slot, false);
+    }
     table->is_scan_urgent |= tracking != TRACKING_HELD; /* The holder waits for the result. */
     if (!job_is_pending(&table->scan.job)) {
         timer_start_unless_due_sooner(&table->timer, begin_socket_scan,
@@ -554,6 +620,7 @@ struct socket_table *socket_table_new(const struct context *context, const struc
     table->scan.job =
         (struct job){.work = run_scan_job, .data = &table->scan, .done = finish_socket_scan, .ud = table};
     table->scan.entries = table->entries;
+    table->scan.needs = kept_needs_new();
     timer_init(&table->timer, context, table);
     return table;
 }
@@ -566,5 +633,6 @@ void socket_table_close(struct socket_table *table)
 void socket_table_free(struct socket_table *table)
 {
     free(table->scan.added.items);
+    kept_needs_free(table->scan.needs);
     free(table);
 }

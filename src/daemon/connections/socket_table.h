@@ -16,8 +16,10 @@ enum socket_tracking
 {
     TRACKING_ORDINARY, /* The established connections are listed while the node owns the VIP. */
     TRACKING_HELD,     /* All connections are listed, and marked as kept. */
-    TRACKING_DEPARTED, /* The next scan adds port forwards, and then changes this to TRACKING_KEPT. */
-    TRACKING_KEPT,     /* Connections are removed when they end, and none are added. */
+    TRACKING_DEPARTED, /* The next scan adds port forwards, and then changes this to TRACKING_LISTED. */
+    TRACKING_LISTED,   /* From here on, connections are removed when they end, and none are added. */
+    TRACKING_ROUTED,   /* The VIP has its local route. The next scan changes this to TRACKING_KEPT. */
+    TRACKING_KEPT,     /* Each scan resets the connections that cannot work, and one has done so. */
 };
 
 struct socket_table_ops
@@ -48,6 +50,9 @@ bool socket_table_is_kept(const struct socket_table *table, uint32_t index);
 
 /* Returns the number of such connections to the VIP in that slot. */
 uint32_t socket_table_count_kept(const struct socket_table *table, int slot);
+
+/* Returns whether this host has opened connections from the departed VIP in that slot, or from its group. */
+bool socket_table_is_source(const struct socket_table *table, int slot);
 
 /* These functions set and return how the connections of the VIP in that slot are listed. */
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking);

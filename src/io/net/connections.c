@@ -14,6 +14,7 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 
+#include "base/file.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 #include "io/net/rtsock.h"
@@ -102,6 +103,7 @@ struct sweep
     const struct addr *addrs; /* sorted */
     uint32_t states;          /* the TCP states of the sockets to list, as a bit mask */
     const struct connection_list *spared; /* the sockets that are not to be listed, or NULL */
+    const struct connection_list *only;   /* the only sockets that are to be listed, or NULL */
     uint32_t n_found;
     struct found *found;
     struct connections_result *result;
@@ -174,13 +176,18 @@ static struct connection convert_socket(const struct found *found)
                                .remote = {convert_address(found->family, found->id.idiag_dst), ntohs(found->id.idiag_dport)}};
 }
 
+static bool is_in_list(const struct connection_list *list, const struct found *found)
+{
+    const struct connection connection = convert_socket(found);
+    return bsearch(&connection, list->items, list->n_items, sizeof connection, connections_compare) != NULL;
+}
+
 static bool is_spared(const struct sweep *sweep, const struct found *found)
 {
-    if (sweep->spared == NULL) {
-        return false;
+    if (sweep->only != NULL) {
+        return !is_in_list(sweep->only, found);
     }
-    const struct connection connection = convert_socket(found);
-    return bsearch(&connection, sweep->spared->items, sweep->spared->n_items, sizeof connection, connections_compare) != NULL;
+    return sweep->spared != NULL && is_in_list(sweep->spared, found);
 }
 
 static bool note(void *ud, const struct nlmsghdr *message)
@@ -242,20 +249,19 @@ static int list_both_families(struct nl_sock *sock, struct sweep *sweep)
     return list(sock, AF_INET6, sweep);
 }
 
-void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
+/* Resets the sockets that the sweep selects among those of the addresses. */
+static void reset_selected(struct addr *addrs, uint32_t n, struct sweep sweep, struct connections_result *ret)
 {
-    connections_reset_except(addrs, n, NULL, ret);
-}
-
-void connections_reset_except(struct addr *addrs, uint32_t n, const struct connection_list *spared, struct connections_result *ret)
-{
-    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = STATES, .spared = spared, .result = ret};
     AUTO_NLSOCK struct nl_sock *sock = NULL;
     *ret = (struct connections_result){.err = nlsock_open(NETLINK_SOCK_DIAG, &sock)};
     if (ret->err < 0) {
         return;
     }
     qsort(addrs, n, sizeof(*addrs), compare);
+    sweep.n_addrs = n;
+    sweep.addrs = addrs;
+    sweep.states = STATES;
+    sweep.result = ret;
     ret->err = list_both_families(sock, &sweep);
     for (uint32_t i = 0; i < sweep.n_found; i++) {
         if (destroy(sock, &sweep.found[i]) == 0) {
@@ -266,6 +272,21 @@ void connections_reset_except(struct addr *addrs, uint32_t n, const struct conne
         priority_breathe();
     }
     free(sweep.found);
+}
+
+void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
+{
+    reset_selected(addrs, n, (struct sweep){0}, ret);
+}
+
+void connections_reset_except(struct addr *addrs, uint32_t n, const struct connection_list *spared, struct connections_result *ret)
+{
+    reset_selected(addrs, n, (struct sweep){.spared = spared}, ret);
+}
+
+void connections_reset_only(struct addr *addrs, uint32_t n, const struct connection_list *only, struct connections_result *ret)
+{
+    reset_selected(addrs, n, (struct sweep){.only = only}, ret);
 }
 
 /* Converts the sockets that a sweep has found. Returns 0 or -ENOMEM. */
@@ -309,6 +330,56 @@ int connections_list_established(struct addr *addrs, uint32_t n, struct connecti
 int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret)
 {
     return list_connections(addrs, n, STATES, ret);
+}
+
+struct visit
+{
+    connections_visitor *visit;
+    void *ud;
+};
+
+static bool visit_socket(void *ud, const struct nlmsghdr *message)
+{
+    const struct visit *visit = ud;
+    struct inet_diag_msg socket;
+
+    if (nlparse_socket(message, &socket)) {
+        const struct found found = {.family = socket.idiag_family, .id = socket.id, .own = convert_address(socket.idiag_family, socket.id.idiag_src)};
+        const struct connection connection = convert_socket(&found);
+        visit->visit(visit->ud, &connection, socket.idiag_state == TCP_SYN_SENT);
+    }
+    return true;
+}
+
+static int visit_family(uint8_t family, struct visit *visit)
+{
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, STATES, NULL);
+    int err = nlsock_send_query(NETLINK_SOCK_DIAG, request, visit_socket, visit);
+
+    return MIN(err, 0);
+}
+
+int connections_for_each_open(connections_visitor *visit, void *ud)
+{
+    struct visit state = {.visit = visit, .ud = ud};
+
+    int err = visit_family(AF_INET, &state);
+    if (err < 0) {
+        return err;
+    }
+    return visit_family(AF_INET6, &state);
+}
+
+struct ephemeral_ports connections_read_ephemeral_ports(void)
+{
+    static const struct ephemeral_ports DEFAULT_PORTS = {32768, 60999};
+    struct ephemeral_ports ports;
+    char text[32] = "";
+
+    if (file_read("/proc/sys/net/ipv4/ip_local_port_range", text, sizeof text - 1) < 0) {
+        return DEFAULT_PORTS;
+    }
+    return sscanf(text, "%" SCNu16 " %" SCNu16, &ports.first, &ports.last) == 2 ? ports : DEFAULT_PORTS;
 }
 
 int connections_read_counters(struct connection_counters *ret)

@@ -49,6 +49,24 @@ int connections_compare(const void *left, const void *right);
 /* Works like connections_reset(), but leaves the connections in the sorted list `spared` alone. */
 void connections_reset_except(struct addr *addrs, uint32_t n, const struct connection_list *spared, struct connections_result *ret);
 
+/* Works like connections_reset(), but resets only the connections in the sorted list `only`. */
+void connections_reset_only(struct addr *addrs, uint32_t n, const struct connection_list *only, struct connections_result *ret);
+
+typedef void connections_visitor(void *ud, const struct connection *connection, bool is_connecting);
+
+/* Calls `visit` for each connection of the host that is opening, open or closing. `is_connecting` means that this host has sent a SYN, and
+ * waits for the reply. Returns 0 or a negative errno. The event loop must not call this function. */
+NODISCARD int connections_for_each_open(connections_visitor *visit, void *ud);
+
+struct ephemeral_ports
+{
+    uint16_t first;
+    uint16_t last;
+};
+
+/* Returns the range from which the kernel chooses the ports of outgoing connections, or its default if that cannot be read. */
+struct ephemeral_ports connections_read_ephemeral_ports(void);
+
 /* The kernel's counters of TCP connections. While they stay the same, no connection of this network namespace has begun or ended. */
 struct connection_counters
 {

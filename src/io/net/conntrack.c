@@ -10,7 +10,6 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
 #include "base/file.h"
-#include "base/heap.h"
 #include "io/net/nlsock.h"
 
 /* This bit of CTA_FILTER_ORIG_FLAGS selects by protocol. The kernel's headers do not export it. */
@@ -115,97 +114,37 @@ int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *u
     return delete_entries(family, IPPROTO_UDP, filter, ud);
 }
 
-/* ---------------------------------------------------------------- Port forwards */
-
-struct forward_search
+int conntrack_delete_tcp_connections(uint8_t family, conntrack_filter *filter, void *ud)
 {
-    const struct addr *addrs; /* sorted */
-    uint32_t n_addrs;
-    struct connection_list found;
+    return delete_entries(family, IPPROTO_TCP, filter, ud);
+}
+
+/* ---------------------------------------------------------------- Open TCP connections */
+
+struct visit
+{
+    conntrack_visitor *visit;
+    void *ud;
 };
 
-static int compare_addrs(const void *a, const void *b)
+static bool visit_if_open(void *ud, const struct nlmsghdr *message)
 {
-    return addr_compare(a, b);
-}
+    const struct visit *visit = ud;
+    struct conntrack_connection connection;
 
-static bool is_port_forward(void *ud, const struct parsed_tuple *original, const struct parsed_tuple *reply)
-{
-    const struct forward_search *search = ud;
-
-    return !endpoint_equal(&original->destination, &reply->source) &&
-           bsearch(&original->destination.addr, search->addrs, search->n_addrs, sizeof *search->addrs,
-                   compare_addrs) != NULL;
-}
-
-static bool list_if_open_port_forward(void *ud, const struct nlmsghdr *message)
-{
-    struct forward_search *search = ud;
-    struct connection_list *found = &search->found;
-    struct parsed_tuple original;
-    struct parsed_tuple reply;
-
-    if (!nlparse_conntrack(message, &original, &reply) || !is_port_forward(search, &original, &reply)) {
+    if (!nlparse_conntrack(message, &connection.original, &connection.reply)) {
         return true;
     }
     uint8_t state = nlparse_conntrack_tcp_state(message);
-    if (state < TCP_CONNTRACK_SYN_SENT || state > TCP_CONNTRACK_LAST_ACK) {
-        return true;
+    if (state >= TCP_CONNTRACK_SYN_SENT && state <= TCP_CONNTRACK_LAST_ACK) {
+        visit->visit(visit->ud, &connection);
     }
-    if (found->n_items == CONNECTIONS_MAX || !HEAP_GROW(found->items, found->n_items)) {
-        found->n_omitted++;
-        return true;
-    }
-    found->items[found->n_items++] =
-        (struct connection){.local = original.destination, .remote = original.source};
     return true;
 }
 
-/* Sorts the addresses, and calls `visit` for each of their families. Returns 0 or its first error. */
-static int search_each_family(struct addr *addrs, uint32_t n, struct forward_search *search,
-                              int (*visit)(uint8_t family, struct forward_search *search))
+int conntrack_for_each_open_connection(uint8_t family, conntrack_visitor *visit, void *ud)
 {
-    if (n == 0 || conntrack_is_empty()) {
-        return 0;
-    }
-    qsort(addrs, n, sizeof *addrs, compare_addrs);
-    search->addrs = addrs;
-    search->n_addrs = n;
-    int err = visit(addrs[0].family, search);
-    if (err < 0 || addrs[n - 1].family == addrs[0].family) {
-        return err;
-    }
-    return visit(addrs[n - 1].family, search);
-}
-
-static int list_port_forwards_of_family(uint8_t family, struct forward_search *search)
-{
-    return dump_entries(family, IPPROTO_TCP, list_if_open_port_forward, search);
-}
-
-static int delete_port_forwards_of_family(uint8_t family, struct forward_search *search)
-{
-    return delete_entries(family, IPPROTO_TCP, is_port_forward, search);
-}
-
-int conntrack_list_port_forwards(struct addr *addrs, uint32_t n, struct connection_list *ret)
-{
-    struct forward_search search = {0};
-
-    int err = search_each_family(addrs, n, &search, list_port_forwards_of_family);
-    if (err < 0) {
-        free(search.found.items);
-        return err;
-    }
-    *ret = search.found;
-    return 0;
-}
-
-int conntrack_delete_port_forwards(struct addr *addrs, uint32_t n)
-{
-    struct forward_search search = {0};
-
-    return search_each_family(addrs, n, &search, delete_port_forwards_of_family);
+    return dump_entries(family, IPPROTO_TCP, visit_if_open, &(struct visit){.visit = visit, .ud = ud});
 }
 
 /* ---------------------------------------------------------------- Translated destinations */

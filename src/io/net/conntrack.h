@@ -3,7 +3,6 @@
 
 /* Lists and deletes entries of netfilter's conntrack table. The event loop must not call these functions. */
 
-#include "io/net/connections.h"
 #include "io/net/nlparse.h"
 
 /*
@@ -19,12 +18,20 @@ typedef bool conntrack_filter(void *ud, const struct parsed_tuple *original,
 /* Deletes the UDP entries of the address family (4 or 6) that `filter` selects. Returns 0 or -errno. */
 NODISCARD int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud);
 
-/* Lists the open TCP connections to one of `n` addresses that a port forward (DNAT) has redirected, as their
- * clients see them. Sorts `addrs`. Returns 0 or -errno. The caller frees ret->items. */
-NODISCARD int conntrack_list_port_forwards(struct addr *addrs, uint32_t n, struct connection_list *ret);
+/* Does the same for TCP entries. */
+NODISCARD int conntrack_delete_tcp_connections(uint8_t family, conntrack_filter *filter, void *ud);
 
-/* Deletes the entries of such connections, open or not. Sorts `addrs`. Returns 0 or -errno. */
-NODISCARD int conntrack_delete_port_forwards(struct addr *addrs, uint32_t n);
+struct conntrack_connection
+{
+    struct parsed_tuple original;
+    struct parsed_tuple reply;
+};
+
+typedef void conntrack_visitor(void *ud, const struct conntrack_connection *connection);
+
+/* Calls `visit` for each TCP entry of the address family that is opening, open or closing. Returns 0 or
+ * -errno. */
+NODISCARD int conntrack_for_each_open_connection(uint8_t family, conntrack_visitor *visit, void *ud);
 
 struct conntrack_destination
 {
