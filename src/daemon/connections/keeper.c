@@ -9,6 +9,7 @@
 #include "daemon/connections/keep_rules.h"
 #include "daemon/connections/kept_entries.h"
 #include "daemon/timer.h"
+#include "io/net/bypass_route.h"
 #include "io/net/interim_route.h"
 #include "table/keeping.h"
 #include "table/stateless.h"
@@ -42,6 +43,7 @@ struct kept_vip
     struct addr addr; /* The slot may be reused before this state has become idle. */
     enum keeper_state state;
     enum route_state route;
+    int bypass_ifindex; /* the interface of the bypass route that the kernel may have, or 0 */
     bool may_have_sockets;
     bool has_logged;
     bool is_in_fence;
@@ -216,27 +218,49 @@ static void update_fence_entry(struct keeper *keeper, int slot)
     kept->in_fence = wanted;
 }
 
+/* The bypass comes first, so that the local route never attracts this host's own connections. */
 static int run_route_addition(void *arg)
 {
-    return interim_route_add_on_loopback(arg);
+    const struct bypass_route *bypass = arg;
+
+    int err = bypass_route_add(bypass);
+    if (err < 0) {
+        return err;
+    }
+    return interim_route_add_on_loopback(&bypass->vip);
 }
 
 static int run_route_deletion(void *arg)
 {
-    return interim_route_delete(arg);
+    const struct bypass_route *bypass = arg;
+
+    return interim_route_delete(&bypass->vip);
 }
 
-/* Adds or deletes the VIP's route. Returns 0, REQUESTER_LATE, REQUESTER_BUSY or another negative errno. */
-static int request_route(struct keeper *keeper, struct kept_vip *kept, bool is_wanted)
+static int run_bypass_deletion(void *arg)
 {
-    struct addr addr = kept->addr;
+    return bypass_route_delete(arg);
+}
+
+/* Runs one of these requests. Returns 0, REQUESTER_LATE, REQUESTER_BUSY or another negative errno. */
+static int run_request(struct keeper *keeper, const struct kept_vip *kept, int (*request)(void *arg))
+{
+    const struct context *context = keeper->context;
+    struct bypass_route bypass = {.vip = kept->addr, .ifindex = kept->bypass_ifindex};
 
     if (keeper->n_route_requests == ROUTE_REQUESTS_PER_UPDATE) {
         return REQUESTER_BUSY;
     }
     keeper->n_route_requests++;
-    int err = requester_run_request(keeper->context->requester,
-                                    is_wanted ? run_route_addition : run_route_deletion, &addr, sizeof addr);
+    TEXT_COPY(bypass.dev, mirror_name(netlink_mirror(context->netlink), bypass.ifindex));
+    return requester_run_request(context->requester, request, &bypass, sizeof bypass);
+}
+
+/* Adds the VIP's local route with its bypass, or deletes the local route. Returns what run_request() does. */
+static int request_route(struct keeper *keeper, struct kept_vip *kept, bool is_wanted)
+{
+    int err = run_request(keeper, kept, is_wanted ? run_route_addition : run_route_deletion);
+
     if (err == 0) {
         kept->route = is_wanted ? ROUTE_PRESENT : ROUTE_ABSENT;
         kept_entries_schedule_update(keeper->entries);
@@ -256,6 +280,14 @@ static void remove_route(struct keeper *keeper, struct kept_vip *kept)
         return;
     }
     (void)request_route(keeper, kept, false); /* After a failure, the next update tries again. */
+}
+
+/* After a failure, the next update tries again. */
+static void remove_bypass(struct keeper *keeper, struct kept_vip *kept)
+{
+    if (kept->bypass_ifindex != 0 && run_request(keeper, kept, run_bypass_deletion) == 0) {
+        kept->bypass_ifindex = 0;
+    }
 }
 
 /* ---------------------------------------------------------------- From state to state */
@@ -405,6 +437,7 @@ static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         kept->grace_end_ms = 0;
         tickles_schedule_acks(keeper->deps.tickles);
     }
+    remove_bypass(keeper, kept);
     if (now_ms >= kept->since_ms + ROUTE_OVERLAP_MS) {
         remove_route(keeper, kept);
     }
@@ -442,8 +475,16 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
 
 static void add_route(struct keeper *keeper, int slot)
 {
-    int err = request_route(keeper, &keeper->vips[slot], true);
+    const struct link *link = core_link_for(keeper->context->core, slot);
+    struct kept_vip *kept = &keeper->vips[slot];
 
+    if (kept->bypass_ifindex == 0 && link != NULL && link->up) {
+        kept->bypass_ifindex = (int)netlink_index(keeper->context->netlink, link->name);
+    }
+    if (kept->bypass_ifindex == 0) {
+        return; /* The node gives up unless the interface returns within the grace. */
+    }
+    int err = request_route(keeper, kept, true);
     if (err < 0 && !requester_is_overdue_or_busy(err)) {
         log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"", keeper->context->table->vips[slot].name,
                   strerror(-err));
@@ -491,7 +532,11 @@ static void update_resetting_vip(struct keeper *keeper, int slot)
         return;
     }
     remove_route(keeper, kept);
-    if (kept->route == ROUTE_ABSENT) {
+    if (kept->route != ROUTE_ABSENT) {
+        return;
+    }
+    remove_bypass(keeper, kept);
+    if (kept->bypass_ifindex == 0) {
         kept->may_have_sockets = false;
         enter_state(keeper, slot, STATE_IDLE);
     }
@@ -555,7 +600,7 @@ static bool add_to_summary(struct keeper *keeper, int slot)
         keeper->holds_any = true;
         keeper->awaits_removal |= !context_owns_vip(keeper->context, vip);
         keeper->count.is_incomplete |= context_host_has_vip(keeper->context, vip);
-        return kept->is_in_fence || kept->route != ROUTE_ABSENT || keeper->awaits_removal;
+        return kept->is_in_fence || kept->route != ROUTE_ABSENT || kept->bypass_ifindex != 0 || keeper->awaits_removal;
     case STATE_KEEPING:
         keeper->keeps_any = true;
         if (socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_KEPT) {
