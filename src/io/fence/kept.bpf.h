@@ -59,6 +59,7 @@ struct kept_work
         __be16 offset;
         __u32 id;
     } fragment_header;
+    __u64 ifindex; /* the key of the map `interfaces` */
     __u64 mac;
     __u32 ports;
     __u8 byte;
@@ -241,6 +242,42 @@ static __always_inline bool kept_is_frame_for_host(struct __sk_buff *skb, struct
            (work->mac & FRONT(0xffffffff)) == FRONT(bpf_htonl(VMAC_PREFIX));
 }
 
+/* Returns whether the frame has arrived on a port of the bridge that leads to the connection's keeper. */
+static __always_inline bool kept_is_on_bridge_port(struct __sk_buff *skb, struct kept_work *work,
+                                                   const struct fence_kept *entry)
+{
+    work->ifindex = skb->ifindex;
+    const struct fence_link *port = bpf_map_lookup_elem(&interfaces, &work->ifindex);
+
+    return port && port->bridge == entry->connection.ifindex;
+}
+
+/* Records the port of a frame that the bridge passes from a keeper to its client. The IP header must have
+ * been read. */
+static __always_inline void kept_record_reply_port(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (work->protocol != IPPROTO_TCP || work->fragment_position == LATER_FRAGMENT) {
+        return;
+    }
+    work->key.head = FRONT(FENCE_KEPT_CONNECTION_BITS) | BACK((__u32)work->family);
+    work->key.vip[0] = work->source[0];
+    work->key.vip[1] = work->source[1];
+    work->key.client[0] = work->destination[0];
+    work->key.client[1] = work->destination[1];
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->ports, sizeof(work->ports)) != 0) {
+        return;
+    }
+    work->key.ports = FRONT(work->ports << 16 | work->ports >> 16);
+    struct fence_kept *entry = bpf_map_lookup_elem(&kept, &work->key);
+    if (!entry || entry->kind != FENCE_KEPT_ELSEWHERE || !kept_is_on_bridge_port(skb, work, entry)) {
+        return;
+    }
+    if (bpf_skb_load_bytes(skb, ETH_ALEN, &work->mac, ETH_ALEN) == 0 &&
+        work->mac == entry->connection.keeper_mac) {
+        entry->connection.reply_port = work->ifindex;
+    }
+}
+
 static __always_inline int kept_forward_frame(struct __sk_buff *skb, struct kept_work *work,
                                               const struct fence_kept *entry)
 {
@@ -251,6 +288,11 @@ static __always_inline int kept_forward_frame(struct __sk_buff *skb, struct kept
     }
     if (bpf_skb_store_bytes(skb, 0, &entry->connection.keeper_mac, ETH_ALEN, 0) != 0) {
         return TC_ACT_SHOT;
+    }
+    /* This host's bridge passes the replies to a guest, so its firewall must see the guest's segments too. */
+    __u64 reply_port = entry->connection.reply_port;
+    if (reply_port != 0 && kept_is_on_bridge_port(skb, work, entry) && reply_port != work->ifindex) {
+        return TC_ACT_UNSPEC;
     }
     if (bpf_skb_store_bytes(skb, ETH_ALEN, &entry->connection.own_mac, ETH_ALEN, 0) != 0) {
         return TC_ACT_SHOT;
@@ -268,6 +310,9 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
     }
     if (!kept_read_ip(skb, &work, ETH_HLEN)) {
         return KEPT_NOT_HANDLED;
+    }
+    if (skb->pkt_type == PACKET_OTHERHOST) {
+        kept_record_reply_port(skb, &work);
     }
     work.key.vip[0] = work.destination[0];
     work.key.vip[1] = work.destination[1];

@@ -39,6 +39,7 @@ struct fence_kept
             __u64 ifindex;
             __u64 keeper_mac; /* in the first six bytes */
             __u64 own_mac;
+            __u64 reply_port; /* The programs store the bridge port on which the keeper's replies arrive. */
         } connection;
         struct
         {
