@@ -52,7 +52,7 @@ struct rule_order
     uint32_t table; /* of that rule */
     int n_local_rules;
     uint8_t local_protocol;
-    bool has_foreign_rule; /* Another rule follows the one for the table `local`, and would come before it. */
+    bool has_foreign_rule; /* Moving the rule for the table `local` could change what another rule does. */
 };
 
 static bool record_preceding_rule(void *ud, const struct nlmsghdr *message)
@@ -69,7 +69,7 @@ static bool record_preceding_rule(void *ud, const struct nlmsghdr *message)
     if (rule.table == RT_TABLE_LOCAL && rule.source.len == 0 && !rule.has_other_selectors) {
         order->n_local_rules++;
         order->local_protocol = rule.protocol;
-    } else if (order->n_local_rules > 0 && rule.protocol != GATEWAY_MARK) {
+    } else if (rule.table == RT_TABLE_LOCAL || (order->n_local_rules > 0 && rule.protocol != GATEWAY_MARK)) {
         order->has_foreign_rule = true;
     }
     return true;

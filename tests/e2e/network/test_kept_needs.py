@@ -1,0 +1,314 @@
+"""Tests that a former owner keeps only the connections that can work there, and nothing else (docs/design/kept-connections.md).
+
+test_drawn_moves.py combines such setups at random."""
+
+import contextlib
+import errno
+import socket
+import time
+
+import pytest
+
+import kernel
+from cluster import PATIENCE_S, Cluster, ip_batch, wait_until
+from reported import has_logged, list_findings
+from test_kept_connections import (  # noqa: F401
+    FORWARDED_PORT,
+    HEALTH_PORT,
+    PORT,
+    VIP4,
+    VIP6,
+    VIPS,
+    Site,
+    close,
+    exchange,
+    expect_reset,
+    has_local_route,
+    site,
+)
+
+ROUTER4, ROUTER6 = "10.77.0.250", "fd77::c"
+FAR4, FAR6 = "10.99.0.0/24", "fd99::/64"
+LAN_HOST4, LAN_GATEWAY4 = "10.77.0.199", "10.77.1.254"
+RESET_BOUND_S = 5
+IP_TRANSPARENT = 19
+
+
+def add_host(cluster, name):
+    netns = f"{cluster.prefix}-{name}"
+    cluster.netns.append(netns)
+    ip_batch([f"netns add {netns}"])
+    kernel.sysctl(netns, ipv6__conf__default__accept_dad=0)
+    return netns
+
+
+def add_host_behind(cluster, router, name, number):
+    """Adds a host in the networks 10.NUMBER.0.0/24 and fdNUMBER::/64, whose gateway is the namespace `router`."""
+    netns = add_host(cluster, name)
+    kernel.sysctl(router, ipv4__ip_forward=1, ipv6__conf__all__forwarding=1, ipv6__conf__default__accept_dad=0)
+    ip_batch([f"link add {name} type veth peer name {name} netns {netns}"], router)
+    for host, inside in ((1, router), (2, netns)):
+        lines = [f"link set {name} up", f"addr add 10.{number}.0.{host}/24 dev {name}", f"addr add fd{number}::{host}/64 dev {name} nodad"]
+        ip_batch(lines, inside)
+    ip_batch([f"route add default via 10.{number}.0.1", f"route add default via fd{number}::1"], netns)
+    return netns
+
+
+def add_far_client(cluster):
+    return add_host_behind(cluster, cluster.client, "far", 99)
+
+
+def add_container(node):
+    netns = add_host_behind(node.cluster, node.netns, "pod", 17)
+    load_rules(node, "postrouting", "iifname pod masquerade")
+    return netns
+
+
+def load_rules(node, hook, *rules):
+    kind = {"prerouting": "nat hook prerouting priority -100", "postrouting": "nat hook postrouting priority 100"}
+    chain = f"type {kind.get(hook, f'filter hook {hook} priority 0')}; {'; '.join(rules)};"
+    node.exec("nft", "-f", "-", input=f"table inet site {{\nchain {hook} {{ {chain} }}\n}}\n")
+
+
+def listen(site, netns, port=PORT):
+    """Starts a server on a host that is no node. site.connect() then takes the namespace in place of a node."""
+    server = site.sockets.enter_context(kernel.inside(netns, lambda: socket.create_server(("", port))))
+    server.settimeout(PATIENCE_S)
+    site.servers[netns] = server
+
+
+def list_rules(node):
+    return [node.exec("ip", family, "rule").stdout for family in ("-4", "-6")]
+
+
+# -- Weighted checks --
+
+
+def test_a_move_for_a_weighted_check_keeps_the_connections(site):
+    a, b, _ = site.cluster
+    listeners = {node: site._listen(node, HEALTH_PORT) for node in site.cluster}
+    b.vipctl("check", "add", "wanted", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s", "--fall", "1", "--weight", "60")
+    site.add_vips("--require", "wanted", "--failback", "auto")
+    site.set_vips("--unpin")
+    pairs = site.connect(a)
+
+    listeners[a].close()
+    assert site.cluster.wait_held(*VIPS, but=[a]) == [b, b]
+    exchange(pairs)
+    site.wait_until_kept(a, len(pairs))
+
+
+# -- Port forwards --
+
+
+@pytest.mark.parametrize("move", [pytest.param("vip move", marks=pytest.mark.release), "drain"])
+def test_connections_that_a_router_forwards_follow_the_vip(site, move):
+    a, b, _ = site.cluster
+    client, server = add_far_client(site.cluster), site.cluster.watcher
+    ip_batch([f"route add {FAR4} via {LAN_GATEWAY4}"], server)
+    listen(site, server)
+    for node in (a, b):
+        kernel.sysctl(node.netns, ipv4__ip_forward=1, ipv4__conf__all__send_redirects=0, ipv4__conf__eth0__send_redirects=0)
+        ip_batch([f"route add {FAR4} via {ROUTER4}"], node.netns)
+        load_rules(node, "prerouting", f"ip daddr {VIP4} tcp dport {FORWARDED_PORT} dnat ip to {LAN_HOST4}:{PORT}")
+    for vip in (VIP4, LAN_GATEWAY4):
+        site.cluster.add_vip(f"{vip}/16", "--stateless", "yes", "--group", "router", "--nodes", "a,b")
+    site.cluster.move(VIP4, a)
+    site.cluster.wait_held(VIP4, LAN_GATEWAY4)
+    pairs = site.connect(server, [VIP4], count=5, port=FORWARDED_PORT, netns=client)
+    exchange(pairs)
+
+    if move == "drain":
+        b.vipctl("drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s")
+    else:
+        site.cluster.move(VIP4, b)
+    assert site.cluster.wait_held(VIP4, LAN_GATEWAY4) == [b, b]
+    exchange(pairs)
+    site.wait_until_kept(a, 0)
+    # conntrackd would copy a deletion to the new owner.
+    assert a.exec("conntrack", "-L", "-d", VIP4, "-p", "tcp").stdout.count("ESTABLISHED") == len(pairs)
+
+
+# -- Routes and rules --
+
+
+def add_routes_to_vips(site):
+    for vip, router in zip(VIPS, (ROUTER4, ROUTER6)):
+        site.cluster.any().vipctl("vip", "set", vip, "--route", f"default via {router}", "--wait")
+
+
+def add_rules_to_vips(site):
+    for vip, router in zip(VIPS, (ROUTER4, ROUTER6)):
+        site.cluster.any().vipctl("vip", "set", vip, "--rule", f"from {vip} table 10", "--wait")
+        for node in site.cluster:
+            ip_batch([f"route add default via {router} table 10"], node.netns)
+
+
+@pytest.mark.parametrize("configure", [add_routes_to_vips, pytest.param(add_rules_to_vips, marks=pytest.mark.release)])
+def test_a_vip_that_takes_its_routes_along_keeps_nothing_and_says_so(site, configure):
+    a, b, _ = site.cluster
+    far = add_far_client(site.cluster)
+    site.add_vips()
+    assert a.vipctl("vip", "show", VIP4)["keeps_connections"]
+    configure(site)
+    pairs = site.connect(a, netns=far)
+
+    shown = a.vipctl("vip", "show", VIP4)
+    assert not shown["keeps_connections"] and "routes or rules" in shown["keeps_connections_why"]
+    assert shown["keeps_connections_why"] in a.vipctl_raw("vip", "show", VIP4).stdout
+    notes = list_findings(a, "keeping-unsupported", "doctor")
+    assert notes and all(shown["name"] in str(note) and shown["keeps_connections_why"] in str(note) for note in notes)
+
+    site.move(b)
+    expect_reset(pairs)
+
+
+@pytest.mark.parametrize("is_timed", [False, pytest.param(True, marks=pytest.mark.release)])
+def test_only_the_clients_that_the_former_owner_cannot_reach_are_reset(site, is_timed):
+    a, b, _ = site.cluster
+    far = add_far_client(site.cluster)
+    routes = [f"{FAR4} via {ROUTER4}", f"{FAR6} via {ROUTER6}"]
+    for node in site.cluster:
+        ip_batch([f"route add {route}" for route in routes], node.netns)
+    site.add_vips()
+    near_pairs, far_pairs = site.connect(a), site.connect(a, netns=far)
+    ip_batch([f"route del {route}" for route in routes], a.netns)
+
+    site.move(b)
+    moved_at = time.monotonic()
+    expect_reset(far_pairs)
+    assert not is_timed or time.monotonic() - moved_at < RESET_BOUND_S
+    assert has_logged(a, "connections-not-kept", "no route")
+    exchange(near_pairs)
+    site.wait_until_kept(a, len(near_pairs))
+
+
+@pytest.mark.release
+def test_clients_in_a_subnet_that_only_the_vip_has_are_reset(site):
+    a, b, _ = site.cluster
+    vip = "203.0.113.10"
+    ip_batch(["addr add 203.0.113.1/24 dev eth0"], site.cluster.client)
+    site.cluster.add_vip(f"{vip}/24", "--stateless", "yes", "--dev", "eth0")
+    site.cluster.move(vip, a)
+    pairs = site.connect(a, [vip])
+    site.cluster.move(vip, b)
+    expect_reset(pairs)
+
+
+# -- Proxies --
+
+
+def connect_to_backend(site, node, source, is_transparent=False):
+    """Begins a connection from the node to a backend, as a proxy does."""
+
+    def begin():
+        backend = site.sockets.enter_context(socket.socket())
+        backend.setsockopt(socket.SOL_IP, IP_TRANSPARENT, is_transparent)
+        backend.bind((source, 0))
+        backend.setblocking(False)
+        assert backend.connect_ex((LAN_HOST4, PORT)) in (0, errno.EINPROGRESS)
+
+    kernel.inside(node.netns, begin)
+
+
+@pytest.mark.parametrize("when", [pytest.param("before", marks=pytest.mark.release), "after"])
+def test_the_clients_of_a_proxy_that_connects_from_the_vip_are_reset(site, when):
+    a, b, _ = site.cluster
+    listen(site, site.cluster.watcher)
+    site.add_vips()
+    pairs, others = site.connect(a, [VIP4]), site.connect(a, [VIP6])
+    if when == "before":
+        connect_to_backend(site, a, VIP4)
+    site.move(b)
+    if when == "after":
+        exchange(pairs)
+        connect_to_backend(site, a, VIP4)
+    expect_reset(pairs)
+    exchange(others)
+
+
+@pytest.mark.release
+def test_a_client_whose_address_a_proxy_uses_is_reset(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs, others = site.connect(a, [VIP4]), site.connect(a, [VIP4], netns=site.cluster.watcher)
+    connect_to_backend(site, a, ROUTER4, is_transparent=True)
+    site.move(b)
+    expect_reset(pairs)
+    exchange(others)
+
+
+# -- Guests --
+
+
+def put_on_filtered_bridge(node):
+    """Makes eth0 a bridge, as on a hypervisor. Returns the namespace of a guest."""
+    guest = add_host(node.cluster, "guest")
+    kernel.sysctl(node.netns, ipv6__conf__default__accept_dad=0)
+    kernel.sysctl(node.netns, **{f"bridge__bridge-nf-call-{what}": 1 for what in ("iptables", "ip6tables")})
+    lines = ["link set eth0 down", "addr flush dev eth0", "link set eth0 name uplink", "link add eth0 up type bridge mcast_snooping 0"]
+    lines += ["link set uplink up master eth0", f"link add tap0 up master eth0 type veth peer name eth0 netns {guest}"]
+    ip_batch([*lines, f"addr add {node.ip4}/16 dev eth0", f"addr add {node.ip6}/64 dev eth0 nodad"], node.netns)
+    ip_batch(["link set eth0 up", "addr add 10.77.0.160/16 dev eth0", "addr add fd77::160/64 dev eth0 nodad"], guest)
+    load_rules(node, "forward", "ct state invalid drop")
+    return guest
+
+
+def test_a_guest_of_the_new_owner_keeps_its_connections_through_a_filtered_bridge():
+    with Cluster(2, separate=True) as cluster, contextlib.ExitStack() as sockets:
+        a, b = cluster
+        guest = put_on_filtered_bridge(b)
+        cluster.start().wait_formed()
+        site = Site(cluster, sockets)
+        site.add_vips()
+        pairs = site.connect(a, netns=guest) + site.connect(a)
+        site.move(b)
+        site.wait_until_kept(a, len(pairs))
+        for _ in range(3):
+            exchange(pairs)
+            transfer(pairs)
+
+
+def transfer(pairs):
+    """Sends more than a window each way, so that a firewall that misses one direction finds the other invalid."""
+    data = bytes(8192)
+    for pair in pairs:
+        for sender, receiver in (pair, pair[::-1]):
+            for _ in range(32):
+                sender.sendall(data)
+                with receiver.makefile("rb") as stream:
+                    assert stream.read(len(data)) == data
+
+
+# -- The former owner's own traffic --
+
+
+@pytest.mark.parametrize("end", ["close", pytest.param("kill", marks=pytest.mark.release)])
+def test_the_programs_and_containers_of_a_keeper_reach_the_new_holder(site, end):
+    a, b, _ = site.cluster
+    kernel.sysctl(a.netns, ipv4__conf__all__rp_filter=1)
+    container = add_container(a)
+    rules = list_rules(a)
+    site.add_vips()
+    kept = site.connect(a)
+    own = site.connect(a, netns=a.netns) + site.connect(a, netns=container)
+    site.move(b)
+    site.wait_until_kept(a, len(kept))
+
+    exchange(site.connect(b, netns=a.netns) + site.connect(b, netns=container) + kept)
+    for client, _ in own:
+        with pytest.raises(ConnectionError):
+            client.recv(1)
+    site.move(a)
+    exchange(site.connect(a, netns=a.netns) + site.connect(a, netns=container) + kept)
+
+    site.move(b)
+    exchange(kept)
+    if end == "kill":
+        a.kill()
+        close(kept)
+        a.start()
+    else:
+        close(kept)
+    wait_until(lambda: list_rules(a) == rules and not has_local_route(a), "a has its former rules and routes")
+    assert not any(a.exec("ip", family, "route", "show", "table", "all", "proto", "119").stdout for family in ("-4", "-6"))
