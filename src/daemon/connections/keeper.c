@@ -378,7 +378,11 @@ static void begin_resetting(struct keeper *keeper, int slot, const char *why)
                   why);
     }
     if (kept->may_have_sockets && !vip->settings.no_reset) {
-        resets_queue_abandoned(keeper->deps.resets, &kept->addr);
+        /* The holder can send tickle ACKs only to the clients of port forwards that have been listed. Any
+         * other client learns of the move from the reply to its next ACK, so its server must still reach it. */
+        bool has_listed_forwards = kept->state == STATE_KEEPING &&
+                                   socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED;
+        resets_queue_abandoned(keeper->deps.resets, &kept->addr, has_listed_forwards);
     }
     enter_state(keeper, slot, STATE_RESETTING);
 }

@@ -38,6 +38,10 @@ static bool is_selected(void *ud, const struct parsed_tuple *original, const str
         return bsearch(&connection, search->only->items, search->only->n_items, sizeof connection,
                        connections_compare) != NULL;
     }
+    /* A connection between two programs or containers of this host needs no VIP any more. */
+    if (topology_is_behind_this_host(search->topology, search->finder, &original->source.addr)) {
+        return false;
+    }
     return addr_equal(vip, &reply->source.addr) ||
            topology_is_behind_this_host(search->topology, search->finder, &reply->source.addr);
 }

@@ -2,7 +2,8 @@
 #define VIPD_DAEMON_CONNECTIONS_PORT_FORWARDS_H
 
 /* Finds the TCP connections that a port forward (DNAT) has redirected from a VIP to this host or to one of its
- * containers. Those to other hosts follow the VIP, so these functions leave them alone. They sort `addrs`,
+ * containers. Those to other hosts follow the VIP, and those from this host work without it, so these
+ * functions leave them alone. They sort `addrs`,
  * and return 0 or -errno. The event loop must not call them. */
 
 #include "daemon/connections/topology.h"

@@ -20,7 +20,7 @@ struct asked
     uint64_t moved; /* 0: the VIP has departed, and the core does not wait */
     struct addr addr;
     bool is_skipped;
-    bool is_abandoned;
+    bool ends_forwards;
 };
 
 /* Resets the connections of `n_addrs` addresses. */
@@ -119,9 +119,9 @@ void resets_skip(struct resets *r, const struct action *action)
     queue_request(r, (struct asked){.vip = action->reset.vip, .moved = action->reset.moved, .is_skipped = true});
 }
 
-void resets_queue_abandoned(struct resets *r, const struct addr *addr)
+void resets_queue_abandoned(struct resets *r, const struct addr *addr, bool ends_forwards)
 {
-    queue_request(r, (struct asked){.addr = *addr, .is_abandoned = true});
+    queue_request(r, (struct asked){.addr = *addr, .ends_forwards = ends_forwards});
 }
 
 bool resets_are_done(const struct resets *r)
@@ -149,7 +149,7 @@ void resets_poll(struct resets *r)
             if (!asked->is_skipped) {
                 r->sweep.addrs[r->sweep.n_addrs++] = asked->addr;
             }
-            if (asked->is_abandoned) {
+            if (asked->ends_forwards) {
                 r->sweep.abandoned[r->sweep.n_abandoned++] = asked->addr;
             }
         }

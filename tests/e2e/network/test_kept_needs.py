@@ -93,7 +93,7 @@ def test_a_move_for_a_weighted_check_keeps_the_connections(site):
     pairs = site.connect(a)
 
     listeners[a].close()
-    assert site.cluster.wait_held(*VIPS, but=[a]) == [b, b]
+    assert site.cluster.wait_held(*VIPS, but=["a"]) == [b, b]
     exchange(pairs)
     site.wait_until_kept(a, len(pairs))
 
