@@ -2,7 +2,8 @@
 #define VIPD_DAEMON_CONNECTIONS_KEEP_RULES_H
 
 /* Decides which connections of a stateless VIP stay on its former owner (docs/design/kept-connections.md).
- * The functions are pure. keeper.c collects the facts about VIPs, and kept_needs.c those about connections. */
+ * The functions are pure. keeper.c collects the facts about VIPs, and kept_needs.c those about connections.
+ */
 
 #include "base/base.h"
 

@@ -379,7 +379,8 @@ static void begin_resetting(struct keeper *keeper, int slot, const char *why)
     }
     if (kept->may_have_sockets && !vip->settings.no_reset) {
         /* The holder can send tickle ACKs only to the clients of port forwards that have been listed. Any
-         * other client learns of the move from the reply to its next ACK, so its server must still reach it. */
+         * other client learns of the move from the reply to its next ACK, so its server must still reach it.
+         */
         bool has_listed_forwards = kept->state == STATE_KEEPING &&
                                    socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED;
         resets_queue_abandoned(keeper->deps.resets, &kept->addr, has_listed_forwards);
@@ -490,8 +491,8 @@ static void add_route(struct keeper *keeper, int slot)
     }
     int err = request_route(keeper, kept, true);
     if (err < 0 && !requester_is_overdue_or_busy(err)) {
-        log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"", keeper->context->table->vips[slot].name,
-                  strerror(-err));
+        log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"",
+                  keeper->context->table->vips[slot].name, strerror(-err));
         begin_resetting(keeper, slot, "the kernel refuses the routes for kept connections");
     }
 }
@@ -604,7 +605,8 @@ static bool add_to_summary(struct keeper *keeper, int slot)
         keeper->holds_any = true;
         keeper->awaits_removal |= !context_owns_vip(keeper->context, vip);
         keeper->count.is_incomplete |= context_host_has_vip(keeper->context, vip);
-        return kept->is_in_fence || kept->route != ROUTE_ABSENT || kept->bypass_ifindex != 0 || keeper->awaits_removal;
+        return kept->is_in_fence || kept->route != ROUTE_ABSENT || kept->bypass_ifindex != 0 ||
+               keeper->awaits_removal;
     case STATE_KEEPING:
         keeper->keeps_any = true;
         if (socket_table_get_tracking(keeper->deps.sockets, slot) == TRACKING_KEPT) {

@@ -193,7 +193,8 @@ static bool is_outgoing(struct kept_needs *needs, uint16_t port)
         bitset_test(needs->has_listener, port)) {
         return false;
     }
-    if (listeners_count(IPPROTO_TCP, AF_INET, port) == 0 && listeners_count(IPPROTO_TCP, AF_INET6, port) == 0) {
+    if (listeners_count(IPPROTO_TCP, AF_INET, port) == 0 &&
+        listeners_count(IPPROTO_TCP, AF_INET6, port) == 0) {
         return true;
     }
     bitset_assign(needs->has_listener, port, true);
@@ -212,7 +213,8 @@ static void examine_socket_of_vip(struct kept_needs *needs, const struct departe
                                   const struct connection *connection, bool is_connecting)
 {
     /* A program that has connected to the VIP on its holder has got the VIP as its own address. */
-    if (bitset_test(needs->is_source, vip->slot) || addr_equal(&connection->remote.addr, &vip->address.addr)) {
+    if (bitset_test(needs->is_source, vip->slot) ||
+        addr_equal(&connection->remote.addr, &vip->address.addr)) {
         return;
     }
     /* The first pass comes before the local route. Later, only a new connection is news. */

@@ -28,8 +28,8 @@ void kept_needs_add_vip(struct kept_needs *needs, const struct context *context,
 /* Copies what the passes must know about the cluster. Call it after the last VIP has been added. */
 void kept_needs_copy_cluster(struct kept_needs *needs, const struct context *context);
 
-/* Returns whether the last pass has found that this host opens connections from the VIP or from another one of
- * its group. */
+/* Returns whether the last pass has found that this host opens connections from the VIP or from another one
+ * of its group. */
 bool kept_needs_is_source(const struct kept_needs *needs, int slot);
 
 /* Returns how many connections the last pass has reset with that verdict. */
@@ -39,7 +39,8 @@ uint32_t kept_needs_count_verdicts(const struct kept_needs *needs, enum connecti
 
 const struct topology *kept_needs_get_topology(const struct kept_needs *needs);
 
-/* Begins a pass, and examines the connections that this host has opened. There must be a VIP. Returns 0 or -errno. */
+/* Begins a pass, and examines the connections that this host has opened. There must be a VIP. Returns 0 or
+ * -errno. */
 NODISCARD int kept_needs_begin_pass(struct kept_needs *needs);
 
 /* Returns whether a connection may stay. If not, the end of the pass resets it. */

@@ -25,8 +25,8 @@ void resets_queue(struct resets *resets, const struct action *action);
 /* Answers ACT_RESET like resets_queue(), but leaves the VIP's connections alone. */
 void resets_skip(struct resets *resets, const struct action *action);
 
-/* Queues an address whose connections are no longer kept. With `ends_forwards`, its port forwards to this host
- * and its containers are deleted from conntrack too. */
+/* Queues an address whose connections are no longer kept. With `ends_forwards`, its port forwards to this
+ * host and its containers are deleted from conntrack too. */
 void resets_queue_abandoned(struct resets *resets, const struct addr *addr, bool ends_forwards);
 
 /* Returns whether nothing is queued or being reset. */

@@ -30,7 +30,7 @@ struct local_socket
     bool is_used;
     bool is_kept;
     bool is_abandoned; /* The connection could not work without the VIP. */
-    uint16_t vip; /* the slot of the VIP with the local address */
+    uint16_t vip;      /* the slot of the VIP with the local address */
 };
 
 /* The worker job that compares the kernel's sockets with the table. */
@@ -57,7 +57,7 @@ struct scan_job
     bool has_listed;
     int err;
     struct connection_list added;
-    uint64_t is_open[BITSET_WORDS]; /* bit set of the entries whose connections still exist */
+    uint64_t is_open[BITSET_WORDS];      /* bit set of the entries whose connections still exist */
     uint64_t is_abandoned[BITSET_WORDS]; /* bit set of the open ones that this scan has given up */
     uint64_t cpu_time_ns;
 };
@@ -81,7 +81,7 @@ struct socket_table
     uint8_t tracking[VIPS_MAX]; /* enum socket_tracking */
     uint64_t
         is_scan_outdated[VIPS_MAX / 64]; /* the VIPs whose tracking has changed since they were collected */
-    uint64_t is_source[VIPS_MAX / 64]; /* see socket_table_is_source() */
+    uint64_t is_source[VIPS_MAX / 64];   /* see socket_table_is_source() */
     uint32_t n_kept[VIPS_MAX];
     uint32_t end;
     struct scan_job scan;
@@ -183,7 +183,8 @@ static int list_all_connections(struct scan_job *scan)
         return err;
     }
     struct connection_list forwards;
-    err = port_forwards_list(kept_needs_get_topology(scan->needs), scan->kept_addrs, scan->n_kept_addrs, &forwards);
+    err = port_forwards_list(kept_needs_get_topology(scan->needs), scan->kept_addrs, scan->n_kept_addrs,
+                             &forwards);
     if (err < 0) {
         return err;
     }
@@ -270,7 +271,8 @@ static void collect_stateless_vip(struct socket_table *table, int slot)
     }
     scan->kept_addrs[scan->n_kept_addrs++] = *addr;
     scan->has_departed_vip |= tracking == TRACKING_DEPARTED;
-    kept_needs_add_vip(scan->needs, table->context, slot, tracking == TRACKING_ROUTED || tracking == TRACKING_KEPT);
+    kept_needs_add_vip(scan->needs, table->context, slot,
+                       tracking == TRACKING_ROUTED || tracking == TRACKING_KEPT);
 }
 
 /* Collects the addresses of the VIPs whose connections are tracked, and the set of the other nodes that may
@@ -449,7 +451,8 @@ static void log_abandoned_connections(const struct kept_needs *needs)
     for (int verdict = VERDICT_KEEP + 1; verdict < CONNECTION_VERDICTS_N; verdict++) {
         uint32_t n = kept_needs_count_verdicts(needs, verdict);
         if (n > 0) {
-            log_write(LOG_CONNECTIONS_NOT_KEPT, "connections=%u why=\"%s\"", n, keep_describe_verdict(verdict));
+            log_write(LOG_CONNECTIONS_NOT_KEPT, "connections=%u why=\"%s\"", n,
+                      keep_describe_verdict(verdict));
         }
     }
 }
