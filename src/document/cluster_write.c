@@ -13,10 +13,7 @@ static void put_settings(const struct table *table, struct cluster_text *text)
 {
     buffer_append(&text->to, "settings:");
     for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next_sibling(row)) {
-        /* Without `arbiter: none`, a new cluster that is restored from the document would keep `auto`. */
-        bool is_required = row->type == &ATTRIBUTE_ARBITER && table->format >= ARBITER_AUTO_FORMAT;
-
-        if (is_required || (table->format >= row->since && !attribute_is_omitted(row, &table->settings))) {
+        if (table->format >= row->since) {
             buffer_print(&text->to, "\n  %s: ", row->name);
             cluster_put_value(text, row, &table->settings);
         }

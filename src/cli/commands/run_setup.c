@@ -70,8 +70,13 @@ static void show_settings(struct cli *cli, const struct vipd_value *settings)
             say(cli, "%-20s%s\n", "timing change:", get_text(part, "why"));
             continue;
         }
-        if (streq(vipd_key(part), "long_lease_ms")) {
-            say(cli, "%-20s%s\n", "long-lease", DURATION(vipd_uint(part, 0)));
+        const char *unit = strstr(vipd_key(part), "_ms");
+        if (unit != NULL) {
+            char name[64];
+
+            TEXT_PRINT(name, "%.*s", (int)(unit - vipd_key(part)), vipd_key(part));
+            replace_underscores(name);
+            say(cli, "%-20s%s\n", name, DURATION(vipd_uint(part, 0)));
         }
         if (vipd_type(part) == VIPD_TEXT) {
             const char *text = vipd_text(part, "");

@@ -29,12 +29,7 @@ static bool is_empty_or_default(const struct attribute *row, const void *object)
 bool attribute_is_omitted(const struct attribute *row, const void *object)
 {
     if (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) {
-        if (defaults_find_change(row) != NULL) {
-            return false; /* A document without this setting would not restore it. */
-        }
-        /* Settings are worth seeing. Unused ones of format 6 and later are left out, so that older versions
-         * can read the document. */
-        return row->since >= 6 && is_empty_or_default(row, object);
+        return false; /* A document shows every setting, also with its default. */
     }
     if (row->type->is_omitted != NULL) {
         return row->type->is_omitted(row, object);

@@ -104,6 +104,6 @@ def test_the_setting_has_a_default_and_can_be_switched_off():
     with Cluster(1) as cluster:
         (a,) = cluster.start().wait_formed()
         assert a.vipctl("settings")["long_lease_ms"] == 180000
-        assert "long-lease" not in a.vipctl_raw("export").stdout
+        assert "long-lease: 3m" in a.vipctl_raw("export").stdout
         a.vipctl("settings", "set", "long-lease=0")
         assert "long-lease: 0s" in a.vipctl_raw("export").stdout
