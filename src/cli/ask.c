@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/commands/port_warnings.h"
 #include "cli/output/phrases.h"
 
 #define BUSY_MS 20 /* from one try to connect to the next */
@@ -310,17 +311,21 @@ static void tell_time(struct cli *cli, const char *op, const struct vipd_value *
 
 int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const char *subject, const char *done)
 {
+    bool changes_service = streq(op, "service.add") || streq(op, "service.set");
     AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, op, args, &reply);
     if (r != 0) {
         return r;
+    }
+    if (changes_service) {
+        port_warn_of_service_list(cli);
     }
     if (is_json(cli)) {
         print_answer(cli, reply);
     } else {
         cli_changed(cli, reply, subject, done);
         tell_time(cli, op, vipd_reply_result(reply));
-        if (!cli->options.dry_run && (streq(op, "service.add") || streq(op, "service.set"))) {
+        if (!cli->options.dry_run && changes_service) {
             service_warn_after_change(cli, reply);
         }
     }

@@ -7,6 +7,7 @@
 #include "base/addr.h"
 #include "base/heap.h"
 #include "cli/cli.h"
+#include "cli/commands/port_warnings.h"
 #include "cli/parse/ambiguity.h"
 
 #define SO_ALREADY "already in that state"
@@ -218,6 +219,7 @@ int run_vip_add(struct cli *cli)
             return err;
         }
     }
+    port_warn_of_vip_list(cli);
     return change_many(cli, "vip.add", "added", args_to_add);
 }
 
@@ -248,6 +250,7 @@ int run_vip_set(struct cli *cli)
     vip_options_put(cli, args, set);
     args_put(args, "set", set);
     put_when_free(cli, args);
+    port_warn_of_vip_list(cli);
     return change(cli, "vip.set", args, "changed", cli->args, 1);
 }
 

@@ -93,7 +93,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
     /** A list such as `[80, 443, 53/udp, 10000-20000/udp]` [closes the VIP's other ports](../design/ports.md) to
      * other hosts. The protocols are `tcp`, which is the default, `udp` and `sctp`. */
     {"ports", VIP_SET_PORTS, &ATTRIBUTE_OPEN_PORTS, STRING_FIELD(ports), .since = 8, .value = "PORT,..",
-     .help = "close all ports to other hosts, except these and those of the VIP's services; an example is 80,443,53/udp,10000-20000/udp (default: all)"},
+     .help = "close all ports to other hosts, except these and those of the VIP's services; an example is 443/tcp,53/udp,10000-20000/udp (default: all)"},
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
