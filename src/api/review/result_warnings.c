@@ -19,6 +19,7 @@ void api_warn_of_result(const struct table *table, uint64_t index, const struct 
     if (index > 0) {
         api_warn_of_unbracketed_ports(table, arena, index, warnings);
         api_warn_of_hidden_files(table, arena, index, warnings);
+        api_warn_of_dns_checks(table, arena, index, warnings);
     }
 }
 

@@ -1,4 +1,5 @@
-/* Warns of health checks whose result depends on where their own VIP is, or whose file is hidden. */
+/* Warns of health checks whose result depends on where their own VIP is, whose file is hidden, or whose DNS
+ * query is probably a mistake. */
 
 #include "api/vip/check_warnings.h"
 
@@ -8,11 +9,13 @@
 #include "base/buffer.h"
 #include "base/hidden_path.h"
 #include "table/lookup.h"
+#include "table/service_text.h"
 #include "table/target.h"
 #include "table/units.h"
 #include "wire/value.h"
 
 #define MESSAGE_SIZE 256
+#define DNS_PORT 53
 
 struct circular_check
 {
@@ -152,6 +155,59 @@ void api_warn_of_hidden_files(const struct table *table, struct value_arena *are
         const char *directory = hidden_path_find(check->spec.target);
         if (directory != NULL) {
             value_say(arena, warnings, "check %s: " HIDDEN_PATH_WARNING, check->spec.name, directory);
+        }
+    }
+}
+
+static bool is_dns_name_an_address(const struct check_spec *spec)
+{
+    struct addr addr;
+
+    return spec->kind == CHECK_DNS && addr_parse(spec->target, &addr) == 0;
+}
+
+/* A name server that takes TCP on port 53 also takes UDP there. On other ports, as with DNS over TLS, it may
+ * not. */
+static bool may_lack_udp_for_dns_check(const struct service *service)
+{
+    if (service->check.kind != CHECK_DNS || service->protocol == SERVICE_UDP || service->check.port != 0) {
+        return false;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (service_get_backend_port(service, backend) != DNS_PORT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void api_warn_of_dns_checks(const struct table *table, struct value_arena *arena, uint64_t min_index,
+                            struct value *warnings)
+{
+    FOR_ALL(check, table->checks) {
+        const struct check_spec *spec = &check->spec;
+
+        if (spec->name[0] != '\0' && check->changed >= min_index && is_dns_name_an_address(spec)) {
+            value_say(arena, warnings,
+                      "check %s asks 127.0.0.1 for the name %s; to test the name server at that address, "
+                      "write example.com@%s",
+                      spec->name, spec->target, spec->target);
+        }
+    }
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service->name[0] == '\0' || service->changed < min_index) {
+            continue;
+        }
+        if (is_dns_name_an_address(&service->check)) {
+            value_say(arena, warnings,
+                      "service %s: %s is an address, but the check asks each backend for it as a domain name",
+                      service->name, service->check.target);
+        }
+        if (may_lack_udp_for_dns_check(service)) {
+            value_say(arena, warnings,
+                      "service %s forwards TCP, but its DNS check asks by UDP, so backends that take only "
+                      "TCP fail it; give the check a port that takes UDP",
+                      service->name);
         }
     }
 }

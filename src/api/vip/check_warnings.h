@@ -17,4 +17,10 @@ void api_add_circular_check_findings(const struct api_call *call);
 void api_warn_of_hidden_files(const struct table *table, struct value_arena *arena, uint64_t min_index,
                               struct value *warnings);
 
+/* Appends a sentence to `warnings` for each DNS check, of nodes or of backends, that probably tests something
+ * else than was meant. Only checks and services that changed at log index `min_index` or later are
+ * considered. */
+void api_warn_of_dns_checks(const struct table *table, struct value_arena *arena, uint64_t min_index,
+                            struct value *warnings);
+
 #endif
