@@ -11,6 +11,13 @@ static const char *const REPORT_KEYS[] = {
 };
 _Static_assert(LENGTH(REPORT_KEYS) == INVENTORY_INTERFACES + 1, "each list has a key");
 
+#define LACKS_EBPF_KEY "lacks_ebpf"
+
+static bool does_own_node_lack_ebpf(const struct api_daemon *daemon)
+{
+    return daemon->fence != NULL && !streq(daemon->fence, "kernel");
+}
+
 static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_list list,
                               struct inventory *ret)
 {
@@ -49,6 +56,9 @@ void api_put_own_inventory(const struct api_view *view, struct value_arena *aren
     if (view->table->format < INVENTORY_FORMAT) {
         return;
     }
+    if (view->table->format >= EBPF_REPORT_FORMAT && does_own_node_lack_ebpf(view->daemon)) {
+        value_fill(arena, report, LACKS_EBPF_KEY " %d", true);
+    }
     for (enum inventory_list list = 0; list < LENGTH(REPORT_KEYS); list++) {
         if (!get_own_inventory(view->daemon, list, &inventory)) {
             continue;
@@ -83,6 +93,17 @@ bool api_get_inventory(const struct api_call *call, int node, enum inventory_lis
         ret->names[ret->n++] = value_as_string(name, "");
     }
     return true;
+}
+
+bool api_node_lacks_ebpf(const struct api_call *call, int node)
+{
+    const struct api_daemon *daemon = call->daemon;
+
+    if (call->table->nodes[node].id == daemon->id) {
+        return does_own_node_lack_ebpf(daemon);
+    }
+    return daemon->report != NULL &&
+           value_get_bool(daemon->report(daemon->reports_ud, node), LACKS_EBPF_KEY, false);
 }
 
 bool inventory_contains(const struct inventory *inventory, const char *name)

@@ -9,6 +9,8 @@
 /* A longer list is not reported, and then counts as unknown. */
 #define INVENTORY_NAMES_MAX 128
 
+#define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
+
 enum inventory_list
 {
     INVENTORY_UNITS = 0,      /* the systemd units that root has permitted */
@@ -33,6 +35,10 @@ bool api_get_inventory(const struct api_call *call, int node, enum inventory_lis
                        struct inventory *ret);
 
 bool inventory_contains(const struct inventory *inventory, const char *name);
+
+/* Returns whether `node` is known to lack the eBPF packet fence. The table shows that only once there is a
+ * service. */
+bool api_node_lacks_ebpf(const struct api_call *call, int node);
 
 /* Where a name is missing. Nodes that are down are in neither set. */
 struct shortage

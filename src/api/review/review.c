@@ -341,6 +341,9 @@ static bool apply_rules(struct review *review)
     if (pass.changes_nodes && !review_vips(review, &pass)) {
         return false;
     }
+    if (!review_nodes_of_changed_services(review)) {
+        return false;
+    }
     review_bgp_settings(review);
     return review_drain(review) && review_arbiter(review) && review_notifications(review);
 }
