@@ -39,6 +39,7 @@ X(BACKEND_PASSES, LOG_NOTE, "a backend passes its health check on this node", ""
 X(DISK_LATE, LOG_WARN, "this node's disk is not responding, so the node cannot be the leader and gets no new VIPs", "check the kernel log and the disk that holds the data directory")
 X(DISK_WELL, LOG_NOTE, "this node's disk is responding again", "")
 X(DISK_UNWRITABLE, LOG_WARN, "this node cannot write to its data directory: vipd will exit at the next change or failover", "check the kernel log and the disk that holds the data directory")
+X(DATA_INCOMPLETE, LOG_WARN, "the data directory is incomplete, so this node may have lost some or all of its configuration", "check vipctl status; to restore the configuration, see docs/operate/backup.md")
 X(FDSTORE_FAILED, LOG_NOTE, "vipd could not start vipd-fdstore, so a restart may reset the connections of services, and move the VIPs of a host with many interfaces", "install vipd-fdstore in libexec/vipd, or in the directory of vipd")
 X(MEMORY_UNLOCKED, LOG_NOTE, "vipd could not lock all of its code in memory: under memory pressure, this node may lose its VIPs", "raise the limit of locked memory: LimitMEMLOCK=infinity, ulimit -l")
 X(DISK_DEAD, LOG_WARN, "a node's disk is not responding: its VIPs move to other nodes", "on that node, check the kernel log and the disk that holds the data directory")

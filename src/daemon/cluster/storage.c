@@ -108,6 +108,9 @@ int storage_open(struct storage *storage)
     char error[STORE_TEXT_SIZE] = "";
     int rv = store_open(&options, &storage->store, error);
 
+    if (rv == 0 && store_describe_loss(storage->store) != NULL) {
+        log_write(LOG_DATA_INCOMPLETE, "data=%s why=\"%s\"", options.path, store_describe_loss(storage->store));
+    }
     if (rv == 0) {
         rv = store_load(storage->store, &storage->loaded, error);
     }

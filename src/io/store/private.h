@@ -79,6 +79,7 @@ struct store
     pthread_mutex_t mutex;
     struct state state;
     uint64_t identity;
+    const char *loss; /* of store_describe_loss() */
     size_t room; /* that the database is to take yet, bytes; 0 = none */
     struct loaded loaded;
     struct store_deferred deferred;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -214,6 +215,25 @@ static int check_made(struct store *store, const struct store_options *options, 
     return 0;
 }
 
+/* The write-ahead log has the newest changes, and stays when the store is closed. SQLite takes either loss for a normal state. */
+static const char *find_loss(const char *file, const char *wal)
+{
+    struct stat st;
+
+    if (stat(file, &st) != 0) {
+        return NULL;
+    }
+    if (st.st_size == 0) {
+        return DATA_FILE_DATABASE " is empty";
+    }
+    return access(wal, F_OK) != 0 ? DATA_FILE_WAL " is missing" : NULL;
+}
+
+const char *store_describe_loss(const struct store *store)
+{
+    return store->loss;
+}
+
 static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
 {
     char file[PATH_MAX], wal[PATH_MAX];
@@ -232,6 +252,7 @@ static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
     if (access(wal, F_OK) == 0 && access(file, F_OK) != 0) {
         return store_damaged(store, text, "vipd.db is missing, but its write-ahead log exists");
     }
+    store->loss = find_loss(file, wal);
     /* SQLite truncates the file with the log's index at each start, and a full disk does not give those blocks back. In exclusive mode the
      * index is in memory instead, but no other program can read the database. */
     const char *locking_mode = store_dir_has_room(store->path, WAL_INDEX_ROOM_BYTES) ? "NORMAL" : "EXCLUSIVE";

@@ -32,6 +32,8 @@ enum store_outcome
  * `text` says what and what to do: -EBUSY in use, -EPERM another cluster's or node's, -EPROTONOSUPPORT another version's,
  * -EBADMSG damaged, or another -errno. */
 NODISCARD int store_open(const struct store_options *options, struct store **ret, char text[STORE_TEXT_SIZE]);
+/* Returns what the directory lacked when it was opened, although it had a database. Returns NULL if nothing is known to be lost. */
+const char *store_describe_loss(const struct store *store);
 /* NULL is fine. No thread may be writing. */
 void store_close(struct store *store);
 
