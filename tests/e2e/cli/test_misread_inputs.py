@@ -1,0 +1,87 @@
+"""Tests that an input which is accepted, but probably misunderstood, gets a warning, and that commands show every setting."""
+
+import re
+
+import pytest
+import yaml
+from cluster import CALM, DONE, TOP, Cluster
+from waits import eventually, stays
+
+BACKEND = "10.77.0.201"  # No host has this address.
+SERVICE = f"service add names --vip web --to {BACKEND}"
+
+
+@pytest.fixture(scope="module")
+def node():
+    with Cluster(1, profile=CALM) as cluster:
+        cluster.start().wait_formed()
+        cluster.add_vip("10.77.1.1/16", "--name", "web")
+        yield cluster["a"]
+
+
+@pytest.mark.parametrize(("command", "warning"), [
+    ("vip set web --ports 53,123/udp", "write 53/tcp"),
+    ("vip add 10.77.1.2/16 --ports 22/tcp,80-81,53/UDP", "write 80-81/tcp"),
+    ("vip set web --ports 53/tcp,123/udp", None),
+    ("vip set web --ports 53/udp,80", None),
+    (f"{SERVICE} --port 80,443,53/udp", "write 80/udp"),
+    (f"{SERVICE} --port 53/udp,123/udp", None),
+    ("check add names --dns 10.0.0.53", "example.com@10.0.0.53"),
+    ("check add names --dns example.com@10.0.0.53", None),
+    (f"{SERVICE} --port 53/udp --dns 10.0.0.53", "is an address"),
+    (f"{SERVICE} --port 853 --dns example.com", "by UDP"),
+    (f"{SERVICE} --port 53/udp --dns example.com", None),
+    (f"{SERVICE} --port 53 --dns example.com", None),
+    (f"{SERVICE} --port 853 --dns example.com --check-port 53", None),
+])  # fmt: skip
+def test_input_with_another_likely_meaning_gets_a_warning(node, command, warning):
+    done = node.vipctl_raw(*command.split(), "--dry-run")
+    assert done.returncode == DONE, done.stderr
+    assert warning in done.stderr if warning else done.stderr == "", done.stderr
+
+
+def list_documented_settings():
+    manual = (TOP / "docs/reference/cluster-document.md").read_text()
+    section = manual.partition("### `settings`")[2].partition("\n### ")[0]
+    return set(re.findall(r"^\| `([a-z.-]+)` \|", section, re.MULTILINE))
+
+
+def test_settings_and_export_list_every_setting(node):
+    expected = list_documented_settings()
+    shown = {line.split()[0] for line in node.vipctl_raw("settings").stdout.splitlines()}
+    exported = set()
+    for name, value in yaml.safe_load(node.vipctl_raw("export").stdout)["settings"].items():
+        exported |= {name, *(f"{name}.{key}" for key in value)} if isinstance(value, dict) else {name}
+
+    assert "drain-timeout" in expected
+    assert expected - exported == set()
+    assert expected - shown - {name.partition(".")[0] for name in shown} == set()
+
+
+def test_dry_run_warns_if_no_node_of_the_vip_can_forward():
+    with Cluster(3, profile=CALM) as cluster:
+
+        def read_warnings():
+            return cluster["a"].vipctl_raw(*SERVICE.split(), "--port", "80", "--dry-run").stderr
+
+        for name in "bc":  # At least one of them is not the leader, which then relies on its report.
+            cluster[name].extra["fence"] = "nftables"
+        cluster.start().wait_formed()
+        cluster.add_vip("10.77.1.1/16", "--name", "web", "--nodes", "b,c")
+        eventually(read_warnings, lambda text: "can forward" in text)
+        cluster["a"].vipctl("vip", "set", "web", "--nodes", "all")
+        assert "can forward" not in read_warnings()
+
+
+@pytest.mark.parametrize("damage", [None, "empty", "no-log"])
+def test_start_with_an_incomplete_database_logs_a_warning(damage):
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster.start().wait_formed()["a"]
+        node.terminate()
+        if damage == "empty":
+            (node.data / "vipd.db").write_bytes(b"")
+        elif damage == "no-log":
+            (node.data / "vipd.db-wal").unlink()
+        node.start()
+        eventually(lambda: node.log_text().count(" ready: "), 2)
+        stays(lambda: node.log_text().count("data-incomplete"), 1 if damage else 0)
