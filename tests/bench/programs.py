@@ -1,6 +1,7 @@
 """The measuring programs of the build, and how they and others are started inside of a namespace."""
 
 import contextlib
+import fcntl
 import multiprocessing
 import os
 import pathlib
@@ -35,8 +36,8 @@ def start_in(netns, *command, **kwargs):
 
 
 @contextlib.contextmanager
-def on_one_processor(pids=()):
-    """Confines the processes, the calling thread and whatever it starts to the first processor. What it has started stays there."""
+def on_one_processor(pids):
+    """Confines the processes, the calling thread and whatever it starts to the first processor."""
     allowed = os.sched_getaffinity(0)
     try:
         for pid in (0, *pids):
@@ -47,20 +48,28 @@ def on_one_processor(pids=()):
             os.sched_setaffinity(pid, allowed)
 
 
-def start_daemons(cluster):
-    """Starts the daemons that do not run, and waits until the cluster has formed.
+def start_alone(node):
+    """Starts a daemon while no other process of the benchmark starts one, and waits until it is ready.
 
     A starting daemon computes for about 60 ms at real-time priority, while the kernel verifies its packet fence. Here all hosts share
-    the processors, so two starts at once would stall all other daemons. All starts therefore share one processor."""
-    starting = [node for node in cluster if not node.running]
-    with on_one_processor():
-        cluster.start()
-    cluster.wait_formed()
-    for node in starting:
-        for thread in os.listdir(f"/proc/{node.pid}/task"):
-            with contextlib.suppress(ProcessLookupError):  # The thread has ended.
-                os.sched_setaffinity(int(thread), os.sched_getaffinity(0))
-    return cluster
+    the processors, so two starts at once would stall all other daemons."""
+
+    def count_starts():
+        return node.log_text().count(" ready: ")
+
+    earlier = count_starts()
+    with open(__file__, "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        node.start()
+        clusters.wait_until(lambda: count_starts() > earlier or not node.running, f"{node.name} is ready")
+
+
+def start_daemons(cluster):
+    """Starts the daemons that do not run, and waits until the cluster has formed."""
+    for node in cluster:
+        if not node.running:
+            start_alone(node)
+    return cluster.wait_formed()
 
 
 def sleep_until(moment):
