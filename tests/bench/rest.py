@@ -21,7 +21,8 @@ SETTLE_S = 180
 QUIET_S = 3
 QUIET_MAX_S = 45
 REFRESH_S = 2 / 30  # frames a second for one VIP: two each 60 s, with room
-FOLLOW_UPS_S = 90  # A node repeats a burst of many announcements three times, between its refreshes.
+FOLLOW_UPS_S = 150  # A node repeats a burst of many announcements three times, between its refreshes.
+REFRESH_PERIOD_S = 60  # The refreshes of many VIPs are not spread evenly, so only a whole period shows their cost.
 LOOK_S = 2
 # An idle daemon tests its disk at most once in ten seconds: one page, and those of inodes. A log entry takes many times as much.
 TEST_WRITE_BYTES = 4 * resource.getpagesize()
@@ -98,6 +99,7 @@ def wakeups(pid):
 
 
 def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default", awaits_follow_ups=False):
+    look_s = min(seconds, LOOK_S)
     with clusters.Cluster(nodes, separate=True, profile=timing) as cluster:
         cluster.start().wait_formed(timeout=SETTLE_S)
         started = time.monotonic()
@@ -108,14 +110,15 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default", awaits_
         clusters.wait_until(lambda: held(cluster) == vips, "all held", timeout=SETTLE_S)
         if awaits_follow_ups:
             time.sleep(FOLLOW_UPS_S)  # Nothing shows their end, and their rate resembles that of the refreshes.
+            seconds = look_s = REFRESH_PERIOD_S
         assert vips != 1 or cluster.wait_held(cluster.vip4(0)) == [cluster.leader()]
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
             clusters.wait_until(lambda: quiet(cluster, vips), "quiet", timeout=max(quiet_s, clusters.PATIENCE_S))
         if timing == "auto":
             sleep_until(started + CALM_S)
         samples = [[sample(node) for node in cluster]]
-        for _ in range(max(1, round(seconds / LOOK_S))):
-            time.sleep(min(seconds, LOOK_S))  # the length of a look
+        for _ in range(max(1, round(seconds / look_s))):
+            time.sleep(look_s)
             samples.append([sample(node) for node in cluster])
     looks = [[spent(*node)["cpu_percent"] for node in zip(before, after)] for before, after in itertools.pairwise(samples)]
     cpu = list(zip(*looks))  # of each node: where there are many, one of them is disturbed in every look
