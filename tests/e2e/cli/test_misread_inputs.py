@@ -1,10 +1,11 @@
 """Tests that an input which is accepted, but probably misunderstood, gets a warning, and that commands show every setting."""
 
 import re
+import signal
 
 import pytest
 import yaml
-from cluster import CALM, DONE, TOP, Cluster
+from cluster import CALM, DONE, PATIENCE_S, TOP, Cluster
 from waits import eventually, stays
 
 BACKEND = "10.77.0.201"  # No host has this address.
@@ -73,15 +74,23 @@ def test_dry_run_warns_if_no_node_of_the_vip_can_forward():
         assert "can forward" not in read_warnings()
 
 
-@pytest.mark.parametrize("damage", [None, "empty", "no-log"])
-def test_start_with_an_incomplete_database_logs_a_warning(damage):
+def test_start_with_an_incomplete_database_logs_a_warning():
+    def list_losses():
+        return re.findall(r'data-incomplete.*why="(.*?)"', node.log_text())
+
+    def restart_after(damage):
+        n_starts = node.log_text().count(" ready: ")
+        node.signal(signal.SIGUSR2)  # The daemon closes its database, but does not wait for a node to take over.
+        assert node.process.wait(PATIENCE_S) == 0
+        damage()
+        node.start()
+        eventually(lambda: node.log_text().count(" ready: "), n_starts + 1)
+
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed()["a"]
-        node.terminate()
-        if damage == "empty":
-            (node.data / "vipd.db").write_bytes(b"")
-        elif damage == "no-log":
-            (node.data / "vipd.db-wal").unlink()
-        node.start()
-        eventually(lambda: node.log_text().count(" ready: "), 2)
-        stays(lambda: node.log_text().count("data-incomplete"), 1 if damage else 0)
+        restart_after(lambda: None)
+        stays(list_losses, [])
+        restart_after((node.data / "vipd.db-wal").unlink)
+        stays(list_losses, ["vipd.db-wal is missing"])
+        restart_after(lambda: (node.data / "vipd.db").write_bytes(b""))
+        stays(list_losses, ["vipd.db-wal is missing", "vipd.db is empty"])
