@@ -10,6 +10,7 @@
 #include <linux/capability.h>
 #include <linux/pkt_cls.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
@@ -17,6 +18,7 @@
 
 #include "fence.skel.h"
 #include "io/fence/tcx_record.h"
+#include "io/fence/trie_size.h"
 #include "io/process/clock.h"
 #include "io/process/privilege.h"
 
@@ -142,6 +144,21 @@ static int note_programs(struct fence *fence)
     return 0;
 }
 
+static void shrink_tries_if_charged(const struct fence_bpf *skeleton)
+{
+    struct bpf_map *const tries[] = {skeleton->maps.ports, skeleton->maps.kept};
+    struct rlimit limit;
+
+    if (!trie_is_charged_in_full() || getrlimit(RLIMIT_MEMLOCK, &limit) != 0) {
+        return;
+    }
+    FOR_ALL(trie, tries) {
+        size_t entry_size = bpf_map__key_size(*trie) + bpf_map__value_size(*trie);
+        uint32_t n_entries = trie_choose_charged_entries(bpf_map__max_entries(*trie), entry_size, limit.rlim_cur);
+        (void)bpf_map__set_max_entries(*trie, n_entries); /* It fails only for a map that exists already. */
+    }
+}
+
 /* NULL: errno */
 static struct fence_bpf *load(bool tcx)
 {
@@ -155,6 +172,7 @@ static struct fence_bpf *load(bool tcx)
         (void)bpf_program__set_autoload(first[i], tcx);
     }
     skeleton->rodata->has_redirect_neigh = libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, BPF_FUNC_redirect_neigh, NULL) != 0;
+    shrink_tries_if_charged(skeleton);
     int r = fence_bpf__load(skeleton);
     if (r < 0) {
         fence_bpf__destroy(skeleton);

@@ -1,6 +1,7 @@
 /* Writes the eBPF packet fence's trie `ports`. */
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <string.h>
 
 #include "io/fence/ports_map.h"
@@ -52,5 +53,11 @@ int fence_replace_port_rules(struct fence *fence, const struct port_rules *rules
     int err = port_rules_write(&fence->port_rules, rules, false, write_rules, fence);
 
     __atomic_store_n(&fence->lease[FENCE_LEASE_HAS_PORT_RULES], fence->port_rules.n > 0, __ATOMIC_RELEASE);
+    if (err == -ENOSPC) {
+        return fence_set_error(err,
+                               "the packet fence has no room for %zu rules for ports; before Linux 5.11, the "
+                               "limit on locked memory determines its size (docs/design/ports.md)",
+                               rules->n);
+    }
     return fence_set_error_if_failed(err, "cannot change the packet fence's ports");
 }

@@ -6,7 +6,8 @@
 
 #include <linux/types.h>
 
-/* Neither fence needs memory for unused entries, so the limits of the configuration are the only ones. */
+/* Neither fence needs memory for unused entries, so the limits of the configuration are the only ones.
+ * trie_size.h has the exception. */
 #define FENCE_PORT_RULES_MAX (1 << 28)
 
 /* The key that closes a VIP is a prefix of the keys that open its ports. */

@@ -18,6 +18,9 @@ classOnly: false
 # With false, a node may hold addresses although kube-proxy does not answer there.
 kubeProxy: true
 
+# With true, the daemon may raise its own limits (CAP_SYS_RESOURCE). Nodes before Linux 5.11 need that for eBPF.
+raiseLimits: false
+
 # With host, the pods run only the controller, and use the vipd that their hosts run.
 daemon: pod
 

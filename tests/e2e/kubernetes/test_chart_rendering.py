@@ -43,6 +43,11 @@ def test_the_defaults():
     assert not {"livenessProbe", "ports"} & set(container) and "limits" not in container["resources"]
 
 
+def test_the_daemon_may_be_allowed_to_raise_its_limits():
+    [container] = get_pod(render(raiseLimits=True))["containers"]
+    assert container["securityContext"]["capabilities"]["add"] == ["NET_ADMIN", "NET_RAW", "BPF", "SYS_NICE", "IPC_LOCK", "SYS_RESOURCE"]
+
+
 def test_the_rights():
     objects = render()
     assert list_rights(objects["ClusterRole"]) == {

@@ -68,7 +68,7 @@ spec:
             capabilities:
               drop: [ALL]
               {{- if $runsDaemon }}
-              add: [NET_ADMIN, NET_RAW, BPF, SYS_NICE, IPC_LOCK]
+              add: [NET_ADMIN, NET_RAW, BPF, SYS_NICE, IPC_LOCK{{ if .Values.raiseLimits }}, SYS_RESOURCE{{ end }}]
               {{- else }}
               # The host's control socket belongs to the user vipd.
               add: [DAC_OVERRIDE]
