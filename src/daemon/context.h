@@ -40,6 +40,7 @@ enum worker_role
     WORKER_DOCUMENTS, /* parses the YAML documents of administrators */
     WORKER_PREVIEWS,  /* parses the YAML documents of read-only users */
     WORKER_RESETS,    /* resets the TCP connections of VIPs that move away */
+    WORKER_LOADER,    /* loads the eBPF programs of services; it keeps only the daemon's nice value */
     WORKER_TABLES,    /* scans the flow tables of services; it and the next lack real-time priority */
     WORKER_BGP,       /* writes BIRD's files, scans sockets and route exceptions, and lists directories */
     WORKERS_N,

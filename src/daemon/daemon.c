@@ -42,6 +42,7 @@ struct daemon
     uv_signal_t term, intr, again, hup;
     struct timer close_timer;
     struct timer ready_timer; /* It runs while the service manager waits for the end of a restart. */
+    uint64_t ready_by_ms;
     struct timer watchdog_timer;
     struct watchdog *watchdog; /* NULL unless systemd expects its notifications */
     struct successor *successor;
@@ -573,17 +574,17 @@ static void use_stored_table(void *ud, const struct table *table)
 }
 
 #define READY_WAIT_MAX_MS 2000
+#define READY_POLL_MS 5
 
-static void report_ready(void *ud)
+/* A restart is complete only once the node acks heartbeats again. Until then, the restart of another voter could cost the quorum.
+ * It also waits for the load balancer, without which the node cannot use a new lease. */
+static void report_ready_when_started(void *ud)
 {
-    manager_ready();
-}
+    struct daemon *d = ud;
+    bool is_starting = !d->context.caught_up || services_is_loading(d->modules.services);
 
-/* A restart is complete only once the node acks heartbeats again. Until then, the restart of another voter could cost the quorum. */
-static void report_ready_when_started(struct daemon *d)
-{
-    if (manager_has_kept_any() && !d->context.caught_up) {
-        timer_start(&d->ready_timer, report_ready, READY_WAIT_MAX_MS);
+    if (is_starting && daemon_now_ms() < d->ready_by_ms) {
+        timer_start(&d->ready_timer, report_ready_when_started, READY_POLL_MS);
         return;
     }
     manager_ready();
@@ -599,10 +600,6 @@ static void on_caught_up(void *ud)
         core_replace_table(dispatcher_core(d->dispatcher), d->context.table);
     }
     copy_context(d);
-    if (timer_is_active(&d->ready_timer)) {
-        /* This iteration of the loop may still wait for the eBPF programs of services. */
-        timer_start(&d->ready_timer, report_ready, NEXT_TURN);
-    }
 }
 
 static void on_renamed(void *ud, const char *name)
@@ -705,6 +702,7 @@ int daemon_run(const struct config *config, const char *config_path)
     d->successor = successor_new(&d->context, config_path, on_successor_tested, d);
     if (!gives_up(d, open_parts(d))) {
         log_write(LOG_READY, "node=%s", config->node);
+        d->ready_by_ms = manager_has_kept_any() ? daemon_now_ms() + READY_WAIT_MAX_MS : 0;
         report_ready_when_started(d);
     }
     run_event_loop(d);

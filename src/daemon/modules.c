@@ -16,7 +16,7 @@
 static void begin_to_hold_vips(struct modules *modules)
 {
     /* The programs of services are attached together with the fence. */
-    services_wait_until_programs_are_loaded(modules->services);
+    services_prepare_first_attachment(modules->services);
     kernel_caught_up(modules->kernel);
 }
 

@@ -81,6 +81,7 @@ struct attachment
     bool has_begun; /* Until then the fence of an earlier run stays in force, if there is one. */
     bool has_attached_fence; /* The first round has ended. */
     bool is_round_outdated; /* The pending round was queued before the last attachment_begin(). */
+    bool awaits_balance; /* See attachment_await_balance(). */
     bool again, anew;
     bool estimates_restart;
     uint64_t restart_ms;
@@ -382,14 +383,14 @@ bool attachment_is_idle(const struct attachment *attachment)
 
 bool attachment_is_busy(const struct attachment *attachment)
 {
-    return attachment->has_attached_fence && job_is_pending(&attachment->round.job);
+    return attachment->awaits_balance || (attachment->has_attached_fence && job_is_pending(&attachment->round.job));
 }
 
 void attachment_start_round(struct attachment *attachment, bool checks_others)
 {
     const struct context *context = attachment->context;
 
-    if (!attachment->has_begun || context_is_stopping(context)) {
+    if (!attachment->has_begun || attachment->awaits_balance || context_is_stopping(context)) {
         return;
     }
     if (job_is_pending(&attachment->round.job)) {
@@ -401,8 +402,14 @@ void attachment_start_round(struct attachment *attachment, bool checks_others)
     worker_queue(context->workers[WORKER_FENCE], &attachment->round.job);
 }
 
+void attachment_await_balance(struct attachment *attachment)
+{
+    attachment->awaits_balance = true;
+}
+
 void attachment_start_full_round(struct attachment *attachment)
 {
+    attachment->awaits_balance = false;
     attachment->anew = true;
     attachment->serves = false;
     attachment_start_round(attachment, false);

@@ -55,7 +55,14 @@ void attachment_check_earlier_fence(struct attachment *attachment);
  */
 void attachment_start_round(struct attachment *attachment, bool checks_others);
 
-/* Starts a pass over all interfaces, because there are new eBPF programs to attach. */
+/*
+ * Postpones all passes until attachment_start_full_round(), because the load balancer is being loaded. Its
+ * previous programs use the previous packet fence's lease, so both must be replaced in the same pass.
+ */
+void attachment_await_balance(struct attachment *attachment);
+
+/* Starts a pass over all interfaces, because there are new eBPF programs to attach, or their loading has
+ * failed. */
 void attachment_start_full_round(struct attachment *attachment);
 
 /* Prepares the store of descriptors. Starts a pass that computes attachment_get_restart_ms(), if that can be
@@ -74,7 +81,8 @@ void attachment_set_balance(struct attachment *attachment, struct balance *balan
 /* Returns whether the first pass over the interfaces has been made, and no other one is running. */
 bool attachment_is_idle(const struct attachment *attachment);
 
-/* Returns whether a pass other than the first is running. Some interfaces may then lack the packet fence. */
+/* Returns whether a pass other than the first is running, or the first one is postponed. Some interfaces may
+ * then lack the packet fence. */
 bool attachment_is_busy(const struct attachment *attachment);
 
 /*

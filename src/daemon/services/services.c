@@ -8,6 +8,7 @@
 #include "daemon/services/reply_routes.h"
 #include "daemon/timer.h"
 #include "io/process/fd_store.h"
+#include "io/process/priority.h"
 
 #define LOAD_RETRY_MS 60000
 /*
@@ -20,8 +21,9 @@
 #define HAD_SERVICES_STORE_KEY "services"
 
 /*
- * The worker job that loads the eBPF programs. The kernel needs a tenth of a second to allocate their flow
- * tables.
+ * The worker job that loads the eBPF programs. The kernel computes for a tenth of a second or more, which
+ * would delay the event loop at real-time priority. After a restart, the job must end before the previous
+ * process's lease does, so its thread has the daemon's nice value.
  */
 struct load_job
 {
@@ -54,7 +56,7 @@ struct services
     struct fragmenter *fragmenter; /* NULL unless the programs are loaded */
     struct load_job load;
     struct unload_job unload;
-    bool is_loading;     /* The load job has been queued, and its result is not in use yet. */
+    bool has_load_job;   /* The load job has been queued, and its result is not in use yet. */
     bool has_cleaned_up; /* Programs that an earlier process may have left are replaced or removed. */
     bool had_services;   /* the value of HAD_SERVICES_STORE_KEY in the store */
     bool is_resetting;   /* After the last write of the maps, there were connections to reset. */
@@ -186,6 +188,7 @@ static void run_ebpf_load_job(void *data)
 {
     struct load_job *job = data;
 
+    priority_leave();
     job->has_failed = balance_open(&job->balance, job->fence, job->inherited) != 0;
     TEXT_COPY(job->error, job->has_failed ? fence_error() : "");
 }
@@ -208,10 +211,10 @@ static void start_loading_programs(struct services *services)
         }
         return;
     }
-    services->is_loading = true;
+    services->has_load_job = true;
     services->load.fence = fence;
     services->load.has_failed = false;
-    worker_queue(services->context->workers[WORKER_TABLES], &services->load.job);
+    worker_queue(services->context->workers[WORKER_LOADER], &services->load.job);
 }
 
 static void run_ebpf_unload_job(void *data)
@@ -238,14 +241,14 @@ static struct balance *stop_using_programs(struct services *services)
     services->fragmenter = NULL;
     flow_sync_stop(services->deps.flow_sync);
     flow_counter_cancel(services->deps.counter);
-    worker_cancel(services->context->workers[WORKER_TABLES], &services->load.job);
+    worker_cancel(services->context->workers[WORKER_LOADER], &services->load.job);
     datapath_set_load_balancer(services->deps.datapath, NULL);
     attachment_set_balance(services->deps.attachment, NULL);
     if (!balance) {
         balance = services->load.balance;
     }
     services->load.balance = NULL;
-    services->is_loading = false;
+    services->has_load_job = false;
     services->unload_at_ms = 0;
     balance_close_inherited_maps(&inherited_tables);
     return balance;
@@ -277,7 +280,8 @@ static void persist_whether_services_exist(struct services *services, bool has_a
 
 /*
  * Starts to unload the eBPF programs when the table has no service. Returns false if that must wait, because
- * connections are still being reset, or programs are being attached or detached.
+ * connections are still being reset, or programs are being attached or detached. It must also wait for a scan
+ * of their maps, which may get no processor time.
  */
 static bool try_unloading_programs(struct services *services)
 {
@@ -288,6 +292,9 @@ static bool try_unloading_programs(struct services *services)
         packet_fence_get_ebpf(services->deps.fence)) {
         if (!attachment_is_idle(services->deps.attachment) || job_is_pending(&services->unload.job) ||
             daemon_now_ms() < services->unload_at_ms) {
+            return false;
+        }
+        if (are_programs_loaded(services) && !worker_is_idle(services->context->workers[WORKER_TABLES])) {
             return false;
         }
         start_unloading_programs(services);
@@ -301,7 +308,7 @@ static void load_or_unload_programs(struct services *services)
 {
     bool has_any = has_services(services->context->table);
 
-    if (services->is_loading) {
+    if (services->has_load_job) {
         return;
     }
     if (has_any) {
@@ -347,7 +354,7 @@ static void finish_loading_programs(struct services *services)
 {
     struct balance *balance = services->load.balance;
 
-    services->is_loading = false;
+    services->has_load_job = false;
     balance_close_inherited_maps(&inherited_tables);
     datapath_set_loading_refused(services->deps.datapath, services->load.has_failed);
     if (services->load.has_failed) {
@@ -379,8 +386,8 @@ static void on_programs_loaded(void *ud)
 {
     struct services *services = ud;
 
-    if (services->context
-            ->caught_up) { /* Before that, services_wait_until_programs_are_loaded() finishes the loading. */
+    /* Until the table has caught up, the result is left to services_prepare_first_attachment(). */
+    if (services->context->caught_up) {
         finish_loading_programs(services);
         attachment_start_full_round(services->deps.attachment);
     }
@@ -388,23 +395,24 @@ static void on_programs_loaded(void *ud)
 
 static void start_loading_if_needed(struct services *services)
 {
-    if (!are_programs_loaded(services) && !services->is_loading && has_services(services->context->table)) {
+    if (!are_programs_loaded(services) && !services->has_load_job && has_services(services->context->table)) {
         start_loading_programs(services);
     }
 }
 
-void services_wait_until_programs_are_loaded(struct services *services)
+void services_prepare_first_attachment(struct services *services)
 {
     start_loading_if_needed(services);
-    if (!services->is_loading) {
-        return;
+    if (services_is_loading(services)) {
+        attachment_await_balance(services->deps.attachment);
+    } else if (services->has_load_job) {
+        finish_loading_programs(services); /* The programs are attached later, with the packet fence. */
     }
-    worker_cancel(services->context->workers[WORKER_TABLES],
-                  &services->load.job); /* This waits for a running job. */
-    if (!services->load.balance && !services->load.has_failed) {
-        run_ebpf_load_job(&services->load);
-    }
-    finish_loading_programs(services); /* The programs are attached later, with the packet fence. */
+}
+
+bool services_is_loading(const struct services *services)
+{
+    return job_is_pending(&services->load.job);
 }
 
 void services_poll(struct services *services)
@@ -482,10 +490,13 @@ void services_begin(struct services *services)
 
 void services_close(struct services *services, bool keeps_programs)
 {
+    /* While this process loads its programs, those of the previous process are attached. */
+    bool has_programs = are_programs_loaded(services) || services->has_load_job;
+
     published_ports_cancel(services->published_ports);
     reply_routes_cancel(services->reply_routes);
     /* A pending unload job detaches all programs anyway, and cannot be queued a second time. */
-    if (are_programs_loaded(services) && !keeps_programs && !job_is_pending(&services->unload.job)) {
+    if (has_programs && !keeps_programs && !job_is_pending(&services->unload.job)) {
         start_unloading_programs(services);
         return;
     }

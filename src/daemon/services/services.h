@@ -52,10 +52,13 @@ void services_begin(struct services *services);
 void services_close(struct services *services, bool keeps_programs);
 
 /*
- * Waits until the eBPF programs are loaded, and writes their maps. Call it when the table has caught up,
- * before this node holds any VIP.
+ * Writes the maps of the eBPF programs. If these are still being loaded, the packet fence is not attached
+ * until they are, so the node takes no VIP meanwhile. Call it when the table has caught up.
  */
-void services_wait_until_programs_are_loaded(struct services *services);
+void services_prepare_first_attachment(struct services *services);
+
+/* Returns whether the eBPF programs are being loaded. */
+bool services_is_loading(const struct services *services);
 
 /*
  * Brings the eBPF programs and maps up to date with the table, the health of backends and the VIPs that this

@@ -43,7 +43,7 @@ bool priority_is_realtime(void);
 /* Children and threads that the calling thread starts from now on begin with the ordinary priority. */
 void priority_keep(void);
 
-/* For a process that only starts others: no real-time process any more; its nice value stays, and its children have the ordinary one. */
+/* For a process that only starts others, or a thread that computes for long in the kernel: no real-time priority any more; its nice value stays, and its children have the ordinary one. */
 void priority_leave(void);
 
 /* For a real-time thread that computes for long, to be called often: after each PRIORITY_TURN_MS of work it rests for as long, so that

@@ -128,6 +128,11 @@ bool job_is_pending(const struct job *job)
     return job->is_pending;
 }
 
+bool worker_is_idle(const struct worker *worker)
+{
+    return worker->jobs == NULL;
+}
+
 /* False: the time is over. */
 static bool wait_for_first(struct worker *worker, int ms)
 {

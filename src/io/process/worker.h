@@ -34,6 +34,8 @@ void worker_queue(struct worker *worker, struct job *job);
 bool worker_tell(struct worker *worker);
 /* Returns whether the job is queued or running. Its data then belongs to the worker's thread. */
 bool job_is_pending(const struct job *job);
+/* Returns whether the worker has no job, so that worker_cancel() would not wait. */
+bool worker_is_idle(const struct worker *worker);
 /* Removes a queued job, or waits for a running one. Its done() is not called. A job that is not pending is ignored. */
 void worker_cancel(struct worker *worker, struct job *job);
 /* Waits up to `ms` for its jobs, -1: however long it takes. Whether all are over: then their done() has been called. */
