@@ -144,6 +144,7 @@ struct heartbeat
     bool is_returning; /* It does not know yet whether the cluster has gone on without it (roll_call.c). */
     bool awaits_members; /* It takes no VIP until the absent members respond, or ROLL_CALL_NS has passed. */
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
+    int64_t revised_ms; /* With `takeover_number`, the time of the configuration's last change; or 0 (DATED_BRANCH_FORMAT) */
     uint64_t link_holdings; /* the stateless VIPs that it holds by the link's decision (stateless_is_in_holdings()) */
     uint64_t ceded_vips;    /* the stateless VIPs that it owns but cedes (ceding.c), in the same form */
     uint8_t ceded_to;       /* one more than the slot of the node that has bid for them last, or 0 */

@@ -16,20 +16,35 @@ struct branch branch_describe(const struct table *table, uint32_t epoch, bool se
     branch.takeover_number = table->takeover.number;
     branch.takeover_node = table->takeover.node;
     branch.revised_ms = table->revised_ms;
+    branch.taken_over_ms = table->epoch.begun_ms;
     uint64_t takeover_index = MAX(table->epoch.index, table->takeover.index);
     branch.has_changes = takeover_index != 0 && table->revision > takeover_index;
     branch.serves = serves;
     return branch;
 }
 
-static bool are_different(const struct branch *own, const struct branch *other)
+/* Returns whether the two nodes of a pair have each taken over from the other. */
+static bool is_split_pair(const struct branch *own, const struct branch *other)
 {
-    if (own->epoch != other->epoch) {
-        return true;
-    }
     return own->takeover_number != 0 && own->takeover_number == other->takeover_number &&
            own->takeover_node != other->takeover_node;
 }
+
+static bool are_dated(const struct branch *own, const struct branch *other)
+{
+    return own->is_dated && other->is_dated;
+}
+
+/* A higher epoch has more takeovers by hand, or as many and an author with a lower id. */
+static bool outranks(const struct branch *own, const struct branch *other)
+{
+    if (own->epoch != other->epoch) {
+        return own->epoch > other->epoch;
+    }
+    return own->takeover_node < other->takeover_node;
+}
+
+/* ---------------------------------------------------------------- The order of format 8 */
 
 /* Returns whether the serving nodes have only revived an old configuration, so that their victory would lose
  * a change without anybody's consent. */
@@ -39,12 +54,12 @@ static bool is_revived(const struct branch *serving, const struct branch *idle)
            idle->revised_ms > serving->revised_ms;
 }
 
-bool branch_wins(const struct branch *own, const struct branch *other)
+static bool wins_in_format_8(const struct branch *own, const struct branch *other)
 {
     uint32_t own_takeovers = epoch_count_takeovers(own->epoch);
     uint32_t other_takeovers = epoch_count_takeovers(other->epoch);
 
-    if (own->serves != other->serves && RULE(T4_SERVES)) {
+    if (own->serves != other->serves) {
         return own->serves ? !is_revived(own, other) : is_revived(other, own);
     }
     if (own_takeovers != other_takeovers) {
@@ -53,18 +68,63 @@ bool branch_wins(const struct branch *own, const struct branch *other)
     if (own->has_changes != other->has_changes) {
         return own->has_changes;
     }
-    if (!own->serves && !other->serves && own->revised_ms != other->revised_ms) {
+    if (!own->serves && own->revised_ms != other->revised_ms) {
         return own->revised_ms > other->revised_ms;
     }
-    if (own->epoch != other->epoch) {
-        return own->epoch > other->epoch; /* The epoch of a lower node id is higher. */
+    return outranks(own, other);
+}
+
+/* ---------------------------------------------------------------- The order */
+
+/* Returns when an administrator last decided on the branch's configuration. A takeover is such a decision,
+ * because it gives up all earlier changes that the node lacks. It counts only while the branch serves, so
+ * that a takeover without changes never interrupts another branch's VIPs. */
+static int64_t get_decision_ms(const struct branch *branch)
+{
+    if (!branch->serves && RULE(T4_SERVES)) {
+        return branch->revised_ms;
     }
-    return own->takeover_node < other->takeover_node;
+    return MAX(branch->revised_ms, branch->taken_over_ms);
+}
+
+/* Each rule compares a value that depends on one branch alone, so the order has no cycles. */
+bool branch_wins(const struct branch *own, const struct branch *other)
+{
+    if (!are_dated(own, other)) {
+        return wins_in_format_8(own, other);
+    }
+    /* Such a pair loses nothing either way, and has no third node that could form a cycle. Its heartbeats may
+     * have let the higher epoch win already. */
+    bool is_unchanged_pair = is_split_pair(own, other) && own->revised_ms == other->revised_ms;
+    if (!is_unchanged_pair && get_decision_ms(own) != get_decision_ms(other)) {
+        return get_decision_ms(own) > get_decision_ms(other);
+    }
+    if (own->revised_ms != other->revised_ms) {
+        return own->revised_ms > other->revised_ms;
+    }
+    if (own->serves != other->serves && RULE(T4_SERVES)) {
+        return own->serves;
+    }
+    return outranks(own, other);
+}
+
+/* ---------------------------------------------------------------- What follows from the order */
+
+static bool is_receiving_log(const struct branch *branch)
+{
+    return branch->log_epoch != branch->epoch;
+}
+
+/* A node that is still receiving its leader's log cannot date its branch, and so loses every comparison. That
+ * is no reason to give the branch up for one that does not serve. */
+static bool has_lost_for_lack_of_log(const struct branch *own, const struct branch *other)
+{
+    return are_dated(own, other) && is_receiving_log(own) && !other->serves;
 }
 
 enum meeting branch_meet(const struct branch *own, const struct branch *other)
 {
-    if (!are_different(own, other)) {
+    if (own->epoch == other->epoch && !is_split_pair(own, other)) {
         return MEETING_SAME_BRANCH;
     }
     if (branch_wins(own, other)) {
@@ -75,14 +135,17 @@ enum meeting branch_meet(const struct branch *own, const struct branch *other)
     }
     /* This node may have only a part of its log. Its term keeps it from acting on that part (T3), so it must
      * not lower the term to an epoch that this part has reached. */
-    if (own->log_epoch != own->epoch && own->log_epoch >= other->epoch) {
+    if (is_receiving_log(own) && own->log_epoch >= other->epoch) {
         return MEETING_REFUSE;
     }
-    return MEETING_YIELD;
+    return has_lost_for_lack_of_log(own, other) ? MEETING_REFUSE : MEETING_YIELD;
 }
 
 bool branch_accepts_removal(const struct branch *own, const struct branch *other)
 {
+    if (has_lost_for_lack_of_log(own, other) && own->epoch > other->epoch) {
+        return false;
+    }
     return (other->serves || !branch_wins(own, other)) && RULE(T4_REMOVAL);
 }
 

@@ -20,8 +20,12 @@ struct branch
     uint64_t takeover_number; /* the terms under which a node of a pair last took over, or 0 */
     uint64_t takeover_node;   /* the id of that node */
     int64_t revised_ms;       /* the Unix time of the last change of the configuration */
+    int64_t taken_over_ms;    /* the Unix time of the last takeover by hand, or 0 */
     bool has_changes;         /* The configuration was changed after the last takeover. */
     bool serves;
+    /* The node's data format is at least DATED_BRANCH_FORMAT. Unless both nodes say so, both use the order of
+     * format 8, because one of the branches may have a node that knows no other. */
+    bool is_dated;
 };
 
 /* What a node does when it meets a member. */
@@ -34,10 +38,12 @@ enum meeting
     MEETING_YIELD,  /* The node gives up its branch, although Raft would not make it do so. */
 };
 
-/* Describes the branch of a node that has `table`, and whose Raft term is in `epoch`. */
+/* Describes the branch of a node that has `table`, and whose Raft term is in `epoch`. The caller sets
+ * `is_dated`, because the table of a node that is starting may still be in an older format. */
 struct branch branch_describe(const struct table *table, uint32_t epoch, bool serves);
 
-/* Returns whether `own` wins against `other`. Of two different branches, exactly one wins. */
+/* Returns whether `own` wins against `other`. Of two different branches, exactly one wins, and three
+ * dated branches form no cycle. */
 bool branch_wins(const struct branch *own, const struct branch *other);
 
 /* Returns what a node of the branch `own` does when it meets a member of the branch `other`. */

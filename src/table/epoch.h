@@ -2,13 +2,16 @@
 #define VIPD_TABLE_EPOCH_H
 
 /* An administrator's takeover begins a new epoch of the cluster (docs/design/takeover.md). The logs of two
- * epochs may contradict each other, and then the higher epoch wins.
+ * epochs may contradict each other, and table/branch.h decides which one wins.
  *
  * The epoch is the upper half of Raft's term. It consists of the number of takeovers, and of a rank that is
  * higher for a lower node id. Two nodes that take over independently therefore never use the same term. */
 
 #include <stdbool.h>
 #include <stdint.h>
+
+/* Before this format, the table lacks the time of a takeover, and branches are not ordered by time. */
+#define DATED_BRANCH_FORMAT 9
 
 #define EPOCH_TERM_BITS 32
 #define EPOCH_RANKS 4096u
@@ -19,6 +22,7 @@ struct epoch
     uint32_t number;  /* 0 until the first takeover by an administrator */
     uint64_t index;   /* the log index of the command that began the epoch */
     uint64_t awaited; /* the running members, by slot, that may still have a lease of the previous epoch */
+    int64_t begun_ms; /* the Unix time of the takeover, or 0 */
 };
 
 static inline uint32_t epoch_from_term(uint64_t term)

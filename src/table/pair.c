@@ -54,6 +54,9 @@ static void begin_epoch(const struct apply *apply)
     }
     int voter = __builtin_ctzll(table->voters);
     table->epoch = (struct epoch){.number = command->epoch, .index = apply->index};
+    if (table->format >= DATED_BRANCH_FORMAT) {
+        table->epoch.begun_ms = MAX(apply->command->at_ms, 0);
+    }
     FOR_EACH_NODE(slot, node, table) {
         if (slot != voter && node->listed && !has_bit(command->off, slot)) {
             table->epoch.awaited |= 1ull << slot;

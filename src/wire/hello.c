@@ -132,6 +132,9 @@ static struct value *write_branch(struct value_arena *arena, const struct branch
     value_put_uint(arena, map, "revised_ms", (uint64_t)MAX(branch->revised_ms, 0));
     value_put_bool(arena, map, "has_changes", branch->has_changes);
     value_put_bool(arena, map, "serves", branch->serves);
+    if (branch->is_dated) {
+        value_put_uint(arena, map, "taken_over_ms", (uint64_t)MAX(branch->taken_over_ms, 0));
+    }
     return map;
 }
 
@@ -300,7 +303,8 @@ static bool read_branch(const struct value *map, struct hello *hello)
     uint64_t epoch = value_get_uint(branch, "epoch", UINT64_MAX);
     uint64_t log_epoch = value_get_uint(branch, "log_epoch", UINT64_MAX);
     uint64_t revised_ms = value_get_uint(branch, "revised_ms", 0);
-    if (epoch > EPOCH_MAX || log_epoch > EPOCH_MAX || revised_ms > INT64_MAX) {
+    uint64_t taken_over_ms = value_get_uint(branch, "taken_over_ms", 0);
+    if (epoch > EPOCH_MAX || log_epoch > EPOCH_MAX || revised_ms > INT64_MAX || taken_over_ms > INT64_MAX) {
         return false;
     }
     hello->has_branch = true;
@@ -309,6 +313,8 @@ static bool read_branch(const struct value *map, struct hello *hello)
     hello->branch.takeover_number = value_get_uint(branch, "takeover_number", 0);
     hello->branch.takeover_node = value_get_uint(branch, "takeover_node", 0);
     hello->branch.revised_ms = (int64_t)revised_ms;
+    hello->branch.taken_over_ms = (int64_t)taken_over_ms;
+    hello->branch.is_dated = value_get(branch, "taken_over_ms") != NULL;
     hello->branch.has_changes = value_get_bool(branch, "has_changes", false);
     hello->branch.serves = value_get_bool(branch, "serves", false);
     return true;

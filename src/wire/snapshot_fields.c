@@ -36,7 +36,8 @@ static FIELDS(TAKEOVER,
 static FIELDS(EPOCH,
     UINT_UPTO(epoch, number, EPOCH_MAX),
     UINT(epoch, index),
-    UINT(epoch, awaited));
+    UINT(epoch, awaited),
+    INT_FROM(epoch, begun_ms, 0, INT64_MAX, .since = 9));
 
 static FIELDS(KIND_CHANGE,
     UINT(kind_change, index),

@@ -200,8 +200,10 @@ static struct branch describe_branch(const struct sim_node *node)
 {
     const struct table *table =
         processes[node->slot].needs_whole_log ? yield_get_stored_table(node) : node->table;
+    struct branch branch = pair_describe_branch(node->core, table, get_epoch(node), clock_own(node));
 
-    return pair_describe_branch(node->core, table, get_epoch(node), clock_own(node));
+    branch.is_dated = true; /* Every simulated cluster is founded in the newest format. */
+    return branch;
 }
 
 static struct log_position get_heard_log(const struct sim_node *node, uint64_t id)

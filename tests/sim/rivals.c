@@ -165,11 +165,9 @@ bool rivals_may_both_hold(int host, int other, int address)
 
 void rivals_check_defeat(const struct sim_node *node, const struct branch *own, const struct branch *other)
 {
-    bool has_revived_old_configuration =
-        epoch_count_takeovers(other->epoch) > epoch_count_takeovers(own->epoch) && other->has_changes &&
-        other->revised_ms > own->revised_ms;
+    bool has_later_change = other->revised_ms > MAX(own->revised_ms, own->taken_over_ms);
 
-    if (own->serves && holds_any_vip(node) && !other->serves && !has_revived_old_configuration) {
+    if (own->serves && holds_any_vip(node) && !other->serves && !has_later_change) {
         world_violated(VIOLATION_SAFETY, "%c loses its VIPs to a branch that does not serve",
                        'a' + node->slot);
     }

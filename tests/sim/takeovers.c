@@ -186,7 +186,8 @@ void takeovers_handle_input(struct sim_node *node)
                                      .epoch = {.news = EPOCH_OWN_TAKEOVER,
                                                .number = is_alone ? epoch : 0,
                                                .is_forced = world.calm}});
-    if (replica_begin_epoch(node->consensus, stored, epoch, named, 0, clock_own(node) / MS) != 0) {
+    uint64_t now_ms = clock_own(node) / MS;
+    if (replica_begin_epoch(node->consensus, stored, epoch, named, (int64_t)now_ms, now_ms) != 0) {
         return;
     }
     world_note("begins an epoch", node->slot, epoch, named);

@@ -51,8 +51,11 @@ static struct branch describe_own_branch(const struct branches *branches)
     const struct context *context = branches->context;
     const struct table *table =
         branches->needs_whole_log ? fsm_get_stored_table(branches->deps.fsm) : context->table;
+    struct branch branch =
+        pair_describe_branch(context->core, table, epoch_from_term(get_term(branches)), daemon_now());
 
-    return pair_describe_branch(context->core, table, epoch_from_term(get_term(branches)), daemon_now());
+    branch.is_dated = storage_format(branches->deps.storage) >= DATED_BRANCH_FORMAT;
+    return branch;
 }
 
 void branches_fill_hello(const struct branches *branches, struct hello *hello)

@@ -44,6 +44,9 @@ struct branch pair_describe_branch(const struct core *core, const struct table *
 /* Returns whether this node has taken over from the other node, and has changed the configuration since. */
 bool pair_has_changes_since_takeover(const struct core *core);
 
+/* Returns the time of the configuration's last change if this node's heartbeats must report it, or else 0. */
+int64_t pair_get_reported_revision_ms(const struct core *core);
+
 /* These functions handle the result of an arbiter program (EV_ARBITER), and a reply of the gateway or the
  * other node to an ARP or ND probe (EV_PRESENCE). */
 void pair_handle_arbiter_event(struct core *core, const struct event *event);

@@ -35,6 +35,7 @@ void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat)
     heartbeat->claimed_number = may_report_claim(core) ? core->pair.claimed_number : 0;
     heartbeat->takeover_number = pair_get_own_takeover_number(core);
     heartbeat->has_changes = pair_has_changes_since_takeover(core);
+    heartbeat->revised_ms = pair_get_reported_revision_ms(core);
 }
 
 /* ---------------------------------------------------------------- Helpers for deciding when to take over */

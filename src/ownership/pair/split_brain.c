@@ -81,6 +81,7 @@ struct branch pair_describe_branch(const struct core *core, const struct table *
     if (core->pair.yield_at != 0) {
         branch.has_changes = false;
         branch.revised_ms = 0;
+        branch.taken_over_ms = 0;
     }
     return branch;
 }
@@ -91,14 +92,35 @@ bool pair_has_changes_since_takeover(const struct core *core)
            branch_describe(core->table, core->table->epoch.number, true).has_changes;
 }
 
+int64_t pair_get_reported_revision_ms(const struct core *core)
+{
+    if (core->table->format < DATED_BRANCH_FORMAT || pair_get_own_takeover_number(core) == 0) {
+        return 0;
+    }
+    return core->table->revised_ms;
+}
+
+static struct branch describe_serving_node(uint32_t epoch, uint64_t id, int64_t revised_ms)
+{
+    return (struct branch){.epoch = epoch,
+                           .takeover_node = id,
+                           .revised_ms = revised_ms,
+                           .serves = true,
+                           .is_dated = revised_ms != 0};
+}
+
 /* Heartbeats arrive only from a node that has accepted this one, or has kept running since before the
- * takeovers. So both count as serving. Between two epochs, rule T2 has already decided. */
+ * takeovers. So both count as serving. Between two epochs, rule T2 has already ended the lower one's lease.
+ * If that one has the later change, both nodes keep their logs until a hello decides. */
 static bool wins_against_sender(const struct core *core, const struct heartbeat *heartbeat)
 {
     uint32_t epoch = core->table->epoch.number;
-    struct branch own = {.epoch = epoch, .takeover_node = core->self, .serves = true};
-    struct branch other = {.epoch = heartbeat->epoch, .takeover_node = heartbeat->from, .serves = true};
+    struct branch own = describe_serving_node(epoch, core->self, pair_get_reported_revision_ms(core));
+    struct branch other = describe_serving_node(heartbeat->epoch, heartbeat->from, heartbeat->revised_ms);
 
+    if (epoch > heartbeat->epoch) {
+        return true;
+    }
     if (heartbeat->epoch == epoch && core->table->format >= BRANCH_FORMAT) {
         own.has_changes = pair_has_changes_since_takeover(core);
         other.has_changes = heartbeat->has_changes;

@@ -298,6 +298,30 @@ static void test_loser_of_a_split_brain_yields(void **state)
     assert_true(yields_to(bed, begin_split_brain(bed), UINT64_MAX));
 }
 
+static void test_heartbeats_make_no_node_yield_that_has_the_later_change(void **state)
+{
+    struct bed *bed = *state;
+    struct heartbeat beat = begin_split_brain(bed);
+
+    bed->table->format = FORMAT_LAST;
+    bed->table->revised_ms = 2;
+    beat.revised_ms = 1;
+    assert_false(yields_to(bed, beat, UINT64_MAX));
+}
+
+static void test_within_one_epoch_the_lower_id_yields_to_a_later_change(void **state)
+{
+    struct bed *bed = *state;
+    struct heartbeat beat = begin_split_brain(bed);
+
+    bed->table->format = FORMAT_LAST;
+    beat.epoch = 0;
+    beat.has_changes = true;
+    beat.revised_ms = 2;
+    assert_true(pair_has_changes_since_takeover(bed->core));
+    assert_true(yields_to(bed, beat, UINT64_MAX));
+}
+
 static void test_loser_of_a_split_brain_wins_no_later_comparison(void **state)
 {
     struct bed *bed = *state;
@@ -364,6 +388,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_yields, set_up_pair_with_gateway,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_yields_only_to_a_winner_that_goes_on,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_heartbeats_make_no_node_yield_that_has_the_later_change,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_within_one_epoch_the_lower_id_yields_to_a_later_change,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_wins_no_later_comparison,
                                         set_up_pair_with_gateway, tear_down_core),

@@ -424,6 +424,9 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
     if (table->epoch.number != 0) {
         hash = digest_number(digest_number(digest_number(hash, table->epoch.number), table->epoch.index), table->epoch.awaited);
     }
+    if (table->epoch.begun_ms != 0) {
+        hash = digest_number(hash, (uint64_t)table->epoch.begun_ms);
+    }
     if (table->pair.number != 0 || table->takeover.number != 0 || table->settings.arbiter[0] != '\0') {
         hash = digest_text(digest_text(digest_number(hash, table->pair.number), table->pair.arbiter), table->settings.arbiter);
         hash = digest_number(digest_number(hash, table->pair.promise_ms), table->takeover.index);
