@@ -127,7 +127,7 @@ void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
     const struct table *table = stateless_get_vip_table(node);
     int vip = table_vip_by_addr(table, &event.foreign.addr);
 
-    if (vip == SLOT_NONE || from == node->slot || (is_probe && !core_probing(node->core, vip))) {
+    if (vip == SLOT_NONE || from == node->slot || (is_probe && !core_heeds_probes(node->core, vip))) {
         return;
     }
     if (table->vips[vip].owner != members_slot(table, node->slot) && !node->kernel.addresses[address].present &&

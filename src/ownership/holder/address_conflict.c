@@ -87,6 +87,25 @@ static bool is_mac_of_member(const struct core *core, const uint8_t mac[MAC_SIZE
     return conflict_watch_find_member(core, mac) != SLOT_NONE;
 }
 
+static void start_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    const struct vip *row = &core->table->vips[vip];
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
+    struct action *action = core_act(actions, ACT_PROBE, 0);
+
+    action->probe.vip = (uint16_t)vip;
+    action->probe.moved = row->moved;
+    action->probe.interval_ms = get_probe_interval_ms(&core->table->timing, row);
+    watch->is_probing = true;
+    watch->seeks_rival = roll_call_must_probe(core) && watch->found.kind != CONFLICT_DEFENDED;
+    if (watch->seeks_rival && !conflict_watch_needs_first_probe(core, vip) &&
+        (watch->found.kind == CONFLICT_NONE || watch->found.is_rival)) {
+        action->probe.interval_ms = conflict_watch_get_interval_ms(&core->table->timing);
+    }
+    watch->probe_at = now + core_probe_ms(&core->table->timing, row) * MS + TENURE_RESULT_TIMEOUT_NS;
+    tenure_set_watched(core, vip, true);
+}
+
 /* ---------------------------------------------------------------- Claims of other hosts */
 
 /* Records the claim of a host outside the cluster. Returns whether the VIP has a conflict afterwards. */
@@ -130,6 +149,20 @@ static void close_fence_until_acked(struct core *core, time_ns now)
     core->due.vips = true;
 }
 
+/* Handles another host's probe while this node is not probing. Returns whether it counts as a claim. That is
+ * the case only if both hosts are about to take the address (RFC 5227, 2.1.1). */
+static bool handle_probe(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
+{
+    (void)ceding_record_bid(core, vip, conflict_watch_find_member(core, event->foreign.mac), event->now);
+    if (!rival_must_answer_probe(core, vip, event)) {
+        return rival_is_vip_being_taken(core, vip);
+    }
+    /* Unlike an announcement, a probe needs no lease, and sends no client to a node without the address. */
+    start_probe(core, vip, event->now, actions);
+    conflict_watch_get(core, vip)->seeks_rival = false; /* The rival's next probes are no claims. */
+    return false;
+}
+
 void address_conflict_handle_claim(struct core *core, const struct event *event, struct actions *actions)
 {
     int slot = table_vip_by_addr(core->table, &event->foreign.addr);
@@ -137,10 +170,8 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return;
     }
     unsigned vip = (unsigned)slot;
-    if (event->foreign.probes && !core_probing(core, slot)) {
-        (void)ceding_record_bid(core, vip, conflict_watch_find_member(core, event->foreign.mac), event->now);
-        return; /* A probe is a conflict only if both hosts are about to take the address (RFC 5227, 2.1.1).
-                 */
+    if (event->foreign.probes && !core_probing(core, slot) && !handle_probe(core, vip, event, actions)) {
+        return;
     }
     bool is_rival = rival_record_claim(core, vip, event, actions);
     if (link_decision_handle_claim(core, vip, event, actions) || is_rival) {
@@ -206,25 +237,6 @@ void address_conflict_defend(struct core *core, time_ns now, struct actions *act
 }
 
 /* ---------------------------------------------------------------- Probes */
-
-static void start_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
-{
-    const struct vip *row = &core->table->vips[vip];
-    struct conflict_watch *watch = conflict_watch_get(core, vip);
-    struct action *action = core_act(actions, ACT_PROBE, 0);
-
-    action->probe.vip = (uint16_t)vip;
-    action->probe.moved = row->moved;
-    action->probe.interval_ms = get_probe_interval_ms(&core->table->timing, row);
-    watch->is_probing = true;
-    watch->seeks_rival = roll_call_must_probe(core) && watch->found.kind != CONFLICT_DEFENDED;
-    if (watch->seeks_rival && !conflict_watch_needs_first_probe(core, vip) &&
-        (watch->found.kind == CONFLICT_NONE || watch->found.is_rival)) {
-        action->probe.interval_ms = conflict_watch_get_interval_ms(&core->table->timing);
-    }
-    watch->probe_at = now + core_probe_ms(&core->table->timing, row) * MS + TENURE_RESULT_TIMEOUT_NS;
-    tenure_set_watched(core, vip, true);
-}
 
 /* Returns whether the VIP's conflict outlasts a probe without a reply. */
 static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns now)

@@ -3,6 +3,7 @@
 #include "ownership/holder/ceding.h"
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/rival.h"
 #include "ownership/holder/link_candidates.h"
 #include "table/stateless.h"
 
@@ -107,5 +108,9 @@ int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *add
 
 bool core_heeds_probes(const struct core *core, int vip)
 {
-    return core_probing(core, vip) || (vip >= 0 && is_own_governed_vip(core, (unsigned)vip));
+    if (vip < 0) {
+        return false;
+    }
+    return core_probing(core, vip) || is_own_governed_vip(core, (unsigned)vip) ||
+           rival_is_vip_being_taken(core, (unsigned)vip);
 }

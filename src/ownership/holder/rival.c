@@ -59,12 +59,40 @@ static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_
     return roll_call_is_accounted_for(core, conflict_watch_find_member(core, mac));
 }
 
+bool rival_is_vip_being_taken(const struct core *core, unsigned vip)
+{
+    time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
+
+    if (!roll_call_must_probe(core) || !tenure_is_current(core, vip) || unanswered_at == 0) {
+        return false;
+    }
+    if (bit_get(core->agent.present, vip)) {
+        return bit_get(core->agent.late, vip);
+    }
+    return core->last_now < unanswered_at + UNANSWERED_VALID_NS;
+}
+
+bool rival_must_answer_probe(const struct core *core, unsigned vip, const struct event *event)
+{
+    return bit_get(core->agent.late, vip) && rival_is_vip_being_taken(core, vip) &&
+           !is_mac_of_own_branch(core, event->foreign.mac);
+}
+
+static bool is_looking_for_rival(const struct core *core, unsigned vip, const struct event *event)
+{
+    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
+
+    if (watch->found.is_rival || (watch->is_probing && watch->seeks_rival)) {
+        return true;
+    }
+    return event->foreign.probes && !bit_get(core->agent.present, vip) && rival_is_vip_being_taken(core, vip);
+}
+
 bool rival_record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
 {
     struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-    if (!tenure_is_current(core, vip) ||
-        !(watch->found.is_rival || (watch->is_probing && watch->seeks_rival))) {
+    if (!tenure_is_current(core, vip) || !is_looking_for_rival(core, vip, event)) {
         return false;
     }
     bool is_ordinary_probe = conflict_watch_needs_first_probe(core, vip) ||
@@ -80,7 +108,7 @@ bool rival_record_claim(struct core *core, unsigned vip, const struct event *eve
         return true;
     }
     watch->seen_at = event->now;
-    if (watch->is_probing) {
+    if (watch->is_probing || watch->found.kind == CONFLICT_NONE) {
         watch->is_probing = false;
         watch->probe_at = event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS;
     }

@@ -19,6 +19,14 @@ bool rival_may_have_vip(const struct core *core, unsigned vip);
 /* Returns whether this node is returning, and has yet to probe the address that it has adopted. */
 bool rival_delays_adopted_vip(const struct core *core, unsigned vip);
 
+/* Returns whether this node is returning, has probed the VIP without a reply, and does not have the address
+ * yet. Its kernel then answers no probe, so a rival that starts now would find the VIP free too. */
+bool rival_is_vip_being_taken(const struct core *core, unsigned vip);
+
+/* Returns whether the sender of this probe may be a rival, and this node has already asked its kernel for the
+ * address. It cannot withdraw that request, so it must show the rival that the VIP is taken. */
+bool rival_must_answer_probe(const struct core *core, unsigned vip, const struct event *event);
+
 /* Handles an EV_FOREIGN while this node looks for a rival. Returns false if the claim is an ordinary one. */
 bool rival_record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions);
 

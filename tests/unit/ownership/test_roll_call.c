@@ -332,6 +332,61 @@ static void test_a_rival_that_has_lost_is_probed_again_at_once(void **state)
     assert_true(site->is_added);
 }
 
+static void hear_probe(struct site *site, const uint8_t mac[MAC_SIZE])
+{
+    struct event event = {.type = EV_FOREIGN,
+                          .foreign = {.addr = site->bed->table->vips[VIP].address.addr, .probes = true}};
+
+    memcpy(event.foreign.mac, mac, MAC_SIZE);
+    if (core_heeds_probes(site->bed->core, VIP)) {
+        step(site, event);
+    }
+}
+
+static bool has_rival(const struct site *site)
+{
+    return site->bed->core->agent.tenures[VIP].conflict.found.is_rival;
+}
+
+static void test_a_probe_is_answered_while_the_kernel_adds_the_address(void **state)
+{
+    struct site *site = open_site(3, state);
+    const struct addr *addr = &site->bed->table->vips[VIP].address.addr;
+
+    start(site, false);
+    run_for(site, 100);
+    step(site, (struct event){.type = EV_KERNEL, .kernel = {.addr = *addr, .present = true, .late = true}});
+    hear_probe(site, site->bed->table->nodes[NODE_B].links[0].mac);
+    assert_int_equal(site->n_probes, 1); /* Node b is in this branch. */
+
+    hear_probe(site, STRANGER);
+    hear_probe(site, STRANGER);
+    assert_int_equal(site->n_probes, 2);
+    bed_kernel(site->bed, VIP, true);
+    run_for(site, 100);
+    assert_false(has_rival(site));
+    assert_int_equal(site->n_removals, 0);
+}
+
+static void test_a_probe_during_the_hook_leaves_the_vip_to_the_rival(void **state)
+{
+    struct site *site = open_site(3, state);
+    const struct hook hooks[HOOK_POINTS_N] = {
+        [HOOK_BEFORE_TAKE] = {.program = "promote", .timeout_ms = 1000}};
+
+    table_set_vip_hooks(site->bed->table, VIP, hooks);
+    start(site, false);
+    run_for(site, 100);
+    assert_true(site->n_hooks > 0 && !site->is_added);
+    hear_probe(site, site->bed->table->nodes[NODE_B].links[0].mac);
+    assert_false(has_rival(site));
+
+    hear_probe(site, STRANGER);
+    run_for(site, 3000);
+    assert_true(has_rival(site));
+    assert_false(site->is_added);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -349,6 +404,8 @@ int main(void)
         cmocka_unit_test_teardown(test_serving_unopposed_confirms_until_the_lease_is_lost, close_site),
         cmocka_unit_test_teardown(test_a_takeover_probes_and_only_force_overrules_a_member, close_site),
         cmocka_unit_test_teardown(test_a_rival_that_has_lost_is_probed_again_at_once, close_site),
+        cmocka_unit_test_teardown(test_a_probe_is_answered_while_the_kernel_adds_the_address, close_site),
+        cmocka_unit_test_teardown(test_a_probe_during_the_hook_leaves_the_vip_to_the_rival, close_site),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
