@@ -434,6 +434,7 @@ struct core
         bool waits_with_all;  /* The wait also delays the VIPs that can be probed. */
         bool is_confirmed;    /* This node is not returning. */
         bool is_certain;      /* No other branch can exist, so the confirmation does not lapse. */
+        bool has_joined_running_branch; /* The first member that responded was confirmed, and this node was not. */
         bool has_taken_over;  /* An administrator has taken over here, and this node is not confirmed yet. */
         bool is_forced;       /* That takeover had --force. */
         bool has_inherited_lease; /* The adopted addresses were held without a gap, and need no probe. */

@@ -38,6 +38,12 @@ enum meeting
     MEETING_YIELD,  /* The node gives up its branch, although Raft would not make it do so. */
 };
 
+/* Returns whether the node gives up its branch in this meeting. */
+static inline bool branch_is_defeat(enum meeting meeting)
+{
+    return meeting == MEETING_FOLLOW || meeting == MEETING_YIELD;
+}
+
 /* Describes the branch of a node that has `table`, and whose Raft term is in `epoch`. The caller sets
  * `is_dated`, because the table of a node that is starting may still be in an older format. */
 struct branch branch_describe(const struct table *table, uint32_t epoch, bool serves);

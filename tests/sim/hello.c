@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "daemon/cluster/admission_rules.h"
+#include "ownership/holder/roll_call.h"
 #include "ownership/pair/pair.h"
 #include "ownership/lease/epoch.h"
 #include "sim.h"
@@ -232,6 +233,7 @@ static struct admission_self describe_self(const struct sim_node *node)
         .has_founding_peers = !node->out && node->id == (uint64_t)node->slot + 1,
         .runs_raft = true,
         .knows_all_members = node->replica.caught_up && has_leader && !epoch_is_outdated(node->core),
+        .may_lack_members = roll_call_may_lack_members(node->core),
         .ms_since_join = (world.now - node->started_at) / MS,
     };
 }
@@ -422,10 +424,12 @@ static bool is_admitted(struct sim_node *node, int from, const struct hello *hel
 {
     const struct admission_self self = describe_self(node);
     int slot = table_node_by_id(node->table, hello->from);
+    struct comparison comparison = compare_branches(node, from, hello);
     const struct admission_peer peer = {.name = slot != SLOT_NONE ? node->table->nodes[slot].name : "?",
                                         .log = get_heard_log(node, hello->from),
                                         .matches_credential = true,
-                                        .is_unknown = !hello_lists(node->slot, from)};
+                                        .is_unknown = !hello_lists(node->slot, from),
+                                        .has_winning_branch = branch_is_defeat(comparison.meeting)};
 
     if (hello->to != node->id) {
         return false;
@@ -438,7 +442,7 @@ static bool is_admitted(struct sim_node *node, int from, const struct hello *hel
         world_say(node->slot, "refuses %s: %s", hello->name, decision.reason);
         return false;
     }
-    const struct comparison comparison = compare_branches(node, from, hello);
+    comparison.is_trusted |= decision.is_believed_stranger;
     report_comparison(node, from, &comparison);
     return comparison.meeting != MEETING_REFUSE && comparison.meeting != MEETING_YIELD;
 }

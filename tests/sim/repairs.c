@@ -97,31 +97,13 @@ static bool is_in_abandoned_epoch(const struct sim_node *node, const struct tabl
     return epoch > table->epoch.number;
 }
 
-/* A node that leads knows its members, so it believes no node that has joined only the other branch. */
-static bool leads_without_any_member_of(const struct sim_node *node, const struct table *table)
-{
-    if (!node_leads(node)) {
-        return false;
-    }
-    for (int host = 0; host < world.n; host++) {
-        if (host != node->slot && is_member(table, host) && is_member(node->table, host)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Returns whether the node's own branch has removed the leader, has given its id to another node, or knows no
- * node of the leader's branch. */
+/* Returns whether the node's own branch has removed the leader, or has given its id to another node. */
 static bool cannot_accept_leader(const struct sim_node *node, const struct sim_node *leader)
 {
     if (node->table->cluster_id == 0 || node->table->epoch.number == leader->table->epoch.number) {
         return false;
     }
-    if (leader->id >= node->table->next_id) {
-        return leads_without_any_member_of(node, leader->table);
-    }
-    return !is_member(node->table, leader->slot);
+    return leader->id < node->table->next_id && !is_member(node->table, leader->slot);
 }
 
 static bool is_serving(const struct sim_node *node)

@@ -6,6 +6,7 @@
 #include "daemon/cluster/branches.h"
 #include "daemon/cluster/lost_alerts.h"
 #include "daemon/cluster/yield.h"
+#include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
 #include "table/format.h"
 
@@ -90,6 +91,7 @@ static struct admission_self collect_own_admission_state(const struct admission 
         .runs_raft = raft_node_consensus(admission->deps.raft) != NULL,
         .knows_all_members = context->table->format >= CREDENTIALS_FORMAT && context->caught_up &&
                              has_leader && !epoch_is_outdated(context->core),
+        .may_lack_members = context->caught_up && roll_call_may_lack_members(context->core),
         .ms_since_join = daemon_now_ms() - admission->joined_ms,
     };
 }
@@ -130,7 +132,8 @@ static bool is_from_wrong_address(const struct admission *admission, const struc
 
 static struct admission_decision decide_admission_of_member(const struct admission *admission,
                                                             const struct hello *hello,
-                                                            const struct addr *from)
+                                                            const struct addr *from,
+                                                            const struct branch_comparison *comparison)
 {
     const struct admission_self self = collect_own_admission_state(admission);
     struct admission_peer peer = {
@@ -139,6 +142,7 @@ static struct admission_decision decide_admission_of_member(const struct admissi
         .log = get_peer_last_log_position(admission->context, hello->from),
         .matches_credential = credentials_hello_key_matches(admission->deps.credentials, hello),
         .is_unknown = credentials_is_unknown_peer(admission->deps.credentials, hello->from),
+        .has_winning_branch = !comparison->has_only_epochs && branch_is_defeat(comparison->meeting),
     };
     struct peer_info info;
 
@@ -421,13 +425,14 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
                           char reason[HELLO_REASON_SIZE])
 {
     struct members *members = admission->deps.members;
+    struct branch_comparison comparison = branches_compare(admission->branches, hello);
     struct admission_decision decision;
     uint64_t joining_id;
 
     if (hello->from == HELLO_JOINING) {
         decision = decide_admission_of_joining_node(admission, hello, &joining_id);
     } else {
-        decision = decide_admission_of_member(admission, hello, from);
+        decision = decide_admission_of_member(admission, hello, from, &comparison);
     }
     if (decision.exclusion != EXCLUSION_NONE) {
         count_exclusion_claim_and_maybe_stop(admission, decision.exclusion, hello);
@@ -442,7 +447,8 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
         text_copy(reason, HELLO_REASON_SIZE, decision.reason);
         return -EACCES;
     }
-    if (!branches_admit(admission->branches, hello, reason)) {
+    comparison.is_believed |= decision.is_believed_stranger;
+    if (!branches_admit(admission->branches, &comparison, hello, reason)) {
         return -EACCES;
     }
     if (hello->from == admission->excluded_by) {

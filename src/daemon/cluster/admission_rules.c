@@ -44,6 +44,17 @@ bool admission_was_sender_removed(const struct table *table, const struct hello 
 }
 
 /*
+ * Returns whether the hello's sender may have joined a winning branch while this node was off. All members
+ * that this node knows may have left that branch, so this node could not learn of it from a member.
+ */
+static bool believes_stranger(const struct admission_self *self, const struct admission_peer *peer,
+                              const struct hello *hello)
+{
+    /* A lower id is that of a member, or of a node that this branch has removed. */
+    return self->may_lack_members && peer->has_winning_branch && hello->from >= self->table->next_id;
+}
+
+/*
  * Returns whether a node's Raft log now ends earlier than it did in a previous run of its daemon, as after a
  * restore from a backup. Such a node may have forgotten votes and lease promises. In normal operation the
  * end of a log only advances, compared by term and then by index, even when Raft truncates the log.
@@ -141,7 +152,8 @@ static bool check_membership(const struct admission_self *self, const struct adm
         }
         return true;
     }
-    bool would_know_member = self->knows_all_members;
+    bool is_believed_stranger = believes_stranger(self, peer, hello);
+    bool would_know_member = self->knows_all_members && !is_believed_stranger;
     if (awaits_first_table) {
         would_know_member = peer->is_unknown && self->ms_since_join < ADMISSION_VOTERS_ONLY_MS;
     }
@@ -155,6 +167,7 @@ static bool check_membership(const struct admission_self *self, const struct adm
      * if it was added after the snapshot.
      */
     decision->is_unlisted_member = true;
+    decision->is_believed_stranger = is_believed_stranger;
     return true;
 }
 

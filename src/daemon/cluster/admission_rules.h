@@ -60,6 +60,7 @@ struct admission_self
     bool runs_raft;
     /* The table is up to date and lists the leader, so any missing member will appear in it soon. */
     bool knows_all_members;
+    bool may_lack_members;  /* roll_call_may_lack_members() */
     uint64_t ms_since_join; /* time since joining, or since the daemon's start if it joined earlier */
 };
 
@@ -71,6 +72,7 @@ struct admission_peer
     struct log_position log;     /* the end of the peer's Raft log, from its last heartbeat */
     bool matches_credential;     /* The hello has the public key on record, or none is on record. */
     bool is_unknown;             /* The keys of other members are on record, but none for this id. */
+    bool has_winning_branch;     /* The hello describes another branch, which wins against this node's. */
     const struct addr *expected; /* the address that the peer must use, if it used another one; else NULL */
 };
 
@@ -81,6 +83,8 @@ struct admission_decision
     enum exclusion exclusion;       /* why the hello shows this node to be excluded, or EXCLUSION_NONE */
     /* The sender is accepted as a member although the table does not list it yet. */
     bool is_unlisted_member;
+    /* The sender has joined only another branch. This node gives up its own branch on that sender's word. */
+    bool is_believed_stranger;
 };
 
 /* Decides whether to admit a peer that already has a node id, based on its hello message. */

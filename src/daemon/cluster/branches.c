@@ -80,6 +80,7 @@ struct branch_comparison branches_compare(struct branches *branches, const struc
         hello->cluster_id != storage_cluster_id(branches->deps.storage)) {
         return comparison;
     }
+    comparison.is_believed = credentials_is_sender_trusted(branches->deps.credentials, hello);
     comparison.has_only_epochs = !hello->has_branch || !describes_branch(branches);
     if (comparison.has_only_epochs) {
         comparison.own = describe_epoch(term);
@@ -107,7 +108,7 @@ void branches_report(const struct branches *branches, const struct branch_compar
                   .serves = other->serves},
     };
 
-    if (!credentials_is_sender_trusted(branches->deps.credentials, hello)) {
+    if (!comparison->is_believed) {
         return;
     }
     switch (comparison->meeting) {
@@ -135,12 +136,11 @@ void branches_report(const struct branches *branches, const struct branch_compar
     context_post_event(branches->context, &event);
 }
 
-bool branches_admit(struct branches *branches, const struct hello *hello, char reason[HELLO_REASON_SIZE])
+bool branches_admit(const struct branches *branches, const struct branch_comparison *comparison,
+                    const struct hello *hello, char reason[HELLO_REASON_SIZE])
 {
-    const struct branch_comparison comparison = branches_compare(branches, hello);
-
-    branches_report(branches, &comparison, hello);
-    switch (comparison.meeting) {
+    branches_report(branches, comparison, hello);
+    switch (comparison->meeting) {
     case MEETING_SAME_BRANCH:
     case MEETING_LEAD:
     case MEETING_FOLLOW:

@@ -29,6 +29,7 @@ struct branch_comparison
     struct branch own, other;
     enum meeting meeting;
     bool has_only_epochs; /* One of the two nodes has a data format without branches. */
+    bool is_believed;     /* The sender is a member, or the caller has another reason to believe it. */
 };
 
 struct branches *branches_new(const struct context *context, const struct branches_deps *deps);
@@ -45,9 +46,10 @@ struct branch_comparison branches_compare(struct branches *branches, const struc
 void branches_report(const struct branches *branches, const struct branch_comparison *comparison,
                      const struct hello *hello);
 
-/* Compares and reports the branch of a member that could otherwise be admitted. Returns whether the
+/* Reports the comparison with a member that could otherwise be admitted. Returns whether the
  * connection may be used, and otherwise writes the cause to `reason`. */
-bool branches_admit(struct branches *branches, const struct hello *hello, char reason[HELLO_REASON_SIZE]);
+bool branches_admit(const struct branches *branches, const struct branch_comparison *comparison,
+                    const struct hello *hello, char reason[HELLO_REASON_SIZE]);
 
 /* Tells the core if a node that is being refused as no member belongs to a losing branch, and will therefore
  * stop. Such a node cannot prove its identity, but this report only brings a probe forward. */

@@ -93,6 +93,9 @@ void roll_call_record_pause(struct core *core, time_ns length, time_ns now)
 
 static void record_response(struct core *core, int node, bool is_returning)
 {
+    if (core->roll_call.responded == 0) {
+        core->roll_call.has_joined_running_branch = !is_returning && !core->roll_call.is_confirmed;
+    }
     core->roll_call.responded |= 1ull << node;
     if (core->last_now < core->roll_call.backlog_until) {
         return; /* The sender's confirmation may have lapsed since it sent this. */
@@ -129,6 +132,16 @@ bool roll_call_is_accounted_for(const struct core *core, int node)
     bool is_declared_off = core->roll_call.has_taken_over && core->roll_call.is_forced;
 
     return node != SLOT_NONE && (is_declared_off || in_set(core->roll_call.responded, node));
+}
+
+bool roll_call_may_lack_members(const struct core *core)
+{
+    /* A standby hears only from the voters, and a branch that has kept running has voters that can tell. */
+    if (!core->caught_up || !in_set(core->table->voters, core->slot) ||
+        core->roll_call.has_joined_running_branch) {
+        return false;
+    }
+    return !core->roll_call.is_certain && find_absent_members(core) != 0;
 }
 
 /* ---------------------------------------------------------------- The wait for absent members */
@@ -263,6 +276,7 @@ void roll_call_table_changed(struct core *core)
     if (core->roll_call.epoch != core->table->epoch.number) {
         core->roll_call.epoch = core->table->epoch.number;
         core->roll_call.responded = 0;
+        core->roll_call.has_joined_running_branch = false;
         core->roll_call.is_certain = false;
         core->roll_call.is_confirmed = false;
     }

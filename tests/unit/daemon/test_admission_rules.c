@@ -197,6 +197,27 @@ static void test_unlisted_member_is_admitted_only_while_table_may_be_stale(void 
     assert_peer_is_refused(f, "from its address 10.0.0.4", EXCLUSION_NONE);
 }
 
+static void test_stranger_is_believed_only_with_a_winning_branch_while_a_member_is_absent(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hello.from = NEW_NODE;
+    f->peer = (struct admission_peer){.name = "?", .matches_credential = true, .is_unknown = true};
+    f->self.may_lack_members = true;
+    assert_peer_is_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
+
+    f->peer.has_winning_branch = true;
+    assert_true(decide_whether_to_admit_peer(f).is_admitted);
+    assert_true(decide_whether_to_admit_peer(f).is_believed_stranger);
+
+    f->self.may_lack_members = false;
+    assert_peer_is_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
+
+    f->self.may_lack_members = true;
+    f->table.next_id = NEW_NODE + 1;
+    assert_peer_is_refused(f, "was removed", EXCLUSION_NONE);
+}
+
 static void test_joined_node_admits_unknown_peers_after_half_a_minute(void **state)
 {
     struct fixture *f = *state;
@@ -276,6 +297,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_removed_node_is_refused, create_fixture, free_fixture),
         cmocka_unit_test_setup_teardown(test_node_renamed_while_down_is_known_by_its_data_directory,
                                         create_fixture, free_fixture),
+        cmocka_unit_test_setup_teardown(
+            test_stranger_is_believed_only_with_a_winning_branch_while_a_member_is_absent, create_fixture,
+            free_fixture),
         cmocka_unit_test_setup_teardown(test_unlisted_member_is_admitted_only_while_table_may_be_stale,
                                         create_fixture, free_fixture),
         cmocka_unit_test_setup_teardown(test_joined_node_admits_unknown_peers_after_half_a_minute,

@@ -332,6 +332,25 @@ static void test_a_rival_that_has_lost_is_probed_again_at_once(void **state)
     assert_true(site->is_added);
 }
 
+static void test_only_a_branch_that_starts_without_a_member_may_lack_members(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    start(site, false);
+    run_for(site, 100);
+    hear(site, NODE_B, false);
+    assert_true(roll_call_may_lack_members(site->bed->core));
+    hear(site, NODE_C, true);
+    assert_false(roll_call_may_lack_members(site->bed->core));
+    close_site(state);
+
+    site = open_site(3, state);
+    start(site, false);
+    hear(site, NODE_B, false);
+    run_for(site, 100);
+    assert_false(roll_call_may_lack_members(site->bed->core));
+}
+
 static void hear_probe(struct site *site, const uint8_t mac[MAC_SIZE])
 {
     struct event event = {.type = EV_FOREIGN,
@@ -404,6 +423,8 @@ int main(void)
         cmocka_unit_test_teardown(test_serving_unopposed_confirms_until_the_lease_is_lost, close_site),
         cmocka_unit_test_teardown(test_a_takeover_probes_and_only_force_overrules_a_member, close_site),
         cmocka_unit_test_teardown(test_a_rival_that_has_lost_is_probed_again_at_once, close_site),
+        cmocka_unit_test_teardown(test_only_a_branch_that_starts_without_a_member_may_lack_members,
+                                  close_site),
         cmocka_unit_test_teardown(test_a_probe_is_answered_while_the_kernel_adds_the_address, close_site),
         cmocka_unit_test_teardown(test_a_probe_during_the_hook_leaves_the_vip_to_the_rival, close_site),
     };

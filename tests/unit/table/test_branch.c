@@ -112,8 +112,11 @@ static void test_each_rule_of_the_order_decides_a_meeting(void **state)
 static void test_both_nodes_use_the_order_of_format_8_unless_both_are_dated(void **state)
 {
     const struct row rows[] = {
-        {"an empty takeover boots with a changed cluster", make_branch(1, 2, IDLE, 1), {.revised_ms = 3},
-         MEETING_LEAD, MEETING_FOLLOW},
+        {"an empty takeover boots with a changed cluster",
+         make_branch(1, 2, IDLE, 1),
+         {.revised_ms = 3},
+         MEETING_LEAD,
+         MEETING_FOLLOW},
         {"a node returns to the takeover", make_branch(1, 2, SERVES, 1), {0}, MEETING_LEAD, MEETING_FOLLOW},
         {"the lower id starts, and has the later change", make_branch(1, 2, SERVES, 1),
          make_branch(1, 1, CHANGED, 2), MEETING_REFUSE, MEETING_YIELD},
