@@ -565,6 +565,7 @@ struct core
         bool awaits_winner;          /* The loser has yet to see that the winner goes on serving. */
         time_ns announce_at;         /* the earliest time for the winner to announce its VIPs again */
         uint32_t winning_epoch; /* the epoch of the branch to which this node yields */
+        time_ns losing_since, lost_at; /* the first and the last of a series of EPOCH_LOSES_FOR_NOW, or 0 */
     } pair;
 
     /* ---------------------------------------------------------------- Written by leader/ */

@@ -55,6 +55,7 @@ enum epoch_news
     EPOCH_OWN_TAKEOVER,  /* An administrator takes over on this node. The number is 0 if members are awaited. */
     EPOCH_HIGHER_WINS,   /* A member's hello has shown a winning branch in this higher epoch. */
     EPOCH_MUST_YIELD,    /* This node's log contradicts that of the winning branch, which is in this epoch. */
+    EPOCH_LOSES_FOR_NOW, /* The same, but this node may win once it serves (branch_may_win_later()). */
     EPOCH_RIVAL_REFUSED, /* This node has met a node of a losing branch, and has refused it or leads it. */
 };
 

@@ -110,16 +110,20 @@ bool branch_wins(const struct branch *own, const struct branch *other)
 
 /* ---------------------------------------------------------------- What follows from the order */
 
-static bool is_receiving_log(const struct branch *branch)
+bool branch_is_receiving_log(const struct branch *branch)
 {
     return branch->log_epoch != branch->epoch;
 }
 
-/* A node that is still receiving its leader's log cannot date its branch, and so loses every comparison. That
- * is no reason to give the branch up for one that does not serve. */
-static bool has_lost_for_lack_of_log(const struct branch *own, const struct branch *other)
+bool branch_may_win_later(const struct branch *own, const struct branch *other)
 {
-    return are_dated(own, other) && is_receiving_log(own) && !other->serves;
+    struct branch serving = *own;
+
+    if (!are_dated(own, other) || own->epoch <= other->epoch || other->serves) {
+        return false;
+    }
+    serving.serves = true;
+    return branch_is_receiving_log(own) || branch_wins(&serving, other);
 }
 
 enum meeting branch_meet(const struct branch *own, const struct branch *other)
@@ -135,15 +139,15 @@ enum meeting branch_meet(const struct branch *own, const struct branch *other)
     }
     /* This node may have only a part of its log. Its term keeps it from acting on that part (T3), so it must
      * not lower the term to an epoch that this part has reached. */
-    if (is_receiving_log(own) && own->log_epoch >= other->epoch) {
+    if (branch_is_receiving_log(own) && own->log_epoch >= other->epoch) {
         return MEETING_REFUSE;
     }
-    return has_lost_for_lack_of_log(own, other) ? MEETING_REFUSE : MEETING_YIELD;
+    return MEETING_YIELD;
 }
 
 bool branch_accepts_removal(const struct branch *own, const struct branch *other)
 {
-    if (has_lost_for_lack_of_log(own, other) && own->epoch > other->epoch) {
+    if (branch_may_win_later(own, other)) {
         return false;
     }
     return (other->serves || !branch_wins(own, other)) && RULE(T4_REMOVAL);

@@ -55,6 +55,14 @@ bool branch_wins(const struct branch *own, const struct branch *other);
 /* Returns what a node of the branch `own` does when it meets a member of the branch `other`. */
 enum meeting branch_meet(const struct branch *own, const struct branch *other);
 
+/* Returns whether the node has not applied the beginning of its epoch yet, and so cannot describe its branch.
+ */
+bool branch_is_receiving_log(const struct branch *branch);
+
+/* Returns whether a node of a higher epoch may win against an idle branch as soon as it serves, or has
+ * received its log. Its branch may be serving already, so the node should not yield at once. */
+bool branch_may_win_later(const struct branch *own, const struct branch *other);
+
 /* Returns whether a node stops for good because a member of another branch says that it is no member there.
  * That member does not believe the node, so the node's branch cannot depose one that serves. */
 bool branch_accepts_removal(const struct branch *own, const struct branch *other);

@@ -379,7 +379,8 @@ static void report_comparison(struct sim_node *node, int from, const struct comp
         if (peer->is_connected || world.now < peer->doubted_until) {
             return;
         }
-        event.epoch.news = EPOCH_MUST_YIELD;
+        event.epoch.news =
+            branch_may_win_later(&comparison->own, other) ? EPOCH_LOSES_FOR_NOW : EPOCH_MUST_YIELD;
         rivals_check_defeat(node, &comparison->own, other);
         break;
     }
@@ -454,6 +455,9 @@ static bool is_sender_gone(const struct sim_node *node, int from, const struct h
     }
     const struct comparison comparison = compare_branches(node, from, hello);
     if (comparison.meeting == MEETING_SAME_BRANCH || !branch_wins(&comparison.own, &comparison.other)) {
+        return false;
+    }
+    if (branch_is_receiving_log(&comparison.other)) {
         return false;
     }
     return describe_self(node).knows_all_members && node->table->epoch.number == comparison.own.epoch &&

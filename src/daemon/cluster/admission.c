@@ -412,6 +412,9 @@ static bool is_only_in_losing_branch(struct admission *admission, const struct h
     if (comparison.meeting == MEETING_SAME_BRANCH || !branch_wins(&comparison.own, &comparison.other)) {
         return false;
     }
+    if (branch_is_receiving_log(&comparison.other)) {
+        return false; /* The sender may have just started, and its next hello may win. */
+    }
     if (!self.knows_all_members || self.table->epoch.number != comparison.own.epoch) {
         return false;
     }

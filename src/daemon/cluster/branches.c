@@ -130,7 +130,8 @@ void branches_report(const struct branches *branches, const struct branch_compar
         if (peers_was_recently_connected(members_peers(branches->deps.members), hello->from)) {
             return;
         }
-        event.epoch.news = EPOCH_MUST_YIELD;
+        event.epoch.news =
+            branch_may_win_later(&comparison->own, other) ? EPOCH_LOSES_FOR_NOW : EPOCH_MUST_YIELD;
         break;
     }
     context_post_event(branches->context, &event);

@@ -11,6 +11,10 @@
 /* After a lost comparison, a node only sends its refusal. If it ran on, it could win the next comparison, and
  * both branches would yield. */
 #define REFUSAL_NS (1 * MS)
+/* A node that starts, or follows a takeover, serves within this time if it ever will. */
+#define TIME_TO_SERVE_NS (15000 * MS)
+/* Two nodes that refuse each other exchange hellos much more often than this. */
+#define HELLO_GAP_MAX_NS (5000 * MS)
 
 /* Announces this node's VIPs again during a split brain, because clients may have learnt the other node's MAC
  * address for them. */
@@ -158,6 +162,17 @@ static void handle_refused_rival(struct core *core, const struct event *event, s
     }
 }
 
+static void yield_unless_about_to_serve(struct core *core, const struct event *event)
+{
+    if (core->pair.lost_at == 0 || event->now > core->pair.lost_at + HELLO_GAP_MAX_NS) {
+        core->pair.losing_since = event->now;
+    }
+    core->pair.lost_at = event->now;
+    if (event->now >= core->pair.losing_since + TIME_TO_SERVE_NS) {
+        begin_to_yield(core, event->epoch.number, event->now + REFUSAL_NS);
+    }
+}
+
 void pair_handle_epoch_event(struct core *core, const struct event *event, struct actions *actions)
 {
     switch (event->epoch.news) {
@@ -170,6 +185,9 @@ void pair_handle_epoch_event(struct core *core, const struct event *event, struc
         break;
     case EPOCH_MUST_YIELD:
         begin_to_yield(core, event->epoch.number, event->now + REFUSAL_NS);
+        break;
+    case EPOCH_LOSES_FOR_NOW:
+        yield_unless_about_to_serve(core, event);
         break;
     case EPOCH_RIVAL_REFUSED:
         handle_refused_rival(core, event, actions);

@@ -375,7 +375,7 @@ def test_after_a_split_brain_one_node_yields_and_saves_its_changes():
         shared, of_a, of_b = (pair.vip4(number) for number in range(3))
         pair.add_vip(shared)
         pair.block(["a"], ["b"], everything=True)
-        for node, vip in ((a, of_a), (b, of_b)):
+        for node, vip in ((b, of_b), (a, of_a)):  # The later change wins.
             wait_for_status(node, "has no quorum")
             node.vipctl("takeover", pair.other(node).name, "--force")
             node.vipctl("vip", "add", vip)

@@ -26,6 +26,15 @@ def boot(*nodes):
         node.start()
 
 
+def boot_behind_slow_port(node, vip):
+    """The switch's port forwards only after the node, which is an only voter, has taken the VIP."""
+    restore_power([node])
+    node.carry(False)
+    node.start()
+    wait_until(lambda: node.has(vip), f"{node.name} takes the VIP")
+    node.carry(True)
+
+
 def join(node, member):
     member.vipctl("node", "add", node.name, node.endpoint)
     node.extra["join"] = f'["{member.endpoint}"]'
@@ -115,11 +124,11 @@ def test_nodes_that_joined_only_the_losing_side_stop():
         cluster.block(["a"], ["b", "c", "d"], everything=True)
         for node, other in ((a, b), (b, a)):
             take_over(node, other, options=["--force"])
-        a.vipctl("vip", "add", cluster.vip4(1))
         for node in (c, d):
             join(node, b)
         for node in (c, d):
             eventually(lambda node=node: {row["name"] for row in node.rows("node", "list") if row["status"] == "up"}, {"b", "c", "d"})
+        a.vipctl("vip", "add", cluster.vip4(1))  # The later change wins.
 
         cluster.heal()
         assert [wait_for_exit(node) for node in (b, c, d)] == [YIELDED, UNWANTED, UNWANTED]
@@ -285,6 +294,80 @@ def test_a_takeover_returns_to_a_revived_cluster_and_wins_only_with_a_change(has
                 stays(lambda: count_releases(holder), n_releases)
             cluster.wait_served(witness, vip)
             witness.assert_never_on_two()
+
+
+@pytest.mark.parametrize("has_slow_port", [False, True], ids=["all-boot", "slow-port"])
+def test_an_empty_takeover_yields_to_a_change_that_followed_it(has_slow_port):
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        vip, later = cluster.vip4(0), cluster.vip4(1)
+        add_stored_vip(cluster, vip)
+        cut_power([a, c])
+        take_over(b, a, c)
+        cut_power([b])
+        boot(a, c)
+        cluster.wait_held(vip)
+        add_stored_vip(cluster, later)
+
+        if has_slow_port:
+            boot_behind_slow_port(b, vip)
+        else:
+            cut_power([a, c])
+            boot(a, b, c)
+        wait_until(lambda: not all(node.running for node in cluster) or any(a.data.glob("superseded-*")), "one side gives up")
+        assert not b.running and b.process.returncode == YIELDED
+        b.start()
+        cluster.wait_formed()
+        assert all(list_addresses(node) == {vip, later} for node in cluster)
+        with cluster.witness(vip) as witness:
+            cluster.wait_served(witness, vip)
+
+
+def test_a_follower_of_a_takeover_outlasts_the_change_that_was_given_up():
+    """Node a does not serve while it is cut off from b. Its branch does, and must not lose a to the idle node c."""
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        vip, lost = cluster.vip4(0), cluster.vip4(1)
+        add_stored_vip(cluster, vip)
+        cut_power([b])
+        add_stored_vip(cluster.wait_formed(), lost)
+        cut_power([a, c])
+        boot(b)
+        take_over(b, a, c)
+        cluster.wait_held(vip)
+        boot(a)
+        cluster.wait_formed()
+        cut_power([a])
+
+        cluster.isolate("b")
+        n_refusals = c.log_text().count("different sides")
+        boot(a, c)
+        eventually(lambda: c.log_text().count("different sides") > n_refusals)
+        cluster.heal()
+        cluster.wait_formed()
+        assert all(node.running and list_addresses(node) == {vip} for node in cluster)
+
+
+def test_a_second_holder_yields_to_a_branch_whose_nodes_are_all_new():
+    with Cluster(3, CALM, founders=2) as cluster:
+        a, b, c = cluster
+        cluster.start("a", "b").wait_formed()
+        vip = cluster.vip4(0)
+        add_stored_vip(cluster, vip)
+        assert b.terminate() == 0
+        cut_power([a])
+        b.start()
+        take_over(b, a)
+        join(c, b)
+        eventually(lambda: {row["name"] for row in b.rows("node", "list") if row["status"] == "up"}, {"b", "c"})
+        b.vipctl("node", "promote", "c", "--force", "--wait")
+        c.vipctl("node", "remove", "b", "--force", "--wait")
+        assert wait_for_exit(b) == UNWANTED
+        assert cluster.wait_held(vip) == [c]
+
+        boot_behind_slow_port(a, vip)
+        assert wait_for_exit(a) == YIELDED
+        assert not a.has(vip) and c.running
 
 
 def test_of_two_takeovers_by_the_gateway_the_side_with_changes_wins():

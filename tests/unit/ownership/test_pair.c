@@ -335,6 +335,27 @@ static void test_loser_of_a_split_brain_wins_no_later_comparison(void **state)
     assert_false(branch_wins(&own, &stalled_winner));
 }
 
+/* Lets the node lose a comparison every second. */
+static void lose_for_now(struct bed *bed, unsigned n_times)
+{
+    for (unsigned i = 0; i < n_times; i++) {
+        bed->now += 1000 * MS;
+        bed_step(bed, (struct event){.type = EV_EPOCH, .epoch.news = EPOCH_LOSES_FOR_NOW});
+    }
+}
+
+static void test_node_that_may_still_win_yields_only_after_a_series_of_defeats(void **state)
+{
+    struct bed *bed = *state;
+
+    lose_for_now(bed, 10);
+    bed->now += 60000 * MS;
+    lose_for_now(bed, 15);
+    assert_int_equal(bed->core->pair.yield_at, 0);
+    lose_for_now(bed, 1);
+    assert_int_not_equal(bed->core->pair.yield_at, 0);
+}
+
 static void lead_with_automatic_arbiter(struct bed *bed)
 {
     struct report report = bed_report(0, true);
@@ -392,6 +413,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_heartbeats_make_no_node_yield_that_has_the_later_change,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_within_one_epoch_the_lower_id_yields_to_a_later_change,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_node_that_may_still_win_yields_only_after_a_series_of_defeats,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_wins_no_later_comparison,
                                         set_up_pair_with_gateway, tear_down_core),

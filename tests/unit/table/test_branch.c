@@ -215,16 +215,20 @@ static void test_the_order_is_total_and_keeps_the_last_change(void **state)
     }
 }
 
-static void test_a_node_that_receives_its_log_waits_beside_an_idle_branch(void **state)
+static void test_a_node_waits_only_if_it_may_still_win_against_an_idle_branch(void **state)
 {
     const struct branch receiving = {.epoch = epoch_get_next(0, 1), .is_dated = true};
-    const struct branch idle = make_dated(1, 2, IDLE, 2, 3);
-    const struct branch serving = make_dated(1, 2, SERVES, 2, 3);
+    const struct branch taken_over = make_dated(1, 1, IDLE, 3, 1);
+    const struct branch changed_before = make_dated(0, 0, IDLE, 0, 2);
+    const struct branch changed_after = make_dated(0, 0, IDLE, 0, 4);
+    const struct branch serving = make_dated(0, 0, SERVES, 0, 2);
 
-    assert_int_equal(branch_meet(&idle, &receiving), MEETING_REFUSE);
-    assert_int_equal(branch_meet(&receiving, &idle), MEETING_REFUSE);
-    assert_false(branch_accepts_removal(&receiving, &idle));
-    assert_int_equal(branch_meet(&receiving, &serving), MEETING_YIELD);
+    assert_true(branch_may_win_later(&receiving, &changed_after));
+    assert_true(branch_may_win_later(&taken_over, &changed_before));
+    assert_false(branch_may_win_later(&taken_over, &changed_after));
+    assert_false(branch_may_win_later(&taken_over, &serving));
+    assert_false(branch_accepts_removal(&taken_over, &changed_before));
+    assert_true(branch_accepts_removal(&taken_over, &changed_after));
 }
 
 static void test_a_node_with_a_part_of_its_log_keeps_its_term(void **state)
@@ -289,7 +293,7 @@ int main(void)
         cmocka_unit_test(test_exactly_one_of_two_branches_wins_in_format_8),
         cmocka_unit_test(test_both_nodes_use_the_order_of_format_8_unless_both_are_dated),
         cmocka_unit_test(test_the_order_is_total_and_keeps_the_last_change),
-        cmocka_unit_test(test_a_node_that_receives_its_log_waits_beside_an_idle_branch),
+        cmocka_unit_test(test_a_node_waits_only_if_it_may_still_win_against_an_idle_branch),
         cmocka_unit_test(test_a_node_with_a_part_of_its_log_keeps_its_term),
         cmocka_unit_test(test_only_a_serving_winner_ignores_its_removal_by_an_idle_branch),
         cmocka_unit_test(test_a_hello_carries_the_branch),
