@@ -30,10 +30,13 @@
 
 /* ---------------------------------------------------------------- The properties */
 
-#define ONE_HOLDER 1   /* Two nodes never hold the VIP at once. */
-#define RESOLVED 2     /* If two do, a hello in each direction ends that. */
-#define NOT_DEPOSED 3  /* A node that does not serve takes the VIP from nobody. */
-#define LOG_SURVIVES 4 /* The nodes never all lose their logs, and the order is antisymmetric. */
+#define ONE_HOLDER 1      /* Two nodes never hold the VIP at once. */
+#define RESOLVED 2        /* If two do, a hello in each direction ends that. */
+#define NOT_DEPOSED 3     /* A node that does not serve takes the VIP from nobody. */
+#define LOG_SURVIVES 4    /* The nodes never all lose their logs. */
+#define CHANGE_SURVIVES 5 /* The last change is not lost unless a takeover follows it. */
+#define TAKEOVER_STANDS 6 /* A node does not give up its takeover for nothing. */
+#define ORDERED 7         /* Of two branches, exactly one wins, and three form no cycle. */
 
 #ifdef ONLY
 #define check(property, condition) assert(property != ONLY || (condition))
@@ -52,16 +55,19 @@ typedef Table {
     byte epoch;
     byte members;
     byte voters;
-    byte changed_at; /* the time of the last change of the configuration */
-    bool has_changed_since_takeover
+    byte changed_at;   /* the time of the last change of the configuration */
+    byte taken_over_at /* the time of the takeover that began the epoch */
 }
 
 Table table[NODES];  /* what each node has on its disk */
 Table before[NODES]; /* what it had before its own takeover, or an empty table */
 Table empty_table;
 byte n_takeovers;
-byte n_changes; /* This is also the clock. */
-short begun;    /* the set of the epochs that a later takeover must avoid */
+byte n_changes;
+short begun;      /* the set of the epochs that a later takeover must avoid */
+byte must_remain; /* the time of the change that must survive, or 0 */
+
+#define clock (n_takeovers + n_changes)
 
 /* These are sets of nodes. */
 byte with_log = ALL;
@@ -69,6 +75,8 @@ byte stopped; /* for good */
 byte confirmed;
 byte proven; /* confirmed in the first way, which does not lapse */
 byte leased; /* with a quorum and a lease */
+byte probed; /* whose probe has got no answer, and who have not asked their kernel for the address yet */
+byte adding; /* whose kernel is adding the address */
 byte holders;
 byte accepted[NODES];   /* whose connection the node has accepted */
 byte heard[NODES];      /* who has responded to the node in its epoch */
@@ -86,7 +94,7 @@ typedef Branch {
     byte epoch;
     bool is_serving;
     byte changed_at;
-    bool has_changed_since_takeover
+    byte taken_over_at
 }
 
 mtype = { HELLO, ACCEPTANCE, REFUSAL, REFUSAL_AS_REMOVED };
@@ -106,7 +114,7 @@ Message delayed; /* With STALE, one message may arrive after any number of other
 
 /* These are zero between steps. In a step, the node n acts, and m is the other node. */
 byte n, m, i, j, nodes, reply;
-Branch ours, leaders;
+Branch ours, leaders, thirds;
 byte must_keep; /* the holders that this step must not depose */
 
 inline copy_table(to, from) {
@@ -114,14 +122,14 @@ inline copy_table(to, from) {
     to.members = from.members;
     to.voters = from.voters;
     to.changed_at = from.changed_at;
-    to.has_changed_since_takeover = from.has_changed_since_takeover
+    to.taken_over_at = from.taken_over_at
 }
 
 inline describe(to, from, serving) {
     to.epoch = from.epoch;
     to.is_serving = serving;
     to.changed_at = from.changed_at;
-    to.has_changed_since_takeover = from.has_changed_since_takeover
+    to.taken_over_at = from.taken_over_at
 }
 
 inline clear_message(it) {
@@ -144,6 +152,7 @@ inline move_message(to, from) {
 }
 
 inline begin_to_return(node) {
+    drop(probed, node);
     drop(confirmed, node);
     drop(proven, node);
     heard[node] = 0;
@@ -169,6 +178,7 @@ inline disconnect_all(node) {
 /* No state says that a node is off. It is off from here until its next step, which may never come. */
 inline go_down(node) {
     disconnect_all(node);
+    drop(adding, node);
     drop(holders, node);
     begin_to_return(node)
 }
@@ -234,6 +244,8 @@ inline update_leases() {
         j = table[i].voters & nodes & (only(i) | peers_of(i));
         leased = leased | (has(nodes, i) && 2 * size(j) > size(table[i].voters)) << i
     }
+    probed = probed & leased;
+    adding = adding & leased;
     holders = holders & leased
 }
 
@@ -276,33 +288,107 @@ inline update_confirmations() {
 }
 
 #if defined(NO_N8) || defined(BLIND)
-#define link_seems_free(n) true
+#define needs_probe(n) false
 #else
-/* A confirmed node with a lease is in a failover if its branch does not hold the VIP. No probe falls into a rival's. */
-#define link_seems_free(n) (holders == 0 && (confirmed & leased & ~those(share_branch, n)) == 0)
+#define needs_probe(n) (!has(confirmed, n))
 #endif
 
-#define may_take_vip(n) (has(leased, n) && !branch_holds_vip(n) && (has(confirmed, n) || link_seems_free(n)))
+/* A node whose kernel is adding the address answers a probe with one of its own. */
+#ifdef NO_N8_ANSWER
+#define answering holders
+#else
+#define answering (holders | adding)
+#endif
+
+/* A confirmed node with a lease is in a failover if its branch does not hold the VIP. No probe falls into a rival's. */
+#define link_seems_free(n) (answering == 0 && (confirmed & leased & ~those(share_branch, n)) == 0)
+
+/* A branch gives the VIP to one node at a time. */
+#define is_next_owner(n) (has(leased, n) && ((probed | adding | holders) & those(share_branch, n)) == 0)
+
+/* Only a rival with a lease can probe between the steps. Without one, it saves states to take them all at once. */
+#define has_leased_rival(n) ((leased & ~those(share_branch, n)) != 0)
+#define may_probe(n) (is_next_owner(n) && needs_probe(n) && link_seems_free(n) && has_leased_rival(n))
+#define may_take_at_once(n) (is_next_owner(n) && (!needs_probe(n) || link_seems_free(n) && !has_leased_rival(n)))
+#define may_take_vip(n) (has(adding, n) || may_take_at_once(n))
+
+/* A node that has probed, and has not asked its kernel yet, leaves the VIP to a rival whose probe it hears. */
+inline probe() {
+    printf("%d probes, and gets no answer\n", n);
+#ifndef NO_N8_LISTEN
+    probed = 0;
+#endif
+    add(probed, n)
+}
+
+inline begin_to_add() {
+    printf("%d asks its kernel for the address\n", n);
+    drop(probed, n);
+    add(adding, n)
+}
+
+inline take_vip() {
+    printf("%d takes the VIP\n", n);
+    drop(adding, n);
+    add(holders, n)
+}
 
 /* ---------------------------------------------------------------- It compares branches (T4) */
 
-#define is_exception(idle, serving) \
-    (takeovers_of(idle) > takeovers_of(serving) && idle.has_changed_since_takeover && idle.changed_at > serving.changed_at)
-
-#ifdef NO_T4
-#define wins(a, b) (a.epoch > b.epoch)
-#else
-#define wins(a, b) \
-    (a.is_serving && !b.is_serving -> !is_exception(b, a) : \
-    (b.is_serving && !a.is_serving -> is_exception(a, b) : \
-    (takeovers_of(a) != takeovers_of(b) -> takeovers_of(a) > takeovers_of(b) : \
-    (a.has_changed_since_takeover != b.has_changed_since_takeover -> a.has_changed_since_takeover : \
-    (!a.is_serving && a.changed_at != b.changed_at -> a.changed_at > b.changed_at : \
-    author_of(a) < author_of(b))))))
+#ifndef REVERSE
+#define REVERSE 0 /* the number of the rule of the order that is reversed */
 #endif
 
+#define is_ahead(rule, x, y) (rule == REVERSE -> (x) < (y) : (x) > (y))
+
+#if defined(NO_T4_CONSENT)
+#define counts_takeover(it) false
+#elif defined(NO_T4_IDLE)
+#define counts_takeover(it) true
+#else
+#define counts_takeover(it) it.is_serving
+#endif
+
+#define decided_at(it) (counts_takeover(it) && it.taken_over_at > it.changed_at -> it.taken_over_at : it.changed_at)
+
+/* These two belong to the order of data format 8. */
+#define has_changes(it) (it.epoch != 0 && it.changed_at > it.taken_over_at)
+#define is_revived(serving, idle) (takeovers_of(idle) > takeovers_of(serving) && has_changes(idle) && idle.changed_at > serving.changed_at)
+
+#if defined(NO_T4)
+#define wins(a, b) (a.epoch > b.epoch)
+#elif defined(FORMAT_8)
+#define wins(a, b) \
+    (a.is_serving && !b.is_serving -> !is_revived(a, b) : \
+    (b.is_serving && !a.is_serving -> is_revived(b, a) : \
+    (takeovers_of(a) != takeovers_of(b) -> takeovers_of(a) > takeovers_of(b) : \
+    (has_changes(a) != has_changes(b) -> has_changes(a) : \
+    (!a.is_serving && a.changed_at != b.changed_at -> a.changed_at > b.changed_at : \
+    author_of(a) < author_of(b))))))
+#else
+#define wins(a, b) \
+    (decided_at(a) != decided_at(b) -> is_ahead(1, decided_at(a), decided_at(b)) : \
+    (a.is_serving != b.is_serving -> is_ahead(2, a.is_serving, b.is_serving) : \
+    (takeovers_of(a) != takeovers_of(b) -> is_ahead(3, takeovers_of(a), takeovers_of(b)) : \
+    author_of(a) < author_of(b))))
+#endif
+
+/* Only a change that nobody has agreed to lose is worth an interruption of the VIP. */
+#define has_later_change(it, other) (it.changed_at > other.changed_at && it.changed_at > other.taken_over_at)
+
 inline protect_holders_from(other) {
-    must_keep = (other.is_serving || is_exception(other, table[n]) -> 0 : holders)
+    must_keep = (other.is_serving || has_later_change(other, table[n]) -> 0 : holders)
+}
+
+/* The nodes n and m are in different branches. The third node may be in yet another one. */
+inline check_order() {
+    i = NODES - n - m;
+    describe(thirds, table[i], serves(i));
+    j = wins(ours, theirs);
+    check(ORDERED, j != wins(theirs, ours));
+    check(ORDERED, thirds.epoch == ours.epoch || thirds.epoch == theirs.epoch || j != wins(theirs, thirds) || j != wins(thirds, ours));
+    check(TAKEOVER_STANDS, j || takeovers_of(ours) <= takeovers_of(theirs) || theirs.is_serving || theirs.changed_at > ours.changed_at);
+    describe(thirds, empty_table, false)
 }
 
 inline yield() {
@@ -326,13 +412,17 @@ inline yield() {
 
 /* These are the rows of the page's table. A node that accepts a higher epoch loses its lease in update_leases(). */
 inline compare_branches() {
-    check(LOG_SURVIVES, ours.epoch == theirs.epoch || wins(ours, theirs) != wins(theirs, ours));
+    if
+    :: ours.epoch != theirs.epoch -> check_order()
+    :: else
+    fi;
+    j = wins(ours, theirs);
     if
     :: ours.epoch == theirs.epoch -> reply = ACCEPTANCE
-    :: ours.epoch > theirs.epoch && wins(ours, theirs) -> reply = ACCEPTANCE
-    :: ours.epoch < theirs.epoch && wins(ours, theirs) -> reply = REFUSAL
-    :: ours.epoch < theirs.epoch && !wins(ours, theirs) -> reply = ACCEPTANCE
-    :: ours.epoch > theirs.epoch && !wins(ours, theirs) ->
+    :: ours.epoch > theirs.epoch && j -> reply = ACCEPTANCE
+    :: ours.epoch < theirs.epoch && j -> reply = REFUSAL
+    :: ours.epoch < theirs.epoch && !j -> reply = ACCEPTANCE
+    :: ours.epoch > theirs.epoch && !j ->
         reply = REFUSAL;
         if
         :: was_accepted_as_winner
@@ -355,7 +445,10 @@ inline learn_of_removal() {
     refused_by[n] = refused_by[n] | (needs_majority -> only(m) & other_voters(n) : 0);
     if
     :: needs_majority && is_refused_by_majority(n) -> stop_for_good()
-    :: !needs_majority && (theirs.is_serving || wins(theirs, ours)) -> stop_for_good()
+    :: !needs_majority && (theirs.is_serving || wins(theirs, ours)) ->
+        /* A removed node cannot depose a branch that serves, whatever it has changed. */
+        must_remain = (theirs.is_serving && table[n].changed_at == must_remain -> 0 : must_remain);
+        stop_for_good()
     :: else
     fi
 }
@@ -410,6 +503,7 @@ inline follow() {
     printf("%d follows %d\n", n, m);
     describe(leaders, table[m], serves(m));
     protect_holders_from(leaders);
+    drop(adding, n);
     drop(holders, n);
     add(with_log, n);
     enter_branch(n, m);
@@ -452,9 +546,10 @@ inline take_over() {
     j = make_epoch(takeovers_of(table[n]) + 1, n);
     table[n].epoch = (has(begun, j) -> j + NODES : j); /* A node never begins an abandoned epoch again. */
     table[n].voters = only(n);
-    table[n].has_changed_since_takeover = false;
     begin_to_return(n);
     n_takeovers++;
+    table[n].taken_over_at = clock;
+    must_remain = 0; /* The administrator has agreed to lose the changes that this node lacks. */
     begun = (n_takeovers < TAKEOVERS -> begun | only(table[n].epoch) : 0);
     for (i : 0 .. NODES - 1) {
         if
@@ -479,8 +574,8 @@ inline change_configuration(removed) {
     n_changes++;
     table[n].voters = table[n].voters & ~nodes;
     table[n].members = table[n].members & ~nodes;
-    table[n].changed_at = n_changes;
-    table[n].has_changed_since_takeover = table[n].epoch != 0
+    table[n].changed_at = clock;
+    must_remain = clock
 }
 
 /* ---------------------------------------------------------------- The schedule */
@@ -493,12 +588,14 @@ inline pick(node) {
     fi
 }
 
-#define has_something_to_lose(n) ((accepted[n] | heard[n] | refused_by[n] | delayed.kind) != 0 || has(holders | confirmed, n))
+#define has_something_to_lose(n) ((accepted[n] | heard[n] | refused_by[n] | delayed.kind) != 0 || has(probed | adding | holders | confirmed, n))
 
 inline step_of_one_node() {
     if
     :: d_step { has_something_to_lose(n) -> printf("%d loses power\n", n); go_down(n) }
-    :: d_step { may_take_vip(n) -> printf("%d takes the VIP\n", n); add(holders, n) }
+    :: d_step { may_probe(n) -> probe() }
+    :: d_step { has(probed, n) -> begin_to_add() }
+    :: d_step { may_take_vip(n) -> take_vip() }
     :: d_step { is_unopposed(n) && !has(confirmed, n) -> printf("%d is confirmed\n", n); add(confirmed, n) }
     :: d_step { may_take_over(n) -> take_over() }
     :: d_step { may_change(n) -> change_configuration(0) }
@@ -519,6 +616,8 @@ inline step_of_two_nodes() {
     fi
 }
 
+#define has_change(time, k) (table[k].changed_at == time)
+
 /* This follows every step. */
 inline finish_step() {
     delayed.was_overtaken = delayed.was_overtaken || are_connected(delayed.sender, delayed.receiver);
@@ -529,6 +628,7 @@ inline finish_step() {
     check(ONE_HOLDER, size(holders) <= 1);
 #endif
     check(NOT_DEPOSED, (must_keep & ~holders) == 0);
+    check(CHANGE_SURVIVES, must_remain == 0 || those(has_change, must_remain) != 0);
 #ifdef STALE
     check(LOG_SURVIVES, (with_log | stopped) != 0); /* A node that has stopped still has its log on its disk. */
 #else
