@@ -4,9 +4,10 @@ import pytest
 
 import compacted
 import control
-from cluster import CALM, DONE, Cluster, ip_batch, wait_until
+from cluster import CALM, DONE, VIPD, Cluster, ip_batch, wait_until
 from other_hosts import Rogue
 from pairs import Pair
+from releases import BUILD_S, RELEASE_0_8, build_vipd
 from stories import cut_power, restore_power
 from waits import eventually, stays
 
@@ -323,6 +324,37 @@ def test_an_empty_takeover_yields_to_a_change_that_followed_it(has_slow_port):
             cluster.wait_served(witness, vip)
 
 
+@pytest.mark.release
+@pytest.mark.limit(BUILD_S + 60)
+@pytest.mark.parametrize("old", ["b", "ac", "c"])
+def test_nodes_of_0_8_and_of_this_version_agree_on_the_winner(old):
+    """In data format 8 the empty takeover wins. With two orders, both sides could yield."""
+    old_vipd = build_vipd(RELEASE_0_8)
+
+    def start(*nodes):
+        restore_power(nodes)
+        for node in nodes:
+            node.start(vipd=old_vipd if node.name in old else VIPD)
+
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster
+        for node in cluster:
+            node.start(vipd=old_vipd)
+        vip = cluster.vip4(0)
+        add_stored_vip(cluster.wait_formed(), vip)
+        cut_power([a, c])
+        take_over(b, a, c)
+        cut_power([b])
+        start(a, c)
+        add_stored_vip(cluster, cluster.vip4(1))
+        cut_power([a, c])
+        start(b)
+        cluster.wait_held(vip)
+        start(a, c)
+        cluster.wait_formed()
+        assert all(node.running and list_addresses(node) == {vip} for node in cluster)
+
+
 def test_a_follower_of_a_takeover_outlasts_the_change_that_was_given_up():
     """Node a does not serve while it is cut off from b. Its branch does, and must not lose a to the idle node c."""
     with Cluster(3, CALM) as cluster:
@@ -367,7 +399,9 @@ def test_a_second_holder_yields_to_a_branch_whose_nodes_are_all_new():
 
         boot_behind_slow_port(a, vip)
         assert wait_for_exit(a) == YIELDED
-        assert not a.has(vip) and c.running
+        assert not a.has(vip)
+        a.start()
+        eventually(lambda: {row["name"] for row in c.rows("node", "list") if row["status"] == "up"}, {"a", "c"})
 
 
 def test_of_two_takeovers_by_the_gateway_the_side_with_changes_wins():
