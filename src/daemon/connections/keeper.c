@@ -46,6 +46,7 @@ struct kept_vip
     int bypass_ifindex; /* the interface of the bypass route that the kernel may have, or 0 */
     bool may_have_sockets;
     bool has_logged;
+    bool has_timed_out; /* The running update has ended the VIP's connections for a drain. */
     bool is_in_fence;
     struct fence_kept_vip in_fence;
     uint64_t since_ms;        /* when the state began */
@@ -65,6 +66,7 @@ struct keeper
     bool was_absent_too_long; /* The holders have reset this node's clients. */
     bool holds_any;
     bool keeps_any;
+    bool has_timeouts;   /* Some VIP has `has_timed_out`. */
     bool awaits_removal; /* The host still has the address of another node's VIP. */
     uint64_t definitions_index;
     uint64_t table_changed;
@@ -378,12 +380,7 @@ static void begin_resetting(struct keeper *keeper, int slot, const char *why)
                   why);
     }
     if (kept->may_have_sockets && !vip->settings.no_reset) {
-        /* The holder can send tickle ACKs only to the clients of port forwards that have been listed. Any
-         * other client learns of the move from the reply to its next ACK, so its server must still reach it.
-         */
-        bool has_listed_forwards = kept->state == STATE_KEEPING &&
-                                   socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED;
-        resets_queue_abandoned(keeper->deps.resets, &kept->addr, has_listed_forwards);
+        resets_queue_abandoned(keeper->deps.resets, &kept->addr);
     }
     enter_state(keeper, slot, STATE_RESETTING);
 }
@@ -512,7 +509,11 @@ static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         return;
     }
     if (why != NULL) {
-        keeper->count.n_timed_out += has_drain_timed_out(keeper, kept, now_ms) ? n_connections : 0;
+        if (has_drain_timed_out(keeper, kept, now_ms)) {
+            keeper->count.n_timed_out += n_connections;
+            kept->has_timed_out = n_connections > 0 && !vip->settings.no_reset;
+            keeper->has_timeouts |= kept->has_timed_out;
+        }
         begin_resetting(keeper, slot, why);
         return;
     }
@@ -622,6 +623,31 @@ static bool add_to_summary(struct keeper *keeper, int slot)
     return false;
 }
 
+/* Deletes the port forwards that have outlasted a drain, so that the next drain does not wait for them again.
+ * In all other cases they are left alone, as those of an exclusive VIP are. */
+static void delete_timed_out_forwards(struct keeper *keeper)
+{
+    const struct socket_table *sockets = keeper->deps.sockets;
+
+    if (!keeper->has_timeouts) {
+        return;
+    }
+    for (uint32_t i = 0; i < socket_table_get_end_index(sockets); i++) {
+        if (!socket_table_is_kept(sockets, i)) {
+            continue;
+        }
+        const struct connection *connection = socket_table_get_connection(sockets, i);
+        int slot = table_vip_by_addr(keeper->context->table, &connection->local.addr);
+        if (slot != SLOT_NONE && keeper->vips[slot].has_timed_out) {
+            resets_queue_port_forward(keeper->deps.resets, connection);
+        }
+    }
+    keeper->has_timeouts = false;
+    FOR_FIRST(kept, keeper->vips, keeper->vips_end) {
+        kept->has_timed_out = false;
+    }
+}
+
 static void update_vips(void *ud)
 {
     struct keeper *keeper = ud;
@@ -659,6 +685,7 @@ static void update_vips(void *ud)
         timer_start_unless_due_sooner(&keeper->timer, update_vips,
                                       TICK_MS + keeper->paused_until_ms - now_ms);
     }
+    delete_timed_out_forwards(keeper);
     resets_poll(keeper->deps.resets);
 }
 

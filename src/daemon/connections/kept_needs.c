@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/heap.h"
-#include "daemon/connections/port_forwards.h"
 #include "io/net/conntrack.h"
 #include "io/net/listeners.h"
 
@@ -184,6 +183,13 @@ static bool is_on_owner(const struct kept_needs *needs, const struct departed_vi
            bsearch(&key, needs->addresses, needs->n_addresses, sizeof key, compare_node_addresses) != NULL;
 }
 
+bool kept_needs_is_on_owner(struct kept_needs *needs, const struct addr *vip, const struct addr *addr)
+{
+    sort_input(needs);
+    const struct departed_vip *departed = find_vip(needs, vip);
+    return departed != NULL && is_on_owner(needs, departed, addr);
+}
+
 /* ---------------------------------------------------------------- Connections that this host has opened */
 
 /* The kernel does not record which side has opened a connection, so the port has to tell. */
@@ -257,21 +263,6 @@ static void examine_translation(void *ud, const struct conntrack_connection *ent
     }
 }
 
-static int examine_translations(struct kept_needs *needs)
-{
-    uint8_t first_family = needs->vips[0].address.addr.family;
-    uint8_t last_family = needs->vips[needs->n_vips - 1].address.addr.family;
-
-    if (conntrack_is_empty()) {
-        return 0;
-    }
-    int err = conntrack_for_each_open_connection(first_family, examine_translation, needs);
-    if (err < 0 || last_family == first_family) {
-        return err;
-    }
-    return conntrack_for_each_open_connection(last_family, examine_translation, needs);
-}
-
 static int examine_host(struct kept_needs *needs)
 {
     int err = route_finder_open(&needs->finder);
@@ -287,7 +278,7 @@ static int examine_host(struct kept_needs *needs)
     if (err < 0) {
         return err;
     }
-    return examine_translations(needs);
+    return conntrack_is_empty() ? 0 : conntrack_for_each_open_connection(examine_translation, needs);
 }
 
 static void free_pass(struct kept_needs *needs)
@@ -378,10 +369,10 @@ void kept_needs_end_pass(struct kept_needs *needs)
     struct connections_result result;
 
     if (doomed->n_items > 0) {
-        /* Errors are ignored, because the VIP's holder resets these clients too, with tickle ACKs. */
+        /* Errors are ignored, because the VIP's holder resets these clients too, with tickle ACKs. Only
+         * those reach the clients of port forwards. */
         qsort(doomed->items, doomed->n_items, sizeof *doomed->items, connections_compare);
         connections_reset_only(needs->addrs, needs->n_vips, doomed, &result);
-        (void)!port_forwards_delete(&needs->topology, needs->addrs, needs->n_vips, doomed);
     }
     free_pass(needs);
 }

@@ -39,6 +39,9 @@ uint32_t kept_needs_count_verdicts(const struct kept_needs *needs, enum connecti
 
 const struct topology *kept_needs_get_topology(const struct kept_needs *needs);
 
+/* Returns whether the owner of a departed VIP has the address. */
+bool kept_needs_is_on_owner(struct kept_needs *needs, const struct addr *vip, const struct addr *addr);
+
 /* Begins a pass, and examines the connections that this host has opened. There must be a VIP. Returns 0 or
  * -errno. */
 NODISCARD int kept_needs_begin_pass(struct kept_needs *needs);

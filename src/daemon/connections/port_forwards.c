@@ -9,11 +9,11 @@
 
 struct forward_search
 {
-    const struct topology *topology;
+    struct kept_needs *needs;
     struct route_finder *finder;
     struct addr *addrs;
     uint32_t n_addrs;
-    const struct connection_list *only;
+    bool with_handshakes;
     struct connection_list found;
 };
 
@@ -22,10 +22,10 @@ static int compare_addrs(const void *a, const void *b)
     return addr_compare(a, b);
 }
 
-static bool is_selected(void *ud, const struct parsed_tuple *original, const struct parsed_tuple *reply)
+static bool is_selected(const struct forward_search *search, const struct parsed_tuple *original,
+                        const struct parsed_tuple *reply)
 {
-    const struct forward_search *search = ud;
-    const struct connection connection = {.local = original->destination, .remote = original->source};
+    const struct topology *topology = kept_needs_get_topology(search->needs);
     const struct addr *vip = &original->destination.addr;
 
     if (endpoint_equal(&original->destination, &reply->source)) {
@@ -34,16 +34,16 @@ static bool is_selected(void *ud, const struct parsed_tuple *original, const str
     if (bsearch(vip, search->addrs, search->n_addrs, sizeof *vip, compare_addrs) == NULL) {
         return false;
     }
-    if (search->only != NULL) {
-        return bsearch(&connection, search->only->items, search->only->n_items, sizeof connection,
-                       connections_compare) != NULL;
-    }
     /* A connection between two programs or containers of this host needs no VIP any more. */
-    if (topology_is_behind_this_host(search->topology, search->finder, &original->source.addr)) {
+    if (topology_is_behind_this_host(topology, search->finder, &original->source.addr)) {
+        return false;
+    }
+    /* This one cannot be kept, and a tickle ACK could make the owner's firewall drop its reset. */
+    if (kept_needs_is_on_owner(search->needs, vip, &original->source.addr)) {
         return false;
     }
     return addr_equal(vip, &reply->source.addr) ||
-           topology_is_behind_this_host(search->topology, search->finder, &reply->source.addr);
+           topology_is_behind_this_host(topology, search->finder, &reply->source.addr);
 }
 
 static void list_if_selected(void *ud, const struct conntrack_connection *entry)
@@ -51,6 +51,9 @@ static void list_if_selected(void *ud, const struct conntrack_connection *entry)
     struct forward_search *search = ud;
     struct connection_list *found = &search->found;
 
+    if (entry->is_handshake && !search->with_handshakes) {
+        return;
+    }
     if (!is_selected(search, &entry->original, &entry->reply)) {
         return;
     }
@@ -62,46 +65,23 @@ static void list_if_selected(void *ud, const struct conntrack_connection *entry)
         (struct connection){.local = entry->original.destination, .remote = entry->original.source};
 }
 
-/* Sorts the addresses, and calls `visit` for each of their families. Returns 0 or its first error. */
-static int search_each_family(struct forward_search *search,
-                              int (*visit)(uint8_t family, struct forward_search *search))
+int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n, bool with_handshakes,
+                       struct connection_list *ret)
 {
     AUTO_ROUTE_FINDER struct route_finder *finder = NULL;
 
-    if (search->n_addrs == 0 || conntrack_is_empty()) {
+    if (n == 0 || conntrack_is_empty()) {
+        *ret = (struct connection_list){0};
         return 0;
     }
     int err = route_finder_open(&finder);
     if (err < 0) {
         return err;
     }
-    search->finder = finder;
-    qsort(search->addrs, search->n_addrs, sizeof *search->addrs, compare_addrs);
-    uint8_t first_family = search->addrs[0].family;
-    uint8_t last_family = search->addrs[search->n_addrs - 1].family;
-    err = visit(first_family, search);
-    if (err < 0 || last_family == first_family) {
-        return err;
-    }
-    return visit(last_family, search);
-}
-
-static int list_family(uint8_t family, struct forward_search *search)
-{
-    return conntrack_for_each_open_connection(family, list_if_selected, search);
-}
-
-static int delete_family(uint8_t family, struct forward_search *search)
-{
-    return conntrack_delete_tcp_connections(family, is_selected, search);
-}
-
-int port_forwards_list(const struct topology *topology, struct addr *addrs, uint32_t n,
-                       struct connection_list *ret)
-{
-    struct forward_search search = {.topology = topology, .addrs = addrs, .n_addrs = n};
-
-    int err = search_each_family(&search, list_family);
+    qsort(addrs, n, sizeof *addrs, compare_addrs);
+    struct forward_search search = {
+        .needs = needs, .finder = finder, .addrs = addrs, .n_addrs = n, .with_handshakes = with_handshakes};
+    err = conntrack_for_each_open_connection(list_if_selected, &search);
     if (err < 0) {
         free(search.found.items);
         return err;
@@ -110,10 +90,20 @@ int port_forwards_list(const struct topology *topology, struct addr *addrs, uint
     return 0;
 }
 
-int port_forwards_delete(const struct topology *topology, struct addr *addrs, uint32_t n,
-                         const struct connection_list *only)
+static bool is_listed_forward(void *ud, const struct parsed_tuple *original, const struct parsed_tuple *reply)
 {
-    struct forward_search search = {.topology = topology, .addrs = addrs, .n_addrs = n, .only = only};
+    const struct connection_list *list = ud;
+    const struct connection connection = {.local = original->destination, .remote = original->source};
 
-    return search_each_family(&search, delete_family);
+    return !endpoint_equal(&original->destination, &reply->source) &&
+           bsearch(&connection, list->items, list->n_items, sizeof connection, connections_compare) != NULL;
+}
+
+int port_forwards_delete(struct connection_list *list)
+{
+    if (list->n_items == 0 || conntrack_is_empty()) {
+        return 0;
+    }
+    qsort(list->items, list->n_items, sizeof *list->items, connections_compare);
+    return conntrack_delete_tcp_connections(is_listed_forward, list);
 }

@@ -2,20 +2,19 @@
 #define VIPD_DAEMON_CONNECTIONS_PORT_FORWARDS_H
 
 /* Finds the TCP connections that a port forward (DNAT) has redirected from a VIP to this host or to one of
- * its containers. Those to other hosts follow the VIP, and those from this host work without it, so these
- * functions leave them alone. They sort `addrs`,
- * and return 0 or -errno. The event loop must not call them. */
+ * its containers. Those to other hosts follow the VIP, and those from this host or from the new owner
+ * are left alone too. The
+ * functions return 0 or -errno. The event loop must not call them. */
 
-#include "daemon/connections/topology.h"
+#include "daemon/connections/kept_needs.h"
 #include "io/net/connections.h"
 
-/* Lists the open connections to `n` addresses, as their clients see them. The caller frees ret->items. */
-NODISCARD int port_forwards_list(const struct topology *topology, struct addr *addrs, uint32_t n,
-                                 struct connection_list *ret);
+/* Lists the open connections to `n` addresses, as their clients see them, and sorts `addrs`. The caller frees
+ * ret->items. */
+NODISCARD int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
+                                 bool with_handshakes, struct connection_list *ret);
 
-/* Deletes the conntrack entries of the connections to `n` addresses, open or not. If the sorted list `only`
- * is not NULL, the other connections stay. */
-NODISCARD int port_forwards_delete(const struct topology *topology, struct addr *addrs, uint32_t n,
-                                   const struct connection_list *only);
+/* Deletes the conntrack entries of those listed connections that are port forwards, and sorts the list. */
+NODISCARD int port_forwards_delete(struct connection_list *list);
 
 #endif

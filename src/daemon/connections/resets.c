@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/heap.h"
 #include "daemon/connections/port_forwards.h"
 #include "io/net/connections.h"
 
@@ -20,7 +21,6 @@ struct asked
     uint64_t moved; /* 0: the VIP has departed, and the core does not wait */
     struct addr addr;
     bool is_skipped;
-    bool ends_forwards;
 };
 
 /* Resets the connections of `n_addrs` addresses. */
@@ -30,9 +30,7 @@ struct sweep_job
     struct connections_result result;
     uint32_t n_addrs;
     struct addr addrs[VIPS_MAX];
-    uint32_t n_abandoned;
-    struct addr abandoned[VIPS_MAX];
-    struct topology topology; /* is valid if there are abandoned addresses */
+    struct connection_list forwards; /* Their conntrack entries are deleted. */
 };
 
 struct resets
@@ -43,6 +41,7 @@ struct resets
     uint32_t n_waiting, n_at_work;
     time_ns begun;
     struct sweep_job sweep;
+    struct connection_list waiting_forwards;
     struct asked waiting[VIPS_MAX], at_work[VIPS_MAX];
 };
 
@@ -66,7 +65,7 @@ static void reset(void *data)
 {
     struct sweep_job *sweep = data;
     connections_reset(sweep->addrs, sweep->n_addrs, &sweep->result);
-    int err = port_forwards_delete(&sweep->topology, sweep->abandoned, sweep->n_abandoned, NULL);
+    int err = port_forwards_delete(&sweep->forwards);
     if (sweep->result.err == 0) {
         sweep->result.err = err;
     }
@@ -119,9 +118,18 @@ void resets_skip(struct resets *r, const struct action *action)
     queue_request(r, (struct asked){.vip = action->reset.vip, .moved = action->reset.moved, .is_skipped = true});
 }
 
-void resets_queue_abandoned(struct resets *r, const struct addr *addr, bool ends_forwards)
+void resets_queue_abandoned(struct resets *r, const struct addr *addr)
 {
-    queue_request(r, (struct asked){.addr = *addr, .ends_forwards = ends_forwards});
+    queue_request(r, (struct asked){.addr = *addr});
+}
+
+void resets_queue_port_forward(struct resets *r, const struct connection *connection)
+{
+    struct connection_list *list = &r->waiting_forwards;
+
+    if (HEAP_GROW(list->items, list->n_items)) {
+        list->items[list->n_items++] = *connection;
+    }
 }
 
 bool resets_are_done(const struct resets *r)
@@ -143,19 +151,15 @@ void resets_poll(struct resets *r)
 {
     while (r->n_waiting > 0 && r->n_at_work == 0) {
         r->sweep.n_addrs = 0;
-        r->sweep.n_abandoned = 0;
         FOR_FIRST(asked, r->waiting, r->n_waiting) {
             r->at_work[r->n_at_work++] = *asked;
             if (!asked->is_skipped) {
                 r->sweep.addrs[r->sweep.n_addrs++] = asked->addr;
             }
-            if (asked->ends_forwards) {
-                r->sweep.abandoned[r->sweep.n_abandoned++] = asked->addr;
-            }
         }
-        if (r->sweep.n_abandoned > 0) {
-            topology_collect(r->context, &r->sweep.topology);
-        }
+        free(r->sweep.forwards.items);
+        r->sweep.forwards = r->waiting_forwards;
+        r->waiting_forwards = (struct connection_list){0};
         r->n_waiting = 0;
         r->begun = daemon_now();
         if (r->no_reset || r->sweep.n_addrs == 0 || context_is_closed(r->context)) {
@@ -187,6 +191,8 @@ struct resets *resets_new(const struct context *context)
 
 void resets_free(struct resets *r)
 {
+    free(r->waiting_forwards.items);
+    free(r->sweep.forwards.items);
     free(r);
 }
 

@@ -4,6 +4,7 @@
 /* Resets the TCP connections of VIPs that move away, so that their clients reconnect at once. */
 
 #include "daemon/context.h"
+#include "io/net/connections.h"
 
 struct resets;
 
@@ -25,9 +26,11 @@ void resets_queue(struct resets *resets, const struct action *action);
 /* Answers ACT_RESET like resets_queue(), but leaves the VIP's connections alone. */
 void resets_skip(struct resets *resets, const struct action *action);
 
-/* Queues an address whose connections are no longer kept. With `ends_forwards`, its port forwards to this
- * host and its containers are deleted from conntrack too. */
-void resets_queue_abandoned(struct resets *resets, const struct addr *addr, bool ends_forwards);
+/* Queues an address whose connections are no longer kept. */
+void resets_queue_abandoned(struct resets *resets, const struct addr *addr);
+
+/* Has the conntrack entry of a connection to such an address deleted, if it is a port forward. */
+void resets_queue_port_forward(struct resets *resets, const struct connection *connection);
 
 /* Returns whether nothing is queued or being reset. */
 bool resets_are_done(const struct resets *resets);

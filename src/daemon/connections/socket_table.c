@@ -16,6 +16,8 @@
 /* A drain waits for the end of kept connections, so they are scanned more often. */
 #define KEPT_ROUND_INTERVAL_MS 250
 #define KEPT_PAUSE_PER_SCAN_TIME 20
+/* A handshake that takes longer after a move is probably a scan or a flood, and must not delay a drain. */
+#define HANDSHAKE_MS 4000
 #define NS_PER_MS 1000000
 /*
  * The connections of a VIP that has left are kept for this long. Their resets may not have reached the
@@ -46,6 +48,7 @@ struct scan_job
     uint32_t n_addrs;
     struct addr addrs[VIPS_MAX];
     bool has_departed_vip;
+    bool with_handshakes;
     uint32_t n_stateless_addrs;
     uint32_t n_kept_addrs;
     struct addr stateless_addrs[VIPS_MAX]; /* of the VIPs whose tracking is not ordinary */
@@ -70,6 +73,7 @@ struct socket_table
     struct timer timer;
     uint64_t table_changed; /* the cluster table's `changed` when the VIPs were last collected */
     uint64_t standby_nodes;
+    uint64_t departure_ms;   /* when a scan for a departed VIP began last */
     uint64_t next_expiry_ms; /* when the entries of a VIP that has left are due to be removed, or 0 */
     int last_logged_error;
     bool has_logged_overflow;
@@ -178,12 +182,13 @@ static int list_all_connections(struct scan_job *scan)
     if (err < 0) {
         return err;
     }
-    err = append_connections(scan, scan->stateless_addrs, scan->n_stateless_addrs, connections_list_open);
+    err = append_connections(scan, scan->stateless_addrs, scan->n_stateless_addrs,
+                             scan->with_handshakes ? connections_list_open : connections_list_synchronized);
     if (err < 0) {
         return err;
     }
     struct connection_list forwards;
-    err = port_forwards_list(kept_needs_get_topology(scan->needs), scan->kept_addrs, scan->n_kept_addrs,
+    err = port_forwards_list(scan->needs, scan->kept_addrs, scan->n_kept_addrs, scan->with_handshakes,
                              &forwards);
     if (err < 0) {
         return err;
@@ -503,6 +508,10 @@ static void begin_socket_scan(void *ud)
     if (table->next_expiry_ms != 0 && daemon_now_ms() >= table->next_expiry_ms) {
         scan->is_forced = true;
     }
+    if (scan->has_departed_vip) {
+        table->departure_ms = daemon_now_ms();
+    }
+    scan->with_handshakes = scan->n_kept_addrs == 0 || daemon_now_ms() < table->departure_ms + HANDSHAKE_MS;
     scan->end = table->end;
     worker_queue(table->context->workers[WORKER_TABLES], &scan->job);
 }

@@ -28,6 +28,8 @@
     (1u << TCP_ESTABLISHED | 1u << TCP_SYN_SENT | 1u << TCP_SYN_RECV | 1u << TCP_FIN_WAIT1 | 1u << TCP_FIN_WAIT2 |     \
      1u << TCP_CLOSE_WAIT | 1u << TCP_LAST_ACK | 1u << TCP_CLOSING | 1u << 12 /* TCP_NEW_SYN_RECV, not in the headers */)
 
+#define HANDSHAKE_STATES (1u << TCP_SYN_SENT | 1u << TCP_SYN_RECV | 1u << 12 /* TCP_NEW_SYN_RECV */)
+
 /* The states that the kernel's counter CurrEstab includes. */
 #define ESTABLISHED_STATES (1u << TCP_ESTABLISHED | 1u << TCP_CLOSE_WAIT)
 
@@ -330,6 +332,11 @@ int connections_list_established(struct addr *addrs, uint32_t n, struct connecti
 int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret)
 {
     return list_connections(addrs, n, STATES, ret);
+}
+
+int connections_list_synchronized(struct addr *addrs, uint32_t n, struct connection_list *ret)
+{
+    return list_connections(addrs, n, STATES & ~HANDSHAKE_STATES, ret);
 }
 
 struct visit

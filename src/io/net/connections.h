@@ -43,6 +43,9 @@ NODISCARD int connections_list_established(struct addr *addrs, uint32_t n, struc
 /* Works like connections_list_established(), but also lists the connections that are opening or closing. */
 NODISCARD int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret);
 
+/* Works like connections_list_open(), but omits the connections whose handshake is under way. */
+NODISCARD int connections_list_synchronized(struct addr *addrs, uint32_t n, struct connection_list *ret);
+
 /* Orders two connections, for qsort() and bsearch(). */
 int connections_compare(const void *left, const void *right);
 

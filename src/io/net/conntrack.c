@@ -114,9 +114,14 @@ int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *u
     return delete_entries(family, IPPROTO_UDP, filter, ud);
 }
 
-int conntrack_delete_tcp_connections(uint8_t family, conntrack_filter *filter, void *ud)
+int conntrack_delete_tcp_connections(conntrack_filter *filter, void *ud)
 {
-    return delete_entries(family, IPPROTO_TCP, filter, ud);
+    int err = delete_entries(4, IPPROTO_TCP, filter, ud);
+
+    if (err < 0) {
+        return err;
+    }
+    return delete_entries(6, IPPROTO_TCP, filter, ud);
 }
 
 /* ---------------------------------------------------------------- Open TCP connections */
@@ -137,14 +142,21 @@ static bool visit_if_open(void *ud, const struct nlmsghdr *message)
     }
     uint8_t state = nlparse_conntrack_tcp_state(message);
     if (state >= TCP_CONNTRACK_SYN_SENT && state <= TCP_CONNTRACK_LAST_ACK) {
+        connection.is_handshake = state <= TCP_CONNTRACK_SYN_RECV;
         visit->visit(visit->ud, &connection);
     }
     return true;
 }
 
-int conntrack_for_each_open_connection(uint8_t family, conntrack_visitor *visit, void *ud)
+int conntrack_for_each_open_connection(conntrack_visitor *visit, void *ud)
 {
-    return dump_entries(family, IPPROTO_TCP, visit_if_open, &(struct visit){.visit = visit, .ud = ud});
+    struct visit state = {.visit = visit, .ud = ud};
+
+    int err = dump_entries(4, IPPROTO_TCP, visit_if_open, &state);
+    if (err < 0) {
+        return err;
+    }
+    return dump_entries(6, IPPROTO_TCP, visit_if_open, &state);
 }
 
 /* ---------------------------------------------------------------- Translated destinations */

@@ -18,20 +18,20 @@ typedef bool conntrack_filter(void *ud, const struct parsed_tuple *original,
 /* Deletes the UDP entries of the address family (4 or 6) that `filter` selects. Returns 0 or -errno. */
 NODISCARD int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud);
 
-/* Does the same for TCP entries. */
-NODISCARD int conntrack_delete_tcp_connections(uint8_t family, conntrack_filter *filter, void *ud);
+/* Does the same for the TCP entries of both families. */
+NODISCARD int conntrack_delete_tcp_connections(conntrack_filter *filter, void *ud);
 
 struct conntrack_connection
 {
     struct parsed_tuple original;
     struct parsed_tuple reply;
+    bool is_handshake;
 };
 
 typedef void conntrack_visitor(void *ud, const struct conntrack_connection *connection);
 
-/* Calls `visit` for each TCP entry of the address family that is opening, open or closing. Returns 0 or
- * -errno. */
-NODISCARD int conntrack_for_each_open_connection(uint8_t family, conntrack_visitor *visit, void *ud);
+/* Calls `visit` for each TCP entry that is opening, open or closing. Returns 0 or -errno. */
+NODISCARD int conntrack_for_each_open_connection(conntrack_visitor *visit, void *ud);
 
 struct conntrack_destination
 {

@@ -10,7 +10,7 @@ import time
 import pytest
 
 import kernel
-from cluster import PATIENCE_S, Cluster, ip_batch, wait_until
+from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
 from reported import has_logged, list_findings
 from test_kept_connections import (  # noqa: F401
     FORWARDED_PORT,
@@ -193,6 +193,22 @@ def test_clients_in_a_subnet_that_only_the_vip_has_are_reset(site):
     pairs = site.connect(a, [vip])
     site.cluster.move(vip, b)
     expect_reset(pairs)
+
+
+@pytest.mark.release
+def test_a_drain_does_not_wait_for_a_handshake_that_never_ends(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    client = site.cluster.client
+    rules = f"table inet deaf {{\nchain input {{ type filter hook input priority 0; tcp sport {PORT} drop; }}\n}}\n"
+    kernel.inside(client, lambda: run("nft", "-f", "-", input=rules))
+    kernel.sysctl(a.netns, ipv4__tcp_synack_retries=20)
+    scanner = site.sockets.enter_context(kernel.inside(client, socket.socket))
+    scanner.setblocking(False)
+    scanner.connect_ex((VIP4, PORT))
+    wait_until(lambda: VIP4 in a.exec("ss", "-tn", "state", "syn-recv").stdout, "a has answered the SYN")
+    scanner.close()
+    b.vipctl("drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s")
 
 
 # -- Proxies --
