@@ -43,7 +43,7 @@ MAY_INCLUDE = {
     "units": {"base"},
     "cli": {"base", "import"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
-    "kubernetes": {"base", "table"},  # It uses the public library, and of the table only the limits.
+    "kubernetes": {"base", "table"},  # It uses the public library, and of the table only the limits and the syntax of ports.
 }
 for folder, others in {
     "io/process": (),

@@ -166,7 +166,7 @@ static void read_managed_vip(const struct cluster *cluster, const struct vipd_va
     FOR_VALUES(item, vipd_get(row, "require")) {
         vip->checks_digest += cluster_digest_text(vipd_text(item, ""));
     }
-    vip->ports_digest = cluster_digest_text(bytes);
+    vip->ports = must_copy(bytes);
     vip->is_stateless = vipd_bool(vipd_get(row, "stateless"), false);
     read_trouble(row, vip);
 }

@@ -22,6 +22,7 @@ int cluster_find_member(const struct cluster *cluster, const char *name)
 void cluster_clear_objects(struct cluster *cluster)
 {
     for (size_t i = 0; i < cluster->n_vips; i++) {
+        free(cluster->vips[i].ports);
         free(cluster->vips[i].trouble);
         free(cluster->vips[i].trouble_cause);
     }

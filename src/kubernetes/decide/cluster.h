@@ -38,7 +38,7 @@ struct cluster_vip
     bool is_managed; /* by this controller */
     bool is_stateless;
     uint64_t nodes;          /* Bit i stands for member i. With no bit, all members are allowed. */
-    uint64_t ports_digest;   /* cluster_digest_text() of its ports, separated by commas */
+    char *ports;             /* its open ports, separated by commas; NULL unless it is managed */
     uint64_t checks_digest;  /* the sum of cluster_digest_text() over its required checks */
     uint64_t pool_digest;    /* `digest` of the pool whose attributes it has got, or 0 if that is not known */
     uint64_t set_attributes; /* Bit i is set if vipd_attribute() number i does not have its default. */

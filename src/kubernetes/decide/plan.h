@@ -19,6 +19,9 @@
 #define REASON_ADDRESS_NOT_HELD "AddressNotHeld"
 #define REASON_NOT_BALANCED "NotBalanced"
 #define REASON_UNKNOWN_ANNOTATION "UnknownAnnotation"
+#define REASON_PORTS_CLOSED "PortsClosed"
+#define REASON_UNLISTED_PORTS_OPEN "UnlistedPortsOpen"
+#define REASON_IGNORED_BY_KUBE_PROXY "IgnoredByKubeProxy"
 
 struct plan_input
 {
@@ -44,7 +47,7 @@ struct vip_change
     struct prefix address;
     char name[NAME_SIZE];
     uint64_t nodes;
-    char *ports; /* as in "80,443,53/udp" */
+    char *ports; /* as in "80,443,53/udp", or NULL if the plan does not set them */
 };
 
 struct balancer_change

@@ -191,7 +191,7 @@ static bool is_as_wanted(const struct planner *planner, const struct vip_change 
 
     return streq(vip->name, wanted->name) && vip->nodes == wanted->nodes &&
            vip->checks_digest == digest_checks(wanted->pool, planner->input->has_kube_proxy) &&
-           (wanted->ports == NULL || vip->ports_digest == cluster_digest_text(wanted->ports));
+           (wanted->ports == NULL || streq(vip->ports, wanted->ports));
 }
 
 static void warn_if_not_held(struct planner *planner, const struct claim *claim)
@@ -229,7 +229,11 @@ static void plan_served_address(struct planner *planner, struct balancers *balan
         *MUST_APPEND(plan->outdated_vips, plan->n_outdated_vips) = wanted;
     }
     if (json_is_absent(json_object_get(claim->pool->attributes, "ports"))) {
-        wanted.ports = ports_format(claim->holders, claim->n_holders);
+        wanted.ports = ports_plan(planner, claim);
+        /* A new VIP without the attribute would have all ports open. */
+        if (wanted.ports == NULL && claim->vip == NULL) {
+            return;
+        }
     }
     if (claim->vip == NULL) {
         *MUST_APPEND(plan->new_vips, plan->n_new_vips) = wanted;

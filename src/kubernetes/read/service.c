@@ -227,6 +227,21 @@ static bool read_status(struct kube_service *service, const json_t *status)
     return true;
 }
 
+/* kube-proxy's selector excludes these labels, whatever their values are. */
+static const char *find_proxy_label(const json_t *json)
+{
+    static const char *const NAMES[] = {"service.kubernetes.io/service-proxy-name",
+                                        "service.kubernetes.io/headless"};
+    const json_t *labels = json_object_get(json_object_get(json, "metadata"), "labels");
+
+    FOR_ALL(name, NAMES) {
+        if (json_object_get(labels, *name) != NULL) {
+            return *name;
+        }
+    }
+    return NULL;
+}
+
 static enum kube_class read_class(const json_t *spec)
 {
     const char *class = json_get_text(spec, "loadBalancerClass");
@@ -258,6 +273,7 @@ static bool read_service(struct object *object, const json_t *json)
     read_request(service, json, spec);
     read_sources(service, json, spec);
     service->annotation_error = find_unknown_annotation(json);
+    service->proxy_label = find_proxy_label(json);
     service->is_local = streq(json_get_text(spec, "externalTrafficPolicy"), "Local");
     service->is_sticky = streq(json_get_text(spec, "sessionAffinity"), "ClientIP");
     service->health_port = get_port(spec, "healthCheckNodePort");

@@ -47,6 +47,7 @@ struct kube_service
     bool is_one_family_enough; /* PreferDualStack */
     struct kube_port *ports;   /* in the order of kube_port_compare() */
     size_t n_ports;
+    const char *proxy_label; /* the label because of which kube-proxy ignores it, or NULL */
 
     struct addr asked[FAMILIES_N]; /* The family is 0 where it asks for no address. */
     char *request_error;           /* why the addresses that it asks for are invalid, or NULL */

@@ -1,12 +1,13 @@
 /* Tests each rule of the controller's plan with an example. */
 
-#include "kubernetes/decide/ports.h"
 #include "kubernetes_bed.h"
+#include "table/open_ports.h"
 
 #define LAN "{'lan': {'addresses': ['10.0.1.1-10.0.1.3', 'fd00::100/127']}}"
 #define LOCAL "'externalTrafficPolicy': 'Local', 'healthCheckNodePort': 31000"
 #define DUAL(policy) "'ipFamilies': ['IPv4', 'IPv6'], 'ipFamilyPolicy': '" policy "DualStack'"
 #define BALANCE "'vipd/balance': 'true'"
+#define OTHER_PROXY "service.kubernetes.io/service-proxy-name"
 #define SHARE "'vipd/share': 'k', 'vipd/addresses': '10.0.1.2'"
 
 /* Returns a Service's addresses and the reasons of its Warnings, after the world has settled. */
@@ -253,23 +254,139 @@ static void test_a_shared_address_has_all_ports_and_the_common_nodes(void **stat
     assert_string_equal(describe(world, "same"), "AddressInUse");
     assert_string_equal(describe(world, "keyless"), "AddressInUse");
     assert_int_equal(find_vip(world, "ns.tcp")->nodes, 2);
-    assert_int_equal(find_vip(world, "ns.tcp")->ports_digest, cluster_digest_text("80,80/udp"));
+    assert_string_equal(find_vip(world, "ns.tcp")->ports, "80,80/udp");
     set_pods(world, "udp", "c");
     assert_string_equal(describe(world, "udp"), "10.0.1.2 NoEligibleNode");
     delete_service(world, "tcp");
     assert_int_equal(find_vip(world, "ns.udp")->nodes, 4);
 }
 
-static void test_too_many_ports_open_the_narrowest_gaps(void **state)
+/* Gives the Service "web" the ports of `others`, and `n_ports` more from 10000 on. */
+static void put_many_ports(struct world *world, const char *others, unsigned n_ports, unsigned step)
 {
-    struct kube_port ports[OPEN_PORTS_MAX + 2];
-    const struct kube_service service = {.ports = ports, .n_ports = LENGTH(ports)};
+    char bytes[4096];
+    struct buffer ports = buffer_from_array(bytes, sizeof bytes);
 
-    for (size_t i = 0; i < LENGTH(ports); i++) {
-        ports[i] = (struct kube_port){.port = i < 3 ? (uint16_t)(1 + i * i) : (uint16_t)(100 * i)};
+    buffer_print(&ports, "'ports': [%s", others);
+    for (unsigned i = 0; i < n_ports; i++) {
+        buffer_print(&ports, ", {'port': %u}", 10000 + i * step);
     }
-    AUTO_FREE char *text = ports_format(&(const struct kube_service *){&service}, 1);
-    assert_memory_equal(text, "1-5,300,400,", strlen("1-5,300,400,"));
+    buffer_append(&ports, "]");
+    put_service(world, "web", "", bytes);
+}
+
+static bool is_open(struct world *world, unsigned port)
+{
+    const char *list = find_vip(world, "ns.web")->ports;
+    struct open_ports item;
+
+    assert_in_range(open_ports_count(list), 1, OPEN_PORTS_MAX);
+    while (open_ports_parse_next(&list, &item)) {
+        if (item.range.first <= port && port <= item.range.last) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void test_neighbouring_ports_become_ranges(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_many_ports(world, "{'port': 10001, 'protocol': 'UDP'}", 2, 1);
+    assert_string_equal(find_vip(world, "ns.web")->ports, "10000,10001,10001/udp");
+    put_many_ports(world, "{'port': 10100, 'protocol': 'UDP'}", 100, 1);
+    assert_string_equal(find_vip(world, "ns.web")->ports, "10000-10099,10100/udp");
+    assert_string_equal(describe(world, "web"), "10.0.1.1");
+}
+
+static void test_too_many_ranges_open_no_unlisted_port(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_many_ports(world, "{'port': 21}, {'port': 23}", OPEN_PORTS_MAX - 1, 10);
+    assert_false(is_open(world, 22));
+    assert_true(is_open(world, 21) && is_open(world, 23) && is_open(world, 10610));
+    assert_string_equal(describe(world, "web"), "10.0.1.1 PortsClosed");
+
+    /* A further port takes the place of none that is open. */
+    put_many_ports(world, "{'port': 1}, {'port': 21}, {'port': 23}", OPEN_PORTS_MAX - 1, 10);
+    assert_false(is_open(world, 1));
+    assert_true(is_open(world, 10610));
+}
+
+static void test_gaps_that_are_open_stay_open_while_listed_ports_need_them(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "web", "", "");
+    settle(world);
+    free(world->cluster.vips[0].ports);
+    world->cluster.vips[0].ports = must_copy("1-65535");
+    put_many_ports(world, "{'port': 31}, {'port': 33}", OPEN_PORTS_MAX - 1, 10);
+    assert_true(is_open(world, 31) && is_open(world, 32) && is_open(world, 33) && is_open(world, 10620));
+    assert_false(is_open(world, 22));
+    assert_string_equal(describe(world, "web"), "10.0.1.1 UnlistedPortsOpen");
+
+    put_many_ports(world, "{'port': 21}, {'port': 23}, {'port': 31}, {'port': 33}", OPEN_PORTS_MAX - 1, 10);
+    assert_false(is_open(world, 22));
+    assert_true(is_open(world, 31) && is_open(world, 33) && is_open(world, 10620));
+
+    put_many_ports(world, "{'port': 31}, {'port': 33}", OPEN_PORTS_MAX - 2, 10);
+    assert_false(is_open(world, 32));
+    assert_string_equal(describe(world, "web"), "10.0.1.1");
+}
+
+static void test_no_port_is_opened_for_a_service_that_kube_proxy_ignores(void **state)
+{
+    static const char *const LABELS[] = {OTHER_PROXY, "service.kubernetes.io/headless"};
+
+    FOR_ALL(label, LABELS) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+
+        world->label = *label;
+        put_service(world, "ssh", SHARE, "'ports': [{'port': 22}]");
+        assert_null(find_vip(world, "ns.ssh"));
+        assert_non_null(strstr(describe(world, "ssh"), "IgnoredByKubeProxy"));
+
+        world->label = NULL;
+        put_service(world, "web", SHARE, "");
+        assert_string_equal(describe(world, "web"), "10.0.1.2");
+        assert_string_equal(world->cluster.vips[0].ports, "80");
+    }
+}
+
+static void test_an_ignored_service_keeps_the_ports_that_are_open(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "web", "", "");
+    settle(world);
+    world->label = OTHER_PROXY;
+    put_service(world, "web", "", "'ports': [{'port': 22}, {'port': 80}]");
+    assert_string_equal(find_vip(world, "ns.web")->ports, "80");
+    assert_string_equal(describe(world, "web"), "10.0.1.1 IgnoredByKubeProxy");
+
+    /* An empty list would open all ports. */
+    put_service(world, "web", "", "'ports': [{'port': 22}]");
+    assert_string_equal(find_vip(world, "ns.web")->ports, "80");
+}
+
+static void test_an_administrator_can_serve_what_kube_proxy_ignores(void **state)
+{
+    AUTO_WORLD struct world *with_ports =
+        make_world("{'lan': {'addresses': ['10.0.1.1'], 'vip': {'ports': [80]}}}");
+    AUTO_WORLD struct world *without_kube_proxy = make_world(LAN);
+
+    with_ports->label = OTHER_PROXY;
+    put_service(with_ports, "web", "", "");
+    assert_string_equal(describe(with_ports, "web"), "10.0.1.1");
+    assert_non_null(find_vip(with_ports, "ns.web"));
+
+    without_kube_proxy->label = OTHER_PROXY;
+    without_kube_proxy->lacks_kube_proxy = true;
+    put_service(without_kube_proxy, "web", "", "");
+    assert_string_equal(find_vip(without_kube_proxy, "ns.web")->ports, "80");
 }
 
 static void test_balancers_follow_the_pods_and_respect_the_limit(void **state)
@@ -349,7 +466,12 @@ int main(void)
         cmocka_unit_test(test_a_local_vip_follows_ready_pods_then_serving_ones_and_else_stays),
         cmocka_unit_test(test_an_address_in_no_pool_follows_its_pods),
         cmocka_unit_test(test_a_shared_address_has_all_ports_and_the_common_nodes),
-        cmocka_unit_test(test_too_many_ports_open_the_narrowest_gaps),
+        cmocka_unit_test(test_neighbouring_ports_become_ranges),
+        cmocka_unit_test(test_too_many_ranges_open_no_unlisted_port),
+        cmocka_unit_test(test_gaps_that_are_open_stay_open_while_listed_ports_need_them),
+        cmocka_unit_test(test_no_port_is_opened_for_a_service_that_kube_proxy_ignores),
+        cmocka_unit_test(test_an_ignored_service_keeps_the_ports_that_are_open),
+        cmocka_unit_test(test_an_administrator_can_serve_what_kube_proxy_ignores),
         cmocka_unit_test(test_balancers_follow_the_pods_and_respect_the_limit),
         cmocka_unit_test(test_an_invalid_or_overlapping_pool_keeps_its_former_definition),
     };

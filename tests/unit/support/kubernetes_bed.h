@@ -25,6 +25,8 @@ struct world
     struct pools pools;
     struct cluster cluster;
     bool is_class_only;
+    bool lacks_kube_proxy;
+    const char *label; /* If it is set, the next Services have it, with an empty value. */
     unsigned n_created;
 };
 
@@ -127,8 +129,12 @@ static inline struct kube_service *make_service(struct world *world, const char 
                     "'nodePort': 30080}]%s%s}}",
                     world->n_created, name, world->n_created, annotations, spec[0] != '\0' ? ", " : "", spec);
     AUTO_JSON json_t *json = parse_json(text);
-    struct kube_service *service = object_read(&KUBE_SERVICE, json);
 
+    if (world->label != NULL) {
+        json_object_set_new(json_object_get(json, "metadata"), "labels",
+                            json_pack("{s:s}", world->label, ""));
+    }
+    struct kube_service *service = object_read(&KUBE_SERVICE, json);
     assert_non_null(service);
     world->n_created++;
     return service;
@@ -204,7 +210,7 @@ static inline void make_plan(const struct world *world, bool is_list_fresh, stru
                                    .pools = &world->pools,
                                    .cluster = &world->cluster,
                                    .is_class_only = world->is_class_only,
-                                   .has_kube_proxy = true,
+                                   .has_kube_proxy = !world->lacks_kube_proxy,
                                    .is_list_fresh = is_list_fresh},
               ret);
 }
@@ -215,15 +221,19 @@ static inline size_t count_changes(const struct plan *plan)
            plan->n_balancers + plan->n_deleted_balancers + plan->n_statuses;
 }
 
-static inline void apply_vip_change(struct cluster_vip *vip, const struct vip_change *change)
+static inline void apply_vip_change(struct cluster_vip *vip, const struct vip_change *change,
+                                    bool has_kube_proxy)
 {
     vip->nodes = change->nodes;
     if (change->pool == NULL) {
         return;
     }
-    AUTO_JSON json_t *checks = vips_list_checks(change->pool, true);
+    AUTO_JSON json_t *checks = vips_list_checks(change->pool, has_kube_proxy);
     TEXT_COPY(vip->name, change->name);
-    vip->ports_digest = cluster_digest_text(change->ports != NULL ? change->ports : "");
+    if (change->ports != NULL) {
+        free(vip->ports);
+        vip->ports = must_copy(change->ports);
+    }
     vip->checks_digest = 0;
     FOR_JSON(check, checks) {
         vip->checks_digest += cluster_digest_text(json_string_value(check));
@@ -236,10 +246,10 @@ static inline void apply_pool(struct cluster_vip *vip, const struct pool *pool)
     vip->is_stateless = json_is_true(json_object_get(pool->attributes, "stateless"));
 }
 
-static inline void apply_to_vips(struct cluster *cluster, const struct plan *plan)
+static inline void apply_to_vips(struct cluster *cluster, const struct plan *plan, bool has_kube_proxy)
 {
     FOR_FIRST(change, plan->changed_vips, plan->n_changed_vips) {
-        apply_vip_change((struct cluster_vip *)change->vip, change);
+        apply_vip_change((struct cluster_vip *)change->vip, change, has_kube_proxy);
     }
     FOR_FIRST(change, plan->outdated_vips, plan->n_outdated_vips) {
         apply_pool((struct cluster_vip *)change->vip, change->pool);
@@ -249,14 +259,15 @@ static inline void apply_to_vips(struct cluster *cluster, const struct plan *pla
     }
     for (size_t i = cluster->n_vips; i > 0; i--) {
         if (cluster->vips[i - 1].name[0] == '\0') {
+            free(cluster->vips[i - 1].ports);
             cluster->vips[i - 1] = cluster->vips[--cluster->n_vips];
         }
     }
     FOR_FIRST(change, plan->new_vips, plan->n_new_vips) {
         struct cluster_vip *vip = MUST_APPEND(cluster->vips, cluster->n_vips);
 
-        *vip = (struct cluster_vip){.addr = change->address.addr, .is_managed = true};
-        apply_vip_change(vip, change);
+        *vip = (struct cluster_vip){.addr = change->address.addr, .is_managed = true, .ports = must_copy("")};
+        apply_vip_change(vip, change, has_kube_proxy);
         apply_pool(vip, change->pool);
     }
 }
@@ -290,7 +301,7 @@ static inline size_t run_pass(struct world *world, bool is_list_fresh, bool writ
     CLEANUP(plan_clear) struct plan plan;
 
     make_plan(world, is_list_fresh, &plan);
-    apply_to_vips(&world->cluster, &plan);
+    apply_to_vips(&world->cluster, &plan, !world->lacks_kube_proxy);
     apply_to_balancers(&world->cluster, &plan);
     FOR_FIRST(change, plan.statuses, writes_statuses ? plan.n_statuses : 0) {
         set_status((struct kube_service *)change->service, change->addresses, change->n_addresses);
