@@ -118,6 +118,24 @@ groups:
           summary: "The vipd metrics file on {{ $labels.instance }} is no longer updated"
           action: "systemctl status vipd-metrics.timer vipd-metrics.service on that node"
 
+      # This rule reports every cause that has no rule of its own. Only the leader has the metric, so the first
+      # part bridges a change of the leader. The other two parts wait longer, because planned work has those causes.
+      - alert: VipdProblem
+        expr: |
+          max_over_time(max by (cluster, cause, severity) (vipd_problems{
+            cause!~"vip-unheld|vip-move-overdue|long-lease-wait|vip-not-serving|vip-unreachable|node-down|node-stopped",
+            cause!~"check-failing|role-missing|role-duplicated|backend-failing|backends-failing|backend-role-duplicated",
+            cause!~"node-drained|maintenance-interrupted|mixed-versions|key-rotation-unfinished"
+          } > 0)[30s:5s])
+          or count_over_time(max by (cluster, cause, severity) (vipd_problems{cause=~"node-drained|maintenance-interrupted"} > 0)[16m:1m]) >= 15
+          or count_over_time(max by (cluster, cause, severity) (vipd_problems{cause=~"mixed-versions|key-rotation-unfinished"} > 0)[62m:1m]) >= 60
+        for: 2m30s
+        labels:
+          severity: '{{ if eq $labels.severity "critical" }}page{{ else }}ticket{{ end }}'
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has the problem {{ $labels.cause }}"
+          action: "vipctl status names what is affected; docs/reference/causes.md explains the cause"
+
       - alert: VipMovedUnplanned
         expr: sum by (cluster, reason) (increase(vipd_moves_total{reason=~"crash|health"}[5m])) > 0
         labels: {severity: info}

@@ -38,6 +38,9 @@ static const struct metric METRICS[] = {
         "1 if any one node can lose power without the loss of a VIP or of a service's last backend."},
     [METRIC_WARNINGS] = {"warnings", "gauge", "",
         "The number of problems that `vipctl status` reports."},
+    /** Only a leader with a quorum has it. See [Problems](../operate/monitoring.md#problems). */
+    [METRIC_PROBLEMS] = {"problems", "gauge", "cause,severity",
+        "The number of objects that have each problem which notifications report."},
     [METRIC_SERVED_WITHOUT_QUORUM] = {"served_without_quorum", "gauge", "",
         "1 if every enabled VIP is stateless, and is being served without a quorum."},
 

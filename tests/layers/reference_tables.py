@@ -169,6 +169,7 @@ def make_event_tables():
 
 def make_prometheus_tables():
     rules = (TOP / "cluster-examples/monitoring/vipd.rules.yml").read_text().replace("{{ $value }}", "*N*").replace("}}{{", "}} or {{")
+    rules = re.sub(r"'\{\{ if .*?\}\}(\w+)\{\{ else \}\}(\w+)\{\{ end \}\}'", r"\1 or \2", rules)
     rules = re.sub(r"\{\{ \$labels\.(\w+) \}\}", r"*\1*", rules)
     lines = ["| Alert | Severity | Fires after | Meaning | What to do |", "|---|---|---|---|---|"]
     for rule in rules.split("- alert: ")[1:]:

@@ -34,7 +34,10 @@ struct topic
 struct collector
 {
     const struct api_call *call;
-    struct alert_list *list;
+    struct alert_list *list;     /* NULL if the problems are only counted */
+    struct alert_counts *counts; /* NULL if they are listed */
+    bool has_basic_alarms;
+    bool is_outage_undecided;
     uint64_t outages[VIPS_MAX / 64];
     uint32_t n_warnings; /* those that the table has, and the new ones */
 };
@@ -168,9 +171,14 @@ static bool is_listed(const struct alert_list *list, uint64_t key)
     return false;
 }
 
+static bool is_full(const struct collector *collector)
+{
+    return collector->list != NULL && collector->list->n == ALERTS_MAX;
+}
+
 static bool reserve_place(struct collector *collector, const struct alert *alert)
 {
-    if (collector->list->n == ALERTS_MAX || is_listed(collector->list, alert->key)) {
+    if (is_full(collector) || is_listed(collector->list, alert->key)) {
         return false;
     }
     if (alert->severity == SEVERITY_CRITICAL || is_open(collector->call->table, alert->key)) {
@@ -195,10 +203,15 @@ static void write_summary(struct alert *alert, const struct alert_rule *rule, co
     utf8_replace_controls(alert->summary, ' '); /* The text may have been truncated within a character. */
 }
 
-/* Adds an alert whose summary is `text`, or else that of its rule. Returns it, or NULL if it is left out. */
+/* Adds an alert whose summary is `text`, or else that of its rule. Returns it, or NULL if it is left out or
+ * only counted. */
 static struct present_alert *add_alert_with_severity(struct collector *collector, const struct topic *topic,
                                                      enum severity severity, const char *text)
 {
+    if (collector->counts != NULL) {
+        collector->counts->n[topic->cause][severity]++;
+        return NULL;
+    }
     const struct table *table = collector->call->table;
     const struct alert_rule *rule = alert_rules_get(topic->cause);
     struct alert alert = {
@@ -321,13 +334,13 @@ static void collect_outages(struct collector *collector)
         }
         bool is_announced = is_open(table, make_outage_key(table, slot));
         if (!is_announced && !served.is_outage) {
-            collector->list->is_outage_undecided = true;
+            collector->is_outage_undecided = true;
             continue;
         }
         const struct topic topic = make_outage_topic(call, slot, served.state);
         uint16_t receivers = find_receivers(table, &topic, SEVERITY_CRITICAL);
         bitset_assign(collector->outages, slot, true);
-        if (is_announced) {
+        if (is_announced || collector->counts != NULL) {
             add_outage(collector, &topic, served.since_ms);
         } else if (receivers == 0) {
             continue;
@@ -457,8 +470,7 @@ static void collect_objects(struct collector *collector)
     const struct table *table = collector->call->table;
 
     /* A pair that has chosen to have no arbiter needs no warning, nor does one whose VIPs need none. */
-    if (arbiter_awaits_gateway(table) && !table->settings.has_basic_alarms &&
-        !stateless_covers_all_vips(table)) {
+    if (arbiter_awaits_gateway(table) && !collector->has_basic_alarms && !stateless_covers_all_vips(table)) {
         add_alert(collector, &(struct topic){.cause = PROBLEM_NO_ARBITER, .node = SLOT_NONE}, NULL);
     }
     FOR_EACH_NODE(slot, node, table) {
@@ -475,7 +487,7 @@ static void collect_objects(struct collector *collector)
         }
     }
     FOR_VIPS(slot, vip, table) {
-        if (vip->owner != SLOT_NONE && collector->list->n < ALERTS_MAX) {
+        if (vip->owner != SLOT_NONE && !is_full(collector)) {
             collect_obstacles(collector, slot, vip);
         }
     }
@@ -501,7 +513,7 @@ static void collect_finding(struct collector *collector, const struct listed_fin
     const struct alert_rule *rule = alert_rules_get(topic.cause);
     bool is_node_down = rule->source == ALERT_SOURCE_FINDING && streq(rule->name, ALERT_NAME_NODE_DOWN);
 
-    if (rule->source != ALERT_SOURCE_FINDING || (table->settings.has_basic_alarms && !rule->is_basic)) {
+    if (rule->source != ALERT_SOURCE_FINDING || (collector->has_basic_alarms && !rule->is_basic)) {
         return;
     }
     if (is_node_down && topic.node == SLOT_NONE) {
@@ -531,16 +543,32 @@ static uint32_t count_open_warnings(const struct table *table)
     return n_open;
 }
 
+static void collect_problems(struct collector *collector)
+{
+    collect_outages(collector);
+    for (const struct listed_finding *problem = api_list_problems(collector->call, NULL); problem != NULL;
+         problem = problem->next) {
+        collect_finding(collector, problem);
+    }
+    collect_objects(collector);
+}
+
 void alert_list_collect(const struct api_call *call, struct alert_list *ret)
 {
-    struct collector collector = {.call = call, .list = ret, .n_warnings = count_open_warnings(call->table)};
+    struct collector collector = {
+        .call = call,
+        .list = ret,
+        .has_basic_alarms = call->table->settings.has_basic_alarms,
+        .n_warnings = count_open_warnings(call->table),
+    };
 
     ret->n = 0;
-    ret->is_outage_undecided = false;
-    collect_outages(&collector);
-    for (const struct listed_finding *problem = api_list_problems(call, NULL); problem != NULL;
-         problem = problem->next) {
-        collect_finding(&collector, problem);
-    }
-    collect_objects(&collector);
+    collect_problems(&collector);
+    ret->is_outage_undecided = collector.is_outage_undecided;
+}
+
+void alert_list_count(const struct api_call *call, struct alert_counts *ret)
+{
+    *ret = (struct alert_counts){0};
+    collect_problems(&(struct collector){.call = call, .counts = ret});
 }

@@ -5,6 +5,7 @@
 
 #include "api/request/call.h"
 #include "base/buffer.h"
+#include "base/problem_cause.h"
 #include "table/alert.h"
 
 /* One more alert stands for the outages of all further VIPs. */
@@ -26,6 +27,16 @@ struct alert_list
 
 /* Fills `ret` with the present alerts. If there are too many, it leaves out warnings that are not stored. */
 void alert_list_collect(const struct api_call *call, struct alert_list *ret);
+
+/* The number of objects that have each problem, by cause and severity. */
+struct alert_counts
+{
+    uint32_t n[PROBLEM_CAUSES_N][SEVERITY_CRITICAL + 1];
+};
+
+/* Counts the problems from which alert_list_collect() makes alerts. The result depends neither on the
+ * receivers, nor on the setting `alarms`, nor on the capacity of the list. */
+void alert_list_count(const struct api_call *call, struct alert_counts *ret);
 
 /* Appends a template of struct alert_rule to `out`, with the alert's labels filled in. */
 void alert_write_text(const struct alert *alert, const char *template, struct buffer *out);

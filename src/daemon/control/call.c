@@ -196,7 +196,7 @@ struct api_view call_view(struct call *call, bool local)
 {
     struct api_view view;
 
-    if (api_has_survey(call->request.op)) {
+    if (api_has_survey(call->request.op) || call_is(call, "metrics")) {
         view = view_make_with_diagnostics(call->calls->view, local);
     } else {
         view = view_make(call->calls->view, local);

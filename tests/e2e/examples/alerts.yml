@@ -137,6 +137,19 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="VipdRoleSplit"}', value: 2}]
 
+  - name: a disk is full while the leader changes, and an address conflict is short
+    interval: 15s
+    input_series:
+      - {series: 'vipd_problems{cluster="p", instance="a", cause="disk-full", severity="warning"}', values: '1x15 stale'}
+      - {series: 'vipd_problems{cluster="p", instance="b", cause="disk-full", severity="warning"}', values: '_x17 1x10 0x10'}
+      - {series: 'vipd_problems{cluster="p", instance="a", cause="address-conflict", severity="warning"}', values: '1x4 stale'}
+    promql_expr_test:
+      - expr: count by (alertname, cause, severity) (count_over_time(ALERTS{alertstate="firing"}[5m]))
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="VipdProblem", cause="disk-full", severity="ticket"}', value: 1}]
+      - {expr: 'ALERTS{alertstate="pending"}', eval_time: 5m, exp_samples: []}
+      - {expr: 'ALERTS', eval_time: 9m, exp_samples: []}
+
   - name: everything else that may be wrong
     interval: 15s
     input_series:

@@ -271,6 +271,46 @@ static void test_unreachable_vip_is_recorded_as_an_outage(void **state)
     report_assert_value("history", report_ask(*state, "history"), outage);
 }
 
+/* Returns the samples of vipd_problems that are not 0, or "absent". */
+static const char *list_counted_problems(struct story *story, const char *steps)
+{
+    static const struct api_metrics COUNTERS;
+    static char text[512];
+    struct buffer out = buffer_from_array(text, sizeof text);
+    const char *result = "absent";
+
+    story->cluster->daemon.metrics = &COUNTERS;
+    story_tell(story, steps);
+    FOR_ITEMS(family, value_get(report_ask(story, "metrics"), "families")) {
+        if (!streq(value_get_string(family, "name", ""), "problems")) {
+            continue;
+        }
+        result = text;
+        FOR_ITEMS(sample, value_get(family, "samples")) {
+            const struct value *labels = value_get(sample, "labels");
+            uint64_t n = value_get_uint(sample, "value", 0);
+
+            if (n > 0) {
+                buffer_print(buffer_append_separator(&out, ", "), "%ju %s %s", n,
+                             value_get_string(labels, "severity", ""), value_get_string(labels, "cause", ""));
+            }
+        }
+    }
+    return result;
+}
+
+static void test_metric_counts_problems_whatever_is_sent(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->settings.has_basic_alarms = true;
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    assert_string_equal(list_counted_problems(story, ""), "");
+    assert_string_equal(list_counted_problems(story, "fill_disk ab; defend c web"),
+                        "1 warning address-conflict, 2 warning disk-full");
+    assert_string_equal(list_counted_problems(story, "kill bc; wait 5s"), "absent");
+}
+
 static void test_many_outages_fit_into_one_page(void **state)
 {
     struct story *story = *state;
@@ -284,6 +324,7 @@ static void test_many_outages_fit_into_one_page(void **state)
     assert_string_equal(receive_after(story, "wait 7s", &first),
                         "critical firing: DOWN: 256 VIPs are not held by any node");
     assert_int_equal(story->cluster->table->alerts.n, ALERT_OUTAGES_MAX + 1);
+    assert_string_equal(list_counted_problems(story, ""), "256 critical vip-unheld");
     assert_string_equal(receive_after(story, "wait 5s", &second), "");
 }
 
@@ -362,6 +403,7 @@ int main(void)
         STORY_TEST(test_announced_outage_pages_once_if_alarms_are_basic),
         STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
         STORY_TEST(test_many_outages_fit_into_one_page),
+        STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
