@@ -53,6 +53,15 @@ groups:
           summary: "Cluster {{ $labels.cluster }} has no quorum: all VIPs may be down"
           action: "vipctl doctor on any node; start the nodes that are down, or repair the network between them"
 
+      # Every other page needs a running vipd. A cluster is known from its targets, or from its metrics of the last day.
+      - alert: VipdClusterSilent
+        expr: count by (cluster) (up{job="vipd"} or last_over_time(vipd_up[1d])) unless on (cluster) vipd_up == 1
+        for: 15s
+        labels: {severity: page}
+        annotations:
+          summary: "No node of cluster {{ $labels.cluster }} reports: all VIPs may be down"
+          action: "check the hosts' power and network; systemctl status vipd vipd-web on each node"
+
       # A node without a quorum has no vipd_vip_outage for the VIPs that it does not hold, unless they are disabled.
       - alert: VipDownWithoutQuorum
         expr: (max by (cluster, vip) (vipd_vip_held) == 0 unless max by (cluster, vip) (vipd_vip_outage)) and on (cluster) max by (cluster) (vipd_quorum) == 0

@@ -33,6 +33,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x100'}
+      - {series: 'vipd_up{cluster="p", instance="a"}', values: '1x100'}
       - {series: 'vipd_survives{cluster="p", instance="a"}', values: '1x8 0x92'}
       - {series: 'vipd_node_up{cluster="p", instance="a", node="b"}', values: '1x8 0x92'}
       - {series: 'vipd_moves_total{cluster="p", instance="a", reason="crash"}', values: '0x8 4x92'}
@@ -149,6 +150,30 @@ tests:
         exp_samples: [{labels: '{alertname="VipdProblem", cause="disk-full", severity="ticket"}', value: 1}]
       - {expr: 'ALERTS{alertstate="pending"}', eval_time: 5m, exp_samples: []}
       - {expr: 'ALERTS', eval_time: 9m, exp_samples: []}
+
+  - name: no node reports in the clusters web, file, stopped and new; one does in half, and restart is silent only briefly
+    interval: 15s
+    input_series:
+      - {series: 'vipd_up{job="vipd", cluster="web", instance="a"}', values: '1x3 stale'}
+      - {series: 'up{job="vipd", cluster="web", instance="a"}', values: '1x3 0x40'}
+      - {series: 'vipd_up{job="node", cluster="file", instance="a"}', values: '1x3 stale'}
+      - {series: 'vipd_up{job="node", cluster="stopped", instance="a"}', values: '1x3 0x40'}
+      - {series: 'up{job="vipd", cluster="new", instance="a"}', values: '0x44'}
+      - {series: 'vipd_up{job="node", cluster="half", instance="a"}', values: '1x3 stale'}
+      - {series: 'vipd_up{job="node", cluster="half", instance="b"}', values: '1x44'}
+      - {series: 'vipd_up{job="node", cluster="restart", instance="a"}', values: '1x4 0 1x39'}
+      - {series: 'up{job="node", cluster="without-vipd", instance="a"}', values: '0x44'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 75s
+        exp_samples: &silent
+          - {labels: '{alertname="VipdClusterSilent", cluster="web"}', value: 1}
+          - {labels: '{alertname="VipdClusterSilent", cluster="file"}', value: 1}
+          - {labels: '{alertname="VipdClusterSilent", cluster="stopped"}', value: 1}
+          - {labels: '{alertname="VipdClusterSilent", cluster="new"}', value: 1}
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 10m
+        exp_samples: *silent
 
   - name: everything else that may be wrong
     interval: 15s
