@@ -497,7 +497,7 @@ def test_metrics(ready):
         types = {line.split()[2] for line in lines if line.startswith("# TYPE")}
         assert figures[("vipd_up", None)] == figures[("vipd_quorum", None)] == figures[("vipd_node_up", "b")] == 1
         assert {re.sub("_(bucket|sum|count)$", "", name) for name, *_ in samples} == types <= documented
-        assert len(samples) == len(figures), "a series is there twice"
+        assert len(samples) == len({line.rpartition(" ")[0] for line in lines if not line.startswith("#")}), "a series is there twice"
         rows = node.vipctl("metrics")
         assert len(rows) == len({tuple(text for key, text in row.items() if key != "value") for row in rows}), "a row is there twice"
         for row in rows:
