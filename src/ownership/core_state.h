@@ -469,6 +469,13 @@ struct core
         struct link_watch watches[VIPS_MAX];
     } link;
 
+    struct /* second_holders.c */
+    {
+        uint64_t holdings;       /* what the other nodes' heartbeats have listed last, together */
+        uint64_t due[BIT_WORDS]; /* the VIPs that have yet to be announced */
+        bool has_due;
+    } second_holders;
+
     struct /* ceding.c */
     {
         uint64_t ceded[BIT_WORDS];   /* the VIP slots that this node owns, but leaves to another node */

@@ -2,6 +2,7 @@
 
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/link_decision.h"
+#include "ownership/holder/second_holders.h"
 #include "ownership/holder/release.h"
 #include "ownership/lease/acking_standbys.h"
 #include "ownership/lease/epoch.h"
@@ -245,6 +246,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (beat.rests) {
         core->beat.rested_at = now;
     }
+    uint64_t owners_to_tell = second_holders_list_recipients(core);
     core->beat.told = beat;
     schedule_next_heartbeat(core, now);
     core->due.heartbeat = core->due.ack = false;
@@ -252,7 +254,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (core->table->format >= HANDOVER_FORMAT) {
         to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
     }
-    to |= core->voter.acking_standbys;
+    to |= core->voter.acking_standbys | owners_to_tell;
     if (epoch_is_table_behind(core)) {
         to = 0; /* The heartbeat would name one epoch, and report the log indexes of another. */
     }

@@ -8,6 +8,7 @@
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_candidates.h"
+#include "ownership/holder/second_holders.h"
 #include "table/stateless.h"
 #include "table/vmac.h"
 
@@ -593,6 +594,7 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
     }
     ceding_step(core, now, actions);
     renew_deadline(core, now, actions);
+    second_holders_step(core, now, actions);
 }
 
 /* ---------------------------------------------------------------- What the rest of the core asks */
