@@ -24,7 +24,8 @@ def add_vips(cluster):
 
 def wait_until_applied(cluster):
     index = cluster["a"].vipctl("status")["index"]
-    wait_until(lambda: all((control.ask(node.control, "daemon") or {}).get("index", 0) >= index for node in cluster), "all nodes are current")
+    for node in cluster:
+        eventually(lambda node=node: (control.ask(node.control, "daemon") or {}).get("index", 0), lambda applied: applied >= index)
 
 
 def lead_from(cluster, name):
