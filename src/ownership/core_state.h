@@ -476,6 +476,17 @@ struct core
         bool has_due;
     } second_holders;
 
+    struct /* silent_owner.c */
+    {
+        int node;                  /* the only other node that can hold VIPs, if there are early VIPs */
+        uint64_t early[BIT_WORDS]; /* its VIPs that may fail over before its lease has ended */
+        bool has_early_vips;
+        uint8_t n_samples; /* It is 0 unless the probes are running. */
+        uint16_t samples[4];
+        time_ns next_at;      /* when the running probes count as unanswered, or when the next ones may start */
+        time_ns failed_after; /* the time of the heartbeat after which the probes were unanswered, or 0 */
+    } silent_owner;
+
     struct /* ceding.c */
     {
         uint64_t ceded[BIT_WORDS];   /* the VIP slots that this node owns, but leaves to another node */

@@ -95,6 +95,8 @@ set_tests_properties(sim_takeovers_few_faults PROPERTIES COST 40)
 # Stateless VIPs are served without a quorum, and the exclusive VIPs beside them keep their guarantee.
 add_test(NAME sim_stateless COMMAND sim --stateless --faults 30 --seeds 1..60)
 add_test(NAME sim_stateless_pair COMMAND sim --stateless --pair --auto --faults 30 --seeds 1..60)
+# A node fails over early only if its probes of reachability have found the VIP.
+add_test(NAME sim_stateless_early COMMAND sim --stateless --pair --auto --reach --faults 30 --seeds 1..60)
 # VIPs change their kind while hosts are cut off.
 add_test(NAME sim_kinds COMMAND sim --kinds --faults 30 --seeds 1..80)
 add_test(NAME sim_kinds_pair COMMAND sim --kinds --pair --auto --faults 30 --seeds 1..40)

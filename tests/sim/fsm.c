@@ -403,6 +403,7 @@ void fsm_found(struct sim_node *node)
                                                .rebalance = world.seed % 5 != 4 || world.stalls};
     TEXT_COPY(command.found.settings.arbiter, pair_get_first_arbiter());
     command.found.settings.long_lease_ms = long_leases_get_setting_ms();
+    command.found.settings.drain_timeout_ms = world.stateless ? 30000 : 0; /* It allows the early failover of two nodes. */
     if (world.automatic) {
         command.found.settings.range = timing_range_default();
         command.found.settings.min_lease = world.stalls && stalls_are_patient() ? MIN_LEASE_PATIENT : MIN_LEASE_AUTO;

@@ -9,6 +9,7 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_candidates.h"
 #include "ownership/holder/second_holders.h"
+#include "ownership/holder/silent_owner.h"
 #include "table/stateless.h"
 #include "table/vmac.h"
 
@@ -16,7 +17,6 @@
 #define SCAN_NS_PER_VIP 20000u /* With thousands of VIPs, the scans are further apart. */
 #define ACTIONS_PER_STEP_MAX 192
 
-#define SILENCE_NS (500 * MS)   /* The cluster gets this long to replace an owner. */
 #define RANK_STEP_NS (250 * MS) /* This is longer than a probe, so a node sees the one before it. */
 #define RANK_MAX 4u
 #define PROBE_INTERVAL_MS 40
@@ -159,6 +159,7 @@ void link_decision_table_changed(struct core *core)
             core->link.nodes |= 1ull << vip->prev;
         }
     }
+    silent_owner_table_changed(core);
 }
 
 /* ---------------------------------------------------------------- Probes */
@@ -180,12 +181,20 @@ static void start_probe(struct core *core, unsigned vip, time_ns now, struct act
 
 bool core_asks_link(const struct core *core, int vip)
 {
-    return vip >= 0 && core->link.n_active > 0 && core->link.watches[vip].probe_until != 0;
+    if (vip < 0) {
+        return false;
+    }
+    return silent_owner_probes_vip(core, (unsigned)vip) ||
+           (core->link.n_active > 0 && core->link.watches[vip].probe_until != 0);
 }
 
 bool core_watches_link(const struct core *core, int vip)
 {
-    return vip >= 0 && core->link.n_active > 0 && core->link.watches[vip].stage > LINK_SILENT;
+    if (vip < 0) {
+        return false;
+    }
+    return silent_owner_probes_vip(core, (unsigned)vip) ||
+           (core->link.n_active > 0 && core->link.watches[vip].stage > LINK_SILENT);
 }
 
 void link_decision_handle_probe_end(struct core *core, const struct event *event)
@@ -195,6 +204,7 @@ void link_decision_handle_probe_end(struct core *core, const struct event *event
     if (!event->probe.failed || !core_asks_link(core, (int)vip)) {
         return;
     }
+    silent_owner_record_answer(core, vip, event->now);
     get_watch(core, vip)->probe_until = 0;
     if (get_watch(core, vip)->stage == LINK_PROBING) {
         enter_stage(core, vip, LINK_WATCHING, event->now + WATCH_INTERVAL_NS);
@@ -339,6 +349,9 @@ bool link_decision_handle_claim(struct core *core, unsigned vip, const struct ev
     struct link_watch *watch = get_watch(core, vip);
     int member = conflict_watch_find_member(core, event->foreign.mac);
 
+    if (!event->foreign.probes) {
+        silent_owner_record_answer(core, vip, event->now);
+    }
     if (watch->stage <= LINK_SILENT) {
         if (ceding_record_bid(core, vip, member, event->now)) {
             return true;
@@ -362,6 +375,17 @@ bool link_decision_handle_claim(struct core *core, unsigned vip, const struct ev
 
 /* ---------------------------------------------------------------- From stage to stage */
 
+static bool is_unattended(const struct core *core, unsigned vip, time_ns now)
+{
+    return silent_owner_has_lost_vip(core, vip) || link_is_vip_unattended(core, &core->table->vips[vip], now);
+}
+
+/* Returns whether the VIP is free because its owner has failed, so that it skips the stages before that. */
+static bool is_abandoned(const struct core *core, unsigned vip)
+{
+    return core->link.watches[vip].stage <= LINK_SILENT && silent_owner_has_lost_vip(core, vip);
+}
+
 static void survey_groups(const struct core *core, time_ns now, struct group_survey *survey)
 {
     FOR_VIP_BITS(slot, core, core->link.governed[w]) {
@@ -370,11 +394,11 @@ static void survey_groups(const struct core *core, time_ns now, struct group_sur
         if (vip->group == SLOT_NONE) {
             continue;
         }
-        bool is_free = core->link.watches[slot].stage >= LINK_FREE;
+        bool is_free = core->link.watches[slot].stage >= LINK_FREE || is_abandoned(core, slot);
         survey->lacks_candidate[vip->group] |= !link_is_candidate(core, vip);
         survey->cannot_serve[vip->group] |=
             !link_can_serve_vip(core, vip, bit_get(core->agent.present, slot));
-        survey->is_unprobed[vip->group] |= !is_free && link_is_vip_unattended(core, vip, now);
+        survey->is_unprobed[vip->group] |= !is_free && is_unattended(core, slot, now);
     }
 }
 
@@ -418,7 +442,7 @@ static void step_unattended_vip(struct core *core, unsigned vip, bool is_group_f
 
     switch (watch->stage) {
     case LINK_IDLE:
-        enter_stage(core, vip, LINK_SILENT, now + SILENCE_NS);
+        enter_stage(core, vip, LINK_SILENT, now + LINK_SILENCE_NS);
         break;
     case LINK_SILENT:
         if (now >= watch->due && core_may_hold(core, (int)vip, now) && bit_get(core->agent.present, vip)) {
@@ -496,13 +520,16 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
         enter_stage(core, slot, LINK_IDLE, 0);
         return;
     }
-    bool is_unattended = link_is_vip_unattended(core, vip, now);
+    if (is_abandoned(core, slot)) {
+        enter_stage(core, slot, LINK_FREE, now + FREE_NS);
+    }
+    bool lacks_holder = is_unattended(core, slot, now);
     bool is_due = watch->stage > LINK_SILENT || (watch->stage == LINK_SILENT && now >= watch->due);
     bool can_serve = has_group ? !survey->cannot_serve[vip->group]
                                : link_can_serve_vip(core, vip, bit_get(core->agent.present, slot));
     if (is_due && !can_serve) {
-        enter_stage(core, slot, is_unattended ? LINK_UNFIT : LINK_IDLE, 0);
-    } else if (is_unattended) {
+        enter_stage(core, slot, lacks_holder ? LINK_UNFIT : LINK_IDLE, 0);
+    } else if (lacks_holder) {
         step_unattended_vip(core, slot, !has_group || !survey->is_unprobed[vip->group], now, actions);
     } else {
         step_attended_vip(core, slot, now);
@@ -512,7 +539,7 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
 static bool has_work(const struct core *core, time_ns now)
 {
     if (core->link.n_active > 0 || core->link.has_rechecks || !core->caught_up ||
-        disk_delays_commits(core, now)) {
+        disk_delays_commits(core, now) || silent_owner_has_failed(core)) {
         return true;
     }
     if (core->link.has_vip_without_owner && !link_has_quorum_lease(core, now)) {
@@ -585,6 +612,9 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
     bool knows_table = core->caught_up || core->has_stored_table;
 
     track_quorum_lease(core, now);
+    if (core->caught_up && !core->agent.awaits_fence) {
+        silent_owner_step(core, now, actions);
+    }
     if (core->link.n_governed > 0 && knows_table && !core->agent.awaits_fence && has_work(core, now)) {
         give_up_after_missed_deadline(core, now);
         if (now >= core->link.scan_at) {

@@ -7,6 +7,9 @@
 
 #include "ownership/core.h"
 
+/* The cluster gets this long to replace an owner whose lease has ended. */
+#define LINK_SILENCE_NS (500 * MS)
+
 /* Finds the VIPs that the link may decide, and gives up those that are no longer among them. */
 void link_decision_table_changed(struct core *core);
 

@@ -1,9 +1,19 @@
-"""Tests what clients get when a stateless VIP returns to one holder (docs/design/stateless.md)."""
+"""Tests what clients get when a stateless VIP fails over, and when it returns to one holder (docs/design/stateless.md)."""
 
-from cluster import Cluster, ip, ip_batch
+import contextlib
+import socket
+
+import pytest
+
+import kernel
+from cluster import PATIENCE_S, Cluster, ip, ip_batch, run
+from pairs import Pair
+from stories import DaemonStage
 from waits import eventually
 
+VIP, PORT = "10.77.1.1", 7070
 N_VIPS = 100
+HALF_A_LEASE_MS = 250
 
 
 def list_vips_sent_to(cluster, node, vips):
@@ -12,23 +22,93 @@ def list_vips_sent_to(cluster, node, vips):
     return {line.split()[0] for line in ip("-n", cluster.client, "neigh").stdout.splitlines() if mac in line} & set(vips)
 
 
+@contextlib.contextmanager
+def separate_node(cluster, node):
+    """The switch cuts the room with the node and the client off from the other nodes."""
+    others = "{" + ", ".join(f"p-{other.name}" for other in cluster if other is not node) + "}"
+    drops = f"iifname != {others} oifname {others} drop; iifname {others} oifname != {others} drop;"
+    table = f"table bridge rooms {{ chain forward {{ type filter hook forward priority 0; {drops} }}; }}"
+    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=table))
+    yield
+    kernel.inside(cluster.bridge, lambda: run("nft", "delete", "table", "bridge", "rooms"))
+
+
 def test_the_clients_of_a_separated_node_return_to_the_owner():
     """The client sends nothing, and no refresh is due, so only the owner's announcements can correct its cache."""
     vips = [f"10.77.2.{1 + number}" for number in range(N_VIPS)]
     with Cluster(3) as cluster:
         a, _, c = cluster.start().wait_formed()
-        a.vipctl("settings", "set", "announce.refresh=1h")
-        a.vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--stateless", "yes", "--prefer", "a", "--nodes", "a,c", "--wait")
+        a.vipctl("settings", "set", "announce.refresh=1h", "announce.rate=1000")  # With a rate, no burst is repeated later.
+        a.vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--stateless", "yes", "--prefer", "a", "--wait")
         a.vipctl("vip", "move", *vips, "--to", "a", "--wait")
         eventually(lambda: len(c.rows("vip", "list")), N_VIPS)
         ip_batch([f"neigh replace {vip} lladdr {a.mac()} dev eth0 nud stale" for vip in vips], cluster.client)
 
-        ip_batch([f"link set p-{node.name} type bridge_slave isolated on" for node in (a, c)], cluster.bridge)
-        cluster.block(["b"], ["c"])
-        eventually(lambda: len(c.addresses() & set(vips)), N_VIPS)
-        eventually(lambda: len(list_vips_sent_to(cluster, c, vips)), N_VIPS)
-
-        ip_batch([f"link set p-{node.name} type bridge_slave isolated off" for node in (a, c)], cluster.bridge)
-        cluster.heal()
+        with separate_node(cluster, c):
+            eventually(lambda: len(list_vips_sent_to(cluster, c, vips)), N_VIPS)
         eventually(lambda: c.addresses() & set(vips), set())
         eventually(lambda: len(list_vips_sent_to(cluster, a, vips)), N_VIPS)
+
+
+@contextlib.contextmanager
+def start_pair(*addresses):
+    """Yields a pair with the default timing, in which a holds the VIPs and b has found them on the link."""
+    with Pair("none", profile=None) as pair:
+        a, b = pair.form()
+        for address in addresses:
+            pair.add_vip(address, "--stateless", "yes", "--prefer", "a")
+            pair.move(address.split("/")[0], a)
+        eventually(lambda: [row.get("reached") for row in b.rows("vip", "list")], [True] * len(addresses))
+        yield pair
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("address", ["10.77.1.1/16", "fd77::1:1/64"], ids=["ipv4", "ipv6"])
+def test_a_pair_fails_over_long_before_the_lease_ends(address, say):
+    vip = address.split("/")[0]
+    with start_pair(address) as pair, pair.witness(vip) as witness:
+        eventually(lambda: witness.answering(vip), ["a"])
+        pair.power_off(pair["a"])
+        eventually(lambda: witness.answering(vip), ["b"])
+        outage_ms = witness.of(vip).outage_ms()
+        say(f"the outage lasted {outage_ms:.0f} ms")
+        assert outage_ms < HALF_A_LEASE_MS
+
+
+@pytest.mark.release
+def test_a_stall_of_the_daemon_within_its_lease_moves_nothing_in_a_pair():
+    with start_pair(f"{VIP}/16") as pair, pair.witness(VIP) as witness:
+        pair.add_vip("10.77.1.9/16")  # With an exclusive VIP, the leases last half a second.
+        for _ in range(5):
+            DaemonStage(pair).play("stall a 0.3; wait 0.3")
+        assert set(witness.of(VIP).nodes()) == {"a"}
+
+
+def connect_to(pair, server, sockets):
+    """Returns both ends of a connection to the VIP that `server` has accepted."""
+    client = sockets.enter_context(kernel.inside(pair.client, lambda: socket.create_connection((VIP, PORT), PATIENCE_S)))
+    accepted = sockets.enter_context(server.accept()[0])
+    accepted.settimeout(PATIENCE_S)
+    return client, accepted
+
+
+@pytest.mark.short_lease
+def test_connections_of_both_nodes_outlive_a_needless_failover_in_a_pair():
+    with start_pair(f"{VIP}/16") as pair, contextlib.ExitStack() as sockets:
+        a, b = pair
+        servers = {node: sockets.enter_context(kernel.inside(node.netns, lambda: socket.create_server(("", PORT)))) for node in pair}
+        for server in servers.values():
+            server.settimeout(PATIENCE_S)
+        connections = [connect_to(pair, servers[a], sockets)]
+        a.carry(False)
+        eventually(lambda: list_vips_sent_to(pair, b, [VIP]))
+        connections.append(connect_to(pair, servers[b], sockets))
+        connections[0][0].send(b"p")
+        a.carry(True)
+        assert connections[0][1].recv(1) == b"p"
+        eventually(lambda: (a.has(VIP), b.has(VIP), list_vips_sent_to(pair, a, [VIP])), (True, False, {VIP}))
+        for client, accepted in connections:
+            client.send(b"q")
+            assert accepted.recv(1) == b"q"
+            accepted.send(b"r")
+            assert client.recv(1) == b"r"
