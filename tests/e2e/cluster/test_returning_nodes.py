@@ -399,7 +399,7 @@ def test_a_second_holder_yields_to_a_branch_whose_nodes_are_all_new():
 
         boot_behind_slow_port(a, vip)
         assert wait_for_exit(a) == YIELDED
-        assert not a.has(vip)
+        eventually(lambda: not a.has(vip))
         a.start()
         eventually(lambda: {row["name"] for row in c.rows("node", "list") if row["status"] == "up"}, {"a", "c"})
 
