@@ -11,8 +11,9 @@ import pytest
 
 import kernel
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
+from releases import RELEASE_0_8, build_vipd, upgrade_node
 from reported import has_logged, list_findings
-from test_kept_connections import (  # noqa: F401
+from test_kept_connections import (
     FORWARDED_PORT,
     HEALTH_PORT,
     PORT,
@@ -24,7 +25,7 @@ from test_kept_connections import (  # noqa: F401
     exchange,
     expect_reset,
     has_local_route,
-    site,
+    open_site,
 )
 
 ROUTER4, ROUTER6 = "10.77.0.250", "fd77::c"
@@ -32,6 +33,13 @@ FAR4, FAR6 = "10.99.0.0/24", "fd99::/64"
 LAN_HOST4, LAN_GATEWAY4 = "10.77.0.199", "10.77.1.254"
 RESET_BOUND_S = 5
 IP_TRANSPARENT = 19
+
+
+@pytest.fixture
+def site():
+    with open_site() as opened:
+        opened.cluster.any().vipctl("settings", "set", "drain-timeout=1h")
+        yield opened
 
 
 def add_host(cluster, name):
@@ -88,6 +96,7 @@ def test_a_move_for_a_weighted_check_keeps_the_connections(site):
     a, b, _ = site.cluster
     listeners = {node: site._listen(node, HEALTH_PORT) for node in site.cluster}
     b.vipctl("check", "add", "wanted", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s", "--fall", "1", "--weight", "60")
+    wait_until(lambda: set(b.vipctl("check", "show", "wanted")["nodes"].values()) == {"passes"}, "all nodes pass the check")
     site.add_vips("--require", "wanted", "--failback", "auto")
     site.set_vips("--unpin")
     pairs = site.connect(a)
@@ -328,3 +337,27 @@ def test_the_programs_and_containers_of_a_keeper_reach_the_new_holder(site, end)
         close(kept)
     wait_until(lambda: list_rules(a) == rules and not has_local_route(a), "a has its former rules and routes")
     assert not any(a.exec("ip", family, "route", "show", "table", "all", "proto", "119").stdout for family in ("-4", "-6"))
+
+
+# -- Rolling upgrades --
+
+
+@pytest.mark.release
+def test_connections_are_kept_in_both_directions_beside_0_8():
+    older = build_vipd(RELEASE_0_8)
+    with Cluster(2, separate=True) as cluster, contextlib.ExitStack() as sockets:
+        a, b = cluster
+        for node in cluster:
+            node.start(vipd=older)
+        cluster.wait_formed()
+        upgrade_node(a)
+        site = Site(cluster, sockets)
+        site.forward_port(a)
+        site.add_vips()
+        on_a = site.connect(a, count=5) + site.connect(a, port=FORWARDED_PORT)
+        site.move(b)
+        on_b = site.connect(b, count=5)
+        site.wait_until_kept(a, len(on_a))
+        exchange(on_a + on_b + site.connect(b, netns=a.netns))
+        site.move(a)
+        exchange(on_a + on_b)
