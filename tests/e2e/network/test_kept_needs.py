@@ -96,8 +96,8 @@ def test_a_move_for_a_weighted_check_keeps_the_connections(site):
     a, b, _ = site.cluster
     listeners = {node: site._listen(node, HEALTH_PORT) for node in site.cluster}
     b.vipctl("check", "add", "wanted", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s", "--fall", "1", "--weight", "60")
-    wait_until(lambda: set(b.vipctl("check", "show", "wanted")["nodes"].values()) == {"passes"}, "all nodes pass the check")
     site.add_vips("--require", "wanted", "--failback", "auto")
+    wait_until(lambda: set(b.vipctl("check", "show", "wanted")["nodes"].values()) == {"passes"}, "all nodes pass the check")
     site.set_vips("--unpin")
     pairs = site.connect(a)
 
