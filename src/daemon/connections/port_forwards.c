@@ -14,7 +14,7 @@ struct forward_search
     struct addr *addrs;
     uint32_t n_addrs;
     bool with_handshakes;
-    struct connection_list found;
+    struct port_forwards found;
 };
 
 static int compare_addrs(const void *a, const void *b)
@@ -46,10 +46,20 @@ static bool is_selected(const struct forward_search *search, const struct parsed
            topology_is_behind_this_host(topology, search->finder, &reply->source.addr);
 }
 
+static void append_connection(struct connection_list *list, struct connection connection)
+{
+    if (list->n_items == CONNECTIONS_MAX || !HEAP_GROW(list->items, list->n_items)) {
+        list->n_omitted++;
+        return;
+    }
+    list->items[list->n_items++] = connection;
+}
+
 static void list_if_selected(void *ud, const struct conntrack_connection *entry)
 {
     struct forward_search *search = ud;
-    struct connection_list *found = &search->found;
+    const struct connection outer = {.local = entry->original.destination, .remote = entry->original.source};
+    const struct connection inner = {.local = entry->reply.source, .remote = entry->reply.destination};
 
     if (entry->is_handshake && !search->with_handshakes) {
         return;
@@ -57,21 +67,19 @@ static void list_if_selected(void *ud, const struct conntrack_connection *entry)
     if (!is_selected(search, &entry->original, &entry->reply)) {
         return;
     }
-    if (found->n_items == CONNECTIONS_MAX || !HEAP_GROW(found->items, found->n_items)) {
-        found->n_omitted++;
-        return;
+    append_connection(&search->found.outer, outer);
+    if (addr_equal(&inner.local.addr, &outer.local.addr)) {
+        append_connection(&search->found.inner, inner);
     }
-    found->items[found->n_items++] =
-        (struct connection){.local = entry->original.destination, .remote = entry->original.source};
 }
 
 int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n, bool with_handshakes,
-                       struct connection_list *ret)
+                       struct port_forwards *ret)
 {
     AUTO_ROUTE_FINDER struct route_finder *finder = NULL;
 
     if (n == 0 || conntrack_is_empty()) {
-        *ret = (struct connection_list){0};
+        *ret = (struct port_forwards){0};
         return 0;
     }
     int err = route_finder_open(&finder);
@@ -83,8 +91,13 @@ int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
         .needs = needs, .finder = finder, .addrs = addrs, .n_addrs = n, .with_handshakes = with_handshakes};
     err = conntrack_for_each_open_connection(list_if_selected, &search);
     if (err < 0) {
-        free(search.found.items);
+        free(search.found.outer.items);
+        free(search.found.inner.items);
         return err;
+    }
+    struct connection_list *inner = &search.found.inner;
+    if (inner->n_items > 0) {
+        qsort(inner->items, inner->n_items, sizeof *inner->items, connections_compare);
     }
     *ret = search.found;
     return 0;

@@ -3,16 +3,23 @@
 
 /* Finds the TCP connections that a port forward (DNAT) has redirected from a VIP to this host or to one of
  * its containers. Those to other hosts follow the VIP, and those from this host or from the new owner
- * are left alone too. The
- * functions return 0 or -errno. The event loop must not call them. */
+ * are left alone too. The functions return 0 or -errno. The event loop must not call them. */
 
 #include "daemon/connections/kept_needs.h"
 #include "io/net/connections.h"
 
-/* Lists the open connections to `n` addresses, as their clients see them, and sorts `addrs`. The caller frees
- * ret->items. */
+struct port_forwards
+{
+    struct connection_list outer; /* the connections as their clients see them */
+    /* A forward that changes only the port ends in a socket of the VIP. This sorted list has those sockets.
+     */
+    struct connection_list inner;
+};
+
+/* Lists the open connections to `n` addresses, and sorts `addrs`. The caller frees the items of both lists.
+ */
 NODISCARD int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
-                                 bool with_handshakes, struct connection_list *ret);
+                                 bool with_handshakes, struct port_forwards *ret);
 
 /* Deletes the conntrack entries of those listed connections that are port forwards, and sorts the list. */
 NODISCARD int port_forwards_delete(struct connection_list *list);

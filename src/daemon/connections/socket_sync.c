@@ -65,7 +65,7 @@ static struct flow_copy make_socket_entry_update(const struct socket_sync *sync,
     return (struct flow_copy){.port = (uint16_t)index,
                               .client = connection->remote,
                               .vip = connection->local,
-                              .kept = socket_table_is_kept(sync->table, index)};
+                              .kept = socket_table_needs_forwarding(sync->table, index)};
 }
 
 /* Returns the index of the first socket table entry, from `index` on, whose bit is set in `is_unsent`. The

@@ -32,6 +32,7 @@ struct local_socket
     bool is_used;
     bool is_kept;
     bool is_abandoned; /* The connection could not work without the VIP. */
+    bool is_inner;     /* A port forward leads to this socket, and has its own entry. */
     uint16_t vip;      /* the slot of the VIP with the local address */
 };
 
@@ -62,6 +63,7 @@ struct scan_job
     struct connection_list added;
     uint64_t is_open[BITSET_WORDS];      /* bit set of the entries whose connections still exist */
     uint64_t is_abandoned[BITSET_WORDS]; /* bit set of the open ones that this scan has given up */
+    uint64_t is_inner[BITSET_WORDS];     /* bit set of the sockets to which a port forward leads */
     uint64_t cpu_time_ns;
 };
 
@@ -176,6 +178,18 @@ static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_
     return append_list(scan, more);
 }
 
+static void mark_inner_sockets(struct scan_job *scan, const struct connection_list *inner)
+{
+    if (inner->n_items == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < scan->end; i++) {
+        const struct connection *found = bsearch(&scan->entries[i].connection, inner->items, inner->n_items,
+                                                 sizeof *inner->items, connections_compare);
+        bitset_assign(scan->is_inner, (int)i, found != NULL);
+    }
+}
+
 static int list_all_connections(struct scan_job *scan)
 {
     int err = append_connections(scan, scan->addrs, scan->n_addrs, connections_list_established);
@@ -187,13 +201,15 @@ static int list_all_connections(struct scan_job *scan)
     if (err < 0) {
         return err;
     }
-    struct connection_list forwards;
+    struct port_forwards forwards;
     err = port_forwards_list(scan->needs, scan->kept_addrs, scan->n_kept_addrs, scan->with_handshakes,
                              &forwards);
     if (err < 0) {
         return err;
     }
-    return append_list(scan, forwards);
+    mark_inner_sockets(scan, &forwards.inner);
+    free(forwards.inner.items);
+    return append_list(scan, forwards.outer);
 }
 
 /* Resets the kept connections that cannot work without their VIP. */
@@ -234,6 +250,7 @@ static void run_scan_job(void *data)
     if (scan->has_listed) {
         memset(scan->is_open, 0, sizeof scan->is_open);
         memset(scan->is_abandoned, 0, sizeof scan->is_abandoned);
+        memset(scan->is_inner, 0, sizeof scan->is_inner);
         scan->err = list_all_connections(scan);
         if (scan->err == 0 && scan->has_departed_vip && scan->added.n_omitted > 0) {
             reset_omitted_connections(scan);
@@ -354,18 +371,26 @@ static bool can_keep_connection(const struct socket_table *table, const struct l
     return table->tracking[entry->vip] != TRACKING_ORDINARY && !entry->is_abandoned;
 }
 
-static void set_entry_kept(struct socket_table *table, uint32_t index, bool is_kept)
+/* Returns whether the entry stands for a client's connection that this node keeps. */
+static bool is_kept_for_client(const struct local_socket *entry)
+{
+    return entry->is_kept && !entry->is_inner;
+}
+
+static void set_entry_flags(struct socket_table *table, uint32_t index, bool is_kept, bool is_inner)
 {
     struct local_socket *entry = &table->entries[index];
 
-    if (entry->is_kept == is_kept) {
+    if (entry->is_kept == is_kept && entry->is_inner == is_inner) {
         return;
     }
-    entry->is_kept = is_kept;
-    if (is_kept) {
-        table->n_kept[entry->vip]++;
-    } else {
+    if (is_kept_for_client(entry)) {
         table->n_kept[entry->vip]--;
+    }
+    entry->is_kept = is_kept;
+    entry->is_inner = is_inner;
+    if (is_kept_for_client(entry)) {
+        table->n_kept[entry->vip]++;
     }
     table->ops->entry_changed(table->ud, index);
 }
@@ -388,7 +413,8 @@ static void remove_closed_entries(struct socket_table *table)
             continue;
         }
         bool is_open = bitset_test(table->scan.is_open, (int)i);
-        set_entry_kept(table, i, is_open && can_keep_connection(table, entry));
+        set_entry_flags(table, i, is_open && can_keep_connection(table, entry),
+                        bitset_test(table->scan.is_inner, (int)i));
         if (is_open) {
             table->left_ms[entry->vip] = 0;
         } else if (!must_keep_entry(table, entry, now_ms)) {
@@ -426,7 +452,7 @@ static uint32_t add_new_entries(struct socket_table *table)
             (struct local_socket){.connection = added->items[i], .is_used = true, .vip = (uint16_t)slot};
         table->left_ms[slot] = 0;
         table->end = MAX(index + 1, table->end);
-        set_entry_kept(table, index, can_keep_connection(table, &table->entries[index]));
+        set_entry_flags(table, index, can_keep_connection(table, &table->entries[index]), false);
         table->ops->entry_changed(table->ud, index);
     }
     return 0;
@@ -565,6 +591,11 @@ const struct connection *socket_table_get_connection(const struct socket_table *
 bool socket_table_is_kept(const struct socket_table *table, uint32_t index)
 {
     return table->entries[index].is_kept;
+}
+
+bool socket_table_needs_forwarding(const struct socket_table *table, uint32_t index)
+{
+    return is_kept_for_client(&table->entries[index]);
 }
 
 uint32_t socket_table_count_kept(const struct socket_table *table, int slot)

@@ -48,6 +48,10 @@ const struct connection *socket_table_get_connection(const struct socket_table *
 /* Returns whether that index has a connection that this node serves even without its VIP. */
 bool socket_table_is_kept(const struct socket_table *table, uint32_t index);
 
+/* Returns whether the VIP's holder must forward that connection to this node. It must not for the socket
+ * behind a port forward, because the forward's own entry has the port that the client uses. */
+bool socket_table_needs_forwarding(const struct socket_table *table, uint32_t index);
+
 /* Returns the number of such connections to the VIP in that slot. */
 uint32_t socket_table_count_kept(const struct socket_table *table, int slot);
 

@@ -7,11 +7,19 @@ import kernel
 from cluster import PATIENCE_S, Cluster
 from waits import eventually
 
-VIP, PORT = "10.77.1.1", 7070
+VIP, PORT, TRANSLATED_PORT = "10.77.1.1", 7070, 7071
+# Such a connection is both a port forward and a socket of the VIP, and must count once.
+TRANSLATION = f"""table ip ports {{
+    chain prerouting {{
+        type nat hook prerouting priority dstnat;
+        tcp dport {PORT} dnat to :{TRANSLATED_PORT}
+    }}
+}}"""
 
 
 def open_connections(cluster, node, count, sockets):
-    server = sockets.enter_context(kernel.inside(node.netns, lambda: socket.create_server(("", PORT))))
+    port = TRANSLATED_PORT if node.name == "a" else PORT
+    server = sockets.enter_context(kernel.inside(node.netns, lambda: socket.create_server(("", port))))
     server.settimeout(PATIENCE_S)
     for _ in range(count):
         sockets.enter_context(kernel.inside(cluster.client, lambda: socket.create_connection((VIP, PORT), PATIENCE_S)))
@@ -26,6 +34,7 @@ def read_kept(node):
 
 def test_status_shows_the_connections_on_former_owners():
     with Cluster(5) as cluster:
+        cluster["a"].exec("nft", "-f", "-", input=TRANSLATION)
         cluster.start().wait_formed()
         cluster.add_vip(f"{VIP}/16", "--stateless", "yes")
         with contextlib.ExitStack() as sockets:
