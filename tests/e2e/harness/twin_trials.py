@@ -8,7 +8,7 @@ import pytest
 
 from cluster import PATIENCE_S, wait_for_ipv6_addresses, wait_until
 from drawn_networks import FAMILIES
-from site_plans import FORWARDED_SERVICES, PUBLISHED_SERVICES
+from site_plans import FORWARDED_SERVICES, PORT_FORWARDS, PUBLISHED_SERVICES
 from twin_sites import LANES
 from twin_traffic import Kind, list_kinds
 from waits import after
@@ -32,7 +32,8 @@ class Fate(enum.IntEnum):
 
 def is_caught_by_keeper(kind):
     """A keeper's NAT rules take an IPv4 VIP for a local address, and so catch its own new connections (docs/design/kept-connections.md)."""
-    return kind.family == 4 and kind.client in ("node-a", "container-a", "guest-a") and kind.service in PUBLISHED_SERVICES
+    is_translated = kind.service in PUBLISHED_SERVICES + PORT_FORWARDS
+    return is_translated and kind.family == 4 and kind.client in ("node-a", "container-a", "guest-a")
 
 
 class Trial:
@@ -62,6 +63,8 @@ class Trial:
         fate, twins_fate = map(self.get_fate, twins)
         if fate < self.least_fate:
             return True
+        if twins.stateless.kind.style == "new" and twins_fate != Fate.LIVES:
+            return False  # The site does not allow this connection any more.
         if not self.is_timed or Fate.HANGS in (fate, twins_fate) or fate != twins_fate:
             return fate < twins_fate
         if (twins.stateless.kind.client, twins.stateless.kind.family) == ("node-b", 6):
