@@ -21,7 +21,7 @@
 #define WATCH_DURATION_S 60
 #define WATCH_TIMEOUT_MS ((WATCH_DURATION_S + 15) * 1000)
 #define RETRY_AFTER_MAX_S 300
-#define RESPONSE_BYTES_MAX (2 * SPLITTER_OBJECT_BYTES_MAX)
+#define RESPONSE_BYTES_MAX SPLITTER_INPUT_BYTES_MAX
 
 /* These do not change after api_init(). */
 static char server_url[ENDPOINT_TEXT_MAX + 300];
@@ -131,12 +131,15 @@ static int get_status(const struct transfer *transfer)
     return (int)status;
 }
 
-static const char *on_object(void *ud, json_t *object)
+static const char *on_object(void *ud, json_t *object, bool is_abridged)
 {
     struct transfer *transfer = ud;
 
     if (transfer->object != NULL) {
         return "the response has more than one object";
+    }
+    if (is_abridged) {
+        return "the object is too large";
     }
     transfer->object = json_incref(object);
     return NULL;

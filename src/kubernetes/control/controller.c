@@ -300,8 +300,7 @@ static void begin_term(struct controller *controller)
     source_init(
         &sources[SOURCE_SLICES], controller->api, &KUBE_SLICE,
         "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&");
-    source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE,
-                "/api/v1/services?fieldSelector=spec.type%3DLoadBalancer&");
+    source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE, "/api/v1/services?");
     controller->n_seen_changes = 0;
     controller->n_seen_lists = 0;
     controller->needs_fresh_list = false;

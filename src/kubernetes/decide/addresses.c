@@ -87,10 +87,29 @@ static void claim_status_address(struct planner *planner, const struct kube_serv
     *MUST_APPEND(claim->holders, claim->n_holders) = service;
 }
 
+/* The status of an unreadable Service may be missing, which must not free its address. */
+static void claim_own_vips(struct planner *planner, const struct kube_service *service, int family)
+{
+    for (unsigned attempt = 0; attempt < OWN_NAME_ATTEMPTS; attempt++) {
+        char name[NAME_SIZE];
+
+        names_make_vip_name(service, family, attempt, name);
+        struct claim *claim = map_get(&planner->vips_by_name, name);
+        if (claim != NULL && claim->vip->is_managed) {
+            *MUST_APPEND(claim->holders, claim->n_holders) = service;
+        }
+    }
+}
+
 static void claim_status(struct planner *planner, const struct kube_service *service)
 {
     bool is_family_claimed[FAMILIES_N] = {false};
 
+    if (service->object.is_unreadable && service->n_status == 0 && is_served(planner, service)) {
+        for (int family = 0; family < FAMILIES_N; family++) {
+            claim_own_vips(planner, service, family);
+        }
+    }
     FOR_FIRST(addr, service->status, service->n_status) {
         struct claim *claim = planner_get_claim(planner, addr);
 
@@ -318,6 +337,13 @@ static void assign_to_service(struct assignment work)
 {
     const struct kube_service *service = work.service;
 
+    if (service->object.is_unreadable) {
+        planner_warn(
+            work.planner, service, REASON_UNREADABLE,
+            "The Service is too large or malformed. It keeps the addresses and the open ports that it "
+            "has, and gets no others");
+        return;
+    }
     if (service->annotation_error != NULL) {
         planner_warn(work.planner, service, REASON_UNKNOWN_ANNOTATION, "%s", service->annotation_error);
     }

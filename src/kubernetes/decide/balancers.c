@@ -270,7 +270,8 @@ void balancers_finish(struct balancers *balancers)
         const struct balancer *balancer = &cluster->balancers[i];
         const struct claim *claim = planner_find_claim(planner, &balancer->vip);
 
-        if (!balancer->is_managed || balancers->is_wanted[i] || claim == NULL) {
+        if (!balancer->is_managed || balancers->is_wanted[i] || claim == NULL ||
+            planner_has_unreadable_holder(claim)) {
             continue;
         }
         if (planner_is_served(claim) || planner_is_orphaned(claim) ||

@@ -77,6 +77,7 @@ static void add_slice(struct planner *planner, const struct kube_slice *slice)
     }
     struct endpoints *endpoints = &of_families[slice->family];
     endpoints->has_pods = endpoints->has_pods || slice->has_endpoints;
+    endpoints->has_unreadable_slice = endpoints->has_unreadable_slice || slice->object.is_unreadable;
     FOR_FIRST(node, slice->nodes, slice->n_nodes) {
         uint64_t bit = endpoints_get_member_bit(planner, node->name);
 

@@ -37,6 +37,16 @@ bool planner_is_orphaned(const struct claim *claim)
            claim->vip->is_managed;
 }
 
+bool planner_has_unreadable_holder(const struct claim *claim)
+{
+    for (size_t i = 0; i < claim->n_holders; i++) {
+        if (claim->holders[i]->object.is_unreadable) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool planner_is_unused(const struct claim *claim)
 {
     return claim->vip != NULL && claim->vip->is_managed && claim->n_holders == 0 && !claim->is_left_alone;

@@ -27,6 +27,7 @@ struct endpoints
     uint64_t serving; /* It includes `ready`. */
     bool has_any;     /* Some pod serves, perhaps on another Node. */
     bool has_pods;    /* Some pod exists, and may have connections even if it does not serve. */
+    bool has_unreadable_slice;
 };
 
 struct planner
@@ -53,6 +54,9 @@ bool planner_is_served(const struct claim *claim);
 
 /* Returns whether a Service has a managed VIP with this address, although the address is in no pool. */
 bool planner_is_orphaned(const struct claim *claim);
+
+/* Returns whether one of the address's Services cannot be read, so that its ports are unknown. */
+bool planner_has_unreadable_holder(const struct claim *claim);
 
 /* Returns whether the address has a managed VIP that no Service uses. */
 bool planner_is_unused(const struct claim *claim);

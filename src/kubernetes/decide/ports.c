@@ -226,10 +226,26 @@ static char *format_ranges(const struct selection *selection)
     return must_copy(bytes);
 }
 
+static void warn_of_unreadable_sharer(struct planner *planner, const struct claim *claim)
+{
+    for (size_t i = 0; i < claim->n_holders; i++) {
+        if (!claim->holders[i]->object.is_unreadable) {
+            planner_warn(
+                planner, claim->holders[i], REASON_UNREADABLE,
+                "Another Service of %s cannot be read, so the open ports of that address do not change",
+                ADDR_TEXT(&claim->addr));
+        }
+    }
+}
+
 char *ports_plan(struct planner *planner, const struct claim *claim)
 {
     CLEANUP(clear_selection) struct selection selection = {.planner = planner, .claim = claim};
 
+    if (planner_has_unreadable_holder(claim)) {
+        warn_of_unreadable_sharer(planner, claim);
+        return NULL;
+    }
     read_open_ports(&selection);
     for (size_t i = 0; i < claim->n_holders; i++) {
         add_ports_of_service(&selection, claim->holders[i]);

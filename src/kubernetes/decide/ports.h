@@ -10,7 +10,8 @@
 
 /*
  * Returns the ports for an address as in "80,443,53/udp", which the caller frees, and warns its Services of
- * any difference from their own ports. Returns NULL if no port may be open, which a VIP cannot express.
+ * any difference from their own ports. Returns NULL if they are unknown, or if no port may be open, which a
+ * VIP cannot express.
  */
 char *ports_plan(struct planner *planner, const struct claim *claim);
 

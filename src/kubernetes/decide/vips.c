@@ -129,7 +129,12 @@ static struct eligibility follow_pods(struct planner *planner, struct balancers 
         const struct kube_service *service = claim->holders[i];
         struct endpoints endpoints = endpoints_get(planner, service, family_of(&claim->addr));
 
-        if (balancers_plan_service(balancers, claim, service)) {
+        if (endpoints.has_unreadable_slice) {
+            planner_warn(
+                planner, service, REASON_UNREADABLE,
+                "An EndpointSlice of the Service is too large or malformed, so its pods do not count");
+        }
+        if (!service->object.is_unreadable && balancers_plan_service(balancers, claim, service)) {
             if (endpoints.has_any && endpoints.serving == 0) {
                 warn_of_misplaced_pods(planner, claim);
             }

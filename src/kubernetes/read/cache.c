@@ -15,14 +15,22 @@ static void replace_text(char **text, const char *replacement)
     *text = replacement != NULL ? must_copy(replacement) : NULL;
 }
 
-static const char *store_object(struct map *objects, const struct object_kind *kind, const json_t *json)
+static const char *store_object(struct map *objects, const struct object_kind *kind, const json_t *json,
+                                bool is_abridged)
 {
     const char *stated_kind = json_get_text(json, "kind"); /* The items of a list have none. */
 
     if (stated_kind[0] != '\0' && !streq(stated_kind, kind->name)) {
         return MALFORMED_OBJECT;
     }
-    struct object *object = object_read(kind, json);
+    if (kind->is_irrelevant != NULL && kind->is_irrelevant(json)) {
+        object_free(map_remove(objects, json_get_text(json_object_get(json, "metadata"), "uid")));
+        return NULL;
+    }
+    struct object *object = is_abridged ? NULL : object_read(kind, json);
+    if (object == NULL) {
+        object = object_salvage(kind, json);
+    }
     if (object == NULL) {
         return MALFORMED_OBJECT;
     }
@@ -32,7 +40,7 @@ static const char *store_object(struct map *objects, const struct object_kind *k
 
 void cache_defer(struct cache *cache, const json_t *json)
 {
-    (void)store_object(&cache->deferred, cache->kind, json); /* The watch brings the object anyway. */
+    (void)store_object(&cache->deferred, cache->kind, json, false); /* The watch brings the object anyway. */
 }
 
 void cache_apply_deferred(struct cache *cache)
@@ -50,11 +58,11 @@ void cache_apply_deferred(struct cache *cache)
 
 /* ---------------------------------------------------------------- Lists */
 
-static const char *on_item(void *ud, json_t *json)
+static const char *on_item(void *ud, json_t *json, bool is_abridged)
 {
     struct cache *cache = ud;
 
-    return store_object(&cache->listed, cache->kind, json);
+    return store_object(&cache->listed, cache->kind, json, is_abridged);
 }
 
 static bool is_list_of(const json_t *page, const struct object_kind *kind)
@@ -70,7 +78,7 @@ static bool is_list_of(const json_t *page, const struct object_kind *kind)
     return json_is_null(items) || (json_is_array(items) && json_array_size(items) == 0);
 }
 
-static const char *on_page(void *ud, json_t *page)
+static const char *on_page(void *ud, json_t *page, bool is_abridged)
 {
     struct cache *cache = ud;
     const json_t *metadata = json_object_get(page, "metadata");
@@ -78,7 +86,8 @@ static const char *on_page(void *ud, json_t *page)
     const char *version = json_get_text(metadata, "resourceVersion");
     const char *token = json_get_text(metadata, "continue");
 
-    if (cache->is_page_complete || !is_list_of(page, cache->kind) || !object_is_identifier(version)) {
+    if (cache->is_page_complete || is_abridged || !is_list_of(page, cache->kind) ||
+        !object_is_identifier(version)) {
         return "the response is not the requested list";
     }
     if ((!json_is_absent(continuation) && !json_is_string(continuation)) ||
@@ -126,13 +135,13 @@ const char *cache_end_page(struct cache *cache)
 
 /* ---------------------------------------------------------------- Watches */
 
-static const char *apply_event(struct cache *cache, const char *type, const json_t *object)
+static const char *apply_event(struct cache *cache, const char *type, const json_t *object, bool is_abridged)
 {
     const char *uid = json_get_text(json_object_get(object, "metadata"), "uid");
 
     if (streq(type, "ADDED") || streq(type, "MODIFIED")) {
         cache->n_changes++;
-        return store_object(&cache->objects, cache->kind, object);
+        return store_object(&cache->objects, cache->kind, object, is_abridged);
     }
     if (streq(type, "DELETED") && object_is_identifier(uid)) {
         object_free(map_remove(&cache->objects, uid));
@@ -142,7 +151,7 @@ static const char *apply_event(struct cache *cache, const char *type, const json
     return streq(type, "BOOKMARK") ? NULL : "an event is malformed";
 }
 
-static const char *on_event(void *ud, json_t *event)
+static const char *on_event(void *ud, json_t *event, bool is_abridged)
 {
     struct cache *cache = ud;
     const json_t *object = json_object_get(event, "object");
@@ -156,7 +165,7 @@ static const char *on_event(void *ud, json_t *event)
         return MALFORMED_OBJECT;
     }
     replace_text(&cache->version, version);
-    return apply_event(cache, type, object);
+    return apply_event(cache, type, object, is_abridged);
 }
 
 void cache_begin_watch(struct cache *cache)

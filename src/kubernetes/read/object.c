@@ -41,7 +41,7 @@ static uint64_t read_timestamp(const char *text)
     return digits;
 }
 
-void *object_read(const struct object_kind *kind, const json_t *json)
+static struct object *read_metadata(const struct object_kind *kind, const json_t *json)
 {
     const json_t *metadata = json_object_get(json, "metadata");
     const char *uid = json_get_text(metadata, "uid");
@@ -65,9 +65,27 @@ void *object_read(const struct object_kind *kind, const json_t *json)
         .created = read_timestamp(json_get_text(metadata, "creationTimestamp")),
         .is_deleting = !json_is_absent(json_object_get(metadata, "deletionTimestamp")),
     };
-    if (!kind->read(object, json)) {
+    return object;
+}
+
+void *object_read(const struct object_kind *kind, const json_t *json)
+{
+    struct object *object = read_metadata(kind, json);
+
+    if (object != NULL && !kind->read(object, json)) {
         object_free(object);
         return NULL;
+    }
+    return object;
+}
+
+void *object_salvage(const struct object_kind *kind, const json_t *json)
+{
+    struct object *object = kind->salvage != NULL ? read_metadata(kind, json) : NULL;
+
+    if (object != NULL) {
+        object->is_unreadable = true;
+        kind->salvage(object, json);
     }
     return object;
 }

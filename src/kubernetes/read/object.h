@@ -30,6 +30,7 @@ struct object
     char *version;    /* resourceVersion */
     uint64_t created; /* the digits of creationTimestamp, as in 20270101120000 */
     bool is_deleting;
+    bool is_unreadable; /* It is too large or malformed. Only what `salvage` of its kind has read is valid. */
 };
 
 struct object_kind
@@ -39,12 +40,23 @@ struct object_kind
     size_t n_max;     /* A list with more objects is rejected. */
     /* Fills in the kind's own members. Returns false if the API server cannot have accepted the object. */
     bool (*read)(struct object *object, const json_t *json);
+    /*
+     * Fills in what can be known of an unreadable object. If it is NULL, the controller must not act without
+     * the whole object, and the response is rejected.
+     */
+    void (*salvage)(struct object *object, const json_t *json);
+    /* Returns whether the object is of no interest. It is NULL if all objects are cached. */
+    bool (*is_irrelevant)(const json_t *json);
     /* Frees the kind's own members. It is NULL if they need no memory. */
     void (*clear)(struct object *object);
 };
 
 /* Returns a new object, which the caller frees with object_free(), or NULL if `json` is malformed. */
 void *object_read(const struct object_kind *kind, const json_t *json);
+
+/* Returns a new object that is marked as unreadable, or NULL if it has no identity or its kind forbids that.
+ */
+void *object_salvage(const struct object_kind *kind, const json_t *json);
 
 /* Frees an object of any kind. It accepts NULL. */
 void object_free(void *object);

@@ -242,13 +242,18 @@ static const char *find_proxy_label(const json_t *json)
     return NULL;
 }
 
+/* The API server can select Services by their type only since Kubernetes 1.31. */
+static bool has_other_type(const json_t *json)
+{
+    const char *type = json_get_text(json_object_get(json, "spec"), "type");
+
+    return type[0] != '\0' && !streq(type, "LoadBalancer");
+}
+
 static enum kube_class read_class(const json_t *spec)
 {
     const char *class = json_get_text(spec, "loadBalancerClass");
 
-    if (!streq(json_get_text(spec, "type"), "LoadBalancer")) {
-        return KUBE_CLASS_OTHER;
-    }
     if (class[0] == '\0') {
         return KUBE_CLASS_NONE;
     }
@@ -263,7 +268,7 @@ static bool read_service(struct object *object, const json_t *json)
     if (json_get_text(spec, "type")[0] == '\0' || !read_status(service, json_object_get(json, "status"))) {
         return false;
     }
-    service->class = read_class(spec);
+    service->class = has_other_type(json) ? KUBE_CLASS_OTHER : read_class(spec);
     if (service->class == KUBE_CLASS_OTHER) {
         return true;
     }
@@ -279,6 +284,18 @@ static bool read_service(struct object *object, const json_t *json)
     service->health_port = get_port(spec, "healthCheckNodePort");
     service->balance = read_balance_wish(object_get_annotation(json, "vipd/balance"));
     return true;
+}
+
+static void salvage_service(struct object *object, const json_t *json)
+{
+    struct kube_service *service = (struct kube_service *)object;
+    const json_t *spec = json_object_get(json, "spec");
+
+    service->class = read_class(spec);
+    service->is_local = streq(json_get_text(spec, "externalTrafficPolicy"), "Local");
+    read_request(service, json, spec);
+    (void)read_status(service,
+                      json_object_get(json, "status")); /* Without a status, the VIP's name counts. */
 }
 
 static void clear_service(struct object *object)
@@ -298,5 +315,7 @@ const struct object_kind KUBE_SERVICE = {
     .size = sizeof(struct kube_service),
     .n_max = SERVICES_LISTED_MAX,
     .read = read_service,
+    .salvage = salvage_service,
+    .is_irrelevant = has_other_type,
     .clear = clear_service,
 };

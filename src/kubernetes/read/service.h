@@ -37,6 +37,8 @@ enum balance_wish
     BALANCE_INVALID,
 };
 
+/* An unreadable Service has only its class, its request, its policy and its status, and may lack these too.
+ */
 struct kube_service
 {
     struct object object;

@@ -57,6 +57,20 @@ static bool read_slice(struct object *object, const json_t *json)
     return true;
 }
 
+/* Its pods are unknown, so it counts as having some, none of which serves. */
+static void salvage_slice(struct object *object, const json_t *json)
+{
+    struct kube_slice *slice = (struct kube_slice *)object;
+    const json_t *labels = json_object_get(json_object_get(json, "metadata"), "labels");
+    const char *service = json_get_text(labels, "kubernetes.io/service-name");
+
+    if (object_is_name(service)) {
+        slice->service = must_copy(service);
+        slice->family = streq(json_get_text(json, "addressType"), "IPv6");
+        slice->has_endpoints = true;
+    }
+}
+
 static void clear_slice(struct object *object)
 {
     struct kube_slice *slice = (struct kube_slice *)object;
@@ -73,5 +87,6 @@ const struct object_kind KUBE_SLICE = {
     .size = sizeof(struct kube_slice),
     .n_max = SLICES_LISTED_MAX,
     .read = read_slice,
+    .salvage = salvage_slice,
     .clear = clear_slice,
 };

@@ -7,12 +7,50 @@
 #define TEXT_SIZE_MIN 4096
 #define ITEMS_DEPTH 2 /* inside the list's object and its array */
 
+/* An object may exceed its limits by some small parts. */
+#define SMALL_PART_BYTES 16384u
+#define SMALL_PART_VALUES 256u
+#define SMALL_PARTS_MAX 32u
+
 static const char TOO_LARGE[] = "an object is too large";
 static const char NOT_JSON[] = "the response does not consist of JSON objects";
 
-static const char *append_byte(struct splitter_text *text, char byte)
+static struct splitter_text *get_current_text(struct splitter *splitter)
 {
-    if (text->len >= SPLITTER_OBJECT_BYTES_MAX || text->n_values > SPLITTER_OBJECT_VALUES_MAX) {
+    return splitter->is_in_items ? &splitter->item : &splitter->outer;
+}
+
+/* A small part stays, so that an object keeps its status after a large part that has just fitted. */
+static void leave_out_excessive_part(struct splitter_part *part, struct splitter_text *text)
+{
+    if (part->depth == 0 || part->is_left_out ||
+        (text->len <= SPLITTER_OBJECT_BYTES_MAX && text->n_values <= SPLITTER_OBJECT_VALUES_MAX)) {
+        return;
+    }
+    if (text->len - part->start <= SMALL_PART_BYTES &&
+        text->n_values - part->n_values_at_start <= SMALL_PART_VALUES) {
+        return;
+    }
+    text->len = part->start;
+    text->n_values = part->n_values_at_start;
+    text->is_abridged = true;
+    part->is_left_out = true;
+}
+
+static const char *append_byte(struct splitter *splitter, char byte)
+{
+    struct splitter_text *text = get_current_text(splitter);
+
+    text->n_input_bytes++;
+    if (text->n_input_bytes > SPLITTER_INPUT_BYTES_MAX) {
+        return TOO_LARGE;
+    }
+    leave_out_excessive_part(&splitter->part, text);
+    if (splitter->part.is_left_out) {
+        return NULL;
+    }
+    if (text->len >= SPLITTER_OBJECT_BYTES_MAX + SMALL_PARTS_MAX * SMALL_PART_BYTES ||
+        text->n_values > SPLITTER_OBJECT_VALUES_MAX + SMALL_PARTS_MAX * SMALL_PART_VALUES) {
         return TOO_LARGE;
     }
     if (text->len == text->size) {
@@ -26,37 +64,65 @@ static const char *append_byte(struct splitter_text *text, char byte)
 static const char *deliver_text(struct splitter_text *text, splitter_object_fn *receive, void *ud)
 {
     AUTO_JSON json_t *object = json_loadb(text->bytes, text->len, JSON_ALLOW_NUL, NULL);
+    bool is_abridged = text->is_abridged;
 
-    text->len = 0;
-    text->n_values = 0;
+    *text = (struct splitter_text){.bytes = text->bytes, .size = text->size};
     if (!json_is_object(object)) {
         return NOT_JSON;
     }
-    return receive(ud, object);
+    return receive(ud, object, is_abridged);
 }
 
-static bool ends_with_items_key(const struct splitter_text *text)
+/* `opening` is a key with its quotes, its colon, and the bracket that begins its value. */
+static bool ends_with_opening(const struct splitter_text *text, const char *opening)
 {
-    static const char KEY[] = "\"items\":[";
-    size_t key_len = sizeof KEY - 1;
+    size_t len = strlen(opening);
 
-    if (text->len <= key_len) {
+    if (text->len <= len) {
         return false;
     }
-    const char *key = text->bytes + text->len - key_len;
-    return memcmp(key, KEY, key_len) == 0 && (key[-1] == '{' || key[-1] == ',');
+    const char *key = text->bytes + text->len - len;
+    return memcmp(key, opening, len) == 0 && (key[-1] == '{' || key[-1] == ',');
 }
 
-static struct splitter_text *get_current_text(struct splitter *splitter)
+static bool ends_with_opening_of_map(const struct splitter_text *text)
 {
-    return splitter->is_in_items ? &splitter->item : &splitter->outer;
+    return ends_with_opening(text, "\"labels\":{") || ends_with_opening(text, "\"annotations\":{") ||
+           ends_with_opening(text, "\"selector\":{");
 }
 
 static const char *add_string_byte(struct splitter *splitter, char byte)
 {
     splitter->is_in_string = splitter->is_escaped || byte != '"';
     splitter->is_escaped = !splitter->is_escaped && byte == '\\';
-    return append_byte(get_current_text(splitter), byte);
+    return append_byte(splitter, byte);
+}
+
+static void count_value(struct splitter *splitter)
+{
+    if (!splitter->part.is_left_out) {
+        get_current_text(splitter)->n_values++;
+    }
+}
+
+static void enter_container(struct splitter *splitter, char bracket)
+{
+    const struct splitter_text *text = get_current_text(splitter);
+
+    splitter->depth++;
+    if (splitter->part.depth != 0) {
+        return;
+    }
+    if (splitter->on_item != NULL && splitter->depth == ITEMS_DEPTH &&
+        ends_with_opening(text, "\"items\":[")) {
+        splitter->is_in_items = true;
+    } else if (bracket == '[' || ends_with_opening_of_map(text)) {
+        splitter->part =
+            (struct splitter_part){.depth = splitter->depth,
+                                   .start = text->len,
+                                   .n_values_at_start = text->n_values,
+                                   .is_left_out = ends_with_opening(text, "\"managedFields\":[")};
+    }
 }
 
 /* Handles what a byte that has just been appended does to the nesting. */
@@ -69,15 +135,12 @@ static const char *track_nesting(struct splitter *splitter, char byte)
         splitter->is_in_string = true;
         break;
     case ',':
-        text->n_values++;
+        count_value(splitter);
         break;
     case '{':
     case '[':
-        text->n_values++;
-        splitter->depth++;
-        if (splitter->on_item != NULL && splitter->depth == ITEMS_DEPTH && ends_with_items_key(text)) {
-            splitter->is_in_items = true;
-        }
+        count_value(splitter);
+        enter_container(splitter, byte);
         break;
     case '}':
     case ']':
@@ -110,7 +173,10 @@ static const char *add_byte(struct splitter *splitter, char byte)
     } else if ((is_between_items || splitter->depth == 0) && byte != '{') {
         return NOT_JSON;
     }
-    const char *error = append_byte(get_current_text(splitter), byte);
+    if ((byte == ']' || byte == '}') && splitter->depth == splitter->part.depth) {
+        splitter->part = (struct splitter_part){0};
+    }
+    const char *error = append_byte(splitter, byte);
     if (error != NULL) {
         return error;
     }

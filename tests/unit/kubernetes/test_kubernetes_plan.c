@@ -389,6 +389,59 @@ static void test_an_administrator_can_serve_what_kube_proxy_ignores(void **state
     assert_string_equal(find_vip(without_kube_proxy, "ns.web")->ports, "80");
 }
 
+static struct kube_service *make_unreadable(struct world *world, const char *name)
+{
+    struct kube_service **service = find_service(world, name);
+    AUTO_JSON json_t *json = parse_json(FORMAT_TEMP(
+        "{'metadata': {'uid': 'x', 'resourceVersion': '2', 'namespace': 'ns', 'name': '%s'}}", name));
+
+    object_free(*service);
+    *service = object_salvage(&KUBE_SERVICE, json);
+    return *service;
+}
+
+static void test_an_unreadable_service_keeps_what_it_has_and_the_others_go_on(void **state)
+{
+    for (int has_status = 0; has_status <= 1; has_status++) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+
+        put_service(world, "big", BALANCE, LOCAL);
+        set_pods(world, "big", "a");
+        settle(world);
+        struct kube_service *big = make_unreadable(world, "big");
+        if (has_status) {
+            give_status(big, "10.0.1.1");
+        }
+        put_service(world, "unborn", "", "");
+        make_unreadable(world, "unborn");
+        put_service(world, "asks", "'vipd/addresses': '10.0.1.1'", "");
+        put_service(world, "web", "", "");
+        assert_string_equal(describe(world, "big"), has_status ? "10.0.1.1 Unreadable" : "Unreadable");
+        assert_string_equal(describe(world, "unborn"), "Unreadable");
+        assert_string_equal(describe(world, "asks"), "AddressInUse");
+        assert_string_equal(describe(world, "web"), "10.0.1.2");
+        assert_string_equal(find_vip(world, "ns.big")->ports, "80");
+        assert_int_equal(world->cluster.n_balancers, 1);
+    }
+}
+
+static void test_an_unreadable_slice_leaves_its_service_where_it_is(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+    AUTO_JSON json_t *json =
+        parse_json("{'metadata': {'uid': 's', 'resourceVersion': '2', 'namespace': 'ns', 'name': 's', "
+                   "'labels': {'kubernetes.io/service-name': 'web'}}}");
+
+    put_service(world, "web", BALANCE, LOCAL);
+    set_pods(world, "web", "b");
+    settle(world);
+    object_free(world->slices[0]);
+    world->slices[0] = object_salvage(&KUBE_SLICE, json);
+    assert_string_equal(describe(world, "web"), "10.0.1.1 Unreadable");
+    assert_int_equal(world->cluster.n_balancers, 1);
+    assert_string_equal(ENDPOINT_TEXT(&world->cluster.balancers[0].backends[0]), "10.0.0.2:30080");
+}
+
 static void test_balancers_follow_the_pods_and_respect_the_limit(void **state)
 {
     AUTO_WORLD struct world *world = make_world(LAN);
@@ -472,6 +525,8 @@ int main(void)
         cmocka_unit_test(test_no_port_is_opened_for_a_service_that_kube_proxy_ignores),
         cmocka_unit_test(test_an_ignored_service_keeps_the_ports_that_are_open),
         cmocka_unit_test(test_an_administrator_can_serve_what_kube_proxy_ignores),
+        cmocka_unit_test(test_an_unreadable_service_keeps_what_it_has_and_the_others_go_on),
+        cmocka_unit_test(test_an_unreadable_slice_leaves_its_service_where_it_is),
         cmocka_unit_test(test_balancers_follow_the_pods_and_respect_the_limit),
         cmocka_unit_test(test_an_invalid_or_overlapping_pool_keeps_its_former_definition),
     };
