@@ -193,6 +193,10 @@ static void prepare_transfer(struct transfer *transfer, const char *path, long t
     curl_easy_setopt(handle, CURLOPT_USERAGENT, "vipd-kubernetes/" VIPD_VERSION);
     curl_easy_setopt(handle, CURLOPT_CAINFO, ACCOUNT_DIRECTORY "/ca.crt");
     curl_easy_setopt(handle, CURLOPT_CAPATH, NULL);
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+    /* kubelet replaces ca.crt when the authority changes, and libcurl would keep the former one for a day. */
+    curl_easy_setopt(handle, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
     curl_easy_setopt(handle, CURLOPT_PROXY, "");
     curl_easy_setopt(handle, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);

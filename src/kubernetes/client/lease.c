@@ -68,7 +68,7 @@ static int send_request(struct lease *lease, const char *method, const json_t *b
     if (api_is_success(status)) {
         record_object(lease, object);
     } else if (status != HTTP_NOT_FOUND && status != HTTP_CONFLICT) {
-        say("cannot read or write the Lease, so nothing is changed: %s", api_get_error(lease->api));
+        say("cannot read or write the Lease: %s", api_get_error(lease->api));
     }
     return status;
 }

@@ -166,10 +166,7 @@ static void update_lease(struct agent *agent)
 
     leadership_write(leadership, leadership->recorded_document, DOCUMENT_DIGEST_SIZE,
                      lease_get_annotation(&agent->lease, LEASE_ANNOTATION_DOCUMENT));
-    leadership->acting_until_ms = outcome == LEASE_HELD ? begun_ms + LEASE_ACTING_MS : 0;
-    if (outcome != LEASE_HELD) {
-        leadership->n_interruptions++;
-    }
+    leadership_record_renewal(leadership, outcome, begun_ms);
     if (outcome == LEASE_HELD && !agent->is_holder) {
         say("this pod runs the controller");
         agent->is_holder = true;

@@ -46,7 +46,7 @@ struct controller
     struct configuration configuration;
     struct cluster cluster;
 
-    /* The following members are valid for one term, in which the Lease is renewed without a failure. */
+    /* The following members are valid for one term, in which this pod holds the Lease without a break. */
     struct source sources[SOURCES_N];
     struct map podless_since;
     uint64_t n_seen_changes;

@@ -9,6 +9,20 @@ bool leadership_is_acting(struct leadership *leadership)
     return clock_now_ms() < leadership->acting_until_ms;
 }
 
+void leadership_record_renewal(struct leadership *leadership, enum lease_outcome outcome, uint64_t begun_ms)
+{
+    if (outcome == LEASE_HELD) {
+        leadership->acting_until_ms = begun_ms + LEASE_ACTING_MS;
+        return;
+    }
+    /* No other pod takes the Lease before the last successful renewal has run out. */
+    if (outcome == LEASE_UNKNOWN && leadership_is_acting(leadership)) {
+        return;
+    }
+    leadership->acting_until_ms = 0;
+    leadership->n_interruptions++;
+}
+
 void leadership_read(struct leadership *leadership, const char *member, char *ret, size_t size)
 {
     pthread_mutex_lock(&leadership->lock);
