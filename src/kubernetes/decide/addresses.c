@@ -124,16 +124,25 @@ static void claim_status(struct planner *planner, const struct kube_service *ser
     }
 }
 
+static void reserve_address(struct planner *planner, const struct kube_service *service,
+                            const struct addr *addr)
+{
+    const struct pool *pool = pools_find_by_address(planner->input->pools, addr);
+
+    if (pool != NULL && pool_serves_namespace(pool, service->object.namespace)) {
+        planner_get_claim(planner, addr)->is_asked_for = true;
+    }
+}
+
 static void reserve_asked_addresses(struct planner *planner, const struct kube_service *service)
 {
     if (!is_served(planner, service) || service->request_error != NULL) {
         return;
     }
-    FOR_ALL(addr, service->asked) {
-        const struct pool *pool = pools_find_by_address(planner->input->pools, addr);
-
-        if (pool != NULL && pool_serves_namespace(pool, service->object.namespace)) {
-            planner_get_claim(planner, addr)->is_asked_for = true;
+    for (int family = 0; family < FAMILIES_N; family++) {
+        reserve_address(planner, service, &service->asked[family]);
+        if (service->n_status == 0) {
+            reserve_address(planner, service, &service->preferred[family]);
         }
     }
 }
@@ -213,6 +222,27 @@ static bool take_asked_addresses(struct assignment *work)
             return false;
         }
         work->next[family] = *asked;
+    }
+    return true;
+}
+
+/* An address that the Service cannot have is skipped, with a Warning. Returns false if one is about to be
+ * free. */
+static bool take_preferred_addresses(struct assignment *work)
+{
+    if (work->service->n_status > 0) {
+        return true;
+    }
+    FOR_ALL(addr, work->service->preferred) {
+        if (addr->family == 0) {
+            continue;
+        }
+        const struct claim *claim = planner_find_claim(work->planner, addr);
+        if (may_take_address(work, addr)) {
+            work->next[family_of(addr)] = *addr;
+        } else if (claim != NULL && planner_is_unused(claim)) {
+            return false;
+        }
     }
     return true;
 }
@@ -360,7 +390,7 @@ static void assign_to_service(struct assignment work)
     if (!resolve_named_pool(&work) || !take_asked_addresses(&work) || keeps_address_outside_pools(&work)) {
         return;
     }
-    if (pick_missing_addresses(&work)) {
+    if (take_preferred_addresses(&work) && pick_missing_addresses(&work)) {
         commit_assignment(&work);
     }
 }

@@ -115,6 +115,20 @@ static char *read_asked_addresses(struct kube_service *service, const char *list
     return NULL;
 }
 
+static void read_preferred_addresses(struct kube_service *service, const json_t *json)
+{
+    const char *list = object_get_annotation(json, "kube-vip.io/loadbalancerIPs");
+    char word[WORD_SIZE];
+    struct addr addr;
+
+    while (words_take_next(&list, ',', word)) {
+        if (addr_parse(word, &addr) == 0 && service->has_family[family_of(&addr)] &&
+            service->asked[family_of(&addr)].family == 0) {
+            service->preferred[family_of(&addr)] = addr;
+        }
+    }
+}
+
 static void read_request(struct kube_service *service, const json_t *json, const json_t *spec)
 {
     const char *addresses = get_annotation_or_synonym(json, "vipd/addresses", "loadBalancerIPs");
@@ -276,6 +290,7 @@ static bool read_service(struct object *object, const json_t *json)
         return false;
     }
     read_request(service, json, spec);
+    read_preferred_addresses(service, json);
     read_sources(service, json, spec);
     service->annotation_error = find_unknown_annotation(json);
     service->proxy_label = find_proxy_label(json);

@@ -52,10 +52,12 @@ struct kube_service
     const char *proxy_label; /* the label because of which kube-proxy ignores it, or NULL */
 
     struct addr asked[FAMILIES_N]; /* The family is 0 where it asks for no address. */
-    char *request_error;           /* why the addresses that it asks for are invalid, or NULL */
-    char *pool;                    /* NULL unless it names one */
-    char *annotation_error; /* a sentence about an unknown annotation that begins with vipd/, or NULL */
-    uint64_t share_digest;  /* 0 unless it may share its address */
+    struct addr
+        preferred[FAMILIES_N]; /* from kube-vip's annotation; they count only while it has no address */
+    char *request_error;       /* why the addresses that it asks for are invalid, or NULL */
+    char *pool;                /* NULL unless it names one */
+    char *annotation_error;    /* a sentence about an unknown annotation that begins with vipd/, or NULL */
+    uint64_t share_digest;     /* 0 unless it may share its address */
 
     bool is_local; /* externalTrafficPolicy */
     bool is_sticky;

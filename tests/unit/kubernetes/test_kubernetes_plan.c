@@ -7,6 +7,7 @@
 #define LOCAL "'externalTrafficPolicy': 'Local', 'healthCheckNodePort': 31000"
 #define DUAL(policy) "'ipFamilies': ['IPv4', 'IPv6'], 'ipFamilyPolicy': '" policy "DualStack'"
 #define BALANCE "'vipd/balance': 'true'"
+#define KUBE_VIP(addresses) "'kube-vip.io/loadbalancerIPs': '" addresses "'"
 #define OTHER_PROXY "service.kubernetes.io/service-proxy-name"
 #define SHARE "'vipd/share': 'k', 'vipd/addresses': '10.0.1.2'"
 
@@ -62,6 +63,13 @@ static void test_what_a_new_service_gets(void **state)
         {"'vipd/addresses': ' fd00::101 , 10.0.1.2'", DUAL("Require"), "10.0.1.2 fd00::101"},
         {"'metallb.io/loadBalancerIPs': '10.0.2.1'", DUAL("Require"), "10.0.2.1 fd00::100"},
         {"'metallb.universe.tf/address-pool': 'manual'", "", "10.0.2.0"},
+        {KUBE_VIP("10.0.2.1,fd00::101"), DUAL("Require"), "10.0.2.1 fd00::101"},
+        {KUBE_VIP("10.0.1.2,fd00::101"), "", "10.0.1.2"},
+        {KUBE_VIP("10.0.1.2"), "'loadBalancerIP': '10.0.1.3'", "10.0.1.3"},
+        {KUBE_VIP("10.0.3.1"), "", "10.0.1.1"},
+        {KUBE_VIP("10.0.0.2"), "", "10.0.1.1"},
+        {KUBE_VIP("0.0.0.0"), "", "10.0.1.1"},
+        {KUBE_VIP("banana"), "", "10.0.1.1"},
         {"'vipd/pool': 'manual'", DUAL("Prefer"), "10.0.2.0"},
         {"'vipd/pool': 'manual'", DUAL("Require"), "PoolExhausted"},
         {"'vipd/pool': 'low'", "", "10.0.0.4"},
@@ -134,6 +142,22 @@ static void test_a_service_is_renumbered_only_if_it_asks_and_can_be(void **state
     assert_string_equal(describe(world, "web"), "10.0.5.1");
     assert_string_equal(ADDR_TEXT(&find_vip(world, "ns.web")->addr), "10.0.5.1");
     assert_int_equal(world->cluster.n_vips, 2);
+}
+
+static void test_the_annotation_of_kube_vip_renumbers_nothing(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    put_service(world, "older", "", "");
+    put_service(world, "web", KUBE_VIP("10.0.1.1"), "");
+    assert_string_equal(describe(world, "web"), "10.0.1.1");
+    put_service(world, "web", KUBE_VIP("10.0.1.3"), "");
+    assert_string_equal(describe(world, "web"), "10.0.1.1");
+
+    /* The address of a deleted Service is about to be free. */
+    delete_service(world, "web");
+    put_service(world, "heir", KUBE_VIP("10.0.1.1"), "");
+    assert_string_equal(describe(world, "heir"), "10.0.1.1");
 }
 
 static void test_only_a_fresh_list_deletes_a_vip_or_frees_its_address(void **state)
@@ -512,6 +536,7 @@ int main(void)
         cmocka_unit_test(test_what_a_new_service_gets),
         cmocka_unit_test(test_a_status_comes_before_a_request_and_a_request_before_age),
         cmocka_unit_test(test_a_service_is_renumbered_only_if_it_asks_and_can_be),
+        cmocka_unit_test(test_the_annotation_of_kube_vip_renumbers_nothing),
         cmocka_unit_test(test_only_a_fresh_list_deletes_a_vip_or_frees_its_address),
         cmocka_unit_test(test_a_vip_whose_status_was_not_written_is_used_again),
         cmocka_unit_test(test_vips_of_administrators_and_addresses_of_other_controllers_are_left_alone),
