@@ -1,6 +1,7 @@
 """Renders the Helm chart. This needs no Kubernetes."""
 
 import json
+import re
 
 import pytest
 import yaml
@@ -87,7 +88,23 @@ def test_with_the_hosts_daemon_the_pod_has_no_data_and_no_secret():
 
 
 @pytest.mark.parametrize("values, complaint",
-                         [({"daemon": "both"}, "daemon"), ({"node": {"listen": "x"}}, "listen"), ({"classOnly": "no"}, "classOnly")])
+                         [({"daemon": "both"}, "daemon"), ({"node": {"listen": "x"}}, "listen"), ({"classOnly": "no"}, "classOnly"),
+                          ({"kubeProxy": None}, "kubeProxy"), ({"raiseLimits": "false"}, "raiseLimits")])
 def test_invalid_values_are_refused(values, complaint):
     done = render_text(**values)
     assert done.returncode != 0 and complaint in done.stderr
+
+
+def read_notes(**values):
+    text = run(HELM, "install", "vipd", CHART, "--dry-run=client", "-o", "json", "-f", "-", input=json.dumps(values)).stdout
+    return json.loads(text)["info"]["notes"]
+
+
+def test_unknown_values_are_accepted_and_named_in_the_notes():
+    notes = read_notes(nodeselector={"a": "b"}, pool={}, pools={"wrong": {"adresses": ["10.0.0.1"]}}, tolerations=None, resources="")
+    assert re.findall(r"The value (\w+) is unknown", notes) == ["nodeselector", "pool"]
+
+
+def test_the_schema_describes_each_value():
+    schema = json.loads((CHART / "values.schema.json").read_text())
+    assert set(schema["properties"]) == set(yaml.safe_load((CHART / "values.yaml").read_text()))

@@ -15,14 +15,6 @@ app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
 {{- end }}
 
 {{- define "vipd.validate" -}}
-{{- if not (has .Values.daemon (list "pod" "host")) }}
-{{- fail "daemon must be pod or host" }}
-{{- end }}
-{{- range $key := list "classOnly" "kubeProxy" }}
-{{- if not (kindIs "bool" (index $.Values $key)) }}
-{{- fail (printf "%s must be true or false" $key) }}
-{{- end }}
-{{- end }}
 {{- $node := include "vipd.yaml" .Values.node | fromYaml }}
 {{- range $key := list "cluster" "node" "listen" "data" "key-file" "peers" "join" "control" "control-group" }}
 {{- if hasKey $node $key }}
