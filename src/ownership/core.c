@@ -364,6 +364,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->request.is_realtime = event->is_realtime;
     core->units.are_starting = event->starts_units;
     core->units.starts = event->unit_starts;
+    unit_starts_note_report(&core->units.start_times, core->run, event->starts_units, &event->unit_starts.pending, now);
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;
     if (changed && core->has_stored_table) {

@@ -5,6 +5,7 @@
  * safe. */
 
 #include "ownership/core.h"
+#include "ownership/lease/unit_starts.h"
 #include "placement/plan.h"
 #include "table/timing.h"
 
@@ -30,6 +31,7 @@ struct hearing
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
+    struct unit_start_times start_times;
     /* These belong to delay.c: */
     bool has_restarted; /* This node has seen more than one of its processes. */
     time_ns replied_to; /* the send time of this node's newest heartbeat to which it has replied */
@@ -517,6 +519,7 @@ struct core
         uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
         bool are_starting;           /* from the last event */
         struct unit_starts starts;   /* likewise */
+        struct unit_start_times start_times;
     } units;
 
     struct /* health.c */

@@ -6,6 +6,7 @@
 #include "api/request/link_holder.h"
 #include "api/service/service_gateway.h"
 #include "api/vip/bgp.h"
+#include "ownership/lease/unit_starts.h"
 #include "table/bgp.h"
 #include "table/service_pool.h"
 #include "table/serving.h"
@@ -183,15 +184,33 @@ static int64_t get_move_grace_ms(const struct vip *vip)
     return vip->reason == REASON_NEW ? NEW_VIP_GRACE_MS : MOVE_GRACE_MS;
 }
 
-/* The leader records a fault once a move would have mended it. Where it cannot, the fault counts at once. */
-static struct served judge_faulty_vip(const struct api_call *call, const struct vip *vip,
-                                      const struct condition *fault)
+/* Units also start without a move, for example after `systemctl restart`. They then get the grace of a move,
+ * which counts from when they stopped serving. */
+static struct served judge_starting_units(const struct api_call *call, int slot, enum served_state state)
 {
+    const struct vip *vip = &call->table->vips[slot];
+    time_ns started = unit_starts_get_time(call->core, slot);
+    int64_t since_ms = vip->moved_ms;
+
+    if (started != 0) {
+        since_ms = MAX(since_ms, call->view->wall_ms - (int64_t)((MAX(call->now, started) - started) / MS));
+    }
+    struct served served = judge_by_duration(call, state, since_ms, MOVE_GRACE_MS);
+    if (!judge_by_duration(call, state, vip->moved_ms, get_move_grace_ms(vip)).is_outage) {
+        served.is_outage = false; /* A new VIP has a longer grace. */
+    }
+    return served;
+}
+
+/* The leader records a fault once a move would have mended it. Where it cannot, the fault counts at once. */
+static struct served judge_faulty_vip(const struct api_call *call, int slot, const struct condition *fault)
+{
+    const struct vip *vip = &call->table->vips[slot];
     bool is_recordable = api_has_quorum(call->view) && call->table->format >= SERVING_FORMAT &&
                          fault->kind != CONDITION_BACKENDS_SILENT;
 
     if (vip->unserved_since_ms == 0 && is_recordable && fault->kind == CONDITION_UNITS_STARTING) {
-        return judge_by_duration(call, SERVED_FAULTY, vip->moved_ms, get_move_grace_ms(vip));
+        return judge_starting_units(call, slot, SERVED_FAULTY);
     }
     return (struct served){.state = SERVED_FAULTY,
                            .is_outage = vip->unserved_since_ms != 0 || !is_recordable,
@@ -206,7 +225,7 @@ static struct served judge_held_vip(const struct api_call *call, const struct se
     enum reach why;
 
     if (is_suspect && api_find_serving_fault(call, slot, &fault)) {
-        return judge_faulty_vip(call, vip, &fault);
+        return judge_faulty_vip(call, slot, &fault);
     }
     if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
         return (struct served){.state = SERVED_YES};
@@ -217,7 +236,7 @@ static struct served judge_held_vip(const struct api_call *call, const struct se
                                .since_ms = vip->unserved_since_ms};
     }
     if (core_units_are_starting(call->core, slot)) {
-        return judge_by_duration(call, SERVED_STARTING, vip->moved_ms, get_move_grace_ms(vip));
+        return judge_starting_units(call, slot, SERVED_STARTING);
     }
     if (vip->unserved_since_ms != 0 && api_has_quorum(call->view)) {
         return (struct served){

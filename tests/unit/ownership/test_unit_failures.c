@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "api/request/call.h"
+#include "api/vip/served.h"
 #include "api/vip/serving.h"
 #include "api_cluster.h"
 #include "ownership/leader/leader_private.h"
@@ -182,6 +183,54 @@ static void test_quick_failover_and_later_starts_are_no_outage(void **state)
     cluster_pass(cluster, 10000);
     assert_true(is_shown_as_serving());
     assert_int_equal(sum_outages_ms(), 0);
+}
+
+static struct served judge_web(void)
+{
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
+    const struct api_view view = cluster_view(cluster);
+    const struct api_call call = API_INTERNAL_CALL(&view, &arena);
+
+    return api_judge_served(&call, NULL, 0);
+}
+
+/* Lets node b report `starts`, which include the units of web, until that is an outage. */
+static void assert_restart_counts_from_now(struct unit_starts starts)
+{
+    int64_t stopped_ms = cluster_view(cluster).wall_ms;
+
+    cluster->starts_units[NODE_B] = true;
+    cluster->unit_starts[NODE_B] = starts;
+    cluster_pass(cluster, 9000);
+    assert_int_not_equal(judge_web().state, SERVED_YES);
+    assert_false(judge_web().is_outage);
+    cluster_pass(cluster, 2000);
+    assert_true(judge_web().is_outage);
+    assert_in_range(judge_web().since_ms, stopped_ms, stopped_ms + 500);
+}
+
+static void test_restart_counts_from_when_the_units_stopped(void **state)
+{
+    const struct unit_starts restarts[] = {
+        {.pending = {.n = 1, .vips = {0}}},
+        {.pending = {.n = 1, .vips = {0}}, .failing = {.n = 1, .vips = {0}}},
+        {.pending = {.n = 0}}, /* There are too many VIPs for the list. */
+    };
+
+    cluster_pass(cluster, 60000);
+    FOR_ALL(starts, restarts) {
+        assert_restart_counts_from_now(*starts);
+        cluster->starts_units[NODE_B] = false;
+        cluster->unit_starts[NODE_B] = (struct unit_starts){0};
+        cluster_pass(cluster, 1000);
+        assert_int_equal(judge_web().state, SERVED_YES);
+    }
+
+    /* The long start of another VIP's units does not shorten the grace. */
+    cluster->starts_units[NODE_B] = true;
+    cluster->unit_starts[NODE_B].pending = (struct lacks){.n = 1, .vips = {1}};
+    cluster_pass(cluster, 20000);
+    assert_restart_counts_from_now((struct unit_starts){.pending = {.n = 2, .vips = {0, 1}}});
 }
 
 static void test_start_of_another_vips_units_delays_no_trial(void **state)
@@ -438,6 +487,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_units_that_fail_everywhere_are_not_redundant, setup, teardown),
         cmocka_unit_test_setup_teardown(test_move_from_the_last_node_names_the_failure, setup, teardown),
         cmocka_unit_test_setup_teardown(test_outage_spans_the_attempts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restart_counts_from_when_the_units_stopped, setup, teardown),
         cmocka_unit_test_setup_teardown(test_quick_failover_and_later_starts_are_no_outage, setup, teardown),
         cmocka_unit_test_setup_teardown(test_start_of_another_vips_units_delays_no_trial, setup, teardown),
         cmocka_unit_test_setup_teardown(test_starting_units_whose_check_fails_do_not_serve, setup, teardown),
