@@ -29,13 +29,31 @@ static void write_duration(int64_t seconds, struct buffer *out)
     }
 }
 
-void notice_describe_alert(const struct alert *alert, bool is_over, struct buffer *out)
+static bool is_about_removed_node(const struct table *table, const struct alert *alert)
+{
+    return alert->observer_id != 0 && table_node_by_id(table, alert->observer_id) == SLOT_NONE;
+}
+
+/* The removal ends the node's alerts, although nothing has been repaired. */
+static void describe_end_by_removal(const struct alert *alert, struct buffer *out)
+{
+    if (streq(alert->name, ALERT_NAME_NODE_DOWN)) {
+        buffer_print(out, "node %s was removed from the cluster", alert->node);
+    } else {
+        buffer_print(out, "node %s was removed, so this no longer applies: %s", alert->node, alert->summary);
+    }
+}
+
+void notice_describe_alert(const struct table *table, const struct alert *alert, bool is_over,
+                           struct buffer *out)
 {
     const struct alert_rule *rule = alert_rules_get(problem_cause_from_string(alert->cause));
     bool is_outage = rule->source == ALERT_SOURCE_OUTAGE;
 
     if (!is_over) {
         buffer_append(out, alert->summary);
+    } else if (is_about_removed_node(table, alert)) {
+        describe_end_by_removal(alert, out);
     } else if (rule->ends == NULL || (is_outage && alert->subject_kind != ALERT_SUBJECT_VIP)) {
         buffer_print(out, "this is over: %s", alert->summary);
     } else {
@@ -65,7 +83,7 @@ static void add_line(struct notice *notice, const struct alert *alert)
         .n = 1,
     };
     struct buffer text = buffer_from_array(item->text, sizeof item->text);
-    notice_describe_alert(alert, notice->resolves, &text);
+    notice_describe_alert(notice->view->table, alert, notice->resolves, &text);
 }
 
 static bool is_in_message(const struct notice *notice, const struct alert *alert, int slot)

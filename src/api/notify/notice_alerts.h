@@ -16,7 +16,8 @@ void notice_collect_open_alerts(struct notice *notice);
 const struct alert *notice_find_remaining_alert(const struct notice *notice);
 
 /* Appends the sentence that announces the alert, or that ends it. */
-void notice_describe_alert(const struct alert *alert, bool is_over, struct buffer *out);
+void notice_describe_alert(const struct table *table, const struct alert *alert, bool is_over,
+                           struct buffer *out);
 
 /* Makes the message resolve these alerts of one incident, which are not in the table. */
 void notice_add_lost_alerts(struct notice *notice, const struct alert *const *alerts, unsigned n_alerts);

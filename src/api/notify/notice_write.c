@@ -296,7 +296,7 @@ static struct value *make_stored_alert(const struct api_call *call, const struct
     int64_t now_ms = call->view->wall_ms;
     int64_t at_ms = notice->resolves ? now_ms - skew_ms : MIN(alert->since_ms, now_ms);
 
-    notice_describe_alert(alert, notice->resolves, &summary);
+    notice_describe_alert(call->table, alert, notice->resolves, &summary);
     struct value *annotations = value_row(call->arena, "summary %s", text);
     /* The body is long, so only one alert of a message has it. */
     if (alert == notice->alerts[0] && alert->severity == SEVERITY_CRITICAL) {

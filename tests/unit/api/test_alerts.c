@@ -1,6 +1,7 @@
 /* Tests which messages a receiver gets in the course of a story (api_story.h). */
 
 #include "api/notify/alert_rules.h"
+#include "api/notify/notice_alerts.h"
 #include "api_reports.h"
 #include "base/heap.h"
 #include "wire/snapshot.h"
@@ -135,6 +136,41 @@ static void test_alert_of_a_replaced_node_continues_that_of_its_predecessor(void
     alerts_update(alerts, &alert);
     assert_false(alerts_get_backlog(alerts, 0).has_ended);
     assert_non_null(alerts_find(alerts, 2));
+}
+
+static void test_alerts_of_a_removed_node_do_not_end_as_a_repair(void **state)
+{
+    struct story *story = *state;
+
+    assert_matches(receive_after(story, "fill_disk c; wait 15s", &first), "warning firing: *disk*");
+    assert_matches(receive_after(story, "kill c; wait 10s", &first), "warning firing: node c failed*");
+    assert_int_equal(ask(story->bench, "node.remove", "node", "c", NULL), CONTROL_DONE);
+
+    /* A story has no Raft, which would drop the voter and so let the leader delete the node. */
+    struct table *table = story->cluster->table;
+    table->voters &= ~(1ull << 2);
+    table->nodes[2].listed = false;
+    story_commit(story, &(struct command){.type = COMMAND_NODE_DELETE,
+                                          .node = {.node = 2, .since = table->nodes[2].since}});
+    story_tell(story, "wait 5s");
+
+    char text[2048];
+    struct buffer summaries = buffer_from_array(text, sizeof text);
+    while (receive_after(story, "", &second)[0] != '\0') {
+        buffer_print(&summaries, "%s\n", second.summary);
+    }
+    assert_matches(text, "*resolved: node c was removed from the cluster\n*");
+    assert_matches(text, "*resolved: node c was removed, so this no longer applies: node c: the disk*");
+}
+
+static void test_end_of_flapping_has_its_own_sentence(void **state)
+{
+    const struct alert alert = {.cause = "vip-flapping", .summary = "VIP web has moved 6 times"};
+    char text[NOTICE_ITEM_TEXT_SIZE];
+    struct buffer out = buffer_from_array(text, sizeof text);
+
+    notice_describe_alert(((struct story *)*state)->cluster->table, &alert, true, &out);
+    assert_string_equal(text, "no VIP is flapping any more");
 }
 
 static void test_outage_that_changes_its_cause_pages_once(void **state)
@@ -402,6 +438,8 @@ int main(void)
         STORY_TEST(test_unannounced_outage_pages_only_if_alarms_are_basic),
         STORY_TEST(test_announced_outage_pages_once_if_alarms_are_basic),
         STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
+        STORY_TEST(test_alerts_of_a_removed_node_do_not_end_as_a_repair),
+        STORY_TEST(test_end_of_flapping_has_its_own_sentence),
         STORY_TEST(test_many_outages_fit_into_one_page),
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
