@@ -6,8 +6,6 @@
 #include <string.h>
 
 #include "api/api.h"
-#include "api/notify/alert_list.h"
-#include "api/notify/alert_rules.h"
 #include "api/request/call.h"
 #include "api/service/service.h"
 #include "api/vip/bgp.h"
@@ -153,38 +151,6 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
     add_single_metric(writer, METRIC_DISK_WRITABLE, metrics->disk_error == 0);
     add_single_metric(writer, METRIC_ANNOUNCEMENTS_TOTAL, metrics->announcements);
     add_single_metric(writer, METRIC_ANNOUNCEMENTS_FAILED_TOTAL, metrics->announcements_failed);
-}
-
-static void add_problem_samples(struct metrics_writer *writer, const struct alert_counts *counts,
-                                enum problem_cause cause)
-{
-    const struct alert_rule *rule = alert_rules_get(cause);
-
-    if (rule->source == ALERT_SOURCE_NONE || rule->source == ALERT_SOURCE_NODE_ITSELF) {
-        return;
-    }
-    for (enum severity severity = SEVERITY_WARNING; severity <= SEVERITY_CRITICAL; severity++) {
-        if (severity == rule->severity || counts->n[cause][severity] > 0) {
-            add_sample(writer, counts->n[cause][severity],
-                       value_row(writer->call->arena, "cause %s, severity %s", problem_cause_to_string(cause),
-                                 severity_text(severity)));
-        }
-    }
-}
-
-/* Only the leader has the reports of all nodes, and its table may be stale without a quorum. */
-static void add_problem_metrics(struct metrics_writer *writer)
-{
-    struct alert_counts counts;
-
-    if (!core_is_leader(writer->call->core) || !api_has_quorum(writer->call->view)) {
-        return;
-    }
-    alert_list_count(writer->call, &counts);
-    begin_metric_family(writer, METRIC_PROBLEMS);
-    for (enum problem_cause cause = 0; cause < PROBLEM_CAUSES_N; cause++) {
-        add_problem_samples(writer, &counts, cause);
-    }
 }
 
 static bool is_check_up(const struct api_view *view, int slot)
@@ -398,14 +364,13 @@ static void add_bgp_metrics(struct metrics_writer *writer)
     }
 }
 
-struct value *api_show_metrics(const struct api_call *call)
+struct value *api_list_metric_families(const struct api_call *call)
 {
     const struct api_metrics *metrics = call->daemon->metrics;
     struct metrics_writer writer = {.call = call, .families = value_array(call->arena)};
 
     if (metrics != NULL) {
         add_cluster_metrics(&writer, metrics);
-        add_problem_metrics(&writer);
         add_health_check_metrics(&writer, metrics);
         add_role_metrics(&writer);
         add_bgp_metrics(&writer);
@@ -414,5 +379,5 @@ struct value *api_show_metrics(const struct api_call *call)
             add_backend_metrics(&writer);
         }
     }
-    return value_row(call->arena, "families %p", writer.families);
+    return writer.families;
 }

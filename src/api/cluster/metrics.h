@@ -1,7 +1,7 @@
 #ifndef VIPD_API_CLUSTER_METRICS_H
 #define VIPD_API_CLUSTER_METRICS_H
 
-/* Updates the counters of api/counters.h, and handles the "metrics" operation. */
+/* Updates the counters of api/counters.h, and lists them for the "metrics" operation. */
 
 #include "api/counters.h"
 
@@ -26,7 +26,7 @@ void api_count_history_events(struct api_metrics *metrics, const struct table *t
 struct api_check_counters *api_get_check_counters(struct api_metrics *metrics, const struct table *table,
                                                   int check);
 
-/* Handles "metrics". Returns {families}, which the client prints in the format of Prometheus. */
-struct value *api_show_metrics(const struct api_call *call);
+/* Returns an array with the families of this node's own metrics. */
+struct value *api_list_metric_families(const struct api_call *call);
 
 #endif
