@@ -57,6 +57,9 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     if (streq(key, "reset_connections") && vipd_type(vipd_get(row, key)) == VIPD_BOOL && !get_bool(row, key)) {
         return "not reset on a planned move";
     }
+    if (streq(key, "becoming_exclusive") && get_bool(row, key)) {
+        return "not exclusive on every node yet; vipctl status says why";
+    }
     if (streq(key, "keeps_connections") && vipd_get(row, key) != NULL) {
         if (get_bool(row, key)) {
             return "open connections stay on their node";
@@ -122,7 +125,7 @@ static void show(struct cli *cli, const struct vipd_value *row)
         fields_show(cli, "nodes:nodes", row, field);
     }
     show_attributes(cli, row);
-    fields_show(cli, "at_a_move:keeps_connections unit_state:unit_state failing:failing other_host:foreign", row, field);
+    fields_show(cli, "kind:becoming_exclusive at_a_move:keeps_connections unit_state:unit_state failing:failing other_host:foreign", row, field);
     if (cli->format == FORMAT_WIDE) {
         fields_show(cli, "moved_at:moved", row, field);
     }

@@ -82,6 +82,7 @@ def test_a_vip_is_exclusive_only_when_every_member_has_applied_the_change(fault)
             a.vipctl("vip", "set", VIP, "--stateless", "no", *WAIT_BRIEFLY, code=TIMED_OUT)
             eventually(lambda: [(problem["vip"], problem["node"]) for problem in list_problems(a)], [(VIP, "c")])
             assert cluster.vip(VIP, at=a)["becoming_exclusive"]
+            assert "not exclusive on every node" in a.vipctl_raw("vip", "show", VIP).stdout
         a.vipctl("vip", "set", VIP, "--stateless", "no", "--wait")
         assert not list_problems(a) and "becoming_exclusive" not in cluster.vip(VIP, at=a)
         check_one_holder_while_cut_off(cluster, "c")
