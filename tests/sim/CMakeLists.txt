@@ -133,6 +133,8 @@ foreach(row
     "auto_maintenance      --auto --maintenance --seeds 478"
     # A maintenance is aborted, and nothing else changes. The VIPs must be evened out then.
     "aborted_maintenance   ${most} --reach --pair --takeovers --seeds 90"
+    # All nodes of the winning branch have joined after the branches parted.
+    "new_nodes_win         --takeovers --faults 30 --seeds 234"
     # A rival probes while the kernel adds the address.
     "rival_slow_kernel     --takeovers --restarts --slow-kernel --faults 30 --seeds 7310209"
     # The kernel would delay additions for longer than the final test of a pair allows.
