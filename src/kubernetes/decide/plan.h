@@ -20,7 +20,6 @@
 #define REASON_NOT_BALANCED "NotBalanced"
 #define REASON_UNKNOWN_ANNOTATION "UnknownAnnotation"
 #define REASON_UNREADABLE "Unreadable"
-#define REASON_PORTS_CLOSED "PortsClosed"
 #define REASON_UNLISTED_PORTS_OPEN "UnlistedPortsOpen"
 #define REASON_IGNORED_BY_KUBE_PROXY "IgnoredByKubeProxy"
 

@@ -2,29 +2,19 @@
 
 #include "kubernetes/decide/ports.h"
 
-#include <netinet/in.h>
-
 #include "base/buffer.h"
 #include "kubernetes/support/memory.h"
-#include "table/open_ports.h"
+#include "table/limits.h"
 
-static const struct
-{
-    const char *suffix;
-    uint8_t protocol;
-} TRANSPORTS[] = {
-    [TRANSPORT_TCP] = {"", IPPROTO_TCP},
-    [TRANSPORT_UDP] = {"/udp", IPPROTO_UDP},
-    [TRANSPORT_SCTP] = {"/sctp", IPPROTO_SCTP},
-};
+static const char *const SUFFIXES[] = {
+    [TRANSPORT_TCP] = "", [TRANSPORT_UDP] = "/udp", [TRANSPORT_SCTP] = "/sctp"};
 
 struct range
 {
     enum transport transport;
     uint16_t first;
     uint16_t last;
-    bool is_in_use;      /* One of its ports is open already. */
-    bool joins_previous; /* The gap before it stays open. */
+    bool joins_previous; /* The gap before it is opened. */
 };
 
 /* The work on one address. */
@@ -32,8 +22,6 @@ struct selection
 {
     struct planner *planner;
     const struct claim *claim;
-    struct open_ports open[OPEN_PORTS_MAX]; /* what the VIP has now */
-    size_t n_open;
     struct kube_port *ports;
     size_t n_ports;
     struct range *ranges;
@@ -46,45 +34,17 @@ static void clear_selection(struct selection *selection)
     free(selection->ranges);
 }
 
-static void read_open_ports(struct selection *selection)
-{
-    const struct cluster_vip *vip = selection->claim->vip;
-    const char *list = vip != NULL ? vip->ports : "";
-
-    while (selection->n_open < OPEN_PORTS_MAX &&
-           open_ports_parse_next(&list, &selection->open[selection->n_open])) {
-        selection->n_open++;
-    }
-}
-
-/* Returns whether one of the VIP's present ranges has all these ports. */
-static bool are_open(const struct selection *selection, enum transport transport, uint16_t first,
-                     uint16_t last)
-{
-    FOR_FIRST(item, selection->open, selection->n_open) {
-        if (item->protocol == TRANSPORTS[transport].protocol && item->range.first <= first &&
-            last <= item->range.last) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void add_ports_of_service(struct selection *selection, const struct kube_service *service)
 {
-    bool is_ignored = selection->planner->input->has_kube_proxy && service->proxy_label != NULL;
-
-    if (is_ignored) {
-        planner_warn(selection->planner, service, REASON_IGNORED_BY_KUBE_PROXY,
-                     "kube-proxy ignores a Service with the label %s, so its ports would lead to the node's "
-                     "own servers. Those that are open stay open, and no other is opened. Remove the label, "
-                     "or use a pool that has vip.ports",
-                     service->proxy_label);
+    if (selection->planner->input->has_kube_proxy && service->proxy_label != NULL) {
+        planner_warn(
+            selection->planner, service, REASON_IGNORED_BY_KUBE_PROXY,
+            "kube-proxy ignores a Service with the label %s. Unless another proxy serves it, its ports "
+            "lead to the node's own servers",
+            service->proxy_label);
     }
     FOR_FIRST(port, service->ports, service->n_ports) {
-        if (!is_ignored || are_open(selection, port->transport, port->port, port->port)) {
-            *MUST_APPEND(selection->ports, selection->n_ports) = *port;
-        }
+        *MUST_APPEND(selection->ports, selection->n_ports) = *port;
     }
 }
 
@@ -101,7 +61,6 @@ static void make_ranges(struct selection *selection)
             *range = (struct range){.transport = port->transport, .first = port->port};
         }
         range->last = port->port;
-        range->is_in_use = range->is_in_use || are_open(selection, port->transport, port->port, port->port);
     }
 }
 
@@ -123,8 +82,8 @@ static int compare_gaps(const void *a, const void *b)
     return first->next > second->next ? -1 : 1;
 }
 
-/* Marks the narrowest gaps that are open already, until the ranges fit. Returns whether it marked any. */
-static bool keep_open_gaps(struct selection *selection)
+/* Marks the narrowest gaps, until the ranges fit. */
+static void mark_narrowest_gaps(struct selection *selection)
 {
     AUTO_FREE struct gap *gaps = MUST_NEW(struct gap, selection->n_ranges);
     size_t n_gaps = 0;
@@ -133,8 +92,7 @@ static bool keep_open_gaps(struct selection *selection)
         const struct range *previous = &selection->ranges[i - 1];
         struct range *next = &selection->ranges[i];
 
-        if (previous->transport == next->transport &&
-            are_open(selection, next->transport, previous->last, next->first)) {
+        if (previous->transport == next->transport) {
             gaps[n_gaps++] = (struct gap){.width = next->first - previous->last - 1, .next = next};
         }
     }
@@ -142,7 +100,6 @@ static bool keep_open_gaps(struct selection *selection)
     FOR_FIRST(gap, gaps, MIN(n_gaps, selection->n_ranges - OPEN_PORTS_MAX)) {
         gap->next->joins_previous = true;
     }
-    return n_gaps > 0;
 }
 
 static void join_ranges(struct selection *selection)
@@ -160,54 +117,21 @@ static void join_ranges(struct selection *selection)
     selection->n_ranges = (size_t)(joined - selection->ranges) + 1;
 }
 
-/* Keeps the ranges that are in use, and the first of the others. Returns the first range that it drops. */
-static struct range drop_excess_ranges(struct selection *selection)
-{
-    struct range first_dropped = {0};
-    size_t n_free = OPEN_PORTS_MAX;
-    size_t n_kept = 0;
-
-    /* After join_ranges(), each of the VIP's present ranges overlaps at most one of these. */
-    FOR_FIRST(range, selection->ranges, selection->n_ranges) {
-        n_free -= range->is_in_use;
-    }
-    FOR_FIRST(range, selection->ranges, selection->n_ranges) {
-        if (range->is_in_use || n_free > 0) {
-            n_free -= !range->is_in_use;
-            selection->ranges[n_kept++] = *range;
-        } else if (first_dropped.first == 0) {
-            first_dropped = *range;
-        }
-    }
-    selection->n_ranges = n_kept;
-    return first_dropped;
-}
-
-static void warn_of_excess(const struct selection *selection, const char *reason, const char *consequence)
+static void fit_ranges(struct selection *selection)
 {
     const struct claim *claim = selection->claim;
 
+    if (selection->n_ranges <= OPEN_PORTS_MAX) {
+        return;
+    }
+    mark_narrowest_gaps(selection);
+    join_ranges(selection);
     for (size_t i = 0; i < claim->n_holders; i++) {
-        planner_warn(selection->planner, claim->holders[i], reason,
-                     "%s has more than %d ranges of ports, so %s. Use consecutive ports, several addresses, "
-                     "or a pool that has vip.ports",
-                     ADDR_TEXT(&claim->addr), OPEN_PORTS_MAX, consequence);
-    }
-}
-
-static void fit_ranges(struct selection *selection)
-{
-    if (selection->n_ranges > OPEN_PORTS_MAX && keep_open_gaps(selection)) {
-        join_ranges(selection);
-        warn_of_excess(selection, REASON_UNLISTED_PORTS_OPEN,
-                       "some ports between them stay open, and lead to the node's own servers");
-    }
-    if (selection->n_ranges > OPEN_PORTS_MAX) {
-        const struct range dropped = drop_excess_ranges(selection);
-
-        warn_of_excess(selection, REASON_PORTS_CLOSED,
-                       FORMAT_TEMP("some are closed, beginning with port %u%s", dropped.first,
-                                   TRANSPORTS[dropped.transport].suffix));
+        planner_warn(
+            selection->planner, claim->holders[i], REASON_UNLISTED_PORTS_OPEN,
+            "%s has more than %d ranges of ports, so some ports between them are open, and lead to the "
+            "node's own servers. Use consecutive ports, several addresses, or a pool that has vip.ports",
+            ADDR_TEXT(&claim->addr), OPEN_PORTS_MAX);
     }
 }
 
@@ -221,7 +145,7 @@ static char *format_ranges(const struct selection *selection)
         if (range->last != range->first) {
             buffer_print(&text, "-%u", range->last);
         }
-        buffer_append(&text, TRANSPORTS[range->transport].suffix);
+        buffer_append(&text, SUFFIXES[range->transport]);
     }
     return must_copy(bytes);
 }
@@ -246,12 +170,11 @@ char *ports_plan(struct planner *planner, const struct claim *claim)
         warn_of_unreadable_sharer(planner, claim);
         return NULL;
     }
-    read_open_ports(&selection);
     for (size_t i = 0; i < claim->n_holders; i++) {
         add_ports_of_service(&selection, claim->holders[i]);
     }
     if (selection.ports == NULL) {
-        return NULL;
+        return must_copy("");
     }
     make_ranges(&selection);
     fit_ranges(&selection);

@@ -3,15 +3,14 @@
 
 /*
  * Derives a VIP's attribute `ports` from its Services. An open port without a rule of kube-proxy leads to the
- * node's own servers, so no such port is opened. One that is open already may be in use, and can stay open.
+ * node's own servers, so a Service that has such a port gets a Warning.
  */
 
 #include "kubernetes/decide/planner.h"
 
 /*
- * Returns the ports for an address as in "80,443,53/udp", which the caller frees, and warns its Services of
- * any difference from their own ports. Returns NULL if they are unknown, or if no port may be open, which a
- * VIP cannot express.
+ * Returns the ports for an address as in "80,443,53/udp", which the caller frees. Returns NULL if they are
+ * unknown, because a Service of the address cannot be read.
  */
 char *ports_plan(struct planner *planner, const struct claim *claim);
 

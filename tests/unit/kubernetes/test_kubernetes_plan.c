@@ -324,93 +324,38 @@ static void test_neighbouring_ports_become_ranges(void **state)
     assert_string_equal(describe(world, "web"), "10.0.1.1");
 }
 
-static void test_too_many_ranges_open_no_unlisted_port(void **state)
+static void test_too_many_ranges_open_the_narrowest_gaps_with_a_warning(void **state)
 {
     AUTO_WORLD struct world *world = make_world(LAN);
 
-    put_many_ports(world, "{'port': 21}, {'port': 23}", OPEN_PORTS_MAX - 1, 10);
-    assert_false(is_open(world, 22));
-    assert_true(is_open(world, 21) && is_open(world, 23) && is_open(world, 10610));
-    assert_string_equal(describe(world, "web"), "10.0.1.1 PortsClosed");
-
-    /* A further port takes the place of none that is open. */
-    put_many_ports(world, "{'port': 1}, {'port': 21}, {'port': 23}", OPEN_PORTS_MAX - 1, 10);
-    assert_false(is_open(world, 1));
-    assert_true(is_open(world, 10610));
-}
-
-static void test_gaps_that_are_open_stay_open_while_listed_ports_need_them(void **state)
-{
-    AUTO_WORLD struct world *world = make_world(LAN);
-
-    put_service(world, "web", "", "");
-    settle(world);
-    free(world->cluster.vips[0].ports);
-    world->cluster.vips[0].ports = must_copy("1-65535");
     put_many_ports(world, "{'port': 31}, {'port': 33}", OPEN_PORTS_MAX - 1, 10);
     assert_true(is_open(world, 31) && is_open(world, 32) && is_open(world, 33) && is_open(world, 10620));
-    assert_false(is_open(world, 22));
+    assert_false(is_open(world, 10001));
     assert_string_equal(describe(world, "web"), "10.0.1.1 UnlistedPortsOpen");
-
-    put_many_ports(world, "{'port': 21}, {'port': 23}, {'port': 31}, {'port': 33}", OPEN_PORTS_MAX - 1, 10);
-    assert_false(is_open(world, 22));
-    assert_true(is_open(world, 31) && is_open(world, 33) && is_open(world, 10620));
 
     put_many_ports(world, "{'port': 31}, {'port': 33}", OPEN_PORTS_MAX - 2, 10);
     assert_false(is_open(world, 32));
     assert_string_equal(describe(world, "web"), "10.0.1.1");
 }
 
-static void test_no_port_is_opened_for_a_service_that_kube_proxy_ignores(void **state)
+static void test_a_service_that_kube_proxy_ignores_is_served_with_a_warning(void **state)
 {
     static const char *const LABELS[] = {OTHER_PROXY, "service.kubernetes.io/headless"};
 
     FOR_ALL(label, LABELS) {
         AUTO_WORLD struct world *world = make_world(LAN);
+        AUTO_WORLD struct world *without_kube_proxy = make_world(LAN);
 
         world->label = *label;
-        put_service(world, "ssh", SHARE, "'ports': [{'port': 22}]");
-        assert_null(find_vip(world, "ns.ssh"));
-        assert_non_null(strstr(describe(world, "ssh"), "IgnoredByKubeProxy"));
+        put_service(world, "web", "", "");
+        assert_string_equal(find_vip(world, "ns.web")->ports, "80");
+        assert_string_equal(describe(world, "web"), "10.0.1.1 IgnoredByKubeProxy");
 
-        world->label = NULL;
-        put_service(world, "web", SHARE, "");
-        assert_string_equal(describe(world, "web"), "10.0.1.2");
-        assert_string_equal(world->cluster.vips[0].ports, "80");
+        without_kube_proxy->label = *label;
+        without_kube_proxy->lacks_kube_proxy = true;
+        put_service(without_kube_proxy, "web", "", "");
+        assert_string_equal(describe(without_kube_proxy, "web"), "10.0.1.1");
     }
-}
-
-static void test_an_ignored_service_keeps_the_ports_that_are_open(void **state)
-{
-    AUTO_WORLD struct world *world = make_world(LAN);
-
-    put_service(world, "web", "", "");
-    settle(world);
-    world->label = OTHER_PROXY;
-    put_service(world, "web", "", "'ports': [{'port': 22}, {'port': 80}]");
-    assert_string_equal(find_vip(world, "ns.web")->ports, "80");
-    assert_string_equal(describe(world, "web"), "10.0.1.1 IgnoredByKubeProxy");
-
-    /* An empty list would open all ports. */
-    put_service(world, "web", "", "'ports': [{'port': 22}]");
-    assert_string_equal(find_vip(world, "ns.web")->ports, "80");
-}
-
-static void test_an_administrator_can_serve_what_kube_proxy_ignores(void **state)
-{
-    AUTO_WORLD struct world *with_ports =
-        make_world("{'lan': {'addresses': ['10.0.1.1'], 'vip': {'ports': [80]}}}");
-    AUTO_WORLD struct world *without_kube_proxy = make_world(LAN);
-
-    with_ports->label = OTHER_PROXY;
-    put_service(with_ports, "web", "", "");
-    assert_string_equal(describe(with_ports, "web"), "10.0.1.1");
-    assert_non_null(find_vip(with_ports, "ns.web"));
-
-    without_kube_proxy->label = OTHER_PROXY;
-    without_kube_proxy->lacks_kube_proxy = true;
-    put_service(without_kube_proxy, "web", "", "");
-    assert_string_equal(find_vip(without_kube_proxy, "ns.web")->ports, "80");
 }
 
 static struct kube_service *make_unreadable(struct world *world, const char *name)
@@ -545,11 +490,8 @@ int main(void)
         cmocka_unit_test(test_an_address_in_no_pool_follows_its_pods),
         cmocka_unit_test(test_a_shared_address_has_all_ports_and_the_common_nodes),
         cmocka_unit_test(test_neighbouring_ports_become_ranges),
-        cmocka_unit_test(test_too_many_ranges_open_no_unlisted_port),
-        cmocka_unit_test(test_gaps_that_are_open_stay_open_while_listed_ports_need_them),
-        cmocka_unit_test(test_no_port_is_opened_for_a_service_that_kube_proxy_ignores),
-        cmocka_unit_test(test_an_ignored_service_keeps_the_ports_that_are_open),
-        cmocka_unit_test(test_an_administrator_can_serve_what_kube_proxy_ignores),
+        cmocka_unit_test(test_too_many_ranges_open_the_narrowest_gaps_with_a_warning),
+        cmocka_unit_test(test_a_service_that_kube_proxy_ignores_is_served_with_a_warning),
         cmocka_unit_test(test_an_unreadable_service_keeps_what_it_has_and_the_others_go_on),
         cmocka_unit_test(test_an_unreadable_slice_leaves_its_service_where_it_is),
         cmocka_unit_test(test_balancers_follow_the_pods_and_respect_the_limit),
