@@ -524,6 +524,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         core_set_kept_count(dispatcher->core, keeper_get_count(modules->keeper));
         move_cleanup_poll(modules->move_cleanup);
         health_poll(modules->health);
+        refused_clients_poll(modules->refused_clients);
         blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);

@@ -420,6 +420,13 @@ static struct table *build_stored_table(void *ud)
     return fsm_build_stored_table(modules->fsm);
 }
 
+static void on_extra_check_run(void *ud, int check, bool has_failed)
+{
+    struct modules *modules = ud;
+
+    refused_clients_handle_run(modules->refused_clients, check, has_failed);
+}
+
 static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
 static const struct vip_routes_ops ROUTES_OPS = {.is_resetting = is_resetting_connections,
                                                  .can_forward = can_forward_services};
@@ -545,7 +552,8 @@ static void create_vip_modules(struct modules *modules)
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(modules->context);
     modules->resets = resets_new(modules->context);
-    modules->health = health_new(context, modules->host, modules->units);
+    modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
+    modules->refused_clients = refused_clients_new(modules->context, modules->fence, modules->health);
 }
 
 static void create_service_modules(struct modules *modules)
@@ -693,6 +701,7 @@ void modules_free(struct modules *modules)
     gateway_group_free(modules->gateway_group);
     presence_free(modules->presence);
     prober_free(modules->prober);
+    refused_clients_free(modules->refused_clients);
     health_free(modules->health);
     move_cleanup_free(modules->move_cleanup);
     resets_free(modules->resets);

@@ -44,6 +44,7 @@
 #include "daemon/bgp/bgp.h"
 #include "daemon/vip/conflict.h"
 #include "daemon/checks/health.h"
+#include "daemon/checks/refused_clients.h"
 #include "daemon/programs/hooks.h"
 #include "daemon/vip/host.h"
 #include "daemon/vip/kernel.h"
@@ -112,6 +113,7 @@ struct modules
     struct resets *resets;
     struct move_cleanup *move_cleanup;
     struct health_checks *health;
+    struct refused_clients *refused_clients;
     struct prober *prober;
     struct presence *presence;
     struct gateway_group *gateway_group;

@@ -52,7 +52,7 @@ endfunction()
 # Makes the targets PREFIXfence_skeleton and PREFIXbalance_skeleton with that compiler.
 function(bpf_skeletons prefix clang)
   bpf_skeleton(${prefix}fence ${clang} fence io/fence/map.h io/fence/lease.bpf.h io/fence/relay.bpf.h io/fence/kept_map.h io/fence/kept.bpf.h
-    io/fence/ports_map.h io/fence/ports.bpf.h)
+    io/fence/ports_map.h io/fence/ports.bpf.h io/fence/watched_map.h io/fence/watched.bpf.h)
   file(GLOB parts RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/balance/*.bpf.h)
   bpf_skeleton(${prefix}balance ${clang} balance io/balance/map.h io/balance/flow_open.h ${parts} io/fence/map.h io/fence/lease.bpf.h io/fence/relay.bpf.h placement/slot_hash.h)
 endfunction()

@@ -532,6 +532,7 @@ struct core
         uint64_t return_index;            /* maintenance_get_return_index() of this node */
         uint8_t fresh_passes[CHECKS_MAX]; /* consecutive successful runs that began under return_index */
         uint16_t awaited_service; /* as in struct heartbeat */
+        struct stopped_servers stopped;
     } health;
 
     struct /* doubt.c */
@@ -667,6 +668,7 @@ struct core
         uint64_t timing_learned; /* every member has learned of this change of the timing ... */
         time_ns timing_learned_at; /* ... since then */
         uint64_t doubts[NODES_MAX]; /* the set of checks that each node doubts */
+        struct stopped_servers stopped[NODES_MAX]; /* as each node reports them */
         uint64_t link_holdings[NODES_MAX]; /* the VIPs that each node serves without a quorum, as in struct heartbeat */
         uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
     } lead;

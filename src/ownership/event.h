@@ -183,6 +183,7 @@ struct event
             uint64_t changed; /* of the definition that was looked at */
             bool passed;
             bool is_denied; /* The server of an HTTP check has answered with an error status. */
+            bool is_extra;  /* A refused client has started the run, which does not count towards the verdict. */
             uint64_t return_index; /* maintenance_get_return_index() of this node when the run began */
         } health;
         struct

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "table/early_move.h"
 #include "table/limits.h"
 #include "table/table.h"
 
@@ -151,6 +152,7 @@ struct heartbeat
     uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
     /* Since format 9: */
     bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
+    struct stopped_servers stopped;
 };
 
 #define ANSWER_REPORTS_MAX 64

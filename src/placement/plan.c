@@ -11,6 +11,7 @@
  *         services is able to hold a VIP that has one only if no other node is. For a new place, also
  *         usable: heard by the leader and with a lease. Nor may it be a node that has a VIP which this one must be apart from.
  *         A VIP does not flee from a failing check to a node on which that check has failed a moment ago.
+ *         A stateless VIP avoids a node whose server has stopped listening, if it has a better place (plan_early.c).
  *         A group is asked as one; when no node can have all of it, its VIPs go their own ways.
  *      3. The node that it is pinned to (`vip move --to`).
  *      4. The node that is serving a stateless VIP by the link's decision, so that the return of a quorum moves nothing.
@@ -407,12 +408,14 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     *ret = (struct plan){.input = input, .table = input->table, .scratch = scratch, .base = plan_staying(input)};
     ret->open = ret->base & input->usable;
     ret->lowering = plan_lowering(input->table);
+    ret->stopped_checks = plan_collect_stopped_checks(ret);
     scratch->ripe_ms = UINT32_MAX;
     scratch->awaits = false;
     set_costs(ret);
     plan_units(ret);
     put_fixed(ret);
     for_undecided(ret, any, plan_exclude_doubting_nodes);
+    plan_exclude_stopped_nodes(ret);
     for_undecided(ret, any, put_at_fallback_node);
     if (input->table->managed_index != 0) {
         for_undecided(ret, any, put_on_drained_node);

@@ -10,6 +10,7 @@
 #include "base/backoff.h"
 #include "table/command.h"
 #include "table/condition.h"
+#include "table/early_move.h"
 #include "table/limits.h"
 #include "table/table.h"
 
@@ -31,6 +32,7 @@ struct plan_input
     uint64_t now_ms;
     uint64_t unsteady; /* nodes that are held down for some VIP, or were */
     const uint64_t *doubts; /* by node: the set of passing checks that have failed there a moment ago; NULL = none */
+    const struct stopped_servers *stopped; /* by node; NULL = none */
     const int8_t *homes; /* by VIP slot: the node that it was on before the whole cluster was started and shall go back to, or
                           * SLOT_NONE; NULL = none has one */
     const uint64_t *link_holdings; /* by node: the stateless VIPs that it serves without a quorum (table/stateless.h); NULL = none */

@@ -258,6 +258,11 @@ void plan_could_hold(const struct plan_input *input, struct plan_scratch *scratc
         ret[slot / 64] |= (uint64_t)matters << slot % 64;
     }
     plan_able(&plan);
+    plan.open = plan.base;
+    plan.stopped_checks = plan_collect_stopped_checks(&plan);
+    for (int slot = 0; plan.stopped_checks != 0 && slot < input->table->vips_end; slot++) {
+        scratch->able[slot] &= ~plan_find_stopped_nodes(&plan, slot);
+    }
 }
 
 bool plan_link_is_dead(const struct table *table, int node, const struct link *link)

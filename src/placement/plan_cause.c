@@ -84,6 +84,11 @@ void plan_add_causes(const struct plan *plan, struct move *moves, uint32_t n)
         if (move->reason != REASON_HEALTH) {
             continue;
         }
+        int unit = plan_leader(plan, move->vip);
+        if ((plan->scratch->aux[unit] & PLAN_EARLY) != 0) {
+            move->cause = plan_get_early_cause(plan, unit);
+            continue;
+        }
         move->cause = find_fault(plan, move->vip, vip->owner);
         if (move->cause.kind != CONDITION_NONE) {
             continue;

@@ -27,7 +27,7 @@ static enum reason reason_of(const struct plan *plan, int slot)
     if (link == NULL || !link->up || plan_in(plan->barred, vip->owner) || plan_outside(plan, slot, vip->owner) || plan_fails(plan, unit, vip->owner)) {
         return REASON_HEALTH;
     }
-    if (plan_find_fallback_node(plan, unit) != SLOT_NONE) {
+    if (plan_find_fallback_node(plan, unit) != SLOT_NONE || (flags & PLAN_EARLY) != 0) {
         return REASON_HEALTH;
     }
     if ((flags & PLAN_BY_PIN) != 0) {

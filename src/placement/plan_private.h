@@ -35,6 +35,7 @@ enum
     PLAN_EVENED = 1 << 7,  /* unit: moved for the sake of an even spread */
     PLAN_HOME_SHIFT = 8,   /* plan_spread.c, of VIPs that it may send elsewhere: slot + 1 of where it belongs, or 0 */
     PLAN_HOME_MASK = 0x7f, /* ... 7 bits */
+    PLAN_EARLY = 1 << 15,  /* unit: leaves a server that has stopped listening */
     PLAN_SIZE_SHIFT = 16,
 };
 
@@ -49,6 +50,7 @@ struct plan
     uint64_t cannot_forward; /* nodes whose kernel refuses the program of services */
     uint64_t has_service[VIPS_MAX / 64]; /* set of VIP slots; filled only if `cannot_forward` is not empty */
     uint64_t lowering; /* checks with a weight that fail on some node */
+    uint64_t stopped_checks; /* checks that some open node reports for a server that has stopped listening */
     uint64_t cost[NODES_MAX]; /* of one VIP more beside none, by node: the less, the greater its capacity */
     unsigned tries; /* of plan_room.c in this plan */
     uint64_t in_question[VIPS_MAX / 64]; /* set of VIP slots, for plan_next() */
@@ -111,6 +113,15 @@ bool plan_can_wait(const struct plan *plan, int unit);
 /* Whether a node would be better than this one (or SLOT_NONE) of which it is only not known yet whether the unit can be there. */
 bool plan_awaits(const struct plan *plan, int unit, int node);
 enum condition_kind plan_checked(const struct plan *plan, int vip, int node); /* CONDITION_NONE, or what its checks say */
+
+/* plan_early.c */
+uint64_t plan_collect_stopped_checks(const struct plan *plan); /* fills plan->stopped_checks */
+/* Returns the open nodes on which a server of the VIP has stopped listening. */
+uint64_t plan_find_stopped_nodes(const struct plan *plan, int slot);
+/* Removes those nodes from able[] of each unit that has a better place. */
+void plan_exclude_stopped_nodes(struct plan *plan);
+/* Returns the cause of the move of a unit with PLAN_EARLY. */
+struct stored_cause plan_get_early_cause(const struct plan *plan, int unit);
 
 /* plan.c */
 void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, struct plan *ret); /* places every VIP */

@@ -96,7 +96,7 @@ static bool is_plain(const struct plan *plan, int slot)
     return (plan->scratch->aux[slot] & (PLAN_ACTIVE | PLAN_FIXED)) == PLAN_ACTIVE &&
            plan_in(plan->scratch->able[slot], vip->owner) && vip_fails_at(vip) == 0 && vip->group == SLOT_NONE &&
            own->n_apart == 0 && own->n_prefers == 0 && own->pinned == SLOT_NONE && plan_was_on(plan, slot) == SLOT_NONE &&
-           plan_find_link_holders(plan, slot) == 0;
+           plan_find_link_holders(plan, slot) == 0 && plan_find_stopped_nodes(plan, slot) == 0;
 }
 
 /* Another VIP must be apart from it. */

@@ -125,8 +125,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_RIVAL_ANSWERS,    /* A VIP's owner has just started, and another host answers for the VIP. */
     CONDITION_BACKENDS_DRAINED, /* All backends of one of a VIP's services are drained. */
     CONDITION_BACKENDS_SILENT,  /* No reply of any of them comes back through the VIP's owner. */
+    CONDITION_CLIENTS_REFUSED,  /* A VIP's server has refused a client, and then failed a run of a check. */
 };
-#define CONDITION_KINDS_N 90
+#define CONDITION_KINDS_N 91
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -672,6 +672,12 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_SERVING] = {"no backend of service {detail} replies through {node}"},
         .problem = {.command = "vipctl service show {detail}"},
     },
+    [CONDITION_CLIENTS_REFUSED] = {
+        .code = "clients-refused",
+        /** VIEW_MOVE: The VIP moved because its server [had stopped listening](../configure/stateless.md#restart-a-server),
+         * and a required check confirmed that. */
+        .in[VIEW_MOVE] = {"the server on {node} stopped listening, as check {detail} confirmed"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

@@ -6,6 +6,7 @@
 
 #include "table/arbiter.h"
 #include "table/bgp.h"
+#include "table/early_move.h"
 #include "table/resting.h"
 #include "table/timing.h"
 #include "table/units.h"
@@ -104,6 +105,16 @@ static bool has_units_and_owner_checks(const struct table *table)
     return table->owner_checks != 0 && has_units(table);
 }
 
+static bool has_vip_that_can_move_early(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (early_move_suits_vip(table, vip) && (table_checks_of(table, vip) & table->required) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char PATIENT_LEASE_EFFECT[] = "a pause of 0.3 s moves no exclusive VIP, but its failover takes "
                                            "half a second; a node with only stateless "
                                            "VIPs can fail over in 60 ms";
@@ -127,6 +138,8 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "a VIP stays where it works until a node whose link or check flaps has been stable for 10 to 20 s"},
     {"min-lease", 0, 7, MIN_LEASE_TIMING, has_automatic_timing, PATIENT_LEASE_EFFECT},
     {"min-lease", 7, 8, MIN_LEASE_AUTO, has_automatic_timing, PATIENT_LEASE_EFFECT},
+    {"move-on-refusal", 0, 9, true, has_vip_that_can_move_early,
+     "a stateless VIP leaves a server that crashes or restarts at once, and its new clients are not refused"},
     {"pair-drain", 7, 8, true, has_two_voters_and_no_arbiter,
      "a drain makes the other node the only voter, so the drained host can be switched off"},
     {"pair-voters", 0, 6, true, is_pair_without_arbiter,

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "table/early_move.h"
 #include "table/lookup.h"
 #include "table/route.h"
 #include "table/stateless.h"
@@ -166,7 +167,7 @@ const char *keeping_describe_limit(enum keeping_limit limit)
 
 bool keeping_has_moved_for_fault(const struct table *table, const struct vip *vip)
 {
-    if (vip->reason != REASON_HEALTH) {
+    if (vip->reason != REASON_HEALTH || early_move_was_last(vip)) {
         return false;
     }
     if (vip->cause.kind != CONDITION_CHECK_FAILS || vip->cause.check == 0) {
@@ -197,7 +198,9 @@ const char *keeping_find_obstacle(const struct table *table, const struct keepin
     if (vip->prev == survey->node && keeping_has_moved_for_fault(table, vip)) {
         return "the VIP has moved because of a fault";
     }
-    if (fails_required_check(table, survey->node, vip)) {
+    /* A server that has only stopped listening may be finishing its requests, although it fails its check. */
+    bool has_left_early = vip->prev == survey->node && early_move_was_last(vip);
+    if (!has_left_early && fails_required_check(table, survey->node, vip)) {
         return "a required check fails";
     }
     if (track_find_down_interface(table, vip, survey->node, true, dev)) {

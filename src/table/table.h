@@ -200,6 +200,7 @@ struct settings
     uint32_t unit_failure_expiry_ms; /* how long a VIP avoids a node where its units have failed; 0: until a person clears that */
     uint32_t unit_kill_after_ms;     /* how long a unit that has failed its check may take to stop; 0: as long as systemd allows */
     bool awaits_third_node; /* A cluster returns from one voter to three only when three nodes are in service. */
+    bool ignores_refused_clients; /* A VIP leaves a server that has stopped listening only when a check counts as failed. */
 };
 #define UNIT_FAILURE_EXPIRY_MAX_MS 86400000u
 #define UNIT_KILL_AFTER_MAX_MS 300000u

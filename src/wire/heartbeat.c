@@ -115,6 +115,8 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, ceded_to, .since = 8),
     BOOL(heartbeat, has_unleased_address, .since = 9),
     INT_FROM(heartbeat, revised_ms, 0, INT64_MAX, .since = 9),
+    UINT(heartbeat, stopped.checks, .since = 9),
+    UINT(heartbeat, stopped.index, .since = 9),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

@@ -18,6 +18,7 @@ static const struct phrase MOVE_REASONS[] = {
 /* These causes make the reason "health" more precise. */
 static const struct phrase MOVE_FAULTS[] = {
     {"check-failed", "check failed"},
+    {"clients-refused", "server stopped"},
     {"role-lost", "role lost"},
     {"interface-failed", "interface failed"},
     {"bgp-session-lost", "BGP session lost"},

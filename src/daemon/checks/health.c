@@ -31,6 +31,8 @@ struct health_checks
     const struct context *context;
     const struct host *host;
     struct units *units;
+    health_extra_run_fn *on_extra_run;
+    void *ud;
     struct unit_checks unit_checks;           /* as of the last poll */
     char details[CHECKS_MAX][CHECK_DETAIL_SIZE];
     struct health_watch *watched[CHECKS_MAX]; /* NULL: this node does not run it */
@@ -64,6 +66,23 @@ static bool should_count_result(struct health_watch *watch, enum check_outcome o
     return daemon_now_ms() - watch->not_run_since_ms >= NOT_RUN_GRACE_MS;
 }
 
+/* Reports an extra run. One that could not take place says nothing about the server. */
+static void report_extra_run(const struct health_watch *watch, enum check_outcome outcome)
+{
+    const struct health_checks *health = watch->health;
+    bool has_failed = outcome != CHECK_PASSED && outcome != CHECK_NOT_RUN;
+    uint8_t check = watch->check;
+
+    if (outcome != CHECK_NOT_RUN) {
+        struct api_check_counters *count = api_get_check_counters(health->context->metrics, health->context->table, check);
+
+        count->runs++;
+        count->failures += has_failed;
+        POST_EVENT(health->context, EV_HEALTH, .health = {.check = check, .changed = watch->changed, .passed = !has_failed, .is_extra = true});
+    }
+    health->on_extra_run(health->ud, check, has_failed);
+}
+
 static void on_result(void *ud, const struct check_result *result)
 {
     struct health_watch *watch = ud;
@@ -74,6 +93,10 @@ static void on_result(void *ud, const struct check_result *result)
 
     text_format(detail, CHECK_DETAIL_SIZE, "%s%s", result->outcome == CHECK_NOT_RUN ? "not run: " : "", result->detail);
     health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = detail};
+    if (result->is_extra) {
+        report_extra_run(watch, result->outcome);
+        return;
+    }
     if (!should_count_result(watch, result->outcome)) {
         return;
     }
@@ -204,18 +227,30 @@ void health_poll(struct health_checks *health)
     follow_maintenance(health);
 }
 
+void health_add_runs(struct health_checks *health, uint64_t checks)
+{
+    FOR_BITS(check, checks) {
+        if (health->watched[check] != NULL) {
+            scheduled_check_add_run(health->watched[check]->schedule);
+        }
+    }
+}
+
 const struct api_check *health_results(const struct health_checks *health)
 {
     return health->checks;
 }
 
-struct health_checks *health_new(const struct context *context, const struct host *host, struct units *units)
+struct health_checks *health_new(const struct context *context, const struct host *host, struct units *units,
+                                 health_extra_run_fn *on_extra_run, void *ud)
 {
     struct health_checks *health = daemon_alloc(sizeof *health);
 
     health->context = context;
     health->host = host;
     health->units = units;
+    health->on_extra_run = on_extra_run;
+    health->ud = ud;
     health->checks_changed = UINT64_MAX;
     return health;
 }

@@ -13,7 +13,11 @@
 
 struct health_checks;
 
-struct health_checks *health_new(const struct context *context, const struct host *host, struct units *units);
+/* Receives the result of a run of health_add_runs(), after the core has got it. */
+typedef void health_extra_run_fn(void *ud, int check, bool has_failed);
+
+struct health_checks *health_new(const struct context *context, const struct host *host, struct units *units,
+                                 health_extra_run_fn *on_extra_run, void *ud);
 void health_free(struct health_checks *health);
 
 /* Stops all checks, and abandons those that are running. */
@@ -21,6 +25,9 @@ void health_close(struct health_checks *health);
 
 /* Starts, stops and reschedules checks if the table or the units have changed since the last call. */
 void health_poll(struct health_checks *health);
+
+/* Gives each check of the set an extra run, which does not count towards its verdict. */
+void health_add_runs(struct health_checks *health, uint64_t checks);
 
 /* Returns the last result of each check, as an array of CHECKS_MAX elements that is indexed by slot. */
 const struct api_check *health_results(const struct health_checks *health);

@@ -19,6 +19,7 @@ enum check_outcome
 struct check_result
 {
     enum check_outcome outcome;
+    bool is_extra;                  /* The scheduler sets this flag for a run of scheduled_check_add_run(). */
     char detail[CHECK_DETAIL_SIZE]; /* one line for people, which no code may match */
 };
 

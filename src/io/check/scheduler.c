@@ -51,6 +51,7 @@ struct scheduled_check
 {
     struct handles handles;
     uv_timer_t timer;
+    uv_timer_t extra_timer;
     struct check_scheduler *scheduler;
     const struct scheduled_check_ops *ops;
     void *ud;
@@ -62,9 +63,12 @@ struct scheduled_check
     uint32_t interval_ms;
     uint64_t result_ms;
     bool is_overdue; /* The next run starts as soon as the current one is gone. */
+    bool wants_extra_run;
+    bool is_extra_run; /* This describes the run that has started last. */
 };
 
 static void on_due(uv_timer_t *timer);
+static void on_extra_run_due(uv_timer_t *timer);
 static void on_queue_timer(uv_timer_t *timer);
 
 static void set_next_run(struct scheduled_check *check, uint64_t delay_ms)
@@ -132,7 +136,9 @@ static void on_run_result(void *ud, const struct check_result *result)
     assert(check->state == SCHEDULE_RUNNING);
     check->state = SCHEDULE_ENDING;
     check->result_ms = uv_now(check->handles.loop);
-    check->ops->on_result(check->ud, result);
+    struct check_result reported = *result;
+    reported.is_extra = check->is_extra_run;
+    check->ops->on_result(check->ud, &reported);
 }
 
 static void on_run_gone(void *ud)
@@ -145,6 +151,9 @@ static void on_run_gone(void *ud)
     if (check->is_overdue) {
         set_next_run(check, 0);
     }
+    if (check->wants_extra_run) {
+        uv_timer_start(&check->extra_timer, on_extra_run_due, 0, 0);
+    }
 }
 
 static void start_run(struct scheduled_check *check)
@@ -153,6 +162,7 @@ static void start_run(struct scheduled_check *check)
     struct check_job job = {.launcher = check->scheduler->launcher, .https = check->scheduler->https};
 
     check->is_overdue = false;
+    check->is_extra_run = false;
     check->ops->prepare_job(check->ud, &job);
     if (check_start(&check->run, check->handles.loop, &job, &OPS, check) < 0) {
         check->state = SCHEDULE_IDLE; /* Without memory, this run is skipped. */
@@ -221,6 +231,19 @@ static void on_due(uv_timer_t *timer)
     }
 }
 
+/* A regular run that is overdue goes first, so extra runs cannot starve it. */
+static void on_extra_run_due(uv_timer_t *timer)
+{
+    struct scheduled_check *check = timer->data;
+
+    if (check->state != SCHEDULE_IDLE || check->is_overdue) {
+        return; /* on_run_gone() starts the timer again. */
+    }
+    check->wants_extra_run = false;
+    start_run(check);
+    check->is_extra_run = true;
+}
+
 /* ---------------------------------------------------------------- Checks */
 
 struct scheduled_check *scheduled_check_new(struct check_scheduler *scheduler, int service,
@@ -237,6 +260,7 @@ struct scheduled_check *scheduled_check_new(struct check_scheduler *scheduler, i
     check->ops = ops;
     check->ud = ud;
     handles_add_timer(check, &check->timer);
+    handles_add_timer(check, &check->extra_timer);
     return check;
 }
 
@@ -295,6 +319,8 @@ void scheduled_check_stop(struct scheduled_check *check)
     }
     check->state = SCHEDULE_STOPPED;
     uv_timer_stop(&check->timer);
+    check->wants_extra_run = false;
+    uv_timer_stop(&check->extra_timer);
 }
 
 void scheduled_check_set_interval(struct scheduled_check *check, uint32_t interval_ms)
@@ -310,6 +336,13 @@ void scheduled_check_run_now(struct scheduled_check *check)
 {
     assert(check->state != SCHEDULE_STOPPED);
     set_next_run(check, 0);
+}
+
+void scheduled_check_add_run(struct scheduled_check *check)
+{
+    assert(check->state != SCHEDULE_STOPPED && check->pool == NULL);
+    check->wants_extra_run = true;
+    uv_timer_start(&check->extra_timer, on_extra_run_due, 0, 0);
 }
 
 /* ---------------------------------------------------------------- Start and stop */

@@ -49,4 +49,8 @@ void scheduled_check_set_interval(struct scheduled_check *check, uint32_t interv
 /* Makes a started check run at once, or as soon as its current run has ended. */
 void scheduled_check_run_now(struct scheduled_check *check);
 
+/* Gives a started check of the node an extra run, at once or as soon as its current run has ended. The
+ * regular runs keep their times. The result has the flag `is_extra`. */
+void scheduled_check_add_run(struct scheduled_check *check);
+
 #endif

@@ -19,6 +19,7 @@
  * The only exception are the kept connections of stateless VIPs (kept.bpf.h).
  *
  * Before all that, the fence drops what other hosts send to the closed ports of a VIP (ports.bpf.h).
+ * It also holds back the first refusals of a server that has stopped listening (watched.bpf.h).
  *
  * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
@@ -40,6 +41,7 @@
 #include "io/fence/map.h"
 #include "io/fence/kept_map.h"
 #include "io/fence/ports_map.h"
+#include "io/fence/watched_map.h"
 #include "io/fence/lease.bpf.h"
 #include "io/fence/relay.bpf.h"
 
@@ -573,6 +575,7 @@ static __always_inline bool is_tag(__be16 proto)
 }
 
 #include "io/fence/ports.bpf.h"
+#include "io/fence/watched.bpf.h"
 
 /* The type is taken from the frame and not from skb->protocol, which whoever sends through a packet socket sets as he
  * likes. */
@@ -580,6 +583,9 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 {
     __u32 offset = sizeof(struct ethhdr);
     if (ports_filter_packet(skb, offset, direction)) {
+        return TC_ACT_SHOT;
+    }
+    if (direction == OUT && watched_filter_frame(skb)) {
         return TC_ACT_SHOT;
     }
     bool has_lease = leased();

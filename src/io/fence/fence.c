@@ -120,6 +120,8 @@ static int note_programs(struct fence *fence)
     fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
     fence->kept_fd = bpf_map__fd(skeleton->maps.kept);
     fence->ports_fd = bpf_map__fd(skeleton->maps.ports);
+    fence->watched_fd = bpf_map__fd(skeleton->maps.watched);
+    fence->alerts_fd = bpf_map__fd(skeleton->maps.alerts);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {

@@ -189,6 +189,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .unconfirmed = health_get_unconfirmed_checks(core),
         .awaited_service = core->health.awaited_service,
         .doubted = doubt_get_own_checks(core, now),
+        .stopped = core->health.stopped,
         .writing_ms = disk_writing_ms(core, now),
         .slow_ppm = slew_slow_ppm(core),
         .fast_ppm = slew_fast_ppm(core),

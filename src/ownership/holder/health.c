@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/stopped_servers.h"
 
 bool core_runs_check(const struct core *core, int check)
 {
@@ -44,6 +45,7 @@ void health_table_changed(struct core *core)
         }
         core->health.changed[i] = changed;
         core->health.specs[i] = check->spec;
+        stopped_servers_forget_check(core, i);
         core->doubt.until[i] = 0;
     }
 }
@@ -94,6 +96,10 @@ void health_result(struct core *core, const struct event *event, struct actions 
 
     if (i >= CHECKS_MAX || !core_runs_check(core, (int)i) || core->health.changed[i] != event->health.changed) {
         return; /* of a definition that is no more */
+    }
+    stopped_servers_record_run(core, event);
+    if (event->health.is_extra) {
+        return;
     }
     count_fresh_run(core, event);
     const struct check_spec *spec = &core->table->checks[i].spec;

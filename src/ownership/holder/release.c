@@ -117,7 +117,7 @@ static bool waits_for_next_owner(const struct core *core, unsigned slot, time_ns
     const struct vip *vip = &core->table->vips[slot];
 
     return still_answers(core, slot, now) && core->table->format >= HANDOVER_FORMAT &&
-           vip->owner != SLOT_NONE && reason_is_planned(vip->reason) &&
+           vip->owner != SLOT_NONE && early_or_planned_move_was_last(vip) &&
            get_stage(core, slot, now) == RELEASE_NEXT_OWNER;
 }
 
@@ -233,7 +233,7 @@ static bool has_unplanned_move_since(const struct core *core, uint64_t index)
 {
     FOR_USED_VIPS(slot, vip, core->table) {
         if (has_left(core, vip) && vip->owner != SLOT_NONE && vip->moved >= index &&
-            !reason_is_planned(vip->reason)) {
+            !early_or_planned_move_was_last(vip)) {
             return true;
         }
     }

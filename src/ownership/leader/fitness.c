@@ -111,4 +111,5 @@ void core_fill_plan_fitness(const struct core *core, time_ns now, struct plan_in
     ret->fitness = core->lead.fit.of;
     ret->now_ms = now / MS;
     ret->unsteady = core->lead.fit.unsteady;
+    ret->stopped = core_is_leader(core) ? core->lead.stopped : NULL;
 }

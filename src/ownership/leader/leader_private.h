@@ -163,5 +163,6 @@ bool upgrade_propose_format(struct core *core, time_ns now, struct actions *acti
 /* The leader: brings what a node says of its checks into the table; whether something was proposed. */
 bool health_lead(struct core *core, time_ns now, struct actions *actions);
 bool doubt_collect_from_nodes(struct core *core, time_ns now);
+bool health_collect_stopped_servers(struct core *core);
 
 #endif

@@ -175,6 +175,10 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
         return false;
     }
     overview_plan_input(core, now, &input);
+    if (health_collect_stopped_servers(core)) {
+        core->lead.fit.seen = 0; /* The fitness depends on these reports too. */
+        core->due.plan = true;
+    }
     fitness_update_all(core, &input, now);
     bool anew = update_plan_due(core, &input, now, actions);
     if (!anew && !core->lead.n_planned) {

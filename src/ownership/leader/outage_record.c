@@ -112,7 +112,7 @@ bool core_answers_on_previous_owner(const struct core *core, int slot, time_ns n
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    if (!reason_is_planned(vip->reason) || core_previous_owner_has_released(core, slot, now)) {
+    if (!early_or_planned_move_was_last(vip) || core_previous_owner_has_released(core, slot, now)) {
         return false;
     }
     const struct heartbeat *last = &core->hearing[vip->prev].last;

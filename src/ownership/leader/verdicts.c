@@ -85,3 +85,25 @@ bool doubt_collect_from_nodes(struct core *core, time_ns now)
     }
     return has_changed;
 }
+
+/* Collects the nodes' reports of servers that have stopped listening in core->lead.stopped. Returns whether
+ * they have changed. */
+bool health_collect_stopped_servers(struct core *core)
+{
+    bool has_changed = false;
+
+    for (int node = 0; node < core->nodes_end; node++) {
+        const struct heartbeat *report = &core->hearing[node].last;
+        struct stopped_servers *known = &core->lead.stopped[node];
+        struct stopped_servers stopped = {0};
+
+        if (node == core->slot) {
+            stopped = core->health.stopped;
+        } else if (report->checks == core->table->checks_index) {
+            stopped = report->stopped;
+        }
+        has_changed |= known->checks != stopped.checks || known->index != stopped.index;
+        *known = stopped;
+    }
+    return has_changed;
+}

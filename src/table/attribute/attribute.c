@@ -206,6 +206,10 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"min-lease", 0, &ATTRIBUTE_WORD, MEMBER(settings, min_lease), .since = 7, .words = {"auto", "timing", "patient"},
      .standard = MIN_LEASE_PATIENT, .standard_since = PATIENT_LEASE_FORMAT,
      .help = "how the shortest lease of the automatic timing depends on a node's VIPs"},
+    /** With `on`, a stateless VIP [leaves a server that has stopped listening](../configure/stateless.md#restart-a-server)
+     * without waiting for `fall` runs of its check. */
+    {"move-on-refusal", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_refused_clients), .since = 9, .words = {"on", "off"},
+     .help = "whether the first refused client starts the required checks of a stateless VIP"},
     /** With `moves-vote`, a drain in a pair without an arbiter makes the other node the only voter, so you
      * can cut the drained host's power. With `keeps-vote`, the drained node votes until it stops. */
     {"pair-drain", 0, &ATTRIBUTE_WORD, MEMBER(settings, drain_keeps_vote), .since = 8, .words = {"moves-vote", "keeps-vote"},

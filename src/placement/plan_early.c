@@ -1,0 +1,158 @@
+/* Plans the early moves of stateless VIPs, away from servers that have stopped listening
+ * (docs/design/early-moves.md). */
+
+#include "placement/plan_private.h"
+
+uint64_t plan_collect_stopped_checks(const struct plan *plan)
+{
+    uint64_t checks = 0;
+
+    if (plan->input->stopped == NULL) {
+        return 0;
+    }
+    FOR_BITS(node, plan->open) {
+        checks |= plan->input->stopped[node].checks;
+    }
+    return checks;
+}
+
+static uint64_t find_nodes_that_report(const struct plan *plan, uint64_t checks)
+{
+    uint64_t nodes = 0;
+
+    FOR_BITS(node, plan->open) {
+        if ((plan->input->stopped[node].checks & checks) != 0) {
+            nodes |= 1ull << node;
+        }
+    }
+    return nodes;
+}
+
+uint64_t plan_find_stopped_nodes(const struct plan *plan, int slot)
+{
+    if (plan->stopped_checks == 0) {
+        return 0;
+    }
+    return find_nodes_that_report(plan, early_move_get_checks(plan->table, &plan->table->vips[slot]));
+}
+
+/* Returns the checks that can move the unit early. All of its VIPs must be suited, and share an owner. */
+static uint64_t get_checks_of_unit(const struct plan *plan, int unit)
+{
+    const struct table *table = plan->table;
+    uint64_t checks = 0;
+
+    FOR_UNIT(slot, plan, unit) {
+        const struct vip *vip = &table->vips[slot];
+
+        if (!early_move_suits_vip(table, vip) || vip->owner != table->vips[unit].owner) {
+            return 0;
+        }
+        checks |= early_move_get_checks(table, vip);
+    }
+    return checks;
+}
+
+static uint64_t find_doubting_nodes(const struct plan *plan, uint64_t checks)
+{
+    uint64_t nodes = 0;
+
+    if (plan->input->doubts == NULL) {
+        return 0;
+    }
+    FOR_BITS(node, plan->open) {
+        if ((plan->input->doubts[node] & checks) != 0) {
+            nodes |= 1ull << node;
+        }
+    }
+    return nodes;
+}
+
+/* Returns whether the owner's report is newer than the unit's arrival. An older one may be outdated, because
+ * only the next regular run of the check ends it. */
+static bool has_stopped_since_arrival(const struct plan *plan, int unit, int owner)
+{
+    FOR_UNIT(slot, plan, unit) {
+        bool is_settled = (plan->scratch->aux[slot] & PLAN_FIXED) == 0;
+
+        if (!is_settled || plan->table->vips[slot].moved > plan->input->stopped[owner].index) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void exclude_for_unit(struct plan *plan, int unit)
+{
+    uint64_t *able = &plan->scratch->able[unit];
+    uint64_t checks = get_checks_of_unit(plan, unit);
+    uint64_t stopped = find_nodes_that_report(plan, checks);
+    int owner = plan->table->vips[unit].owner;
+    int pin = plan_pin(plan, unit);
+
+    if (stopped == 0 || (pin != owner && plan_in(stopped, pin))) {
+        return;
+    }
+    uint64_t unsuitable = stopped | find_doubting_nodes(plan, checks) | plan->scratch->barred[unit];
+    uint64_t better = *able & plan->open & ~unsuitable;
+    if (!plan_in(*able, owner)) {
+        if (better != 0) {
+            *able &= ~stopped;
+        }
+        return;
+    }
+    if (better != 0 && plan_in(stopped, owner) && has_stopped_since_arrival(plan, unit, owner)) {
+        *able = better;
+        plan->scratch->aux[unit] |= PLAN_EARLY;
+        return;
+    }
+    *able &= ~stopped | 1ull << owner;
+}
+
+static void bar_from_owner(struct plan *plan, int slot, int other)
+{
+    int owner = plan->table->vips[other].owner;
+
+    if (owner != SLOT_NONE && plan_leader(plan, slot) != plan_leader(plan, other)) {
+        plan->scratch->barred[plan_leader(plan, slot)] |= 1ull << owner;
+    }
+}
+
+/* Bars each unit from the present owners of the VIPs that it must be apart from. An early move therefore
+ * displaces no other VIP. */
+static void bar_from_present_owners(struct plan *plan)
+{
+    FOR_PLANNED(slot, plan) {
+        const struct vip_settings *settings = &plan->table->vips[slot].settings;
+
+        if ((plan->scratch->aux[slot] & PLAN_ACTIVE) == 0) {
+            continue;
+        }
+        FOR_FIRST(other, settings->apart, settings->n_apart) {
+            bar_from_owner(plan, slot, *other);
+            bar_from_owner(plan, *other, slot);
+        }
+    }
+}
+
+void plan_exclude_stopped_nodes(struct plan *plan)
+{
+    if (plan->stopped_checks == 0) {
+        return;
+    }
+    bar_from_present_owners(plan);
+    FOR_PLANNED(slot, plan) {
+        if ((plan->scratch->aux[slot] & PLAN_UNIT) != 0) {
+            exclude_for_unit(plan, slot);
+        }
+    }
+    plan_bar_all(plan);
+}
+
+struct stored_cause plan_get_early_cause(const struct plan *plan, int unit)
+{
+    const struct stopped_servers *stopped = &plan->input->stopped[plan->table->vips[unit].owner];
+    int check = __builtin_ctzll(get_checks_of_unit(plan, unit) & stopped->checks);
+
+    return (struct stored_cause){.kind = CONDITION_CLIENTS_REFUSED, .check = (uint8_t)(check + 1)};
+}

@@ -1,0 +1,32 @@
+/* Decides which VIPs can move early. See early_move.h. */
+
+#include "table/early_move.h"
+
+#include "table/keeping.h"
+
+/* A move that breaks connections could do more harm than the restart of a server. */
+bool early_move_suits_vip(const struct table *table, const struct vip *vip)
+{
+    if (!keeping_suits_vip(table, vip)) {
+        return false;
+    }
+    return vip->owner == SLOT_NONE || !keeping_vip_takes_routes(table, vip->owner, vip);
+}
+
+uint64_t early_move_get_checks(const struct table *table, const struct vip *vip)
+{
+    if (table->settings.ignores_refused_clients || !early_move_suits_vip(table, vip)) {
+        return 0;
+    }
+    return table_checks_of(table, vip) & table->required;
+}
+
+bool early_move_was_last(const struct vip *vip)
+{
+    return vip->reason == REASON_HEALTH && vip->cause.kind == CONDITION_CLIENTS_REFUSED;
+}
+
+bool early_or_planned_move_was_last(const struct vip *vip)
+{
+    return reason_is_planned(vip->reason) || early_move_was_last(vip);
+}
