@@ -413,6 +413,11 @@ static void remove_closed_entries(struct socket_table *table)
             continue;
         }
         bool is_open = bitset_test(table->scan.is_open, (int)i);
+        /* A socket that has closed before the VIP had its local route could not send its reset. */
+        if (!is_open && has_departed(table->tracking[entry->vip]) &&
+            table->tracking[entry->vip] != TRACKING_KEPT) {
+            entry->is_abandoned = true;
+        }
         set_entry_flags(table, i, is_open && can_keep_connection(table, entry),
                         bitset_test(table->scan.is_inner, (int)i));
         if (is_open) {
