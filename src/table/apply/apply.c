@@ -128,6 +128,7 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
     table_skip(table, index);
     if (!table_find_request_result(table, command->request, &outcome)) {
         apply_body(&apply);
+        apply_date_requested_change(&apply);
         if (table->changed == index) {
             blocked_add_refusals(table);
         }

@@ -46,6 +46,9 @@ void apply_store_request_result(const struct apply *apply);
 void apply_migrate_requests_to_sessions(const struct apply *apply);
 /* The same for what a cluster document says: a new revision. */
 void apply_mark_new_revision(const struct apply *apply);
+/* Records the time of a client's change that makes no new revision, such as a drain. Such a change counts in
+ * the order of branches too. */
+void apply_date_requested_change(const struct apply *apply);
 /* What the objects are whose definitions a command changes. A command adds each one before and after its change. */
 struct change_scope
 {

@@ -17,12 +17,29 @@ void apply_mark_table_changed(const struct apply *apply)
     apply->table->changed = apply->index;
 }
 
+static void advance_time_of_last_change(const struct apply *apply)
+{
+    if (apply->table->revised_ms < INT64_MAX) {
+        apply->table->revised_ms = MAX(apply->table->revised_ms + 1, apply->command->at_ms);
+    }
+}
+
 void apply_mark_new_revision(const struct apply *apply)
 {
     apply->table->changed = apply->index;
     apply->table->revision = apply->index;
-    if (apply->table->format >= BRANCH_FORMAT && apply->table->revised_ms < INT64_MAX) {
-        apply->table->revised_ms = MAX(apply->table->revised_ms + 1, apply->command->at_ms);
+    if (apply->table->format >= BRANCH_FORMAT) {
+        advance_time_of_last_change(apply);
+    }
+}
+
+void apply_date_requested_change(const struct apply *apply)
+{
+    const struct table *table = apply->table;
+    bool is_requested_change = apply->command->request != 0 && table->changed == apply->index;
+
+    if (table->format >= DATED_BRANCH_FORMAT && is_requested_change && table->revision != apply->index) {
+        advance_time_of_last_change(apply);
     }
 }
 

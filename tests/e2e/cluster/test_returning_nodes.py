@@ -324,6 +324,24 @@ def test_an_empty_takeover_yields_to_a_change_that_followed_it(has_slow_port):
             cluster.wait_served(witness, vip)
 
 
+def test_a_drain_counts_as_a_change_against_an_empty_takeover():
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        vip = cluster.vip4(0)
+        add_stored_vip(cluster, vip)
+        cut_power([a, c])
+        take_over(b, a, c)
+        cut_power([b])
+        boot(a, c)
+        cluster.wait_held(vip)
+        a.vipctl("drain", "a", "--wait")
+
+        boot_behind_slow_port(b, vip)
+        wait_until(lambda: not all(node.running for node in cluster) or any(a.data.glob("superseded-*")), "one side gives up")
+        assert not b.running and b.process.returncode == YIELDED
+        assert a.vipctl("node", "show", "a")["status"] == "drained"
+
+
 @pytest.mark.release
 @pytest.mark.limit(BUILD_S + 60)
 @pytest.mark.parametrize("old", ["b", "ac", "c"])
