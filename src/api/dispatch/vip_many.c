@@ -139,7 +139,8 @@ bool api_change_group(const struct api_call *call, struct command *command)
         if (!api_parse_attributes(call, vip->name, set, cluster_read_vip, &item)) {
             return false;
         }
-        if (item.spec.settings.stateless != vip->settings.stateless || kind_change_is_pending(call->table, vip)) {
+        if (item.spec.settings.stateless != vip->settings.stateless ||
+            kind_change_is_pending(call->table, vip)) {
             memset(item.spec.name, 0, sizeof item.spec.name); /* The parser names a link-local VIP. */
             items[n_items++] = (struct vip_item){
                 .slot = (uint16_t)slot, .set = item.set, .spec = vip_spec_compact(&item.spec, NULL)};

@@ -345,7 +345,8 @@ static bool apply_rules(struct review *review)
         return false;
     }
     review_bgp_settings(review);
-    return review_drain(review) && review_arbiter(review) && review_notifications(review);
+    return review_drain(review) && review_removal(review) && review_arbiter(review) &&
+           review_notifications(review);
 }
 
 bool api_review_change(const struct api_call *call, const struct change *change, struct value_arena *arena,

@@ -67,6 +67,9 @@ bool review_notification(struct review *review, const struct receiver *before, c
 /* Objects if a VIP cannot be stateless, or cannot safely stop being so. */
 bool review_stateless_vips(struct review *review);
 
+/* Warns if a node is removed that may go on serving stateless VIPs. */
+bool review_removal(struct review *review);
+
 /* Objects if the VIPs list too many ports. */
 bool review_open_ports(struct review *review);
 

@@ -1,7 +1,14 @@
 /* Reviews what a change does to stateless VIPs (docs/design/stateless.md). */
 
 #include "api/review/rules.h"
+#include "ownership/standing/contact.h"
 #include "table/stateless.h"
+
+static bool has_lease(const struct api_call *call, int node)
+{
+    return call->table->nodes[node].status == NODE_ADMITTED &&
+           core_node_lease_ms(call->core, node, call->now) > 0;
+}
 
 /* Returns a member that may be serving stateless VIPs without a quorum, or NULL. A drained node counts too,
  * because it may not have learnt of its drain. */
@@ -9,9 +16,8 @@ static const struct node *find_unreachable_holder(const struct api_call *call)
 {
     FOR_EACH_NODE(slot, node, call->table) {
         bool may_serve = !node->witness && node->n_links > 0;
-        bool has_lease = node->status == NODE_ADMITTED && core_node_lease_ms(call->core, slot, call->now) > 0;
 
-        if (may_serve && !has_lease) {
+        if (may_serve && !has_lease(call, slot)) {
             return node;
         }
     }
@@ -80,6 +86,53 @@ static bool review_vips_known_to_removed_node(struct review *review, const struc
     return true;
 }
 
+/* Such a member has a lease, so the change is accepted, but it stays incomplete. */
+static bool warn_of_disconnected_member(struct review *review, const struct table *result)
+{
+    static const struct objection WARNING = {.level = OBJECTION_WARNS, .section = "vips"};
+    int leader = table_node_by_id(review->table, core_leader(review->call->core));
+
+    if (leader == SLOT_NONE || review->is_forced) {
+        return true;
+    }
+    FOR_VIPS(slot, vip, result) {
+        if (!kind_change_is_pending(result, vip) ||
+            kind_change_is_pending(review->table, &review->table->vips[slot])) {
+            continue;
+        }
+        FOR_EACH_NODE(member, node, review->table) {
+            if (!node->witness && !contact_exists(review->call->core, leader, member)) {
+                return review_object(
+                    review, &WARNING,
+                    "VIP %s is not exclusive until node %s, which the leader cannot reach, has "
+                    "applied the change",
+                    vip->name, node->name);
+            }
+        }
+        break;
+    }
+    return true;
+}
+
+bool review_removal(struct review *review)
+{
+    static const struct objection WARNING = {.level = OBJECTION_WARNS, .section = "nodes"};
+
+    if (review->command->type != COMMAND_NODE_REMOVE || !stateless_is_used(review->table)) {
+        return true;
+    }
+    int slot = (int)review->command->node_remove.node;
+    const struct node *node = &review->table->nodes[slot];
+    if (node->witness || has_lease(review->call, slot)) {
+        return true;
+    }
+    return review_object(
+        review, &WARNING,
+        "node %s is down, and does not learn of its removal. If it starts in isolation, it serves "
+        "the stateless VIPs, so run vipctl reset on it or reinstall it",
+        node->name);
+}
+
 bool review_stateless_vips(struct review *review)
 {
     static const struct objection INVALID = {
@@ -99,5 +152,5 @@ bool review_stateless_vips(struct review *review)
         return review_object(review, &INVALID, "%s", error);
     }
     return review_vips_that_stop_being_stateless(review, result) &&
-           review_vips_known_to_removed_node(review, result);
+           review_vips_known_to_removed_node(review, result) && warn_of_disconnected_member(review, result);
 }

@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 import control
-from cluster import TIMED_OUT, USAGE, Cluster, ip_batch, run, wait_until
+from cluster import DONE, TIMED_OUT, USAGE, Cluster, ip_batch, run, wait_until
 from stories import DaemonStage
 from waits import eventually
 
@@ -91,7 +91,8 @@ def test_a_vip_is_exclusive_only_when_every_member_has_applied_the_change(fault)
 def remove_dead_node(cluster, name):
     DaemonStage(cluster).cut_power(name)
     cluster.wait_fenced(cluster[name], cluster["a"])
-    cluster["a"].vipctl("node", "remove", name, "--force", "--wait")
+    done = cluster["a"].vipctl_raw("node", "remove", name, "--force", "--wait")
+    assert done.returncode == DONE and "vipctl reset" in done.stderr, done
 
 
 def test_an_address_that_a_removed_node_takes_for_stateless_needs_force():
@@ -118,6 +119,7 @@ def test_a_removal_does_not_complete_a_change_that_the_node_has_missed():
         add_vips(cluster.start().wait_formed())
         lead_from(cluster, "a")
         with blocked_tcp(cluster):
+            eventually(lambda: "is not exclusive until node c" in a.vipctl_raw("vip", "set", VIP, "--stateless", "no", "--dry-run").stderr)
             a.vipctl("vip", "set", VIP, "--stateless", "no")
             remove_dead_node(cluster, "c")
         a.vipctl("vip", "set", VIP, "--stateless", "no", *WAIT_BRIEFLY, code=TIMED_OUT)
