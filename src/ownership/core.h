@@ -248,6 +248,8 @@ int core_get_link_holder(const struct core *core, const struct addr *addr);
 int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *addr, time_ns now);
 /* Returns for how long the member that holds a VIP by the link's decision is known to have served the VIP. */
 uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now);
+/* Returns when another node was last suspected of holding this node's stateless VIPs too, or 0. */
+time_ns core_get_second_holder_time(const struct core *core);
 /* Returns whether the link's decision needs the claims of other hosts for the VIP, and whether its probe is running. */
 bool core_watches_link(const struct core *core, int vip);
 bool core_asks_link(const struct core *core, int vip);

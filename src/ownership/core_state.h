@@ -476,11 +476,13 @@ struct core
         uint64_t holdings;       /* what the other nodes' heartbeats have listed last, together */
         uint64_t due[BIT_WORDS]; /* the VIPs that have yet to be announced */
         bool has_due;
+        time_ns suspected_at; /* when another node was last suspected of holding this node's VIPs, or 0 */
     } second_holders;
 
     struct /* silent_owner.c */
     {
-        int node;                  /* the only other node that can hold VIPs, if there are early VIPs */
+        bool applies;              /* Two nodes can hold VIPs, and the timing allows an early failover. */
+        int node;                  /* the other one of them */
         uint64_t early[BIT_WORDS]; /* its VIPs that may fail over before its lease has ended */
         bool has_early_vips;
         uint8_t n_samples; /* It is 0 unless the probes are running. */

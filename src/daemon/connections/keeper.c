@@ -14,7 +14,9 @@
 #include "table/keeping.h"
 #include "table/stateless.h"
 
-#define GRACE_AFTER_UPDATE_MS 1000 /* A grace does not end this soon after a keeper has reported more. */
+#define GRACE_AFTER_UPDATE_MS 1000   /* A grace does not end this soon after a keeper has reported more. */
+/* The grace is renewed this often while a second holder is suspected. */
+#define SECOND_HOLDER_RENEWAL_MS 500
 #define TICK_MS 100
 /* A server may still wait on a route that the node has lost this recently. */
 #define LOST_ROUTES_MS 30000
@@ -80,6 +82,7 @@ struct keeper
     struct keeping_survey survey;
     uint64_t is_owned[VIPS_MAX / 64];
     uint64_t lost_routes_until_ms;
+    time_ns second_holder_time; /* core_get_second_holder_time() at the last grace that it has caused */
     int vips_end;
     struct kept_vip vips[VIPS_MAX];
 };
@@ -704,6 +707,27 @@ static int64_t measure_own_absence_ms(const struct keeper *keeper)
     return daemon_wall_ms() - context->table->nodes[self].since_ms;
 }
 
+/* A second holder accepts connections, whose clients return to this owner before it has learnt of them. */
+static void begin_grace_for_second_holder(struct keeper *keeper)
+{
+    const struct context *context = keeper->context;
+    time_ns suspected_at = core_get_second_holder_time(context->core);
+
+    if (suspected_at < keeper->second_holder_time + SECOND_HOLDER_RENEWAL_MS * MS) {
+        return;
+    }
+    keeper->second_holder_time = suspected_at;
+    survey_table(keeper);
+    for (int slot = 0; slot < keeper->vips_end; slot++) {
+        const struct vip *vip = &context->table->vips[slot];
+
+        if (keeper->vips[slot].state == STATE_HOLDING && context_owns_vip(context, vip) &&
+            !has_limit(keeper, slot)) {
+            extend_grace(keeper, slot, KEEP_PLANNED_GRACE_MS);
+        }
+    }
+}
+
 void keeper_poll(struct keeper *keeper)
 {
     const struct context *context = keeper->context;
@@ -722,6 +746,7 @@ void keeper_poll(struct keeper *keeper)
         keeper->count.is_incomplete = false;
         return;
     }
+    begin_grace_for_second_holder(keeper);
     keeper->has_had_lease |= core_is_leased(context->core, daemon_now());
     keeper->was_absent_too_long |= measure_own_absence_ms(keeper) >= KEEP_GRACE_MS;
     if (keeper->has_started && !has_table_changed && !keeper->awaits_removal &&

@@ -4,6 +4,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_decision.h"
+#include "ownership/holder/silent_owner.h"
 
 #define ACTIONS_PER_STEP_MAX 64
 
@@ -30,6 +31,7 @@ static void find_due_announcements(struct core *core, time_ns now)
         return;
     }
     core->second_holders.has_due = true;
+    core->second_holders.suspected_at = now;
     /* A bit of the holdings stands for the same bit of every word. */
     for (unsigned word = 0; word < core->words; word++) {
         uint64_t held = core->link.governed[word] & core->agent.present[word];
@@ -59,10 +61,18 @@ void second_holders_step(struct core *core, time_ns now, struct actions *actions
     if (core->link.n_governed == 0 || core->agent.awaits_fence) {
         return;
     }
+    if (silent_owner_may_be_this_node(core, now)) {
+        core->second_holders.suspected_at = now;
+    }
     find_due_announcements(core, now);
     if (core->second_holders.has_due) {
         announce_due_vips(core, now, actions);
     }
+}
+
+time_ns core_get_second_holder_time(const struct core *core)
+{
+    return core->second_holders.suspected_at;
 }
 
 uint64_t second_holders_list_recipients(const struct core *core)

@@ -16,7 +16,8 @@
 /* If the event loop is later than this, it may not have sent all frames, or not have read an answer. */
 #define LATENESS_MAX_NS (5 * MS)
 #define REPEAT_NS (100 * MS) /* between two probes of an owner that answers, because switches limit ARP */
-#define EARLY_VIPS_MAX 1000  /* With more VIPs, a needless move takes too long. */
+#define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */
+#define EARLY_VIPS_MAX 1000        /* With more VIPs, a needless move takes too long. */
 
 /* Returns the only other node that can hold VIPs, or SLOT_NONE. */
 static int find_only_other_holder(const struct core *core)
@@ -81,7 +82,9 @@ void silent_owner_table_changed(struct core *core)
         core->silent_owner.node = owner;
         core->silent_owner.failed_after = 0;
     }
-    if (core->link.n_governed > 0 && owner != SLOT_NONE && does_timing_allow_early_failover(core->table)) {
+    core->silent_owner.applies =
+        core->link.n_governed > 0 && owner != SLOT_NONE && does_timing_allow_early_failover(core->table);
+    if (core->silent_owner.applies) {
         find_early_vips(core, owner);
     }
 }
@@ -187,6 +190,10 @@ static bool may_probe_owner(const struct core *core, time_ns now)
     if (pace_has_short_lease(core, owner) || restart_is_announced(core, owner)) {
         return false;
     }
+    /* Without a TCP connection, the nodes could not tell each other which connections they keep. */
+    if (in_set(get_hearing(core)->last.unreachable, core->slot)) {
+        return false;
+    }
     return now < get_lease_end(core) + LINK_SILENCE_NS;
 }
 
@@ -243,4 +250,15 @@ bool silent_owner_has_lost_vip(const struct core *core, unsigned vip)
 {
     return silent_owner_has_failed(core) && bit_get(core->silent_owner.early, vip) &&
            does_owner_hold_vip(core, vip);
+}
+
+bool silent_owner_may_be_this_node(const struct core *core, time_ns now)
+{
+    if (!core->silent_owner.applies || !core->voted ||
+        core->table->nodes[core->silent_owner.node].status != NODE_ADMITTED) {
+        return false;
+    }
+    time_ns heard = get_hearing(core)->heard;
+    return heard != 0 && now > heard + MISSED_HEARTBEATS * core_interval(core) &&
+           now < heard + ABSENCE_MAX_NS;
 }

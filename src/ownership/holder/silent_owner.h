@@ -26,4 +26,8 @@ bool silent_owner_has_failed(const struct core *core);
 /* Returns whether that is so, and this node may take the VIP without a probe of its own. */
 bool silent_owner_has_lost_vip(const struct core *core, unsigned vip);
 
+/* Returns whether the other node may have taken this node's VIPs early, because the two do not hear each
+ * other. */
+bool silent_owner_may_be_this_node(const struct core *core, time_ns now);
+
 #endif

@@ -27,18 +27,22 @@ static time_ns first_results(const struct core *core)
     return core_promise(core) > 500 * MS ? 2 * core_promise(core) : 1000 * MS;
 }
 
-/* Returns whether the VIP's owner holds it under a lease. */
+/* Returns whether the VIP's owner holds it, as far as is known. A silent owner counts until it is fenced: a leader that lacks
+ * its vote could commit a move only after its return, when the move is needless. */
 static bool is_held_by_owner(const struct core *core, unsigned slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    if (vip->owner == SLOT_NONE || !link_is_node_leased(core, vip->owner, now)) {
+    if (vip->owner == SLOT_NONE) {
         return false;
     }
     if (vip->owner == core->slot) {
-        return bit_get(core->agent.present, slot);
+        return link_has_quorum_lease(core, now) && bit_get(core->agent.present, slot);
     }
     const struct heartbeat *report = &core->hearing[vip->owner].last;
+    if (core->table->nodes[vip->owner].status != NODE_ADMITTED || report->lease_ms == 0) {
+        return false;
+    }
     return core_holds(report->held, &report->lacks, (int)slot, vip->moved);
 }
 

@@ -112,3 +112,23 @@ def test_connections_of_both_nodes_outlive_a_needless_failover_in_a_pair():
             assert accepted.recv(1) == b"q"
             accepted.send(b"r")
             assert client.recv(1) == b"r"
+
+
+@pytest.mark.release  # The grace lasts only a few seconds.
+def test_a_returning_owner_resets_no_connection_of_the_other_node():
+    """The other node is paused, and its list of connections has not arrived, so only the owner's grace holds the reset back."""
+    with start_pair(f"{VIP}/16") as pair, contextlib.ExitStack() as sockets:
+        a, b = pair
+        DaemonStage(pair).play("wait 6")  # The grace after the VIP's arrival has ended.
+        server = sockets.enter_context(kernel.inside(b.netns, lambda: socket.create_server(("", PORT))))
+        a.carry(False)
+        eventually(lambda: list_vips_sent_to(pair, b, [VIP]))
+        client, accepted = connect_to(pair, server, sockets)
+        b.stop()
+        a.carry(True)
+        ip("-n", pair.client, "neigh", "replace", VIP, "lladdr", a.mac(), "dev", "eth0", "nud", "stale")
+        client.send(b"p")
+        DaemonStage(pair).play("wait 0.2; resume b")
+        assert accepted.recv(1) == b"p"
+        accepted.send(b"r")
+        assert client.recv(1) == b"r"

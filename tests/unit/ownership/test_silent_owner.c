@@ -200,6 +200,19 @@ static void test_with_a_third_node_the_leader_chooses_the_successor(void **state
     bed_close(bed);
 }
 
+static void test_an_owner_without_a_tcp_connection_keeps_its_lease(void **state)
+{
+    struct bed *bed = open_cluster(2);
+    unsigned n_probes;
+
+    receive_heartbeats(bed);
+    struct heartbeat beat = bed_beat(bed, OWNER);
+    beat.unreachable = 1;
+    bed_hear(bed, &beat);
+    assert_int_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
+    bed_close(bed);
+}
+
 /* The answer may be waiting in the socket. */
 static void test_a_probe_during_which_this_node_stalls_is_no_evidence(void **state)
 {
@@ -223,6 +236,7 @@ int main(void)
         cmocka_unit_test(test_when_a_vip_is_taken_early),
         cmocka_unit_test(test_one_probe_stands_for_all_vips_of_a_link),
         cmocka_unit_test(test_with_a_third_node_the_leader_chooses_the_successor),
+        cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
         cmocka_unit_test(test_a_probe_during_which_this_node_stalls_is_no_evidence),
     };
 
