@@ -76,10 +76,10 @@ class Postgresql:
 
 
 class SteadyClient:
-    """Opens CONNECTIONS_PER_S connections a second for the length of a `with` block, however long each one takes."""
+    """Opens `rate` connections a second for the length of a `with` block, however long each one takes."""
 
-    def __init__(self, netns, address, server):
-        self.address, self.server = address, server
+    def __init__(self, netns, address, server, rate=CONNECTIONS_PER_S):
+        self.address, self.server, self.rate = address, server, rate
         self.attempts = []  # Each is a future of the outcome and the seconds that it took.
         self.ended = threading.Event()
         self.thread = threading.Thread(target=kernel.inside, args=(netns, self._connect_steadily))
@@ -106,8 +106,8 @@ class SteadyClient:
 
     def _connect_steadily(self):
         start = time.monotonic()
-        with concurrent.futures.ThreadPoolExecutor(CONNECTIONS_PER_S * CLIENT_TIMEOUT_S) as pool:
-            while not self.ended.wait(start + len(self.attempts) / CONNECTIONS_PER_S - time.monotonic()):
+        with concurrent.futures.ThreadPoolExecutor(self.rate * CLIENT_TIMEOUT_S) as pool:
+            while not self.ended.wait(start + len(self.attempts) / self.rate - time.monotonic()):
                 self.attempts.append(pool.submit(self._connect))
 
     def __enter__(self):
