@@ -26,6 +26,9 @@ FAULTS = {
     "move": "Move by hand",
     "pause 0.3": "Pause of 0.3 s",
     "pause 1.5": "Pause of 1.5 s",
+    "server killed": "HAProxy killed",
+    "server restarted": "HAProxy restarted after 1 s",
+    "resolver killed": "dnsmasq killed",
 }
 SYSTEMS = {
     "vipd, auto": "vipd, exclusive VIP",
@@ -82,6 +85,7 @@ COMPARISON = [
     ("Connections that outlive a planned move", "connections", "move"),
     ("Connections that outlive a pause of 0.3 s", "connections", "pause 0.3"),
     ("Connections that outlive a pause of 1.5 s", "connections", "pause 1.5"),
+    ("Clients refused when HAProxy crashes, at 100 a second", "refused", "server killed"),
     (f"Split brain in a partition of the network for {FAULT_S} s", "split-brain", "partition"),
     (f"Split brain with a firewall between the nodes for {FAULT_S} s", "split-brain", "firewall"),
     (f"Split brain while its daemon hangs for {FAULT_S} s", "split-brain", "stopped"),
@@ -156,6 +160,14 @@ def connections_table(rows):
     return fault_table(rows, describe_survivors)
 
 
+def describe_refused_clients(row):
+    return f"{row['refused']} refused, {row['broken']} broken, {row['late']} late"
+
+
+def refused_table(rows):
+    return fault_table(rows, describe_refused_clients)
+
+
 def kept_table(rows):
     return ["Request to", "Instructions"], [[row["way"], row["instructions"]] for row in rows]
 
@@ -178,7 +190,8 @@ def list_compared_cells(part, rows):
             ("power", "vipd, stateless"): outages["vipd, none"],
             ("power", "keepalived, its defaults"): outages["keepalived, its defaults"],
         }
-    describe = {"outage": lambda row: duration(row["median_ms"]), "connections": describe_survivors, "split-brain": describe_split_brain}
+    describe = {"outage": lambda row: duration(row["median_ms"]), "connections": describe_survivors, "split-brain": describe_split_brain,
+                "refused": lambda row: str(row["refused"])}  # fmt: skip
     return {(row["fault"], row["system"]): describe[part](row) for row in rows}
 
 
@@ -290,7 +303,7 @@ TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_b
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
-          "instructions": instructions_table,
+          "instructions": instructions_table, "refused": refused_table,
           "renewal": renewal_table, "routes": routes_table, "release": release_table, "kubernetes": kubernetes_table}  # fmt: skip
 
 
