@@ -35,6 +35,7 @@ struct kept_needs
     uint32_t n_vips;
     uint32_t n_addresses;
     struct node_address *addresses;
+    uint64_t is_cluster_port[(UINT16_MAX + 1) / 64]; /* the ports on which the nodes' daemons listen */
     bool is_sorted;
 
     /* These members exist during a pass. */
@@ -118,8 +119,10 @@ void kept_needs_copy_cluster(struct kept_needs *needs, const struct context *con
         return;
     }
     topology_collect(context, &needs->topology);
+    memset(needs->is_cluster_port, 0, sizeof needs->is_cluster_port);
     FOR_OTHERS(slot, node, context) {
         add_addresses_of_node(needs, node, slot);
+        bitset_assign(needs->is_cluster_port, node->at.port, true);
     }
     FOR_USED_VIPS(slot, vip, context->table) {
         add_node_address(needs, &vip->address.addr, vip->owner);
@@ -174,10 +177,9 @@ static const struct departed_vip *find_vip(const struct kept_needs *needs, const
     return bsearch(addr, needs->vips, needs->n_vips, sizeof *needs->vips, compare_addrs);
 }
 
-static bool is_on_owner(const struct kept_needs *needs, const struct departed_vip *vip,
-                        const struct addr *addr)
+static bool is_on_node(const struct kept_needs *needs, int node, const struct addr *addr)
 {
-    const struct node_address key = {.addr = *addr, .node = vip->owner};
+    const struct node_address key = {.addr = *addr, .node = (int8_t)node};
 
     return needs->n_addresses > 0 &&
            bsearch(&key, needs->addresses, needs->n_addresses, sizeof key, compare_node_addresses) != NULL;
@@ -187,7 +189,7 @@ bool kept_needs_is_on_owner(struct kept_needs *needs, const struct addr *vip, co
 {
     sort_input(needs);
     const struct departed_vip *departed = find_vip(needs, vip);
-    return departed != NULL && is_on_owner(needs, departed, addr);
+    return departed != NULL && is_on_node(needs, departed->owner, addr);
 }
 
 /* ---------------------------------------------------------------- Connections that this host has opened */
@@ -207,6 +209,21 @@ static bool is_outgoing(struct kept_needs *needs, uint16_t port)
     return false;
 }
 
+/* Returns whether a connection leads to vipd on a node or a VIP, as a probe of reachability does. No server
+ * needs such a connection. */
+static bool leads_to_daemon(const struct kept_needs *needs, const struct endpoint *destination)
+{
+    if (!bitset_test(needs->is_cluster_port, destination->port)) {
+        return false;
+    }
+    for (int node = 0; node < NODES_MAX; node++) {
+        if (is_on_node(needs, node, &destination->addr)) {
+            return true;
+        }
+    }
+    return find_vip(needs, &destination->addr) != NULL; /* A departed VIP may have no owner. */
+}
+
 static void record_source(struct kept_needs *needs, const struct departed_vip *vip)
 {
     bitset_assign(needs->is_source, vip->slot, true);
@@ -221,6 +238,9 @@ static void examine_socket_of_vip(struct kept_needs *needs, const struct departe
     /* A program that has connected to the VIP on its holder has got the VIP as its own address. */
     if (bitset_test(needs->is_source, vip->slot) ||
         addr_equal(&connection->remote.addr, &vip->address.addr)) {
+        return;
+    }
+    if (leads_to_daemon(needs, &connection->remote)) {
         return;
     }
     /* The first pass comes before the local route. Later, only a new connection is news. */
@@ -256,6 +276,9 @@ static void examine_translation(void *ud, const struct conntrack_connection *ent
     const struct departed_vip *vip = find_vip(needs, &entry->reply.destination.addr);
 
     if (vip == NULL || addr_equal(source, &vip->address.addr)) {
+        return;
+    }
+    if (leads_to_daemon(needs, &entry->original.destination)) {
         return;
     }
     if (topology_is_behind_this_host(&needs->topology, needs->finder, source)) {
@@ -336,8 +359,8 @@ static struct connection_facts collect_facts(struct kept_needs *needs, const str
         .to_client = topology_describe_route(&needs->topology, &route),
         .uses_link_of_vip = route.ifindex == vip->ifindex,
         .is_client_in_subnet = prefix_contains(&vip->address, client),
-        .is_client_on_owner = is_on_owner(needs, vip, client),
-        .is_gateway_on_owner = is_on_owner(needs, vip, &route.gateway),
+        .is_client_on_owner = is_on_node(needs, vip->owner, client),
+        .is_gateway_on_owner = is_on_node(needs, vip->owner, &route.gateway),
         .has_source_rules = has_source_rules(&needs->host_rules, vip),
         .is_impersonated = needs->n_borrowed > 0 && bsearch(client, needs->borrowed, needs->n_borrowed,
                                                             sizeof *client, compare_addrs) != NULL,

@@ -252,6 +252,25 @@ def test_the_clients_of_a_proxy_that_connects_from_the_vip_are_reset(site, when)
     exchange(others)
 
 
+def test_a_probe_that_snat_gives_the_vip_as_its_source_does_not_end_the_keeping(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs, ending = site.connect(a, [VIP4]), site.connect(a, [VIP4])
+    site.move(b)
+    site.wait_until_kept(a, len(pairs + ending))
+    # The probe uses TCP only if its ping gets no reply.
+    load_rules(b, "input", f"ip daddr {VIP4} icmp type echo-request drop")
+    load_rules(a, "postrouting", f"oifname eth0 ip daddr {VIP4} snat ip to {VIP4}")
+
+    def has_translated_probe():
+        return "SYN_SENT" in a.exec("conntrack", "-L", "-p", "tcp", "-s", a.ip4, "--reply-dst", VIP4).stdout
+
+    wait_until(has_translated_probe, "a has probed the VIP", every=0.1)
+    close(ending)
+    site.wait_until_kept(a, len(pairs))  # A scan has seen the probe by now.
+    exchange(pairs)
+
+
 @pytest.mark.release
 def test_a_client_whose_address_a_proxy_uses_is_reset(site):
     a, b, _ = site.cluster
