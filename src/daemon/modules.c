@@ -583,7 +583,8 @@ static void create_service_modules(struct modules *modules)
                                                        .resets = modules->resets,
                                                        .sockets = socket_sync_get_table(modules->socket_sync),
                                                        .tickles = modules->tickles});
-    modules->move_cleanup = move_cleanup_new(modules->context, modules->resets, modules->keeper);
+    modules->move_cleanup = move_cleanup_new(modules->context, modules->resets,
+                                             socket_sync_get_table(modules->socket_sync), modules->keeper);
     modules->alarms = alarms_new(modules->context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);

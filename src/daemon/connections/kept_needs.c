@@ -115,9 +115,6 @@ static void add_addresses_of_node(struct kept_needs *needs, const struct node *n
 
 void kept_needs_copy_cluster(struct kept_needs *needs, const struct context *context)
 {
-    if (needs->n_vips == 0) {
-        return;
-    }
     topology_collect(context, &needs->topology);
     memset(needs->is_cluster_port, 0, sizeof needs->is_cluster_port);
     FOR_OTHERS(slot, node, context) {

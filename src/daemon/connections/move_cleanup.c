@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "daemon/connections/stale_flows.h"
+#include "table/stateless.h"
 
 /* A poll visits every VIP, so it must not follow each batch of a large move. The pause between two polls
  * grows by 1 ms for this many VIPs. */
@@ -25,6 +26,7 @@ struct move_cleanup
 {
     const struct context *context;
     struct resets *resets;
+    struct socket_table *sockets;
     const struct keeper *keeper;
     uint64_t table_changed; /* table->changed at the last search for departures, or 0 */
     bool awaits_removal;    /* A VIP of another node was still on an interface then. */
@@ -60,6 +62,19 @@ static void assume_vips_of_earlier_process(struct move_cleanup *cleanup)
     }
 }
 
+static void reset_clients(struct move_cleanup *cleanup, int slot)
+{
+    const struct table *table = cleanup->context->table;
+    const struct vip *vip = &table->vips[slot];
+
+    if (!keeper_is_in_charge(cleanup->keeper, slot)) {
+        resets_queue_departed(cleanup->resets, slot);
+    }
+    if (stateless_applies_to_vip(table, vip) && !vip_is_everywhere(vip)) {
+        socket_table_add_port_forwards(cleanup->sockets, slot);
+    }
+}
+
 static void find_departures(struct move_cleanup *cleanup)
 {
     const struct context *context = cleanup->context;
@@ -78,8 +93,8 @@ static void find_departures(struct move_cleanup *cleanup)
             continue;
         }
         record_movement(cleanup, slot, MOVEMENT_DEPARTED);
-        if (!vip->settings.no_reset && !keeper_is_in_charge(cleanup->keeper, slot)) {
-            resets_queue_departed(cleanup->resets, slot);
+        if (!vip->settings.no_reset) {
+            reset_clients(cleanup, slot);
         }
     }
 }
@@ -167,12 +182,13 @@ static void on_flow_scan_done(void *ud)
 }
 
 struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets,
-                                      const struct keeper *keeper)
+                                      struct socket_table *sockets, const struct keeper *keeper)
 {
     struct move_cleanup *cleanup = daemon_alloc(sizeof *cleanup);
 
     cleanup->context = context;
     cleanup->resets = resets;
+    cleanup->sockets = sockets;
     cleanup->keeper = keeper;
     cleanup->scan.job =
         (struct job){.work = run_flow_scan, .data = &cleanup->scan, .done = on_flow_scan_done, .ud = cleanup};

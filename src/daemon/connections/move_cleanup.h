@@ -10,7 +10,7 @@
 struct move_cleanup;
 
 struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets,
-                                      const struct keeper *keeper);
+                                      struct socket_table *sockets, const struct keeper *keeper);
 void move_cleanup_free(struct move_cleanup *cleanup);
 
 /* Waits for a running scan of the conntrack table. */

@@ -9,6 +9,7 @@
 #include "daemon/timer.h"
 #include "table/format.h"
 #include "table/keeping.h"
+#include "table/stateless.h"
 
 #define ROUND_INTERVAL_MS 1000
 #define ROUND_INTERVAL_MAX_MS 10000
@@ -55,6 +56,8 @@ struct scan_job
     struct addr stateless_addrs[VIPS_MAX]; /* of the VIPs whose tracking is not ordinary */
     struct addr kept_addrs[VIPS_MAX];      /* of those among them that have left */
     struct kept_needs *needs;              /* describes those, and has results too */
+    uint32_t n_unkept_addrs;
+    struct addr unkept_addrs[VIPS_MAX]; /* of the VIPs that have just left, and keep no connections */
 
     /* The scan stores its results in the following fields. */
     struct connection_counters counters;
@@ -88,6 +91,7 @@ struct socket_table
     uint64_t
         is_scan_outdated[VIPS_MAX / 64]; /* the VIPs whose tracking has changed since they were collected */
     uint64_t is_source[VIPS_MAX / 64];   /* see socket_table_is_source() */
+    uint64_t awaits_forwards[VIPS_MAX / 64]; /* see socket_table_add_port_forwards() */
     uint32_t n_kept[VIPS_MAX];
     uint32_t end;
     struct scan_job scan;
@@ -190,6 +194,19 @@ static void mark_inner_sockets(struct scan_job *scan, const struct connection_li
     }
 }
 
+/* Appends the port forwards of VIPs that keep no connections, so that their clients get tickle ACKs. */
+static int append_unkept_forwards(struct scan_job *scan)
+{
+    struct port_forwards forwards;
+
+    int err = port_forwards_list(scan->needs, scan->unkept_addrs, scan->n_unkept_addrs, false, &forwards);
+    if (err < 0) {
+        return err;
+    }
+    free(forwards.inner.items);
+    return append_list(scan, forwards.outer);
+}
+
 static int list_all_connections(struct scan_job *scan)
 {
     int err = append_connections(scan, scan->addrs, scan->n_addrs, connections_list_established);
@@ -209,7 +226,11 @@ static int list_all_connections(struct scan_job *scan)
     }
     mark_inner_sockets(scan, &forwards.inner);
     free(forwards.inner.items);
-    return append_list(scan, forwards.outer);
+    err = append_list(scan, forwards.outer);
+    if (err < 0) {
+        return err;
+    }
+    return append_unkept_forwards(scan);
 }
 
 /* Resets the kept connections that cannot work without their VIP. */
@@ -297,6 +318,15 @@ static void collect_stateless_vip(struct socket_table *table, int slot)
                        tracking == TRACKING_ROUTED || tracking == TRACKING_KEPT);
 }
 
+static void collect_unkept_vip(struct socket_table *table, int slot)
+{
+    const struct vip *vip = &table->context->table->vips[slot];
+
+    if (vip_is_there(vip) && !context_owns_vip(table->context, vip)) {
+        table->scan.unkept_addrs[table->scan.n_unkept_addrs++] = vip->address.addr;
+    }
+}
+
 /* Collects the addresses of the VIPs whose connections are tracked, and the set of the other nodes that may
  * hold those VIPs. */
 static void collect_tracked_vips(struct socket_table *table)
@@ -310,6 +340,7 @@ static void collect_tracked_vips(struct socket_table *table)
     scan->n_addrs = 0;
     scan->n_stateless_addrs = 0;
     scan->n_kept_addrs = 0;
+    scan->n_unkept_addrs = 0;
     scan->has_departed_vip = false;
     kept_needs_clear(scan->needs);
     table->has_stateless_vips = false;
@@ -334,9 +365,16 @@ static void collect_tracked_vips(struct socket_table *table)
         } else if (standby_nodes != 0 && should_track_vip_connections(context, vip)) {
             scan->addrs[scan->n_addrs++] = vip->address.addr;
             table->standby_nodes |= standby_nodes;
+        } else if (bitset_test(table->awaits_forwards, slot)) {
+            collect_unkept_vip(table, slot);
+        }
+        if (stateless_applies_to_vip(context->table, vip) && vip->prev == context_own_slot(context)) {
+            table->standby_nodes |= standby_nodes; /* Its port forwards may be the first entries. */
         }
     }
-    kept_needs_copy_cluster(scan->needs, context);
+    if (scan->n_kept_addrs > 0 || scan->n_unkept_addrs > 0) {
+        kept_needs_copy_cluster(scan->needs, context);
+    }
 }
 
 /* Returns whether an entry that the scan has not found must stay, because its VIP has left only recently. */
@@ -482,6 +520,18 @@ static void advance_departures(struct socket_table *table)
     table->scan.has_departed_vip = false;
 }
 
+/* Records that this scan has listed the port forwards that were awaited. One scan is enough, because a VIP
+ * that has left gets no new ones. */
+static void finish_awaited_forwards(struct socket_table *table)
+{
+    for (int slot = 0; slot < table->context->table->vips_end; slot++) {
+        if (table->tracking[slot] != TRACKING_HELD && !bitset_test(table->is_scan_outdated, slot)) {
+            bitset_assign(table->awaits_forwards, slot, false);
+        }
+    }
+    table->scan.n_unkept_addrs = 0;
+}
+
 static void log_abandoned_connections(const struct kept_needs *needs)
 {
     for (int verdict = VERDICT_KEEP + 1; verdict < CONNECTION_VERDICTS_N; verdict++) {
@@ -512,6 +562,7 @@ static void apply_scan_results(struct socket_table *table)
                   "what=list connections=%u error=\"the node has more than %u connections\"", n_omitted,
                   CONNECTIONS_MAX);
     }
+    finish_awaited_forwards(table);
     if (scan->n_kept_addrs > 0) {
         log_abandoned_connections(scan->needs);
         advance_departures(table);
@@ -533,7 +584,7 @@ static void begin_socket_scan(void *ud)
     if (table->table_changed != table->context->table->changed || table->has_tracking_changed) {
         collect_tracked_vips(table);
     }
-    if (scan->n_addrs == 0 && table->end == 0 && !table->has_stateless_vips) {
+    if (scan->n_addrs == 0 && scan->n_unkept_addrs == 0 && table->end == 0 && !table->has_stateless_vips) {
         return;
     }
     if (table->next_expiry_ms != 0 && daemon_now_ms() >= table->next_expiry_ms) {
@@ -613,22 +664,36 @@ bool socket_table_is_source(const struct socket_table *table, int slot)
     return bitset_test(table->is_source, slot);
 }
 
+/* Discards what a running scan finds for the VIP, and schedules another scan. */
+static void rescan_vip(struct socket_table *table, int slot, bool is_urgent)
+{
+    table->has_tracking_changed = true;
+    bitset_assign(table->is_scan_outdated, slot, true);
+    table->is_scan_urgent |= is_urgent;
+    if (!job_is_pending(&table->scan.job)) {
+        timer_start_unless_due_sooner(&table->timer, begin_socket_scan,
+                                      table->is_scan_urgent ? 0 : ROUND_INTERVAL_MS);
+    }
+}
+
+void socket_table_add_port_forwards(struct socket_table *table, int slot)
+{
+    bitset_assign(table->awaits_forwards, slot, true);
+    if (!has_departed(table->tracking[slot])) { /* Otherwise a scan that lists them is due already. */
+        rescan_vip(table, slot, true);
+    }
+}
+
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking)
 {
     if (table->tracking[slot] == tracking) {
         return;
     }
     table->tracking[slot] = (uint8_t)tracking;
-    table->has_tracking_changed = true;
-    bitset_assign(table->is_scan_outdated, slot, true);
     if (!has_departed(tracking)) {
         bitset_assign(table->is_source, slot, false);
     }
-    table->is_scan_urgent |= tracking != TRACKING_HELD; /* The holder waits for the result. */
-    if (!job_is_pending(&table->scan.job)) {
-        timer_start_unless_due_sooner(&table->timer, begin_socket_scan,
-                                      table->is_scan_urgent ? 0 : ROUND_INTERVAL_MS);
-    }
+    rescan_vip(table, slot, tracking != TRACKING_HELD); /* The holder waits for the result. */
 }
 
 enum socket_tracking socket_table_get_tracking(const struct socket_table *table, int slot)

@@ -58,6 +58,10 @@ uint32_t socket_table_count_kept(const struct socket_table *table, int slot);
 /* Returns whether this host has opened connections from the departed VIP in that slot, or from its group. */
 bool socket_table_is_source(const struct socket_table *table, int slot);
 
+/* Adds the port forwards of a stateless VIP that has just left this host, even if none of its connections is
+ * kept. They have no socket to reset, so their clients depend on the holder's tickle ACKs. */
+void socket_table_add_port_forwards(struct socket_table *table, int slot);
+
 /* These functions set and return how the connections of the VIP in that slot are listed. */
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking);
 enum socket_tracking socket_table_get_tracking(const struct socket_table *table, int slot);

@@ -138,6 +138,35 @@ def test_connections_that_a_router_forwards_follow_the_vip(site, move):
     assert a.exec("conntrack", "-L", "-d", VIP4, "-p", "tcp").stdout.count("ESTABLISHED") == len(pairs)
 
 
+def publish_container(site, node):
+    """Starts a server in a container of the node, behind FORWARDED_PORT of VIP4. Returns the container's namespace."""
+    container = add_container(node)
+    listen(site, container)
+    load_rules(node, "prerouting", f"ip daddr {VIP4} tcp dport {FORWARDED_PORT} dnat ip to 10.17.0.2:{PORT}")
+    return container
+
+
+def drop_unknown_segments(node):
+    for hook in ("input", "forward"):
+        load_rules(node, hook, "ct state invalid drop", "ct state new tcp flags != syn drop")
+
+
+@pytest.mark.parametrize("limit", ["route", pytest.param("drain-timeout", marks=pytest.mark.release)])
+def test_the_clients_of_a_container_are_reset_if_the_vip_keeps_nothing(site, limit):
+    a, b, _ = site.cluster
+    container = publish_container(site, a)
+    drop_unknown_segments(b)
+    if limit == "drain-timeout":
+        a.vipctl("settings", "set", "drain-timeout=0s")
+    site.add_vips()
+    if limit == "route":
+        add_routes_to_vips(site)
+    pairs = site.connect(container, [VIP4], count=3, port=FORWARDED_PORT)
+    exchange(pairs)
+    site.move(b)
+    expect_reset(pairs)
+
+
 # -- Routes and rules --
 
 
