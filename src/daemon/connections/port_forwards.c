@@ -38,10 +38,6 @@ static bool is_selected(const struct forward_search *search, const struct parsed
     if (topology_is_behind_this_host(topology, search->finder, &original->source.addr)) {
         return false;
     }
-    /* This one cannot be kept, and a tickle ACK could make the owner's firewall drop its reset. */
-    if (kept_needs_is_on_owner(search->needs, vip, &original->source.addr)) {
-        return false;
-    }
     return addr_equal(vip, &reply->source.addr) ||
            topology_is_behind_this_host(topology, search->finder, &reply->source.addr);
 }
@@ -68,8 +64,18 @@ static void list_if_selected(void *ud, const struct conntrack_connection *entry)
         return;
     }
     append_connection(&search->found.outer, outer);
+    if (kept_needs_is_on_owner(search->needs, &outer.local.addr, &outer.remote.addr)) {
+        append_connection(&search->found.from_owner, outer);
+    }
     if (addr_equal(&inner.local.addr, &outer.local.addr)) {
         append_connection(&search->found.inner, inner);
+    }
+}
+
+static void sort_connections(struct connection_list *list)
+{
+    if (list->n_items > 0) {
+        qsort(list->items, list->n_items, sizeof *list->items, connections_compare);
     }
 }
 
@@ -93,12 +99,11 @@ int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
     if (err < 0) {
         free(search.found.outer.items);
         free(search.found.inner.items);
+        free(search.found.from_owner.items);
         return err;
     }
-    struct connection_list *inner = &search.found.inner;
-    if (inner->n_items > 0) {
-        qsort(inner->items, inner->n_items, sizeof *inner->items, connections_compare);
-    }
+    sort_connections(&search.found.inner);
+    sort_connections(&search.found.from_owner);
     *ret = search.found;
     return 0;
 }
@@ -117,6 +122,6 @@ int port_forwards_delete(struct connection_list *list)
     if (list->n_items == 0 || conntrack_is_empty()) {
         return 0;
     }
-    qsort(list->items, list->n_items, sizeof *list->items, connections_compare);
+    sort_connections(list);
     return conntrack_delete_tcp_connections(is_listed_forward, list);
 }

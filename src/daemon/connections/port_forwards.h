@@ -2,8 +2,8 @@
 #define VIPD_DAEMON_CONNECTIONS_PORT_FORWARDS_H
 
 /* Finds the TCP connections that a port forward (DNAT) has redirected from a VIP to this host or to one of
- * its containers. Those to other hosts follow the VIP, and those from this host or from the new owner
- * are left alone too. The functions return 0 or -errno. The event loop must not call them. */
+ * its containers. Those to other hosts follow the VIP, and those from this host are left alone too.
+ * The functions return 0 or -errno. The event loop must not call them. */
 
 #include "daemon/connections/kept_needs.h"
 #include "io/net/connections.h"
@@ -14,9 +14,10 @@ struct port_forwards
     /* A forward that changes only the port ends in a socket of the VIP. This sorted list has those sockets.
      */
     struct connection_list inner;
+    struct connection_list from_owner; /* those of `outer` whose clients are on the new owner, sorted */
 };
 
-/* Lists the open connections to `n` addresses, and sorts `addrs`. The caller frees the items of both lists.
+/* Lists the open connections to `n` addresses, and sorts `addrs`. The caller frees the items of all lists.
  */
 NODISCARD int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
                                  bool with_handshakes, struct port_forwards *ret);

@@ -64,9 +64,10 @@ struct scan_job
     bool has_listed;
     int err;
     struct connection_list added;
-    uint64_t is_open[BITSET_WORDS];      /* bit set of the entries whose connections still exist */
-    uint64_t is_abandoned[BITSET_WORDS]; /* bit set of the open ones that this scan has given up */
-    uint64_t is_inner[BITSET_WORDS];     /* bit set of the sockets to which a port forward leads */
+    struct connection_list forwards_from_owner; /* see struct port_forwards */
+    uint64_t is_open[BITSET_WORDS];             /* bit set of the entries whose connections still exist */
+    uint64_t is_abandoned[BITSET_WORDS];        /* bit set of the open ones that this scan has given up */
+    uint64_t is_inner[BITSET_WORDS];            /* bit set of the sockets to which a port forward leads */
     uint64_t cpu_time_ns;
 };
 
@@ -204,6 +205,7 @@ static int append_unkept_forwards(struct scan_job *scan)
         return err;
     }
     free(forwards.inner.items);
+    free(forwards.from_owner.items);
     return append_list(scan, forwards.outer);
 }
 
@@ -226,6 +228,7 @@ static int list_all_connections(struct scan_job *scan)
     }
     mark_inner_sockets(scan, &forwards.inner);
     free(forwards.inner.items);
+    scan->forwards_from_owner = forwards.from_owner;
     err = append_list(scan, forwards.outer);
     if (err < 0) {
         return err;
@@ -470,6 +473,16 @@ static void remove_closed_entries(struct socket_table *table)
     }
 }
 
+/* Such a connection is listed only for its tickle ACKs. If it were kept even for a moment, its client could
+ * get a reply, and then wait without retransmitting anything. */
+static bool is_forward_from_owner(const struct scan_job *scan, const struct connection *connection)
+{
+    const struct connection_list *list = &scan->forwards_from_owner;
+
+    return list->n_items > 0 &&
+           bsearch(connection, list->items, list->n_items, sizeof *list->items, connections_compare) != NULL;
+}
+
 /* Adds each new connection to the socket table, at the lowest free index. Returns the number of connections
  * that were left out because the table is full. */
 static uint32_t add_new_entries(struct socket_table *table)
@@ -492,7 +505,10 @@ static uint32_t add_new_entries(struct socket_table *table)
             return added->n_items - i;
         }
         table->entries[index] =
-            (struct local_socket){.connection = added->items[i], .is_used = true, .vip = (uint16_t)slot};
+            (struct local_socket){.connection = added->items[i],
+                                  .is_used = true,
+                                  .is_abandoned = is_forward_from_owner(&table->scan, &added->items[i]),
+                                  .vip = (uint16_t)slot};
         table->left_ms[slot] = 0;
         table->end = MAX(index + 1, table->end);
         set_entry_flags(table, index, can_keep_connection(table, &table->entries[index]), false);
@@ -621,6 +637,8 @@ static void finish_socket_scan(void *ud)
     }
     free(scan->added.items);
     scan->added = (struct connection_list){0};
+    free(scan->forwards_from_owner.items);
+    scan->forwards_from_owner = (struct connection_list){0};
     table->ops->round_done(table->ud);
     table->on_scanned(table->listener_ud);
     timer_start(&table->timer, begin_socket_scan, MIN(compute_pause_ms(table), ROUND_INTERVAL_MAX_MS));
@@ -746,6 +764,7 @@ void socket_table_close(struct socket_table *table)
 void socket_table_free(struct socket_table *table)
 {
     free(table->scan.added.items);
+    free(table->scan.forwards_from_owner.items);
     kept_needs_free(table->scan.needs);
     free(table);
 }

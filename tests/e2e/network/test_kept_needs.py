@@ -66,9 +66,9 @@ def add_far_client(cluster):
     return add_host_behind(cluster, cluster.client, "far", 99)
 
 
-def add_container(node):
-    netns = add_host_behind(node.cluster, node.netns, "pod", 17)
-    load_rules(node, "postrouting", "iifname pod masquerade")
+def add_container(node, name="pod"):
+    netns = add_host_behind(node.cluster, node.netns, name, 17)
+    load_rules(node, "postrouting", f"iifname {name} masquerade")
     return netns
 
 
@@ -165,6 +165,21 @@ def test_the_clients_of_a_container_are_reset_if_the_vip_keeps_nothing(site, lim
     exchange(pairs)
     site.move(b)
     expect_reset(pairs)
+
+
+@pytest.mark.parametrize("has_firewall", [pytest.param(False, marks=pytest.mark.release), True])
+def test_a_client_on_the_new_owner_is_reset_if_its_server_is_a_container(site, has_firewall):
+    a, b, _ = site.cluster
+    server, client = publish_container(site, a), add_container(b, "job")
+    if has_firewall:
+        drop_unknown_segments(b)
+    site.add_vips()
+    kept = site.connect(server, [VIP4], port=FORWARDED_PORT)
+    pairs = [pair for netns in (b.netns, client) for pair in site.connect(server, [VIP4], count=10, port=FORWARDED_PORT, netns=netns)]
+    exchange(pairs)
+    site.move(b)
+    expect_reset(pairs)
+    exchange(kept)
 
 
 # -- Routes and rules --
