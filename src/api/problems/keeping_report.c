@@ -9,6 +9,8 @@
 #include "wire/value.h"
 
 #define NAMED_VIPS_MAX 4 /* A finding only counts the further VIPs that have the same reason. */
+/* Only the move shows what the servers and their clients need. */
+#define CONDITION_TEXT "if they can work here without the VIP (the log tells if they cannot)"
 
 struct limited_vips
 {
@@ -78,11 +80,13 @@ static void diagnose_unlimited_vips(const struct api_call *call, const struct li
         return;
     }
     if (taking_routes->n == 0) {
-        api_add_ok_finding(call, "connections", "open connections outlive a move of %s", names);
+        api_add_ok_finding(call, "connections", "open connections outlive a move of %s " CONDITION_TEXT,
+                           names);
         return;
     }
     api_add_ok_finding(call, "connections",
-                       "open connections outlive a move of %s, unless routes leave this node too, with %s",
+                       "open connections outlive a move of %s " CONDITION_TEXT
+                       ", and unless routes leave this node too, with %s",
                        names, format_names(call, taking_routes));
 }
 

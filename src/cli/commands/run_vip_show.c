@@ -62,7 +62,7 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     }
     if (streq(key, "keeps_connections") && vipd_get(row, key) != NULL) {
         if (get_bool(row, key)) {
-            return "open connections stay on their node";
+            return "open connections stay on their node if they can work there; its log tells";
         }
         return text_format(buf, TEXT_SIZE, "no connections are kept, because %s", get_text(row, "keeps_connections_why"));
     }

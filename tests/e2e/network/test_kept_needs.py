@@ -288,6 +288,8 @@ def test_the_clients_of_a_proxy_that_connects_from_the_vip_are_reset(site, when)
     pairs, others = site.connect(a, [VIP4]), site.connect(a, [VIP6])
     if when == "before":
         connect_to_backend(site, a, VIP4)
+    for command in (["vip", "show", VIP4], ["doctor"]):
+        assert "if they can work" in " ".join(a.vipctl_raw(*command).stdout.split())
     site.move(b)
     if when == "after":
         exchange(pairs)
