@@ -14,7 +14,8 @@
 #include "table/keeping.h"
 #include "table/stateless.h"
 
-#define GRACE_AFTER_UPDATE_MS 1000   /* A grace does not end this soon after a keeper has reported more. */
+/* A grace does not end this soon after a keeper has reported more. */
+#define GRACE_AFTER_UPDATE_MS 1000
 /* The grace is renewed this often while a second holder is suspected. */
 #define SECOND_HOLDER_RENEWAL_MS 500
 #define TICK_MS 100
