@@ -10,9 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Before this format, the table lacks the time of a takeover, and branches are not ordered by time. */
-#define DATED_BRANCH_FORMAT 9
-
 #define EPOCH_TERM_BITS 32
 #define EPOCH_RANKS 4096u
 #define EPOCH_MAX ((1u << 29) - 1)

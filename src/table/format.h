@@ -23,8 +23,18 @@
  * - The changes of the VIPs' kinds (stateless.md) in the table, and `COMMAND_KINDS`, which confirms them.
  *   The commands for VIPs say whether they had --force, and the deletion of a node whether that node knew of
  *   it. A heartbeat says whether the node has an address that its lease does not cover.
+ * - The time of an administrator's takeover (takeover.md), in the table and in hellos. Branches are ordered
+ *   by their last decision, and every requested change counts as one. After a pair's takeover, heartbeats
+ *   have the time of the last change.
+ * - The setting `move-on-refusal` (early-moves.md), and the cause `clients-refused` of a move. Heartbeats
+ *   name the servers that have stopped listening.
+ * - The datagrams of flows have a flag for a flow that began in a drain (services.md).
+ * - A node's report says whether it lacks the eBPF packet fence.
  */
 
+#define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */
+#define DRAIN_FLOWS_FORMAT 9 /* Nodes reject a datagram with the flag for `began_in_drain`. */
+#define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
 
 /* ------------------------------------------------------------------ format 8 */

@@ -29,8 +29,6 @@ enum flows_subject
     FLOWS_OF_SOCKETS,
 };
 
-#define DRAIN_FLOWS_FORMAT 9 /* Older nodes reject a datagram with the flag for `began_in_drain`. */
-
 /* One connection of a client to a service, as it is sent to other nodes. */
 struct flow_copy
 {

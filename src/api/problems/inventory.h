@@ -9,8 +9,6 @@
 /* A longer list is not reported, and then counts as unknown. */
 #define INVENTORY_NAMES_MAX 128
 
-#define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
-
 enum inventory_list
 {
     INVENTORY_UNITS = 0,      /* the systemd units that root has permitted */
