@@ -11,10 +11,10 @@ import pytest
 from cluster import wait_until
 from pairs import ARBITERS
 from seeds import RUN_SEED
-from sites import returns, single_faults, story
+from sites import refusals, returns, single_faults, story
 from sites.batch import select_seeds, summarize
 from sites.comparison import measure_lag_s
-from sites.excuses import find_causing_stall_ms
+from sites.excuses import find_causing_stall_ms, find_stall_in_hold_ms
 from sites.plan import FEATURE_CHANCES, NODE_NAMES, ROUTER_WEIGHTS, SERVICE_FEATURE_CHANCES, State
 from sites.rules import Referee
 from sites.run import draw, get_plot, play
@@ -51,6 +51,8 @@ NEW_SEEDS_N = 12
 NEW_KEEPALIVED_SEEDS_N = 6
 # In 78007, a person takes over beside a node that serves without a quorum. In 78068, two rooms with a holder each are joined again.
 KEEPALIVED_SEEDS = [78007, 78068]
+# Each has a pair in which the stateless VIP's server is killed, and is restarted. In 360, it is behind DNAT, and is once the only server.
+REFUSAL_SEEDS = [109, 360]
 HOST_PROGRAMS = ["systemd-nspawn", "nginx", "keepalived"]
 KNOWN = read_known()
 OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
@@ -107,6 +109,28 @@ def test_a_stateless_vip_serves_whenever_keepalived_does(number, say):
     run_story(seeds[number], say, "--keepalived")
 
 
+@needs_hosts
+@pytest.mark.release
+@pytest.mark.exclusive
+@pytest.mark.parametrize("seed", REFUSAL_SEEDS)
+def test_a_server_that_stops_refuses_no_client(seed, say):
+    assert "must refuse nobody" in run_story(seed, say, "--keepalived"), "the rule has applied to no step"
+
+
+@needs_hosts
+@pytest.mark.release
+def test_refused_clients_are_found():
+    plan, _ = draw(REFUSAL_SEEDS[0], has_keepalived=True)
+    with contextlib.ExitStack() as stack:
+        site = Site(plan, stack)
+        site.start("wan")
+        site.console.vipctl("settings", "set", "move-on-refusal=off")  # The referee goes by the plan, in which it is on.
+        referee = Referee(site)
+        for kind in refusals.KINDS:
+            referee.run_step(kind(plan))
+    assert [violation.rule for violation in referee.violations].count("refusal") == len(refusals.KINDS)
+
+
 def plant_second_holder(site, vip):
     """The witness answers for the VIP for a moment. Its daemon is stopped meanwhile, and so cannot prevent that."""
     host = site.hosts["w"]
@@ -146,7 +170,8 @@ def test_planted_faults_are_found():
         referee.run_step(sabotage)
         plant_second_holder(site, db)
         referee.run_step(steps[-1])
-    assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES - {"stateless", "bystander"}
+    found = {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None}
+    assert found == RULES - {"stateless", "refusal", "bystander", "paging"}
 
 
 @needs_hosts
@@ -203,6 +228,11 @@ def test_a_stall_explains_only_a_fence_that_fits_its_time_and_length():
     assert not find_causing_stall_ms({**fence, "kind": "move"}, [stall])
 
 
+def test_only_a_long_stall_during_the_hold_explains_refused_clients():
+    assert find_stall_in_hold_ms(100, [(100.25, 100.75)]) == 500
+    assert not find_stall_in_hold_ms(100, [(99, 99.9), (100.1, 100.2), (102, 103)])
+
+
 def test_a_story_with_an_excused_violation_is_no_pass():
     skip_if_inconclusive("step 1, at 9 s: a boots\n  stall: the machine stood still for 1600 ms\n")
     with pytest.raises(pytest.skip.Exception, match="^inconclusive: status: web is not served$"):
@@ -228,7 +258,20 @@ def test_keepalived_changes_nothing_else_that_a_seed_draws():
     for seed in range(200):
         (plan, steps), (extended_plan, extended_steps) = draw(seed), draw(seed, has_keepalived=True)
         assert str(extended_plan).startswith(f"{plan}\n  front on ")
-        assert list(map(str, extended_steps)) == list(map(str, steps))
+        assert [str(step) for step in extended_steps if type(step) not in refusals.KINDS] == list(map(str, steps))
+
+
+def list_server_faults(seed):
+    """Returns the setting `move-on-refusal` with the kind of each fault of the stateless VIP's server."""
+    plan, steps = draw(seed, has_keepalived=True)
+    return [(plan.moves_on_refusal, type(step)) for step in steps if type(step) in refusals.KINDS]
+
+
+def test_seeds_draw_each_fault_of_a_server_with_either_setting():
+    drawn = {fault for seed in range(200) for fault in list_server_faults(seed)}
+    assert drawn == {(is_on, kind) for is_on in (False, True) for kind in refusals.KINDS}
+    assert all(set(list_server_faults(seed)) == {(True, kind) for kind in refusals.KINDS} for seed in REFUSAL_SEEDS)
+    assert not any(map(list_server_faults, KEEPALIVED_SEEDS))
 
 
 @pytest.mark.parametrize(

@@ -47,7 +47,8 @@ class Comparison:
         self.boots = {}  # It has the boot of each node that could serve when the step began.
 
     def _list_candidates(self):
-        return [name for name in self.state.list_able_nodes(self.vip.follows) if name not in self.drained]
+        unfit = {*self.drained, self.state.with_killed_server}
+        return [name for name in self.state.list_able_nodes(self.vip.follows) if name not in unfit]
 
     def _is_undrained(self, name):
         if name not in self.state.running:

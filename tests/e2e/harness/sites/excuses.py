@@ -7,6 +7,8 @@ FENCE_DELAY_S = 0.5  # A fence is recorded this soon after the stall that has ca
 FAILOVER_DELAY_S = 2  # The VIPs of a node that was fenced this long before a step may move during the step.
 STALL_SHARE_MIN = 1 / 3  # A stall explains a node's silence only if it has lasted for this share of it.
 LAPSE_STALL_S = 0.15  # This is that share of the shortest lease of an exclusive VIP.
+HOLD_S = 0.8  # The packet fence holds refusals back for this long.
+HOLD_START_S = 1  # A hold has begun this soon after the command that stops a server.
 
 
 def measure_stall_ms(site, since_s):
@@ -54,3 +56,18 @@ def excuse_lapsed_lease(site, since_s):
             print(f"  stall: a lease ended when a processor stood still for {(end - start) * 1000:.0f} ms")
             return {"bystander"}
     return set()
+
+
+def find_stall_in_hold_ms(struck_at, stalls):
+    """Returns the length of the stall that has used up much of the hold after a server's fault, or 0. Each stall is a start and an end."""
+    longest_s = max([0, *(end - start for start, end in stalls if end > struck_at and start < struck_at + HOLD_START_S + HOLD_S)])
+    return longest_s * 1000 if longest_s >= HOLD_S * STALL_SHARE_MIN else 0
+
+
+def excuse_late_move(site, step):
+    """Returns the rules that are suspended because a stall has delayed an early move."""
+    stall_ms = step.struck_at and find_stall_in_hold_ms(step.struck_at, site.read_stalls())
+    if not stall_ms:
+        return set()
+    print(f"  stall: a processor stood still for {stall_ms:.0f} ms when the server had stopped")
+    return {"refusal"}

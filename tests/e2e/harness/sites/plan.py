@@ -113,6 +113,7 @@ class Plan:
     cluster_network_chance, storage_network_chance = 0.3, 0.25
     routers = None
     stateless_vip = keepalived_vip = None  # These are not among `vips`, so that the story and the other rules leave them out.
+    moves_on_refusal = True  # This is the setting `move-on-refusal`.
     is_whole_before_faults = False  # The story mends each fault before the next one.
 
     def __init__(self, rng):
@@ -173,6 +174,8 @@ class Plan:
         vips = "".join(f"\n  {vip} on {vip.home}: {', '.join(sorted(vip.features)) or 'plain'}" for vip in self.all_vips)
         if self.stateless_vip:
             vips += f"; stateless, beside keepalived; its server breaks with that of {self.stateless_vip.follows}"
+        if not self.moves_on_refusal:
+            vips += "; move-on-refusal is off"
         return f"nodes {nodes}{arbiter}; fence {self.fence}{network}{vips}"
 
 
@@ -229,6 +232,7 @@ class State:
         self.perhaps_drained = set()  # A drain of these nodes has timed out, and may still take effect.
         self.partitioned = set()  # A firewall drops vipd's packets between this node and the others.
         self.broken = set()  # It has (VIP, node) for each server that cannot start.
+        self.with_killed_server = None  # The stateless VIP's server is dead on this node until the step ends.
         self.hanging = None  # The hook or unit of this VIP hangs when a node releases the VIP.
 
     @property

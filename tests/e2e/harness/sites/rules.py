@@ -10,6 +10,7 @@ from sites.bystanders import Bystanders
 from sites.client import fetch_page
 from sites.comparison import Comparison
 from sites.plan import DNAT_PORT, KEEPALIVED_ADDRESS
+from sites.refusals import count_refusals
 from sites.returns import Remove, TakeOver
 from sites.story import Mend, remove_node
 from sites.violations import Violation
@@ -51,6 +52,7 @@ class Referee:
 
     def run_step(self, step):
         site = self.site
+        step.prepare(site)
         start = self.clock.now
         if not self.state.is_network_split:  # A node reports the loss of its quorum once, even if it loses its VIPs only in a later step.
             self.old_notifications_n = len(site.read_notifications())
@@ -98,6 +100,13 @@ class Referee:
         self._make_change()
 
     def _perform(self, step):
+        with count_refusals(self.site, step) as texts:
+            self._perform_and_compare(step)
+        for text in texts:
+            self._report("refusal", step.vip, text)
+        step.finish(self.site)
+
+    def _perform_and_compare(self, step):
         if self.comparison:
             self.comparison.begin_step(step)
         if step.perform(self.site) is False:
@@ -107,7 +116,6 @@ class Referee:
         if self.comparison:
             for text in self.comparison.judge_step(step):
                 self._report("stateless", self.comparison.vip, text)
-        step.finish(self.site)
 
     def _note_change_of_cluster(self, step):
         if step.kind == TakeOver.kind:

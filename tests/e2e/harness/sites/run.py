@@ -5,8 +5,8 @@ import random
 import time
 import traceback
 
-from sites import returns, single_faults
-from sites.excuses import excuse_lapsed_lease, excuse_long_stall, excuse_lost_lease
+from sites import refusals, returns, single_faults
+from sites.excuses import excuse_lapsed_lease, excuse_late_move, excuse_long_stall, excuse_lost_lease
 from sites.paging import MonitoredSite, PagingReferee
 from sites.plan import Plan, ReturnsPlan, SingleFaultsPlan
 from sites.rules import Referee
@@ -29,12 +29,14 @@ def get_plot(seed):
 
 
 def draw(seed, has_keepalived=False):
-    """Returns the plan and the story. keepalived and the stateless VIP change nothing else in them."""
+    """Returns the plan and the story. keepalived, the stateless VIP and the faults of its server change nothing else in them."""
     plan_class, draw_steps = PLOTS[get_plot(seed)]
     plan = plan_class(random.Random(f"{seed}/site"))
+    story = draw_steps(random.Random(f"{seed}/story"), plan)
     if has_keepalived:
         plan.add_keepalived(random.Random(f"{seed}/keepalived"))
-    return plan, draw_steps(random.Random(f"{seed}/story"), plan)
+        refusals.add_faults(random.Random(f"{seed}/refusals"), plan, story)
+    return plan, story
 
 
 def describe(seed, has_keepalived):
@@ -58,7 +60,7 @@ def play(site, story, known, accepts_limits=True):
         referee.run_step(step)
         excused = excuse_long_stall(site, starts[-2])  # A stall in the previous step may take effect only in this one.
         if referee.violations and not excused:
-            excused = excuse_lost_lease(site, wall_start) or excuse_lapsed_lease(site, wall_start)
+            excused = (excuse_lost_lease(site, wall_start) or excuse_lapsed_lease(site, wall_start)) | excuse_late_move(site, step)
         new = []
         for violation in referee.violations:
             entry = violation.find_entry(known)

@@ -64,6 +64,8 @@ class Site(Stage):
             first.vipctl("settings", "set", f"timing={profile}", "--wait")
         if sets_arbiter:
             first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
+        if not self.plan.moves_on_refusal:
+            first.vipctl("settings", "set", "move-on-refusal=off")
         for vip in self.plan.all_vips:
             self._add_vip(first, vip)
             self._start_client(vip)

@@ -32,6 +32,7 @@ class Step:
     may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
     silenced_node = None  # The step pauses or stops the daemon of this node for some time.
     strikes_all_nodes = False  # No node is a bystander.
+    struck_at = None  # The step has stopped the stateless VIP's server at this time of the wall clock.
     effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
 
     def __init__(self, rng, state):
@@ -54,6 +55,9 @@ class Step:
     def is_possible(self, state):
         """It is asked when the story is drawn, and again before the step, because following vipd's advice changes the state too."""
         raise NotImplementedError
+
+    def prepare(self, site):
+        """Runs before the rules begin to watch the step."""
 
     def perform(self, site):
         """Returns False if vipd has refused the step."""

@@ -7,7 +7,7 @@ from cluster import TOP
 
 KNOWN_FILE = TOP / "tests" / "known-violations.toml"
 # These rules assume that no other node fails during the step, so a lease that is lost in a stall can explain a violation.
-FAILOVER_RULES = {"redundancy", "planned-work", "independence", "bystander"}
+FAILOVER_RULES = {"redundancy", "planned-work", "independence", "bystander", "refusal"}
 # A long stall can explain a violation of these rules. Nothing excuses the other rules.
 TIMED_RULES = FAILOVER_RULES | {"status", "notification", "paging", "advice", "recovery", "stateless"}
 RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
