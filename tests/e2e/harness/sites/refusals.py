@@ -1,6 +1,7 @@
 """Faults of the stateless VIP's server, and the rule `refusal`: no client is refused while another node can take that VIP."""
 
 import contextlib
+import math
 import time
 
 from debian_servers import SteadyClient, WebServer
@@ -100,7 +101,7 @@ def find_obstacle(site, holder):
 
 @contextlib.contextmanager
 def count_refusals(site, step):
-    """Lets a client connect throughout the block. Yields a list, which afterwards has the texts of the violations."""
+    """Lets a client connect until the step has had its effect. Yields a list, which afterwards has the texts of the violations."""
     violations = []
     if not isinstance(step, ServerFault) or step.node is None:
         yield violations
@@ -108,8 +109,10 @@ def count_refusals(site, step):
     obstacle = find_obstacle(site, step.node)
     server = WebServer()
     (server.port,) = step.vip.client_ports
+    end = site.clock.now + step.effect_s
     with SteadyClient(site.network.client, step.vip.address, server) as client:
         yield violations
+        site.clock.wait(lambda: site.clock.now >= end, math.inf)  # The block ends at once if no other node can serve.
     n_refused = client.count_outcomes().get(REFUSED, 0)
     print(f"  {step.vip} was on {step.node}, and {obstacle or 'must refuse nobody'}: {client}")
     if n_refused and not obstacle:
