@@ -178,11 +178,12 @@ vips:
 def test_a_burst_is_bounded(say):
     """Hundreds of VIPs with hooks: never more than 16 programs at a time, each run once, and nobody fenced."""
     with with_hooks(CALM) as cluster:  # a loop that waits for its programs stands still for twenty seconds
-        script(cluster, "count", f"#!/bin/sh\necho x >>{cluster.notes}/count-$VIPD_NODE\nsleep 0.02\n")
+        gate = cluster.notes / "gate"  # The first programs wait for this file, so that a slow test sees them too.
+        script(cluster, "count", f"#!/bin/sh\necho x >>{cluster.notes}/count-$VIPD_NODE\nsleep 0.02\nuntil [ -e {gate} ]; do sleep 0.02; done\n")
         addresses = [f"10.0.{200 + i // 250}.{i % 250 + 1}/32" for i in range(BURST)]
         node = cluster["a"]
         before = since(cluster)
-        node.vipctl("vip", "add", *addresses, "--dev", "eth0", "--no-probe", "--nodes", "a", "--hook", "after-take=count", "--force")
+        node.vipctl("vip", "add", *addresses, "--dev", "eth0", "--no-probe", "--nodes", "a", "--hook", "after-take=count,timeout=30s", "--force")
         most = 0
         done = lambda: (cluster.notes / "count-a").read_text().count("x") if (cluster.notes / "count-a").exists() else 0  # noqa: E731
 
@@ -196,6 +197,8 @@ def test_a_burst_is_bounded(say):
         def all_done():
             nonlocal most
             most = max(most, children())
+            if most > 1:
+                gate.touch()
             return done() == BURST
 
         wait_until(all_done, "all hooks", every=0.005)

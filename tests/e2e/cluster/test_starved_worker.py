@@ -1,8 +1,10 @@
 """The event loop does not wait for the threads without real-time priority that load and scan the load balancer."""
 
 import contextlib
+import mmap
 import os
 import pathlib
+import re
 
 import pytest
 
@@ -45,10 +47,11 @@ def is_caught_up(node):
 
 
 def has_load_balancer(node):
-    """Only the load balancer has a ring buffer."""
+    """Only the load balancer has a ring buffer that is larger than a page."""
     for info in pathlib.Path(f"/proc/{node.pid}/fdinfo").iterdir():
         with contextlib.suppress(FileNotFoundError):  # The descriptor may have just been closed.
-            if f"map_type:\t{BPF_MAP_TYPE_RINGBUF}\n" in info.read_text():
+            fields = dict(re.findall(r"^(map_type|max_entries):\t(\d+)$", info.read_text(), re.MULTILINE))
+            if int(fields.get("map_type", 0)) == BPF_MAP_TYPE_RINGBUF and int(fields["max_entries"]) > mmap.PAGESIZE:
                 return True
     return False
 
