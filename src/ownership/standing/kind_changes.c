@@ -33,8 +33,9 @@ bool kind_changes_is_unaware_of_removal(const struct core *core, int node)
 {
     const struct node *member = &core->table->nodes[node];
     const struct heartbeat *last = &core->hearing[node].last;
+    bool has_ever_run = member->gen != 0 || member->n_links > 0;
 
-    if (member->witness) {
+    if (member->witness || !has_ever_run) {
         return false;
     }
     if (member->removal_index == 0 || get_applied_index(core, node) < member->removal_index) {

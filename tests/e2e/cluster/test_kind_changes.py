@@ -128,6 +128,16 @@ def test_a_removal_does_not_complete_a_change_that_the_node_has_missed():
         assert not list_problems(a)
 
 
+def test_a_node_that_has_never_run_needs_no_force():
+    with Cluster(3) as cluster:
+        a = cluster["a"]
+        add_vips(cluster.start().wait_formed())
+        a.vipctl("node", "add", "d", "10.77.0.99:7400")
+        a.vipctl("node", "remove", "d", "--wait")
+        a.vipctl("vip", "set", VIP, "--stateless", "no", "--wait")
+        assert not list_problems(a)
+
+
 def test_a_node_that_has_learnt_of_its_removal_needs_no_force():
     with Cluster(3) as cluster:
         a = cluster["a"]
