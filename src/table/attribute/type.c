@@ -26,10 +26,16 @@ static bool is_empty_or_default(const struct attribute *row, const void *object)
     return attribute_get_number(row, object) == row->standard;
 }
 
+static bool is_setting(const struct attribute *row)
+{
+    return row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N;
+}
+
 bool attribute_is_omitted(const struct attribute *row, const void *object)
 {
-    if (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) {
-        return false; /* A document shows every setting, also with its default. */
+    if (is_setting(row)) {
+        /* The JSON of a diff has null for an unused setting of format 6 or later. */
+        return row->since >= 6 && defaults_find_change(row) == NULL && is_empty_or_default(row, object);
     }
     if (row->type->is_omitted != NULL) {
         return row->type->is_omitted(row, object);
@@ -255,9 +261,9 @@ void attribute_format_map(struct attribute_writer *writer, const struct attribut
     for (const struct attribute *row = rows; row < rows + n; row = attribute_next_sibling(row)) {
         const void *part = (const char *)object + attribute_get_struct_offset(row);
 
-        /* An object's name is the key of its map. */
+        /* An object's name is the key of its map. A document shows every setting, also with its default. */
         if (row->type == &ATTRIBUTE_NAME || row->since > writer->table->format ||
-            attribute_is_omitted(row, part)) {
+            (!is_setting(row) && attribute_is_omitted(row, part))) {
             continue;
         }
         writer->put_key(writer, attribute_get_short_name(row));
