@@ -32,7 +32,7 @@ static void test_a_trie_fits_the_limit_on_locked_memory(void **state)
         {FENCE_PORT_RULES_MAX, 87381, PORTS_ENTRY_SIZE, 64 * MIB},
         {FENCE_PORT_RULES_MAX, 1, PORTS_ENTRY_SIZE, 0},
         {FENCE_KEPT_MAX, FENCE_KEPT_MAX, KEPT_ENTRY_SIZE, UINT64_MAX},
-        {FENCE_KEPT_MAX, 65536, KEPT_ENTRY_SIZE, 64 * MIB},
+        {FENCE_KEPT_MAX, 61680, KEPT_ENTRY_SIZE, 64 * MIB},
     };
 
     FOR_ALL(row, CASES) {
