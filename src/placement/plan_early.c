@@ -53,7 +53,9 @@ static uint64_t get_checks_of_unit(const struct plan *plan, int unit)
     return checks;
 }
 
-static uint64_t find_doubting_nodes(const struct plan *plan, uint64_t checks)
+/* The node that the unit has left early does not count. It has run its checks often since then, so its report
+ * is more recent than its doubt. */
+static uint64_t find_doubting_nodes(const struct plan *plan, int unit, uint64_t checks)
 {
     uint64_t nodes = 0;
 
@@ -61,7 +63,8 @@ static uint64_t find_doubting_nodes(const struct plan *plan, uint64_t checks)
         return 0;
     }
     FOR_BITS(node, plan->open) {
-        if ((plan->input->doubts[node] & checks) != 0) {
+        if ((plan->input->doubts[node] & checks) != 0 &&
+            !early_move_has_left(&plan->table->vips[unit], node)) {
             nodes |= 1ull << node;
         }
     }
@@ -93,7 +96,7 @@ static void exclude_for_unit(struct plan *plan, int unit)
     if (stopped == 0 || (pin != owner && plan_in(stopped, pin))) {
         return;
     }
-    uint64_t unsuitable = stopped | find_doubting_nodes(plan, checks) | plan->scratch->barred[unit];
+    uint64_t unsuitable = stopped | find_doubting_nodes(plan, unit, checks) | plan->scratch->barred[unit];
     uint64_t better = *able & plan->open & ~unsuitable;
     if (!plan_in(*able, owner)) {
         if (better != 0) {

@@ -26,6 +26,11 @@ bool early_move_was_last(const struct vip *vip)
     return vip->reason == REASON_HEALTH && vip->cause.kind == CONDITION_CLIENTS_REFUSED;
 }
 
+bool early_move_has_left(const struct vip *vip, int node)
+{
+    return early_move_was_last(vip) && vip->prev == node;
+}
+
 bool early_or_planned_move_was_last(const struct vip *vip)
 {
     return reason_is_planned(vip->reason) || early_move_was_last(vip);

@@ -22,6 +22,9 @@ uint64_t early_move_get_checks(const struct table *table, const struct vip *vip)
 /* Returns whether the VIP's last move was an early one. */
 bool early_move_was_last(const struct vip *vip);
 
+/* Returns whether the VIP has left the node in its last move, and that move was an early one. */
+bool early_move_has_left(const struct vip *vip, int node);
+
 /* Returns whether the VIP's last move was a planned or an early one, in which the address stays on the
  * previous owner until the next one is ready. */
 bool early_or_planned_move_was_last(const struct vip *vip);

@@ -13,6 +13,8 @@
 
 /* A check gets at most one extra run in this time, however many VIPs require it. */
 #define EXTRA_RUN_INTERVAL_MS 200
+/* A failed extra run is repeated for this long, so that the leader soon learns of the server's return. */
+#define REPETITION_MS 5000
 
 struct watched_vip
 {
@@ -31,9 +33,11 @@ struct refused_clients
     struct timer update_timer;
     struct timer run_timer;
     uint64_t table_changed; /* table->changed as of the last update */
+    uint64_t table_applied; /* table->applied as of the last update */
     uint64_t peers;         /* the running nodes as of the last update */
     uint64_t due_checks;    /* These wait for `run_timer`. */
     uint64_t next_runs_ms[CHECKS_MAX];
+    uint64_t repetition_ends_ms[CHECKS_MAX];
     bool has_logged_error;
     int vips_end; /* No VIP from this slot on has ever been watched. */
     struct watched_vip vips[VIPS_MAX];
@@ -52,7 +56,7 @@ static bool has_successor(const struct refused_clients *refused, const struct vi
 
     FOR_BITS(node, refused->peers) {
         if (table_may_own(context->table, node, vip) &&
-            (core_get_unsteady_checks(context->core, node) & steady_checks) == 0) {
+            (core_get_unsteady_checks(context->core, node, vip) & steady_checks) == 0) {
             return true;
         }
     }
@@ -76,6 +80,15 @@ static void start_due_runs(void *ud)
         refused->due_checks &= ~(1ull << check);
         health_add_runs(refused->health, 1ull << check);
     }
+}
+
+static void request_runs(struct refused_clients *refused, uint64_t checks)
+{
+    FOR_BITS(check, checks) {
+        refused->repetition_ends_ms[check] = daemon_now_ms() + REPETITION_MS;
+    }
+    refused->due_checks |= checks;
+    timer_start_unless_due_sooner(&refused->run_timer, start_due_runs, 0);
 }
 
 static void release_resets(struct refused_clients *refused, struct watched_vip *watched)
@@ -103,8 +116,7 @@ static void on_alert(void *ud, const struct addr *addr)
         return;
     }
     refused->vips[slot].awaited_checks = checks;
-    refused->due_checks |= checks;
-    start_due_runs(refused);
+    request_runs(refused, checks);
 }
 
 void refused_clients_handle_run(struct refused_clients *refused, int check, bool has_failed)
@@ -124,6 +136,10 @@ void refused_clients_handle_run(struct refused_clients *refused, int check, bool
         if (watched->awaited_checks == 0) {
             release_resets(refused, watched);
         }
+    }
+    if (has_failed && daemon_now_ms() < refused->repetition_ends_ms[check]) {
+        refused->due_checks |= 1ull << check;
+        timer_start_unless_due_sooner(&refused->run_timer, start_due_runs, 0);
     }
 }
 
@@ -221,6 +237,24 @@ static void update_watches(void *ud)
     }
 }
 
+/* Runs the checks of the VIPs that have just arrived in an early move. The leader knew only their last runs,
+ * and this node's server may have stopped since. */
+static void check_early_arrivals(struct refused_clients *refused)
+{
+    const struct table *table = refused->context->table;
+    uint64_t known_index = refused->table_applied;
+
+    refused->table_applied = table->applied;
+    if (known_index == 0 || table->required == 0) {
+        return;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->moved > known_index && early_move_was_last(vip) && context_owns_vip(refused->context, vip)) {
+            request_runs(refused, early_move_get_checks(table, vip));
+        }
+    }
+}
+
 void refused_clients_poll(struct refused_clients *refused)
 {
     const struct context *context = refused->context;
@@ -235,6 +269,7 @@ void refused_clients_poll(struct refused_clients *refused)
     refused->table_changed = context->table->changed;
     refused->peers = peers;
     update_watches(refused);
+    check_early_arrivals(refused);
 }
 
 /* ---------------------------------------------------------------- Start and stop */

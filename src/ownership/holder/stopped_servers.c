@@ -60,9 +60,12 @@ uint64_t core_get_running_peers(const struct core *core, time_ns now)
     return peers;
 }
 
-uint64_t core_get_unsteady_checks(const struct core *core, int node)
+uint64_t core_get_unsteady_checks(const struct core *core, int node, const struct vip *vip)
 {
     const struct heartbeat *report = &core->hearing[node].last;
 
-    return core->voted ? report->doubted | report->stopped.checks : 0;
+    if (!core->voted) {
+        return 0;
+    }
+    return early_move_has_left(vip, node) ? report->stopped.checks : report->stopped.checks | report->doubted;
 }

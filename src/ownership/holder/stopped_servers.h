@@ -15,7 +15,8 @@ void stopped_servers_forget_check(struct core *core, int check);
 /* Returns the other nodes that were running a moment ago, or the empty set if this node had no quorum. */
 uint64_t core_get_running_peers(const struct core *core, time_ns now);
 
-/* Returns the checks that may be about to fail on another node, as far as this node has its heartbeats. */
-uint64_t core_get_unsteady_checks(const struct core *core, int node);
+/* Returns the checks that keep the VIP from an early move to another node, as far as this node has that
+ * node's heartbeats. */
+uint64_t core_get_unsteady_checks(const struct core *core, int node, const struct vip *vip);
 
 #endif

@@ -181,6 +181,18 @@ def test_a_server_that_has_stopped_listening_finishes_its_requests(proxies):
         assert client.recv(1) == b"q"
 
 
+@pytest.mark.release
+def test_the_vips_return_at_once_if_the_next_server_has_stopped_unnoticed(proxies):
+    a, b = proxies.cluster
+    proxies.serve_once(VIP4)
+    with proxies.failing_check(b):
+        with proxies.failing_check(a):
+            proxies.connect(VIP4)
+            proxies.wait_for_vips_on(b)
+        proxies.wait_for_vips_on(a)
+    assert proxies.get_verdicts() == {"a": "passes", "b": "passes"}
+
+
 def test_refusals_start_few_checks_and_pass_at_once_where_a_move_cannot_help(proxies):
     a, b = proxies.cluster
     a.vipctl("leader", "transfer", "a", "--wait")  # The node then has applied each change when its command returns.

@@ -82,6 +82,20 @@ static void a_vip_stays_without_a_better_node(void **state)
     assert_int_equal(plan(), 0);
 }
 
+static void a_vip_returns_to_the_node_that_it_has_left_early_despite_a_doubt(void **state)
+{
+    make_cluster(2);
+    struct vip *vip = add_vip(NODE_A);
+    vip->prev = NODE_B;
+    doubts[NODE_B] = 1;
+    assert_int_equal(plan(), 0);
+    vip->reason = REASON_HEALTH;
+    vip->cause.kind = CONDITION_CLIENTS_REFUSED;
+    assert_int_equal(plan(), 1);
+    stopped[NODE_B] = stopped[NODE_A];
+    assert_int_equal(plan(), 0);
+}
+
 static void an_early_move_displaces_no_vip(void **state)
 {
     make_cluster(2);
@@ -122,6 +136,7 @@ int main(void)
         cmocka_unit_test(a_group_leaves_together_with_the_cause),
         cmocka_unit_test(other_vips_stay),
         cmocka_unit_test(a_vip_stays_without_a_better_node),
+        cmocka_unit_test(a_vip_returns_to_the_node_that_it_has_left_early_despite_a_doubt),
         cmocka_unit_test(an_early_move_displaces_no_vip),
         cmocka_unit_test(nothing_draws_a_vip_to_the_stopped_server),
         cmocka_unit_test(a_failover_takes_the_stopped_server_as_its_last_choice),
