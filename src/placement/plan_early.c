@@ -90,7 +90,7 @@ static void exclude_for_unit(struct plan *plan, int unit)
     uint64_t *able = &plan->scratch->able[unit];
     uint64_t checks = get_checks_of_unit(plan, unit);
     uint64_t stopped = find_nodes_that_report(plan, checks);
-    int owner = plan->table->vips[unit].owner;
+    int owner = (int)plan->table->vips[unit].owner;
     int pin = plan_pin(plan, unit);
 
     if (stopped == 0 || (pin != owner && plan_in(stopped, pin))) {
@@ -114,7 +114,7 @@ static void exclude_for_unit(struct plan *plan, int unit)
 
 static void bar_from_owner(struct plan *plan, int slot, int other)
 {
-    int owner = plan->table->vips[other].owner;
+    int owner = (int)plan->table->vips[other].owner;
 
     if (owner != SLOT_NONE && plan_leader(plan, slot) != plan_leader(plan, other)) {
         plan->scratch->barred[plan_leader(plan, slot)] |= 1ull << owner;
