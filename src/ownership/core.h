@@ -242,6 +242,10 @@ bool core_may_hold(const struct core *core, int vip, time_ns now);
 /* Returns whether this node holds the stateless VIP, or is about to, by the link's decision instead of a lease. */
 bool core_holds_by_link(const struct core *core, int vip);
 bool core_holds_any_by_link(const struct core *core);
+/* Returns whether this node's probes of the stateless VIP must say that it cannot serve the VIP or its group. */
+bool core_probes_as_last_resort(const struct core *core, int vip);
+/* Returns whether the kernel goes on answering for the stateless VIP if this daemon hangs, because no other node could take over. */
+bool core_outlasts_hang(const struct core *core, int vip);
 /* Returns the member that serves the VIP with this address while the cluster gives it no holder, or SLOT_NONE. */
 int core_get_link_holder(const struct core *core, const struct addr *addr);
 /* Returns the member to which the VIP's owner has ceded it, or SLOT_NONE. */

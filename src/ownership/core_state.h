@@ -501,6 +501,11 @@ struct core
         uint8_t bidder;   /* one more than the slot of the node that has bid last */
     } ceding;
 
+    struct /* successor.c */
+    {
+        uint64_t lacking[BIT_WORDS]; /* the held stateless VIPs that no other node could take over */
+    } successor;
+
     struct /* hook.c */
     {
         struct waiting taking[VIPS_MAX];

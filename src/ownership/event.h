@@ -168,6 +168,7 @@ struct event
             struct addr addr;
             uint8_t mac[MAC_SIZE]; /* of the other host */
             bool probes; /* it claims nothing yet, it asks for the VIP before it takes it */
+            bool cannot_serve; /* Its probe says that it would take the stateless VIP only as a last resort. */
             bool of_mac; /* it uses the VIP's virtual MAC address, whatever its own address is */
             bool has_all; /* it answers for addresses that nobody has, too */
         } foreign;

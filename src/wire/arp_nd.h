@@ -28,6 +28,7 @@ struct arp_nd
     struct addr sender; /* ARP sender protocol address, IPv6 source; family 0 where unspecified (a probe, DAD) */
     struct addr target; /* ARP target protocol address, ND target */
     bool router, solicited, override; /* of an NA */
+    bool is_last_resort; /* It is a probe with the mark of arp_nd_mark_as_last_resort(). */
 };
 
 /* Positive outcome of arp_nd_parse: a frame of another kind. */
@@ -55,6 +56,10 @@ size_t arp_nd_build_arp(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_
 /* Asks who has the address `of`: a broadcast ARP request, or a solicitation to the solicited-node group. From an address of the same family, which
  * whoever answers learns; or, where from->family is 0, from nobody: an ARP probe (RFC 5227 1.1), duplicate address detection (RFC 4862 5.4.2). */
 size_t arp_nd_build_question(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *from, const struct addr *of);
+
+/* Marks a frame of arp_nd_build_question() as coming from a node that cannot serve the address, and would take it only if no
+ * other node does. The mark does not change how a kernel answers. */
+void arp_nd_mark_as_last_resort(uint8_t frame[ARP_ND_FRAME_MAX]);
 
 /* Unsolicited neighbour advertisement to all nodes (RFC 4861 7.2.6): override set, target link-layer option, sent from
  * the address itself. addr must be IPv6. router: whether the host forwards IPv6 on that link (a host that says no would

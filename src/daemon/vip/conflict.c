@@ -205,6 +205,13 @@ static bool probe_wanted(void *ud, uint16_t vip)
     return is_probing(detector, vip);
 }
 
+static bool is_last_resort_probe(void *ud, uint16_t vip)
+{
+    const struct conflict_detector *detector = ud;
+
+    return core_probes_as_last_resort(detector->context->core, vip);
+}
+
 /* ---------------------------------------------------------------- who has every address */
 
 /* An address of the VIP's subnet that nobody is known to have; family 0: there is none. */
@@ -259,9 +266,10 @@ static bool waits(struct conflict_detector *detector, int vip, const uint8_t mac
     return true;
 }
 
-static void tell_claim(struct conflict_detector *detector, const struct addr *addr, const uint8_t mac[MAC_SIZE], bool probes, bool of_mac)
+static void tell_claim(struct conflict_detector *detector, const struct addr *addr, const uint8_t mac[MAC_SIZE], bool probes, bool of_mac,
+                       bool cannot_serve)
 {
-    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = *addr, .probes = probes, .of_mac = of_mac}};
+    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = *addr, .probes = probes, .cannot_serve = cannot_serve, .of_mac = of_mac}};
 
     event.foreign.has_all = !of_mac && detector->judged.answered == (1u << NOBODYS) - 1 && is_judged(detector, mac);
     memcpy(event.foreign.mac, mac, MAC_SIZE);
@@ -274,13 +282,13 @@ static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
 
     if (bitset_test(detector->judged.waiting, vip)) {
         bitset_assign(detector->judged.waiting, vip, false);
-        tell_claim(detector, context_vip_addr(detector->context, vip), detector->judged.mac, false, false);
+        tell_claim(detector, context_vip_addr(detector->context, vip), detector->judged.mac, false, false, false);
     } else {
         tell_probe(detector, vip, moved, failed);
     }
 }
 
-static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6], const char *dev, bool probes)
+static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6], const char *dev, bool probes, bool is_last_resort)
 {
     struct conflict_detector *detector = ud;
     const struct addr in_table = address_in_table(detector, claimed, dev);
@@ -306,7 +314,7 @@ static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6
     bool is_held_back = !probes && is_probing(detector, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
     bitset_assign(detector->judged.waiting, vip, is_held_back);
     if (!is_held_back) {
-        tell_claim(detector, addr, mac, probes, false);
+        tell_claim(detector, addr, mac, probes, false, is_last_resort);
     }
 }
 
@@ -316,7 +324,7 @@ static void on_router(void *ud, const uint8_t mac[6])
 
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         if (context_owns_vip(detector->context, vip) && vmac_belongs_to_vip(vip, mac)) {
-            tell_claim(detector, &vip->address.addr, mac, false, true);
+            tell_claim(detector, &vip->address.addr, mac, false, true, false);
         }
     }
 }
@@ -434,7 +442,7 @@ int conflict_open(struct conflict_detector *detector)
 {
     static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message,
                                            .vrrp_frame = on_vrrp_frame};
-    static const struct probe_ops PROBE = {.wanted = probe_wanted, .over = on_probed};
+    static const struct probe_ops PROBE = {.wanted = probe_wanted, .is_last_resort = is_last_resort_probe, .over = on_probed};
     int rv = watch_init(&detector->watch, detector->context->loop, detector->context->workers[WORKER_KERNEL], &WATCH, detector);
     if (rv != 0) {
         return rv;

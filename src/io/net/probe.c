@@ -56,6 +56,25 @@ static void append(struct probe *probe, uint16_t key)
     probe->items[key].queued = true;
 }
 
+static bool send_question(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from, bool is_last_resort)
+{
+    struct device_address device;
+    uint8_t frame[ARP_ND_FRAME_MAX];
+
+    if (device_query_address(probe->handles.fd, dev, &device) < 0) {
+        return false;
+    }
+    if (!device.ethernet) {
+        return true;
+    }
+    size_t size = arp_nd_build_question(frame, device.mac, from, addr);
+    if (is_last_resort) {
+        arp_nd_mark_as_last_resort(frame);
+    }
+    (void)arp_budget_charge(probe->budget, uv_now(probe->handles.loop));
+    return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
+}
+
 static void go_on(struct probe *probe, uint16_t key)
 {
     struct item *item = &probe->items[key];
@@ -63,7 +82,7 @@ static void go_on(struct probe *probe, uint16_t key)
         item->active = false;
     } else if (item->left > 0) {
         item->left--;
-        if (probe_once(probe, item->dev, &item->addr, &item->from)) {
+        if (send_question(probe, item->dev, &item->addr, &item->from, probe->ops.is_last_resort(probe->ud, key))) {
             item->sent = true;
         }
         item->due_ms = uv_now(probe->handles.loop) + item->interval_ms;
@@ -125,18 +144,7 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
 
 bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from)
 {
-    struct device_address device;
-    uint8_t frame[ARP_ND_FRAME_MAX];
-
-    if (device_query_address(probe->handles.fd, dev, &device) < 0) {
-        return false;
-    }
-    if (!device.ethernet) {
-        return true;
-    }
-    size_t size = arp_nd_build_question(frame, device.mac, from, addr);
-    (void)arp_budget_charge(probe->budget, uv_now(probe->handles.loop));
-    return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
+    return send_question(probe, dev, addr, from, false);
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud)

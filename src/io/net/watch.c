@@ -238,7 +238,7 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
         probes = arp_nd_probes(&message, &claimed);
     }
     if ((claims || probes) && !watch->ops.own(watch->ud, message.mac)) {
-        watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes);
+        watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes, message.is_last_resort);
     }
     if (watch->ops.message != NULL && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.message(watch->ud, &message, dev);

@@ -8,6 +8,8 @@
 #include "table/track.h"
 #include "table/vip_texts.h"
 
+#define HANDICAP_TURNS 4 /* Every fit node has had its turn by then. */
+
 bool link_has_quorum_lease(const struct core *core, time_ns now)
 {
     return core_is_leased(core, now) && now < core->lease.supported_until;
@@ -112,6 +114,84 @@ bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_
     uint64_t missing = required & (is_holding ? core->health.failing : ~core->health.passing);
 
     return link != NULL && link->up && missing == 0 && are_tracked_links_up(core, vip);
+}
+
+bool link_may_hold_vip(const struct core *core, const struct vip *vip, bool is_holding)
+{
+    return link_can_serve_vip(core, vip, is_holding);
+}
+
+enum link_fitness link_get_fitness(const struct table *table, const struct vip *vip, int node, bool can_serve)
+{
+    bool is_drained = table->nodes[node].draining && !managed_is_vip_exempt_from_drain(table, vip, node);
+
+    if (can_serve) {
+        return is_drained ? LINK_DRAINED : LINK_FIT;
+    }
+    return is_drained ? LINK_DRAINED_AND_FAILING : LINK_FAILING;
+}
+
+static bool can_serve_slot(const struct core *core, unsigned slot)
+{
+    return link_can_serve_vip(core, &core->table->vips[slot], bit_get(core->agent.present, slot));
+}
+
+static bool do_all_checks_and_tracked_links_work(const struct core *core)
+{
+    FOR_FIRST(tracked, core->agent.report.tracked, core->agent.report.n_tracked) {
+        if (!tracked->up) {
+            return false;
+        }
+    }
+    return (core->health.running & core->table->required & ~core->health.passing) == 0;
+}
+
+static bool can_serve_with_group(const struct core *core, const struct vip *vip)
+{
+    /* A group may have thousands of VIPs, so a node without a fault does not look at the others. */
+    if (vip->group == SLOT_NONE || do_all_checks_and_tracked_links_work(core)) {
+        return can_serve_slot(core, (unsigned)(vip - core->table->vips));
+    }
+    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
+        if (core->table->vips[slot].group == vip->group && !can_serve_slot(core, slot)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum link_fitness get_own_fitness(const struct core *core, const struct vip *vip)
+{
+    return link_get_fitness(core->table, vip, core->slot, can_serve_with_group(core, vip));
+}
+
+unsigned link_get_handicap(const struct core *core, const struct vip *vip)
+{
+    switch (get_own_fitness(core, vip)) {
+    case LINK_FIT:
+        return 0;
+    case LINK_DRAINED:
+        return HANDICAP_TURNS;
+    case LINK_FAILING:
+        return HANDICAP_TURNS + 2;
+    case LINK_DRAINED_AND_FAILING:
+        return HANDICAP_TURNS + 4;
+    }
+    __builtin_unreachable();
+}
+
+bool link_yields_to_prober(const struct core *core, const struct vip *vip, int member)
+{
+    if (member == SLOT_NONE) {
+        return false;
+    }
+    return link_get_fitness(core->table, vip, member, true) < get_own_fitness(core, vip);
+}
+
+bool core_probes_as_last_resort(const struct core *core, int vip)
+{
+    return vip >= 0 && bit_get(core->link.governed, (unsigned)vip) &&
+           !can_serve_with_group(core, &core->table->vips[vip]);
 }
 
 static uint32_t find_weight(const struct prefer *prefers, unsigned n_prefers, int node)

@@ -6,6 +6,16 @@
 
 #include "ownership/core.h"
 
+/* How well a node suits a VIP, the best first. The planner has the same order (placement/plan_last_resort.c).
+ */
+enum link_fitness
+{
+    LINK_FIT,
+    LINK_DRAINED,
+    LINK_FAILING, /* A required check fails, or a tracked interface is down. */
+    LINK_DRAINED_AND_FAILING,
+};
+
 /* Returns whether this node has a lease that a majority is still renewing. A lease that it continues alone,
  * as in a pair or under a long promise, does not count. */
 bool link_has_quorum_lease(const struct core *core, time_ns now);
@@ -22,6 +32,21 @@ bool link_is_candidate(const struct core *core, const struct vip *vip);
 /* Returns whether the VIP's interfaces are up on this node, and its required checks pass. For a node that
  * `is_holding` the VIP, a check without a result counts as passed. */
 bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding);
+
+/* Returns whether this node may hold the VIP if no better node does. */
+bool link_may_hold_vip(const struct core *core, const struct vip *vip, bool is_holding);
+
+/* Returns the fitness of `node`, for which link_can_serve_vip() returns `can_serve`. */
+enum link_fitness link_get_fitness(const struct table *table, const struct vip *vip, int node,
+                                   bool can_serve);
+
+/* Returns how many more turns this node waits before it takes the VIP, because it is not fit for the VIP or
+ * its group. */
+unsigned link_get_handicap(const struct core *core, const struct vip *vip);
+
+/* Returns whether this node leaves the VIP to `member`, whose probe says that it can serve. `member` may be
+ * SLOT_NONE. */
+bool link_yields_to_prober(const struct core *core, const struct vip *vip, int member);
 
 /* Returns whether `node` goes before `other`: the owner first, then by preference, then by slot. */
 bool link_goes_before(const struct table *table, const struct vip *vip, int node, int other);

@@ -41,7 +41,7 @@ struct fixture
 
 static struct fixture *fx;
 
-static void foreign(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes)
+static void foreign(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes, bool is_last_resort)
 {
     if (probes) {
         fx->probes++;
