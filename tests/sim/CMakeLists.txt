@@ -4,7 +4,8 @@ file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 file(GLOB_RECURSE sim_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
   ${PROJECT_SOURCE_DIR}/src/placement/*.c ${PROJECT_SOURCE_DIR}/src/ownership/*.c ${PROJECT_SOURCE_DIR}/src/wire/*.c
   ${PROJECT_SOURCE_DIR}/src/io/raft/consensus*.c ${PROJECT_SOURCE_DIR}/src/io/raft/replica.c
-  ${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c)
+  ${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c ${PROJECT_SOURCE_DIR}/src/io/net/announce.c
+  ${PROJECT_SOURCE_DIR}/src/io/net/probe.c ${PROJECT_SOURCE_DIR}/src/io/net/arp_budget.c)
 list(APPEND sim_product ${PROJECT_SOURCE_DIR}/src/base/addr.c ${PROJECT_SOURCE_DIR}/src/base/duration.c ${PROJECT_SOURCE_DIR}/src/base/url.c ${PROJECT_SOURCE_DIR}/src/base/utf8.c
      ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/secret.c
      ${PROJECT_SOURCE_DIR}/src/base/base64.c ${PROJECT_SOURCE_DIR}/src/base/json_string.c ${PROJECT_SOURCE_DIR}/src/base/unit_message.c
@@ -15,7 +16,7 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_r
 function(simulator name)
   add_executable(${name} ${sim_sources} ${sim_product})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${CMAKE_CURRENT_SOURCE_DIR})
-  target_compile_definitions(${name} PRIVATE _GNU_SOURCE NODES_MAX=8 LINKS_MAX=16 LINK_NAMES_MAX=16 VIPS_MAX=64 SERVICES_MAX=4 PORTION_MIN=3 TABLE_HASH=256 HISTORY_MAX=32 HISTORY_NAMES_BYTES=256 KEPT_MAX=2 KEPT_BYTES_MAX=256
+  target_compile_definitions(${name} PRIVATE _GNU_SOURCE NODES_MAX=8 LINKS_MAX=16 LINK_NAMES_MAX=16 VIPS_MAX=128 SERVICES_MAX=4 PORTION_MIN=3 TABLE_HASH=256 HISTORY_MAX=32 HISTORY_NAMES_BYTES=256 KEPT_MAX=2 KEPT_BYTES_MAX=256
     SESSIONS_MAX=256 SESSIONS_HASH=512 SESSIONS_ANSWERS_BYTES=4096 RELEASE_EXCEPTIONS_MAX=4)
   target_compile_options(${name} PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/rules.h -Wall -Wextra -Wshadow
     -Wconversion -Wswitch-enum -Wvla -Wmissing-prototypes -Wno-unused-parameter -Werror=unused-result ${ARGN})

@@ -84,7 +84,7 @@ static void add_late(struct sim_node *node, int address)
 
 bool act_waits(const struct sim_node *node)
 {
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (node->flying[address] != 0) {
             return world.slow_kernel;
         }
@@ -246,6 +246,9 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
 
     if (action->type != ACT_LOG) {
         world_note("act", node->slot, (uint64_t)action->type, action->to);
+    }
+    if (world.clients && sender_execute(node, action)) {
+        return 1;
     }
     switch (action->type) {
     case ACT_HEARTBEAT:

@@ -129,7 +129,7 @@ static void falsify_heartbeat(struct heartbeat *beat)
     }
     for (; should_falsify_message() && beat->n_reaches < REACHES_MAX; beat->n_reaches++) {
         beat->reaches[beat->n_reaches] =
-            (struct reach_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
+            (struct reach_item){.vip = (uint16_t)chance_below(&world.liar, VIP_SLOTS),
                                 .reach = (uint8_t)chance_below(&world.liar, REACH_LAST + 1)};
     }
 }
@@ -215,7 +215,7 @@ static size_t falsify_health_report(const void *data, size_t len, uint8_t ret[FA
     }
     for (; should_falsify_message() && report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
         report.conflicts[report.n_conflicts] = (struct conflict_item){
-            .vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
+            .vip = (uint16_t)chance_below(&world.liar, VIP_SLOTS),
             .moved = chance_below(&world.liar, world.newest + 1),
             .obstacles = SINGLE_OBSTACLES[chance_below(&world.liar, SINGLE_OBSTACLES_N)]};
     }

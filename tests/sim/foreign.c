@@ -82,11 +82,26 @@ static void ask_other_nodes(const struct sim_node *node, int address)
     }
 }
 
+bool foreign_is_probe_wanted(const struct sim_node *node, int vip)
+{
+    return core_probing(node->core, vip) || core_asks_link(node->core, vip);
+}
+
+void foreign_end_probe(struct sim_node *node, int vip, uint64_t moved, bool failed)
+{
+    struct event event = {.type = EV_PROBE, .probe = {.vip = (uint16_t)vip, .moved = moved, .failed = failed}};
+
+    if (!failed && moved != 0) {
+        node->asked[vip] = moved;
+    }
+    node_event(node, &event);
+}
+
 static void go_on(struct sim_node *node, int vip, uint64_t own)
 {
     struct probing *probing = &node->probing[vip];
 
-    if (!core_probing(node->core, vip) && !core_asks_link(node->core, vip)) {
+    if (!foreign_is_probe_wanted(node, vip)) {
         probing->on = false;
     } else if (probing->left > 0) {
         probing->left--;
@@ -97,14 +112,11 @@ static void go_on(struct sim_node *node, int vip, uint64_t own)
         }
         ask_other_nodes(node, probing->address);
     } else {
-        struct event event = {.type = EV_PROBE,
-                              .probe = {.vip = (uint16_t)vip, .moved = probing->moved, .failed = !probing->sent}};
         probing->on = false;
         if (probing->sent && probing->moved != 0) {
-            node->asked[vip] = probing->moved;
             rivals_record_unanswered_probe(node, probing->address);
         }
-        node_event(node, &event);
+        foreign_end_probe(node, vip, probing->moved, !probing->sent);
     }
 }
 

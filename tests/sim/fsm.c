@@ -408,6 +408,9 @@ void fsm_found(struct sim_node *node)
         command.found.settings.range = timing_range_default();
         command.found.settings.min_lease = world.stalls && stalls_are_patient() ? MIN_LEASE_PATIENT : MIN_LEASE_AUTO;
     }
+    if (world.clients) {
+        clients_adjust_settings(&command.found.settings);
+    }
     command.found.n_nodes = (uint8_t)n;
     command.found.nodes = nodes;
     node->found_proposed = true;

@@ -7,7 +7,7 @@
 
 bool hooks_there(void)
 {
-    return world.seed % 6 == 5;
+    return world.seed % 6 == 5 && !world.clients;
 }
 
 /* The attributes that a VIP of such a seed has. */
@@ -95,7 +95,7 @@ static void end(struct sim_node *node, int vip, int kind)
 
 bool hooks_due(struct sim_node *node, uint64_t own)
 {
-    for (int vip = 0; hooks_there() && vip < VIPS_MAX; vip++) {
+    for (int vip = 0; hooks_there() && vip < VIP_SLOTS; vip++) {
         for (int kind = 0; kind < HOOKING_KINDS_N; kind++) {
             if (node->hooking[vip][kind].at != 0 && node->hooking[vip][kind].at <= own) {
                 end(node, vip, kind);
@@ -108,7 +108,7 @@ bool hooks_due(struct sim_node *node, uint64_t own)
 
 uint64_t hooks_next(const struct sim_node *node, uint64_t own)
 {
-    for (int vip = 0; hooks_there() && vip < VIPS_MAX; vip++) {
+    for (int vip = 0; hooks_there() && vip < VIP_SLOTS; vip++) {
         for (int kind = 0; kind < HOOKING_KINDS_N; kind++) {
             uint64_t at = node->hooking[vip][kind].at;
             own = at != 0 && at < own ? at : own;

@@ -18,7 +18,7 @@ static bool passes(const struct sim_node *node, int address)
     if (!RULE(N5)) {
         return true;
     }
-    if ((has_bit(kernel->by_link, address) || !RULE(S2)) && clock_own(node) < kernel->link_deadline) {
+    if (((kernel->by_link >> address & 1) || !RULE(S2)) && clock_own(node) < kernel->link_deadline) {
         return true;
     }
     return !kernel->fence || !(kernel->fenced >> address & 1) || clock_own(node) < kernel->lease_end;
@@ -125,13 +125,13 @@ void kernel_set_link_deadline(struct sim_node *node, uint64_t deadline)
     node->kernel.by_link = 0;
     FOR_USED_VIPS(slot, vip, stateless_get_vip_table(node)) {
         if (core_holds_by_link(node->core, slot)) {
-            node->kernel.by_link |= 1u << address_index(&vip->address.addr);
+            node->kernel.by_link |= ADDRESS_BIT(address_index(&vip->address.addr));
         }
     }
     oracle_all_holders(node);
 }
 
-void kernel_set(struct sim_node *node, uint32_t fenced)
+void kernel_set(struct sim_node *node, address_set fenced)
 {
     node->kernel.fenced = fenced;
     oracle_all_holders(node);
@@ -150,7 +150,7 @@ void kernel_attach(struct sim_node *node)
 /* The last deed of an orderly end. Where an address could not be removed, the fence stays, closed. */
 void kernel_detach_if_released(struct sim_node *node)
 {
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (node->kernel.addresses[address].present) {
             return;
         }
@@ -166,6 +166,15 @@ void kernel_reboot(struct sim_node *node)
     node->is_off = true;
 }
 
+static void send_announcement(const struct sim_node *node, int address)
+{
+    if (world.clients) {
+        segment_send_announcement(node->slot, address);
+    } else {
+        net_announce(node->slot, address);
+    }
+}
+
 void kernel_sent(struct sim_node *node, int address)
 {
     if (!passes(node, address)) {
@@ -174,7 +183,7 @@ void kernel_sent(struct sim_node *node, int address)
     world.stats->announcements++;
     world_note("announced", node->slot, (uint64_t)address, 0);
     if (kinds_is_address_shared(address)) {
-        net_announce(node->slot, address);
+        send_announcement(node, address);
         return;
     }
     if (RULE(N5) && clock_own(node) >= node->kernel.lease_end) {
@@ -187,7 +196,7 @@ void kernel_sent(struct sim_node *node, int address)
                            'a' + i);
         }
     }
-    net_announce(node->slot, address);
+    send_announcement(node, address);
 }
 
 /* ------------------------------------------------------------------ the daemon's hands (daemon/vip/kernel.c) */
@@ -203,13 +212,13 @@ static bool has_vip(const struct sim_node *node, int address)
 bool kernel_flush_one(struct sim_node *node)
 {
     node->adopted = 0;
-    for (int address = 0; address < ADDRS && RULE(N4); address++) {
+    for (int address = 0; address < world.n_addresses && RULE(N4); address++) {
         bool kept = node->kernel.fence && (node->kernel.fenced >> address & 1) && node->disk.term > 0;
         if (node->kernel.addresses[address].present && !kept) {
             (void)kernel_del(node, address, false);
             return true;
         }
-        node->adopted |= node->kernel.addresses[address].present ? 1u << address : 0;
+        node->adopted |= node->kernel.addresses[address].present ? ADDRESS_BIT(address) : 0;
     }
     return false;
 }
@@ -236,9 +245,9 @@ void kernel_finish_attaching(struct sim_node *node)
     node->attach_due = UINT64_MAX;
     node->awaits_fence = false;
     node->attached = true;
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (has_vip(node, address) || node->kernel.addresses[address].present) {
-            node->kernel.fenced |= 1u << address;
+            node->kernel.fenced |= ADDRESS_BIT(address);
         }
     }
     node->kernel.fence = true;
@@ -256,7 +265,7 @@ static void adopt_done(struct sim_node *node)
 
 void kernel_adopt_late(struct sim_node *node)
 {
-    for (int address = 0; address < ADDRS && !node->replica.caught_up; address++) {
+    for (int address = 0; address < world.n_addresses && !node->replica.caught_up; address++) {
         if (node->kernel.addresses[address].present) {
             (void)kernel_del(node, address, false);
         }
@@ -272,11 +281,11 @@ void kernel_adopt_late(struct sim_node *node)
 
 void kernel_adopt_take(struct sim_node *node, struct event *event)
 {
-    static struct addr list[ADDRS];
+    static struct addr list[ADDRS_MAX];
 
     event->disk.n_earlier = 0;
     event->disk.earlier = list;
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (!(node->adopted >> address & 1) || !node->kernel.addresses[address].present) {
             continue;
         }
@@ -293,7 +302,7 @@ void kernel_adopt_take(struct sim_node *node, struct event *event)
 void kernel_table_changed(struct sim_node *node)
 {
     const struct table *table = stateless_get_vip_table(node);
-    uint32_t fenced = 0;
+    address_set fenced = 0;
 
     if (node->fenced_changed == table->changed || node->phase < START_LINKS) {
         return;
@@ -306,20 +315,20 @@ void kernel_table_changed(struct sim_node *node)
         const struct vip *vip = &table->vips[i];
         int address = vip->used ? address_index(&vip->address.addr) : -1;
         if (address >= 0) {
-            fenced |= 1u << address;
+            fenced |= ADDRESS_BIT(address);
         }
     }
-    uint32_t fresh = fenced & ~node->vips_told;
+    address_set fresh = fenced & ~node->vips_told;
     node->vips_told = fenced;
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if ((node->kernel.fenced >> address & 1) && node->kernel.addresses[address].present) {
-            fenced |= 1u << address;
+            fenced |= ADDRESS_BIT(address);
         }
     }
     if (fenced != node->kernel.fenced && !node->awaits_fence && (!node->adopted || node->attached)) {
         kernel_set(node, fenced);
     }
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if ((fresh & ~node->adopted) >> address & 1 && node->kernel.addresses[address].present) {
             struct event event = {.type = EV_KERNEL};
             event.kernel.addr = address_of(address);
@@ -332,7 +341,7 @@ void kernel_table_changed(struct sim_node *node)
 /* What a process has asked for comes to be, also behind its end; the next one starts after that. */
 void kernel_carry_out(struct sim_node *node)
 {
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (node->flying[address] != 0) {
             node->flying[address] = 0;
             (void)kernel_add(node, address, false);
@@ -347,7 +356,7 @@ void kernel_release_all_vips(struct sim_node *node)
     if (node->kernel.fence) {
         kernel_lease(node, 0);
     }
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (node->kernel.addresses[address].present) {
             (void)kernel_del(node, address, true);
         }

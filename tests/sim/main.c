@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "blows.h"
 #include "sim.h"
 
 static const struct
@@ -40,11 +41,18 @@ static const char *USAGE =
     "  --pair             two nodes with an arbiter, which take over from each other\n"
     "  --stateless        some VIPs are stateless, and must be served without a quorum in the end\n"
     "  --kinds            as --stateless, and VIPs change their kind while hosts are cut off\n"
+    "  --clients          one blow at a time; clients with ARP caches judge the stateless VIPs; goes with --pair\n"
+    "  --arp-limit        as --clients, and the switch drops ARP above 15 frames a second\n"
+    "  --failing-servers  as --clients, and the VIPs require a check that some blows make fail\n"
+    "  --many-vips        as --clients, with 100 VIPs\n"
+    "  --fast-failover    as --clients --auto, and a power loss may cost 80 ms, and a stall nothing\n"
+    "  --blows NAME,...   as --clients, with only these blows (blows.c)\n"
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
     "  --long-leases      voters stay away until no further one may fail, and the others get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
+    "  --keep-going       go on after a seed that fails, and do not shorten its schedule\n"
     "  --want KIND        succeed when a violation of that kind is found, fail when none is; others are passed over\n"
     "  --like SEED        the cluster and faults of this seed are tried first, with one luck after the other\n"
     "  --choose           finds a seed for --like: one that shows the violation often, whatever the luck\n"
@@ -268,11 +276,13 @@ static int choose(uint64_t from, uint64_t to, const struct options *options, con
     return chosen == 0;
 }
 
-static int run_seeds(uint64_t from, uint64_t to, const struct options *options, const char *want, bool brief)
+static int run_seeds(uint64_t from, uint64_t to, const struct options *options, const char *want, bool brief,
+                     bool keeps_going)
 {
     struct sim_stats stats = {0};
     uint64_t hash = 0;
     double begun = cpu_seconds();
+    unsigned n_failed = 0;
 
     for (uint64_t seed = from; seed <= to; seed++) {
         enum violation violation = run_seed(seed, options, &schedule, false, &stats);
@@ -285,12 +295,19 @@ static int run_seeds(uint64_t from, uint64_t to, const struct options *options, 
                    (unsigned long long)seed, violation_text(violation), world.what);
             return 0;
         }
-        report_violation(seed, options, violation, !brief);
-        return 1;
+        report_violation(seed, options, violation, !brief && !keeps_going && !world.clients);
+        if (!keeps_going) {
+            return 1;
+        }
+        n_failed++;
     }
     print_stats(&stats, cpu_seconds() - begun, to - from + 1);
+    clients_print_outages();
     printf("hash %016llx\n", (unsigned long long)hash);
-    return want != NULL;
+    if (keeps_going) {
+        printf("failed seeds %u\n", n_failed);
+    }
+    return want != NULL || n_failed > 0;
 }
 
 int main(int argc, char **argv)
@@ -311,11 +328,14 @@ int main(int argc, char **argv)
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
         {"voters", no_argument, NULL, 'v'},        {"kinds", no_argument, NULL, 'K'},
-        {NULL, 0, NULL, 0},
+        {"clients", no_argument, NULL, 'C'},       {"arp-limit", no_argument, NULL, 'I'},
+        {"many-vips", no_argument, NULL, 'M'},     {"failing-servers", no_argument, NULL, 'E'},
+        {"blows", required_argument, NULL, 'B'},   {"fast-failover", no_argument, NULL, 'Q'},
+        {"keep-going", no_argument, NULL, 'g'},    {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
     uint64_t from = 1, to = 100, trace = 0, twice = 0, like = 0;
-    bool brief = false, chooses = false;
+    bool brief = false, chooses = false, keeps_going = false;
     char *dots;
     const char *want = NULL;
 
@@ -392,6 +412,27 @@ int main(int argc, char **argv)
         case 'Z':
             options.stateless = true;
             break;
+        case 'C':
+            options.clients.is_on = true;
+            break;
+        case 'I':
+            options.clients.is_on = options.clients.limits_arp = true;
+            break;
+        case 'M':
+            options.clients.is_on = options.clients.has_many_vips = true;
+            break;
+        case 'E':
+            options.clients.is_on = options.clients.fails_servers = true;
+            break;
+        case 'Q':
+            options.clients.is_on = options.clients.fails_over_fast = options.automatic = true;
+            break;
+        case 'B':
+            options.clients.is_on = true;
+            if (!blows_parse_names(optarg, &options.clients.blows)) {
+                return 2;
+            }
+            break;
         case 'O':
             options.takeovers = true;
             break;
@@ -406,6 +447,9 @@ int main(int argc, char **argv)
             break;
         case 'F':
             options.faulty = true;
+            break;
+        case 'g':
+            keeps_going = true;
             break;
         case 'q':
             brief = true;
@@ -445,5 +489,5 @@ int main(int argc, char **argv)
     if (like != 0 && found_like(like, &options, want)) {
         return 0;
     }
-    return twice != 0 ? run_twice(twice, &options) : run_seeds(from, to, &options, want, brief);
+    return twice != 0 ? run_twice(twice, &options) : run_seeds(from, to, &options, want, brief, keeps_going);
 }

@@ -42,7 +42,7 @@ bool modes_validate(const struct options *options)
         {"--reach", options->reach, 0},
         {"--slow-kernel", options->slow_kernel, MODE_FAILS_NODES},
         {"--restarts", options->restarts, MODE_FAILS_NODES},
-        {"--pair", options->pair, MODE_FAILS_NODES},
+        {"--pair", options->pair, options->clients.is_on ? MODE_PASSIVE : MODE_FAILS_NODES},
         {"--long-leases", options->long_leases, MODE_FAILS_NODES},
         {"--takeovers", options->takeovers, MODE_FAILS_NODES | MODE_SPLITS_LINK},
         {"--stateless", options->stateless, MODE_FAILS_NODES},
@@ -51,6 +51,7 @@ bool modes_validate(const struct options *options)
         {"--survival", options->survival, MODE_SCRIPTED},
         {"--voters", options->voters, MODE_SCRIPTED},
         {"--stalls", options->stalls, MODE_SCRIPTED},
+        {"--clients", options->clients.is_on, MODE_SCRIPTED},
         {"--loss", options->loss != 0, MODE_NEEDS_HEALTH},
         {"--faulty", options->faulty, MODE_NEEDS_HEALTH | MODE_FAILS_NODES},
     };

@@ -36,6 +36,9 @@ static bool is_cut(int from, int to, enum input_kind kind)
     if (has_bit(side, from) != has_bit(side, to)) {
         return true;
     }
+    if (kind == INPUT_ARP && world.clients) {
+        return false; /* The heartbeats have a network of their own. */
+    }
     return kind == INPUT_DATAGRAM || kind == INPUT_ARP ? world.cut[from][to] > 0
                                                        : world.cut_raft[from][to] > 0 || is_broken(from, to);
 }

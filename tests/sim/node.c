@@ -38,8 +38,10 @@ static uint64_t next_timer(const struct sim_node *node)
 
     own = node->adopt_due < own ? node->adopt_due : own;
     own = MIN(own, node->attach_due);
+    own = MIN(own, sender_get_due_time(node));
 
-    const int end = MAX(stateless_get_vip_table(node)->vips_end, ADDRS);
+    /* With --clients, sender.c announces and probes, and the kernel delays no addition. */
+    const int end = world.clients ? 0 : MAX(stateless_get_vip_table(node)->vips_end, ADDRS);
     for (int i = 0; i < end; i++) {
         if (i < VIPS_MAX && node->announcing[i].on && node->announcing[i].at < own) {
             own = node->announcing[i].at;
@@ -118,7 +120,7 @@ static void step(struct sim_node *node, struct event *event)
         kernel_adopt_take(node, event);
     }
     core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node), .error = node->disk_error});
-    event->unconnected = world.survival ? survival_get_unconnected_nodes(node) : 0;
+    event->unconnected = world.survival || world.clients ? survival_get_unconnected_nodes(node) : 0;
     event->has_exact_fence = true;
     event->is_realtime = true;
     event->has_two_voters = world.pair && node->consensus != NULL && consensus_get_other_voter(node->consensus) != 0;
@@ -384,7 +386,7 @@ static bool announce_due(struct sim_node *node, uint64_t own)
 {
     const struct settings *settings = &stateless_get_vip_table(node)->settings;
 
-    for (int i = 0; i < VIPS_MAX; i++) {
+    for (int i = 0; i < VIP_SLOTS; i++) {
         struct announcing *a = &node->announcing[i];
         if (!a->on || a->at > own) {
             continue;
@@ -420,7 +422,7 @@ static void renew(struct sim_node *node, uint64_t own)
 
 static bool flying_due(struct sim_node *node, uint64_t own)
 {
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (node->flying[address] == 0 || node->flying[address] > own) {
             continue;
         }
@@ -471,6 +473,9 @@ static bool timer(struct sim_node *node)
     if (node->checked.at != 0 && node->checked.at <= own) {
         ack_checked(node);
         return true;
+    }
+    if (world.clients) {
+        return sender_run_due_timer(node);
     }
     return flying_due(node, own) || hooks_due(node, own) || foreign_probe_due(node, own) || announce_due(node, own);
 }
@@ -525,6 +530,9 @@ void node_start(struct sim_node *node)
         return;
     }
     open_process(node);
+    if (world.clients) {
+        sender_open(node);
+    }
     table_init(node->table);
     memset(node->core, 0, core_size());
     core_init(node->core, node->id, node->run, node->table, clock_own(node));
@@ -574,6 +582,7 @@ static void start_on(struct sim_node *node)
 
 static void close_process(struct sim_node *node)
 {
+    sender_close(node);
     hello_end_process(node);
     disk_crash(node);
     consensus_free(node->consensus);

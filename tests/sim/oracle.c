@@ -32,7 +32,7 @@ void oracle_holders(int address)
 
 void oracle_all_holders(const struct sim_node *node)
 {
-    for (int address = 0; address < ADDRS; address++) {
+    for (int address = 0; address < world.n_addresses; address++) {
         if (kernel_holds(node, address)) {
             oracle_holders(address);
         }

@@ -117,7 +117,7 @@ static uint64_t choose_random_pause_ns(uint64_t min_units, uint64_t max_units)
 
 const char *pair_get_first_arbiter(void)
 {
-    return world.pair ? ARBITERS[world.seed % LENGTH(ARBITERS)] : "";
+    return world.pair && !world.clients ? ARBITERS[world.seed % LENGTH(ARBITERS)] : "";
 }
 
 void pair_start_mode(void)

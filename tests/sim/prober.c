@@ -120,7 +120,7 @@ static void probe_all_vips(struct sim_node *node)
     for (int i = 0; i < node->table->vips_end; i++) {
         const struct vip *vip = &node->table->vips[i];
         int host = vip->used && vip->owner != SLOT_NONE ? members_host_at(node->table, vip->owner) : -1;
-        if (host < 0) {
+        if (host < 0 || (world.clients && !net_is_link_open(node->slot, host))) {
             continue;
         }
         enum reach reach;
@@ -169,7 +169,7 @@ static void report_changed_isolation(struct sim_node *node)
 
 void prober_run_probes(void)
 {
-    if (world.calm) {
+    if (world.calm || world.clients) {
         subnet.change_at = UINT64_MAX;
         memset(subnet.partition, 0, sizeof subnet.partition);
         memset(subnet.drops_probes, 0, sizeof subnet.drops_probes);

@@ -80,7 +80,7 @@ static void choose_nodes(struct chance *c)
         shape = 0;
     }
     if (world.pair) {
-        shape = FIRST_PAIR_SHAPE + shape % N_PAIR_SHAPES;
+        shape = FIRST_PAIR_SHAPE + (world.clients ? 0 : shape % N_PAIR_SHAPES);
     }
     members = (unsigned)(SHAPES[shape].voters + SHAPES[shape].others);
     world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted;
@@ -175,6 +175,8 @@ static void dispatch(struct timer *timer)
             voters_handle_timer();
         } else if (world.stalls) {
             stalls_handle_timer();
+        } else if (world.clients) {
+            clients_handle_timer();
         } else {
             slow_disks_handle_timer();
         }
@@ -322,10 +324,11 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.survival = options->survival;
     world.stalls = options->stalls;
     world.voters = options->voters || is_any_rule_broken(SIM_RULE_L5_ACKS, SIM_RULE_L5_THIRD);
+    world.clients = options->clients.is_on;
     world.automatic = options->automatic || world.stalls || is_any_rule_broken(SIM_RULE_V2_CEILING, SIM_RULE_L7_CEILING);
-    world.scripted = world.slow_disks || world.survival || world.stalls || world.voters;
+    world.scripted = world.slow_disks || world.survival || world.stalls || world.voters || world.clients;
     world.script_done = false;
-    world.reach = options->reach || sim_broken[SIM_RULE_R1];
+    world.reach = options->reach || world.clients || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
     world.pair = options->pair || is_any_rule_broken(SIM_RULE_P1_CONTINUE, SIM_RULE_PLANNED_STOP);
     world.pair |= is_any_rule_broken(SIM_RULE_T2_LEASE, SIM_RULE_T3_ELECTION); /* They matter when a former only voter returns. */
@@ -333,7 +336,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION) || sim_broken[SIM_RULE_P1_ASK] ||
                       is_any_rule_broken(SIM_RULE_N8, SIM_RULE_N8_REMOVED);
     world.kinds = options->kinds || is_any_rule_broken(SIM_RULE_S4, SIM_RULE_S5);
-    world.stateless = options->stateless || world.kinds || is_any_rule_broken(SIM_RULE_S1, SIM_RULE_S3);
+    world.stateless = options->stateless || world.kinds || world.clients || is_any_rule_broken(SIM_RULE_S1, SIM_RULE_S3);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -370,6 +373,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
         stalls_start_mode(options->seconds);
     } else if (world.slow_disks) {
         slow_disks_start_mode();
+    } else if (world.clients) {
+        clients_start_mode(&options->clients);
     } else {
         client_open();
     }
@@ -379,7 +384,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     if (options->restarts) {
         restarts_start_mode();
     }
-    if (world.pair) {
+    if (world.pair && !world.clients) {
         script_reset_state();
         pair_start_mode();
     }

@@ -16,6 +16,10 @@
 
 #define SIM_NODES 7
 #define ADDRS 20      /* addresses that may become VIPs */
+#define ADDRS_MAX 100 /* the same with --many-vips */
+#define VIP_SLOTS 64  /* The VIPs of ADDRS addresses have lower slots than this. */
+#define CLIENTS_N 2
+#define SWITCH_FRAMES_PER_S 15
 #define US 1000ull
 #define INBOX_MAX 2048
 #define INBOX_NET_MAX 256 /* messages that wait for a node that does not run; more are lost */
@@ -26,6 +30,9 @@
 #define SESSIONS 3
 #define FAULTY_BYTES 16384 /* of a datagram or a report */
 #define IDS_MAX 256      /* that a cluster gives out */
+
+__extension__ typedef unsigned __int128 address_set;
+#define ADDRESS_BIT(address) ((address_set)1 << (address))
 
 /* ------------------------------------------------------------------ chance */
 
@@ -186,12 +193,12 @@ struct sim_address
 
 struct sim_kernel
 {
-    struct sim_address addresses[ADDRS];
+    struct sim_address addresses[ADDRS_MAX];
     bool fence;         /* attached */
-    uint32_t fenced;    /* the set of VIPs that the fence knows */
+    address_set fenced; /* the set of VIPs that the fence knows */
     uint64_t lease_end; /* own clock */
     uint32_t lease_epoch; /* the epoch in which that lease was granted */
-    uint32_t by_link;       /* the VIPs that pass until `link_deadline`, too */
+    address_set by_link;    /* the VIPs that pass until `link_deadline`, too */
     uint64_t link_deadline; /* own clock */
     bool link_up;
     uint64_t inherited_lease_end; /* The daemon stores it with the boot id, so it ends with the kernel. */
@@ -313,6 +320,7 @@ struct sim_node
     int32_t slew, slew_told, slew_seen; /* ppm; the node is told before it begins, and sees it before that (node.c) */
 
     bool disk_fails;
+    bool has_failed_server, should_drain; /* with --clients */
     bool fence_refused;     /* with --survival */
     uint16_t disk_error;    /* with --survival: the errno of its test writes */
     uint64_t disk_ns;       /* of a write, at most */
@@ -347,8 +355,8 @@ struct sim_node
     struct replica replica;
     bool found_proposed, started_raft;
     uint64_t fenced_changed;
-    uint32_t vips_told; /* addresses of VIPs that the core knows of */
-    uint32_t adopted; /* addresses that an earlier run left behind its fence, which is in force still */
+    address_set vips_told; /* addresses of VIPs that the core knows of */
+    address_set adopted; /* addresses that an earlier run left behind its fence, which is in force still */
     uint64_t adopt_due;
     bool attached; /* this run's fence is in force */
     bool awaits_fence;      /* With --slow-kernel, this run has not attached its fence yet. */
@@ -364,7 +372,7 @@ struct sim_node
     uint64_t shut_since; /* own clock */
     uint64_t shut_acked; /* voters that acked what was sent since */
     uint64_t sent_at[SENT_KEPT];
-    uint64_t flying[ADDRS]; /* when an addition under way is done, 0 = none */
+    uint64_t flying[ADDRS_MAX]; /* when an addition under way is done, 0 = none */
     struct { uint64_t at; struct datagram_message *datagram; } checked; /* V1_ATOMIC broken: acked at that time */
     struct call calls[16];
     uint64_t tokens;
@@ -433,6 +441,7 @@ struct world
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
     bool slow_disks, survival, voters; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
+    bool clients;   /* Stateless VIPs are judged as their clients do (clients.c). */
     bool stateless; /* some VIPs are stateless (stateless.c) */
     bool kinds;     /* VIPs change their kind (kinds.c) */
     bool takeovers; /* hosts are switched off, and an administrator takes over (takeovers.c) */
@@ -448,6 +457,7 @@ struct world
     bool faulty_elects; /* it votes for every candidate: all that is judged is that nobody ends or hangs */
 
     int n; /* hosts */
+    int n_addresses; /* ADDRS, except with --clients */
     bool roster; /* members and voters change */
     bool automatic; /* the cluster begins with `timing: auto` */
     bool stalls;    /* hosts stall regularly (stalls.c) */
@@ -597,6 +607,36 @@ void stateless_return_to_live_table(struct sim_node *node);
 bool stateless_begin_final_test(void);
 void stateless_handle_timer(void);
 
+/* clients.c */
+struct clients_options
+{
+    bool is_on, limits_arp, fails_servers, has_many_vips, fails_over_fast;
+    unsigned blows; /* a set of indexes in BLOWS, or 0 for all */
+};
+void clients_start_mode(const struct clients_options *options);
+void clients_handle_timer(void);
+void clients_adjust_settings(struct settings *settings);
+bool clients_is_stateless(int address);
+const char *clients_describe_phase(void);
+void clients_print_outages(void);
+
+/* segment.c */
+void segment_open(void);
+void segment_limit_arp(void);
+bool segment_connects(int client, int host);
+void segment_send_announcement(int host, int address);
+void segment_send_probe(int host, int address);
+/* Returns the host that answers the client's packet to the address, or SLOT_NONE. */
+int segment_send_to_vip(int client, int address);
+
+/* sender.c */
+void sender_open(struct sim_node *node);
+void sender_close(const struct sim_node *node);
+/* Executes an action that announces or probes a VIP. Returns false for all other actions. */
+bool sender_execute(struct sim_node *node, const struct action *action);
+uint64_t sender_get_due_time(const struct sim_node *node); /* by the node's clock, or UINT64_MAX */
+bool sender_run_due_timer(struct sim_node *node);          /* Returns whether one was due. */
+
 /* takeovers.c */
 void takeovers_start_mode(void);
 void takeovers_handle_timer(void);
@@ -701,7 +741,7 @@ void kernel_expire(struct sim_node *node, int address, uint64_t number);
 void kernel_removed(struct sim_node *node, int address); /* by somebody else */
 void kernel_lease(struct sim_node *node, uint64_t end);
 void kernel_set_link_deadline(struct sim_node *node, uint64_t deadline);
-void kernel_set(struct sim_node *node, uint32_t fenced);
+void kernel_set(struct sim_node *node, address_set fenced);
 void kernel_attach(struct sim_node *node);
 bool kernel_flush_one(struct sim_node *node);
 void kernel_adopt_attach(struct sim_node *node);
@@ -805,6 +845,8 @@ void foreign_comes(int address, uint64_t for_ns);
 void foreign_timer(int address, uint64_t number);
 void foreign_probe(struct sim_node *node, const struct action *action);
 bool foreign_probe_due(struct sim_node *node, uint64_t own); /* whether there was something */
+bool foreign_is_probe_wanted(const struct sim_node *node, int vip);
+void foreign_end_probe(struct sim_node *node, int vip, uint64_t moved, bool failed);
 void foreign_heard(struct sim_node *node, int from, int address, bool is_probe);
 void foreign_check_add(const struct sim_node *node, int vip);
 void foreign_step(struct sim_node *node, const struct event *event); /* before the core is stepped */
@@ -858,6 +900,7 @@ struct options
     bool trace;
     bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, long_leases, takeovers, stateless, kinds;
     bool automatic, stalls;
+    struct clients_options clients;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

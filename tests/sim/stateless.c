@@ -37,6 +37,9 @@ static struct
 
 bool stateless_has_address(int address)
 {
+    if (world.clients) {
+        return clients_is_stateless(address);
+    }
     return world.stateless && address % (world.seed % 2 == 0 ? 2 : 4) != 1;
 }
 

@@ -69,7 +69,8 @@ uint64_t survival_get_unconnected_nodes(const struct sim_node *node)
 
     for (int other = 0; other < world.n;
          other++) { /* Members do not change in this mode, so a host's number is its slot. */
-        if (!world.nodes[other].alive || world.cut_raft[node->slot][other] > 0) {
+        if (!world.nodes[other].alive || world.cut_raft[node->slot][other] > 0 ||
+            has_bit(world.apart, other) != has_bit(world.apart, node->slot)) {
             unconnected |= 1ull << other;
         }
     }

@@ -235,7 +235,7 @@ int address_index(const struct addr *addr)
 {
     int i = addr->bytes[3] - 100;
 
-    return addr->family == 4 && addr->bytes[0] == 10 && addr->bytes[2] == 0 && i >= 0 && i < ADDRS ? i : -1;
+    return addr->family == 4 && addr->bytes[0] == 10 && addr->bytes[2] == 0 && i >= 0 && i < ADDRS_MAX ? i : -1;
 }
 
 /* ------------------------------------------------------------------ begin and end */
@@ -278,6 +278,7 @@ void world_open(uint64_t seed, uint64_t luck, bool trace, struct sim_stats *stat
     world.liar.state = chances + 8;
     world.slow.state = chances + 9;
     world.faulty = -1;
+    world.n_addresses = ADDRS;
     world.now = 1000000000ull;
     net_open();
 }
