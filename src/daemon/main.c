@@ -21,6 +21,7 @@
 #include "daemon/services/services.h"
 #include "daemon/tools/clean.h"
 #include "daemon/tools/recover.h"
+#include "daemon/vip/input_filter.h"
 #include "io/control/access.h"
 #include "io/process/confine.h"
 #include "io/process/fd_store.h"
@@ -155,6 +156,7 @@ static int run(const char *path, struct config *config)
     fd_store_inherit();
     attachment_inherit();
     nftables_inherit();
+    input_filter_inherit();
     services_inherit();
     int rv = confine(config);
     if (rv) {

@@ -91,3 +91,9 @@ bool managed_is_vip_exempt_from_drain(const struct table *table, const struct vi
     return managed_is_vip_bound(table, vip) && has_bit(vip->settings.nodes, node) &&
            !table->nodes[node].removing;
 }
+
+bool managed_is_vip_only_translated(const struct table *table, const struct vip *vip)
+{
+    return streq(table_get_vip_string(table, vip, VIP_SET_MANAGED_BY), "kubernetes") &&
+           table_get_vip_string(table, vip, VIP_SET_PORTS)[0] != '\0';
+}

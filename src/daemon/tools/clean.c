@@ -10,6 +10,7 @@
 #include "base/heap.h"
 #include "io/balance/balance.h"
 #include "io/fence/fence.h"
+#include "io/fence/nft_input.h"
 #include "io/fence/nft_tables.h"
 #include "io/fence/tcx.h"
 #include "io/net/gateway.h"
@@ -72,6 +73,7 @@ static bool clean_fences(void)
         fprintf(stderr, "vipd: %s; run vipd --clean as root, after systemctl stop vipd\n", fence_error());
         is_clean = false;
     }
+    nft_input_delete_leftover();
     return is_clean;
 }
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "daemon/timer.h"
+#include "daemon/vip/input_filter.h"
 #include "daemon/vip/interim.h"
 #include "io/net/sockaddr.h"
 #include "table/timing.h"
@@ -43,6 +44,7 @@ struct kernel
     struct timer replace_timer;
     struct timer conversion_timer;
     struct intruder intruder;
+    struct input_filter *input_filter;
 };
 
 /* Limits how long the loop waits for one request to the kernel, so that heartbeats and acks are sent in time. */
@@ -327,6 +329,7 @@ static void on_check(void *ud)
     }
     fence_map_prune_strays(kernel->deps.map);
     fence_map_poll_interfaces(kernel->deps.map);
+    input_filter_update(kernel->input_filter);
     packet_fence_poll_drops(kernel->deps.fence);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
@@ -381,6 +384,7 @@ void kernel_table_changed(struct kernel *kernel)
         return;
     }
     kernel->fenced_changed = kernel->context->table->changed;
+    input_filter_update(kernel->input_filter);
     bool added = fence_map_table_changed(kernel->deps.map);
     if (kernel->keeps_earlier_fence && !adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
         kernel_replace_earlier_fence(kernel);
@@ -403,7 +407,7 @@ void kernel_table_changed(struct kernel *kernel)
 /* Whether the command changes nothing that the kernel has of VIPs: only how it is decided where they are. */
 static bool is_of_decisions(const struct command *command)
 {
-    return command->type == COMMAND_VIP_SET && !(command->vip_set.set & (IN_KERNEL | VIP_SET_ENABLED | VIP_SET_LEN | VIP_SET_TRACK));
+    return command->type == COMMAND_VIP_SET && !(command->vip_set.set & (IN_KERNEL | VIP_SET_ENABLED | VIP_SET_LEN | VIP_SET_TRACK | VIP_SET_MANAGED_BY | VIP_SET_STATELESS));
 }
 
 void kernel_skip_command(struct kernel *kernel, const struct command *command, uint64_t changed_before)
@@ -475,11 +479,13 @@ struct kernel *kernel_new(const struct context *context, const struct kernel_dep
     timer_init(&kernel->fence_timer, context, kernel);
     timer_init(&kernel->replace_timer, context, kernel);
     timer_init(&kernel->conversion_timer, context, kernel);
+    kernel->input_filter = input_filter_new(context);
     return kernel;
 }
 
 void kernel_free(struct kernel *kernel)
 {
+    input_filter_free(kernel->input_filter);
     free(kernel);
 }
 
@@ -598,4 +604,5 @@ void kernel_close(struct kernel *kernel)
         vip_routes_remove_all(kernel->deps.routes);
     }
     host_close(kernel->deps.host, kernel->left_behind);
+    input_filter_close(kernel->input_filter, kernel->left_behind);
 }

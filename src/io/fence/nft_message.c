@@ -306,6 +306,15 @@ void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key
     }
 }
 
+void nft_add_element(struct nft_batch *batch, const char *set, const void *key, uint32_t size)
+{
+    begin_message(batch, NFT_MSG_NEWSETELEM, NLM_F_CREATE, NFTA_SET_ELEM_LIST_TABLE);
+    put_string(batch, NFTA_SET_ELEM_LIST_SET, set);
+    begin_nest(batch, NFTA_SET_ELEM_LIST_ELEMENTS);
+    begin_nest(batch, NFTA_LIST_ELEM);
+    put_value(batch, NFTA_SET_ELEM_KEY, key, size);
+}
+
 void nft_add_chain(struct nft_batch *batch, const char *name)
 {
     begin_message(batch, NFT_MSG_NEWCHAIN, NLM_F_CREATE, NFTA_CHAIN_TABLE);
@@ -364,6 +373,13 @@ void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key)
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size)
 {
     put_payload_expression(batch, NFT_REG_1, base, offset, size);
+}
+
+void nft_load_conntrack(struct nft_batch *batch, enum nft_ct_keys key)
+{
+    begin_expression(batch, "ct");
+    put_be32(batch, NFTA_CT_DREG, NFT_REG_1);
+    put_be32(batch, NFTA_CT_KEY, key);
 }
 
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)

@@ -52,6 +52,9 @@ void nft_delete_table(struct nft_batch *batch);
 void nft_add_dynamic_set(struct nft_batch *batch, const char *name, uint32_t key_type, uint32_t key_size,
                          uint32_t capacity);
 
+/* Adds an element to a set. It may be there already. */
+void nft_add_element(struct nft_batch *batch, const char *set, const void *key, uint32_t size);
+
 void nft_add_chain(struct nft_batch *batch, const char *name);
 void nft_add_base_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority);
 
@@ -61,6 +64,7 @@ void nft_add_rule(struct nft_batch *batch, const char *chain);
 /* These expressions load a value into the first register. */
 void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key);
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size);
+void nft_load_conntrack(struct nft_batch *batch, enum nft_ct_keys key);
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags);
 void nft_load_extension_header(struct nft_batch *batch, uint8_t type, uint32_t offset, uint32_t size);
 

@@ -39,8 +39,8 @@ static void add_ports_of_service(struct selection *selection, const struct kube_
     if (selection->planner->input->has_kube_proxy && service->proxy_label != NULL) {
         planner_warn(
             selection->planner, service, REASON_IGNORED_BY_KUBE_PROXY,
-            "kube-proxy ignores a Service with the label %s. Unless another proxy serves it, its ports "
-            "lead to the node's own servers",
+            "kube-proxy ignores a Service with the label %s. Unless another proxy translates its ports, "
+            "its clients get no answer",
             service->proxy_label);
     }
     FOR_FIRST(port, service->ports, service->n_ports) {
@@ -129,8 +129,8 @@ static void fit_ranges(struct selection *selection)
     for (size_t i = 0; i < claim->n_holders; i++) {
         planner_warn(
             selection->planner, claim->holders[i], REASON_UNLISTED_PORTS_OPEN,
-            "%s has more than %d ranges of ports, so some ports between them are open, and lead to the "
-            "node's own servers. Use consecutive ports, several addresses, or a pool that has vip.ports",
+            "%s has more than %d ranges of ports, so some ports between them are open. A node port or a "
+            "host port among them answers at this address too. Use consecutive ports, or several addresses",
             ADDR_TEXT(&claim->addr), OPEN_PORTS_MAX);
     }
 }

@@ -2,8 +2,8 @@
 #define VIPD_KUBERNETES_DECIDE_PORTS_H
 
 /*
- * Derives a VIP's attribute `ports` from its Services. An open port without a rule of kube-proxy leads to the
- * node's own servers, so a Service that has such a port gets a Warning.
+ * Derives a VIP's attribute `ports` from its Services. The daemon's input filter drops what kube-proxy does
+ * not translate at these ports.
  */
 
 #include "kubernetes/decide/planner.h"

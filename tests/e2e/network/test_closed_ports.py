@@ -110,6 +110,13 @@ class Site:
             return sock.getsockname()[0]
 
 
+class TranslatedSite(Site):
+    """Its servers listen on all addresses."""
+
+    def listen(self, netns, address, port, protocol):
+        return super().listen(netns, "::" if ":" in address else "0.0.0.0", port, protocol)
+
+
 @contextlib.contextmanager
 def open_site(fence, n_nodes=1):
     with Cluster(n_nodes) as cluster, contextlib.ExitStack() as stack:
@@ -283,3 +290,48 @@ def test_a_node_without_a_packet_fence_reports_that_it_closes_nothing():
         eventually(lambda: list_findings(site.holder, "ports-not-closed", "doctor"), every=0.2)
         site.set_vips("--ports", "all")
         eventually(lambda: list_findings(site.holder, "ports-not-closed", "doctor"), [], every=0.2)
+
+
+def list_input_filters(node):
+    return [line for line in node.exec("nft", "list", "tables").stdout.splitlines() if "vipd-input" in line]
+
+
+def test_the_address_of_a_kubernetes_service_leads_only_to_translated_ports():
+    """Like kube-proxy, the rules translate to a pod in the host's network. The UDP port OPEN is translated for the sake of flush()."""
+    with Cluster(1) as cluster, contextlib.ExitStack() as stack:
+        stack.callback(os.sched_setaffinity, 0, os.sched_getaffinity(0))
+        cluster.start().wait_formed()
+        os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+        site, a = TranslatedSite(cluster, stack), cluster["a"]
+        a.exec("nft", "-f", "-", input=f"""table inet proxy {{
+            chain prerouting {{
+                type nat hook prerouting priority -100;
+                ip daddr {VIP4} meta l4proto {{ tcp, udp }} th dport {OPEN} dnat ip to {a.ip4}
+                ip6 daddr {VIP6} meta l4proto {{ tcp, udp }} th dport {OPEN} dnat ip6 to {a.ip6}
+            }}
+        }}""")
+        for prefix in (f"{VIP4}/16", f"{VIP6}/64"):
+            cluster.add_vip(prefix, "--ports", f"{PORTS},{CLOSED},{CLOSED}/udp,{CLOSED}/sctp")
+        for vip in VIPS:
+            site.wait_open(vip, CLOSED, TCP)
+        assert list_input_filters(a) == []
+
+        site.set_vips("--managed-by", "kubernetes")
+        for vip in VIPS:
+            eventually(lambda: site.is_open(vip, CLOSED, TCP), False, every=0.1)
+        assert_closed(site)
+        for vip in VIPS:
+            site.wait_open(vip, OPEN, TCP)
+            kernel.inside(cluster.client, lambda: ping(vip))
+            client_address = site.get_client_address(vip)
+            with site.listen(cluster.client, client_address, 53, UDP) as server, site.open_socket(a.netns, vip, UDP) as own:
+                own.bind((vip, 0))
+                own.sendto(b"q", (client_address, 53))
+                server.sendto(b"r", server.recvfrom(1)[1])
+                assert own.recv(1) == b"r"
+
+        site.set_vips("--ports", "all")
+        eventually(lambda: list_input_filters(a), [], every=0.1)
+        site.set_vips("--ports", PORTS)
+        eventually(lambda: list_input_filters(a), every=0.1)
+        assert a.terminate() == 0 and list_input_filters(a) == []
