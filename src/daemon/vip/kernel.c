@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "daemon/timer.h"
+#include "daemon/vip/fence_expiry.h"
 #include "daemon/vip/input_filter.h"
 #include "daemon/vip/interim.h"
 #include "io/net/sockaddr.h"
@@ -45,6 +46,7 @@ struct kernel
     struct timer conversion_timer;
     struct intruder intruder;
     struct input_filter *input_filter;
+    struct fence_expiry fence_expiry;
 };
 
 /* Limits how long the loop waits for one request to the kernel, so that heartbeats and acks are sent in time. */
@@ -330,6 +332,7 @@ static void on_check(void *ud)
     fence_map_prune_strays(kernel->deps.map);
     fence_map_poll_interfaces(kernel->deps.map);
     input_filter_update(kernel->input_filter);
+    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence);
     packet_fence_poll_drops(kernel->deps.fence);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
@@ -385,6 +388,7 @@ void kernel_table_changed(struct kernel *kernel)
     }
     kernel->fenced_changed = kernel->context->table->changed;
     input_filter_update(kernel->input_filter);
+    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence);
     bool added = fence_map_table_changed(kernel->deps.map);
     if (kernel->keeps_earlier_fence && !adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
         kernel_replace_earlier_fence(kernel);

@@ -11,6 +11,8 @@
  *
  * A stateless VIP that the host holds by the link's decision has a deadline of its own, and passes until then (rule S2).
  *
+ * Once the daemon is gone and the address of a stateless VIP has expired, that VIP is not filtered at all (is_abandoned()).
+ *
  * Always pass: announcements of others (a node must see who took over), packets from a VIP's new owner, packets to it; also where this host
  * only passes them on, for containers, machines behind its bridges and the like.
  *
@@ -93,6 +95,16 @@ struct
     __type(key, struct fence_key);
     __type(value, struct fence_vip_links);
 } vip_links SEC(".maps");
+
+/* The stateless VIPs. The values mean nothing. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, FENCE_VIPS_MAX);
+    __type(key, struct fence_key);
+    __type(value, __u8);
+} stateless SEC(".maps");
 
 /* The key is the interface's index. */
 struct
@@ -224,12 +236,44 @@ static __always_inline bool yields(struct __sk_buff *skb, __u32 filter)
     return true;
 }
 
+static __always_inline bool may_have_address(const struct fence_key *vip)
+{
+    __u32 zero = 0;
+    const __u8 *state = bpf_map_lookup_elem(&kernel_has, vip);
+    if (!state || *state == FENCE_KERNEL_HAS) {
+        return true;
+    }
+    volatile __u64 *end = bpf_map_lookup_elem(&lifetime, &zero);
+    return *state == FENCE_KERNEL_EXPIRES && (!end || bpf_ktime_get_boot_ns() < *end);
+}
+
+/* Returns whether a VIP is stateless, and both its address and the daemon are gone. Another program may then serve it from this host. */
+static __always_inline bool is_abandoned(const struct fence_key *vip)
+{
+    const __u32 key = FENCE_LEASE_DAEMON_END;
+    volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
+    if (!end || bpf_ktime_get_boot_ns() < *end) {
+        return false;
+    }
+    return bpf_map_lookup_elem(&stateless, vip) && !may_have_address(vip);
+}
+
+/* Returns the set's value for work->key, or NULL if that address is not filtered. */
+static __always_inline __u8 *look_up_vip(const struct work *work)
+{
+    __u8 *here = bpf_map_lookup_elem(&vips, &work->key);
+    if (!here || is_abandoned(&work->key)) {
+        return NULL;
+    }
+    return here;
+}
+
 static __always_inline __u8 *vip4(struct work *work, __be32 addr)
 {
     work->key.family = 4;
     work->key.addr[0] = FRONT(addr);
     work->key.addr[1] = 0;
-    return bpf_map_lookup_elem(&vips, &work->key);
+    return look_up_vip(work);
 }
 
 /* A link-local address is a VIP only on one interface. Its key has the interface's index as zone, as addr_with_zone() writes it. */
@@ -245,7 +289,7 @@ static __always_inline __u8 *vip6(const struct __sk_buff *skb, struct work *work
     work->key.family = 6;
     work->key.addr[0] = prefix;
     work->key.addr[1] = addr[1];
-    return bpf_map_lookup_elem(&vips, &work->key);
+    return look_up_vip(work);
 }
 
 /* Whether the host may not speak as this VIP now. */
@@ -271,13 +315,7 @@ static __always_inline bool is_wrong_mac(const struct work *work, const __u8 *he
 /* Whether this kernel would take what comes for the VIP that was looked up last. */
 static __always_inline bool is_local(const struct work *work)
 {
-    __u32 zero = 0;
-    const __u8 *state = bpf_map_lookup_elem(&kernel_has, &work->key);
-    if (!state || *state == FENCE_KERNEL_HAS) {
-        return true;
-    }
-    volatile __u64 *end = bpf_map_lookup_elem(&lifetime, &zero);
-    return *state == FENCE_KERNEL_EXPIRES && (!end || bpf_ktime_get_boot_ns() < *end);
+    return may_have_address(&work->key);
 }
 
 /* A VIP's packet that comes in is another host's. The mark stays with it, so that it may leave again; what this host, or a translation of
@@ -449,7 +487,7 @@ static __always_inline bool is_for_absent_vip(struct __sk_buff *skb, struct work
     work->key.addr[0] = work->relay.destination.words[0];
     work->key.addr[1] = work->relay.destination.words[1];
     if (!work->leased) {
-        return !is_local(work);
+        return !is_local(work) && !is_abandoned(&work->key);
     }
     /* The lifetime is ignored, because it does not cover adopted addresses until their first renewal. */
     const __u8 *state = bpf_map_lookup_elem(&kernel_has, &work->key);

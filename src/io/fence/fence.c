@@ -116,6 +116,7 @@ static int note_programs(struct fence *fence)
                                                                skeleton->progs.vipd_out_bare};
     struct bpf_program *first[PROGRAMS_N];
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
+    fence->stateless_fd = bpf_map__fd(skeleton->maps.stateless);
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
     fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
     fence->kept_fd = bpf_map__fd(skeleton->maps.kept);
@@ -324,6 +325,11 @@ void fence_set_lease(struct fence *fence, uint64_t end_boottime_ns)
 void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns)
 {
     __atomic_store_n(&fence->lease[FENCE_LEASE_LINK_END], fence->sealed ? 0 : end_boottime_ns, __ATOMIC_RELEASE);
+}
+
+void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns)
+{
+    __atomic_store_n(&fence->lease[FENCE_LEASE_DAEMON_END], end_boottime_ns, __ATOMIC_RELEASE);
 }
 
 /* The tcx programs of a daemon that has ended yield to the tc filters only for an older version, which may be unable to detach them. */

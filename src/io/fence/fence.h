@@ -146,6 +146,10 @@ uint64_t fence_lease(const struct fence *fence);
 /* Sets until when the VIPs with FENCE_HERE_BY_LINK pass without a lease, in the same way. */
 void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns);
 
+/* Replaces the set of stateless VIPs. After the daemon's deadline, the fence ignores those whose addresses have expired. Returns 0 or -errno. */
+NODISCARD int fence_replace_stateless_vips(struct fence *fence, const struct addr *vips, size_t n);
+void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns);
+
 /* Closes the gate for good: what sets the lease afterwards sets nothing. For a node that ends. */
 void fence_seal(struct fence *fence);
 

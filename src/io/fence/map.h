@@ -40,6 +40,7 @@ enum fence_lease
     FENCE_LEASE_N_KEPT, /* the number of entries in the map `kept` (kept_map.h) */
     FENCE_LEASE_HAS_PORT_RULES, /* 1 if the map `ports` has entries (ports_map.h) */
     FENCE_LEASE_N_WATCHED, /* the number of entries in the map `watched` (watched_map.h) */
+    FENCE_LEASE_DAEMON_END, /* CLOCK_BOOTTIME in ns: from then on, the daemon counts as gone */
     FENCE_LEASE_N
 };
 

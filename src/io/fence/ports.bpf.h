@@ -180,7 +180,7 @@ static __always_inline enum ports_progress ports_read_headers(struct __sk_buff *
         return PORTS_PASS;
     }
     const __u8 *state = bpf_map_lookup_elem(&kernel_has, &work->vip);
-    if (state && *state == FENCE_KERNEL_HAS_NOT) {
+    if ((state && *state == FENCE_KERNEL_HAS_NOT) || is_abandoned(&work->vip)) {
         return PORTS_PASS;
     }
     return work->vip.family == 6 ? ports_skip_extension_headers(skb, work) : PORTS_GO_ON;

@@ -34,10 +34,10 @@ static int vips_fail(int r)
 
 /* The set as it is in the kernel, sorted; keys has room for FENCE_VIPS_MAX. The map is asked and not a copy of ours, so
  * that a half-done replacement needs no care. */
-static int vips_read(const struct fence *fence, struct fence_key *keys, uint8_t *values, uint32_t *ret_n)
+static int vips_read(int fd, struct fence_key *keys, uint8_t *values, uint32_t *ret_n)
 {
     uint32_t n = FENCE_VIPS_MAX, cursor = 0;
-    int r = bpf_map_lookup_batch(fence->vips_fd, NULL, &cursor, keys, values, &n, NULL);
+    int r = bpf_map_lookup_batch(fd, NULL, &cursor, keys, values, &n, NULL);
     if (r < 0 && r != -ENOENT) { /* which says: that was all */
         return vips_fail(r);
     }
@@ -72,7 +72,7 @@ struct replacement
     uint8_t values[FENCE_VIPS_MAX];
 };
 
-static int vips_replace(struct fence *fence, struct replacement *work, const struct addr *vips, size_t n)
+static int vips_replace(struct fence *fence, int fd, struct replacement *work, const struct addr *vips, size_t n)
 {
     uint32_t n_wanted = (uint32_t)n, n_actual = 0;
     for (size_t i = 0; i < n; i++) {
@@ -82,7 +82,7 @@ static int vips_replace(struct fence *fence, struct replacement *work, const str
         }
     }
     qsort(work->wanted, n_wanted, sizeof(work->wanted[0]), key_compare);
-    int r = vips_read(fence, work->actual, work->values, &n_actual);
+    int r = vips_read(fd, work->actual, work->values, &n_actual);
     if (r < 0) {
         return r;
     }
@@ -90,16 +90,16 @@ static int vips_replace(struct fence *fence, struct replacement *work, const str
     uint32_t n_surplus = keys_minus(work->surplus, n_actual, work->wanted, n_wanted);
     uint32_t n_missing = keys_minus(work->wanted, n_wanted, work->actual, n_actual);
     /* Deleting first makes room; what leaves is no VIP any more, and what comes is on no interface yet. */
-    for (uint32_t i = 0; i < n_surplus; i++) {
+    for (uint32_t i = 0; i < n_surplus && fd == fence->vips_fd; i++) {
         (void)bpf_map_delete_elem(fence->kernel_has_fd, &work->surplus[i]); /* should it be a VIP again, it is not known */
         (void)bpf_map_delete_elem(fence->vip_links_fd, &work->surplus[i]);  /* The VIP may have no entry. */
     }
     if (n_surplus) {
-        r = bpf_map_delete_batch(fence->vips_fd, work->surplus, &n_surplus, NULL);
+        r = bpf_map_delete_batch(fd, work->surplus, &n_surplus, NULL);
     }
     if (r == 0 && n_missing) {
         memset(work->values, 0, n_missing);
-        r = bpf_map_update_batch(fence->vips_fd, work->wanted, work->values, &n_missing, NULL);
+        r = bpf_map_update_batch(fd, work->wanted, work->values, &n_missing, NULL);
     }
     tell_change(fence);
     if (r) {
@@ -108,7 +108,7 @@ static int vips_replace(struct fence *fence, struct replacement *work, const str
     return 0;
 }
 
-int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n)
+static int replace_set(struct fence *fence, int fd, const struct addr *vips, size_t n)
 {
     if (n > FENCE_VIPS_MAX) {
         return vips_fail(-E2BIG);
@@ -117,8 +117,19 @@ int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n)
     if (!work) {
         return vips_fail(-ENOMEM);
     }
-    int r = vips_replace(fence, work, vips, n);
+    int err = vips_replace(fence, fd, work, vips, n);
     free(work);
+    return err;
+}
+
+int fence_replace_stateless_vips(struct fence *fence, const struct addr *vips, size_t n)
+{
+    return replace_set(fence, fence->stateless_fd, vips, n);
+}
+
+int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n)
+{
+    int r = replace_set(fence, fence->vips_fd, vips, n);
     if (r == 0) {
         fence->vips_set = true;
     }

@@ -16,6 +16,7 @@ import kernel
 from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, wait_until
 from reported import list_findings
+from restarts import client_can_ping
 from waits import eventually
 
 VIP4, VIP6, OTHER_VIP = "10.77.1.1", "fd77::1:1", "10.77.1.2"
@@ -335,3 +336,24 @@ def test_the_address_of_a_kubernetes_service_leads_only_to_translated_ports():
         site.set_vips("--ports", PORTS)
         eventually(lambda: list_input_filters(a), every=0.1)
         assert a.terminate() == 0 and list_input_filters(a) == []
+
+
+def test_the_fence_of_a_killed_daemon_gives_up_only_stateless_vips():
+    """Another program then adds the addresses, as kube-vip would. The third VIP was stateless until just before the kill."""
+    once_stateless = "10.77.1.3"
+    with Cluster(1) as cluster, contextlib.ExitStack() as stack:
+        cluster.start().wait_formed()
+        site, a = Site(cluster, stack), cluster["a"]
+        for prefix in (f"{VIP4}/16", f"{VIP6}/64", f"{once_stateless}/16"):
+            cluster.add_vip(prefix, "--stateless", "yes", "--ports", PORTS)
+        cluster.add_vip(f"{OTHER_VIP}/16")
+        a.vipctl("vip", "set", once_stateless, "--stateless", "no", "--wait")
+        a.kill()
+        for vip in (*VIPS, OTHER_VIP, once_stateless):
+            wait_until(lambda: not a.has(vip), f"{vip} has expired", every=0.1)
+            a.exec("ip", "address", "add", vip, "dev", "eth0", *(["nodad"] if ":" in vip else []))
+        for vip in VIPS:
+            wait_until(lambda: client_can_ping(cluster, vip), f"{vip} answers")
+            with site.listen(a.netns, vip, CLOSED, TCP) as server:
+                exchange(*site.connect(cluster.client, site.get_client_address(vip), server))
+        assert not client_can_ping(cluster, OTHER_VIP) and not client_can_ping(cluster, once_stateless)
