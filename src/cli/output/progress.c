@@ -578,7 +578,11 @@ static void tell_stopped(struct cli *cli, const struct vipd_value *row)
         say(cli, "  vipctl maintenance resume %-11s%s\n", returned ? "--retry" : "--done",
                returned ? "runs the command there again" : "treats the command as done");
     }
-    say(cli, "  vipctl maintenance abort             cancels the maintenance; then vipctl undrain %s\n", node);
+    if (ran) {
+        say(cli, "  vipctl maintenance abort             cancels the maintenance; then vipctl undrain %s\n", node);
+    } else {
+        say(cli, "  vipctl maintenance abort             cancels the maintenance and undrains %s, so VIPs may move back\n", node);
+    }
 }
 
 static void tell_paused(struct cli *cli, const struct vipd_value *row)

@@ -185,6 +185,11 @@ const char *words_find_similar_command(const char *first, const char *second, ch
 {
     char group[WORDS_NAME_SIZE];
 
+    if (streq(first, "failover") || streq(first, "switchover")) {
+        /* These words resemble `takeover`, which can lose changes. */
+        text_copy(ret, WORDS_NAME_SIZE, "vip move");
+        return ret;
+    }
     if (find_similar_first_word(first, group) == NULL) {
         return NULL;
     }

@@ -243,6 +243,7 @@ static void test_the_most_similar_name_is_suggested(void **state)
 {
     static const char *const lines[][2] = {
         {"vipctl stauts", "there is no command \"stauts\"; did you mean \"status\"?"},
+        {"vipctl failover web", "there is no command \"failover\"; did you mean \"vip move\"?"},
         {"vipctl vip lst", "there is no command \"vip lst\"; did you mean \"vip list\"?"},
         {"vipctl vpi list", "there is no command \"vpi\"; did you mean \"vip list\"?"},
         {"vipctl vip xyzzy", "there is no command \"vip xyzzy\""},
