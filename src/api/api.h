@@ -281,6 +281,8 @@ void api_unknown(struct control_reply *ret);
 
 /* No leader now: exit code 4, to be tried again by the client's library. */
 void api_no_quorum(const struct api_view *view, struct control_reply *ret);
+/* If the refusal that api_no_quorum() has made is due to unreachable nodes, this function rewords it to name them. */
+void api_name_missing_nodes(const struct api_view *view, struct value_arena *arena, struct control_reply *refusal);
 
 /* What applying the command would say, and what would follow, in `arena`. */
 struct api_effects api_trial(const struct api_view *view, const struct command *command, struct value_arena *arena, struct outcome *ret);

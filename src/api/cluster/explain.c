@@ -14,6 +14,7 @@
 #include "api/request/argument.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
+#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "api/service/service_explain.h"
@@ -75,6 +76,30 @@ static struct value *because(const struct api_call *call, int slot, const struct
                                                                                             : condition_get_message(candidate->step, VIEW_PLACEMENT));
 }
 
+/* The planner has no say while the link decides who holds a VIP. */
+static void put_nodes_of_link_holder(const struct api_call *call, struct value *result, int holder)
+{
+    struct value *rows = value_array(call->arena);
+    uint32_t n_owned[NODES_MAX] = { 0 };
+
+    api_count_vips_per_node(call->table, n_owned);
+    FOR_EACH_NODE(slot, node, call->table) {
+        enum condition_kind step = CONDITION_NO_LEASE;
+        const char *why = "running, but another node holds the VIP";
+
+        if (slot == holder) {
+            step = CONDITION_NONE;
+            why = "no other host answers for the VIP";
+        } else if (node->id != call->daemon->id && !has_bit(call->daemon->heard, slot)) {
+            why = "unreachable";
+        }
+        value_push(call->arena, rows,
+                   value_row(call->arena, "node %s, owner %d, chosen %d, because %s, cause %s, vips %u, weight %jd", node->name, slot == holder,
+                             slot == holder, why, condition_get_code(step, VIEW_PLACEMENT), n_owned[slot], (int64_t)0));
+    }
+    value_fill(call->arena, result, "nodes %p", rows);
+}
+
 static void put_candidates(const struct api_call *call, struct value *result, int slot)
 {
     struct plan_candidate candidates[NODES_MAX];
@@ -89,7 +114,11 @@ static void put_candidates(const struct api_call *call, struct value *result, in
                              candidates[i].step == CONDITION_NONE || candidates[i].step == CONDITION_LAST_RESORT, because(call, slot, &candidates[i]),
                              condition_get_code(candidates[i].step, VIEW_PLACEMENT), candidates[i].load, (int64_t)candidates[i].weight));
     }
-    value_fill(call->arena, result, "nodes %p", rows);
+    if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
+        put_nodes_of_link_holder(call, result, api_get_link_holder(call->view, slot));
+    } else {
+        value_fill(call->arena, result, "nodes %p", rows);
+    }
     if (n > 0) {
         static const char *const of[] = { "cluster", "group", "vip" };
         _Static_assert(LENGTH(of) == PLAN_FAILBACK_VIP + 1, "each source of a failback mode has a name");
@@ -98,6 +127,15 @@ static void put_candidates(const struct api_call *call, struct value *result, in
         cluster_failback(call->scratch->plan.failback_ms, mode);
         value_fill(call->arena, result, "failback %p", value_row(call->arena, "mode %s, of %s", mode, of[call->scratch->plan.failback_of]));
     }
+}
+
+/* Without a quorum, a node knows only its own results. Returns the set with this node if its check has that result. */
+static uint64_t find_own_result(const struct api_call *call, int check, enum damping_verdict verdict)
+{
+    const struct core *core = call->daemon->holder != NULL ? call->daemon->holder : call->core;
+    int self = table_node_by_id(call->table, call->daemon->id);
+
+    return self != SLOT_NONE && core_own_check(core, check) == verdict ? 1ull << self : 0;
 }
 
 /* The checks that the VIP has, its own, its group's and the nodes', and what they say: {name, required, passes, fails}. */
@@ -111,9 +149,16 @@ static void put_checks(const struct api_call *call, struct value *result, const 
     }
     FOR_BITS(at, table_checks_of(call->table, vip)) {
         const struct check *check = &call->table->checks[at];
+        uint64_t passing = check->passing & admitted;
+        uint64_t failing = check->failing & admitted;
+
+        if (!api_has_quorum(call->view)) {
+            passing = find_own_result(call, at, DAMPING_PASSES);
+            failing = find_own_result(call, at, DAMPING_FAILS);
+        }
         value_push(call->arena, rows,
                    value_row(call->arena, "name %s, required %d, passes %p, fails %p", check->spec.name, check->spec.weight == 0,
-                             api_list_node_names(call, check->passing & admitted), api_list_node_names(call, check->failing & admitted)));
+                             api_list_node_names(call, passing), api_list_node_names(call, failing)));
     }
     value_fill(call->arena, result, "checks %p", rows);
 }
@@ -166,7 +211,11 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
     put_candidates(call, result, slot);
     put_checks(call, result, &call->table->vips[slot]);
     value_fill(call->arena, result, "kernel_errors %p", api_explain_kernel_errors(call, &call->table->vips[slot]));
-    return value_fill(call->arena, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reachability(call, slot));
+    struct value *reachability = api_explain_reachability(call, slot);
+    if (!api_has_quorum(call->view)) {
+        reachability = value_string(call->arena, "Reachable: unknown, because this node has no quorum");
+    }
+    return value_fill(call->arena, result, "hosts %p, asked %p", about_hosts(call, slot), reachability);
 }
 
 /* Appends a row that describes one requirement for holding VIPs, and whether the node meets it. */

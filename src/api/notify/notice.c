@@ -14,6 +14,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/status/doctor.h"
+#include "api/status/summary.h"
 #include "api/request/link_holder.h"
 #include "api/vip/served.h"
 #include "base/buffer.h"
@@ -182,6 +183,15 @@ static void write_current_problems(const struct notice *notice, struct buffer *t
     const struct listed_finding *problem = api_list_problems(&call, notice->receiver);
     if (problem == NULL) {
         buffer_append(text, "  No problems\n");
+    }
+    bool has_vip_filter = notice->receiver->vips[0] != '\0' || notice->receiver->groups[0] != '\0' ||
+                          notice->receiver->nodes[0] != '\0';
+    if (notice->is_about_quorum && !has_vip_filter) {
+        const struct summary summary = api_summarise_problems(&call, problem);
+
+        if (summary.text != NULL) {
+            buffer_print(text, "  %s\n", summary.text);
+        }
     }
     for (; problem != NULL; problem = problem->next) {
         if (!problem->is_duplicate) {

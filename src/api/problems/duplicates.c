@@ -19,9 +19,21 @@ static bool repeats_problem(const struct finding *later, const struct finding *e
     return false;
 }
 
+static bool lacks_quorum(const struct listed_finding *problems)
+{
+    for (const struct listed_finding *problem = problems; problem != NULL; problem = problem->next) {
+        if (problem->details.cause == PROBLEM_NO_QUORUM) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void api_mark_duplicate_problems(struct listed_finding *problems)
 {
     for (struct listed_finding *later = problems; later != NULL; later = later->next) {
+        /* The summary of a lost quorum says which VIPs are served. */
+        later->is_duplicate = later->details.cause == PROBLEM_SERVED_WITHOUT_QUORUM && lacks_quorum(problems);
         for (const struct listed_finding *earlier = problems; earlier != later; earlier = earlier->next) {
             later->is_duplicate |= repeats_problem(&later->details, &earlier->details);
         }

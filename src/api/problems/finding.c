@@ -174,7 +174,8 @@ void api_append_finding_rows(const struct api_call *call, const struct listed_fi
     }
 }
 
-const char *api_join_node_names(const struct api_call *call, uint64_t nodes, unsigned max)
+static const char *join_node_names(const struct api_call *call, uint64_t nodes, unsigned max,
+                                   const char *conjunction)
 {
     unsigned n_nodes = (unsigned)__builtin_popcountll(nodes);
     unsigned n_shown = n_nodes > max + 1 ? max : n_nodes;
@@ -187,14 +188,24 @@ const char *api_join_node_names(const struct api_call *call, uint64_t nodes, uns
         if (i == 0) {
             separator = "";
         } else if (i == n_nodes - 1) {
-            separator = " and ";
+            separator = conjunction;
         }
         names = api_format(call, "%s%s%s", names, separator, call->table->nodes[node].name);
     }
     if (n_nodes > n_shown) {
-        return api_format(call, "%s and %u more", names, n_nodes - n_shown);
+        return api_format(call, "%s%s%u more", names, conjunction, n_nodes - n_shown);
     }
     return names;
+}
+
+const char *api_join_node_names(const struct api_call *call, uint64_t nodes, unsigned max)
+{
+    return join_node_names(call, nodes, max, " and ");
+}
+
+const char *api_join_alternative_nodes(const struct api_call *call, uint64_t nodes, unsigned max)
+{
+    return join_node_names(call, nodes, max, " or ");
 }
 
 const char *api_format_since_time(const struct api_call *call, int64_t since_ms)

@@ -29,7 +29,7 @@ struct listed_finding
 {
     struct finding details;
     const char *message;
-    bool is_duplicate; /* An earlier problem of the list reports the same fault. */
+    bool is_duplicate; /* Another problem of the list reports the same fault. */
     struct listed_finding *next;
 };
 
@@ -83,6 +83,9 @@ void api_append_finding_rows(const struct api_call *call, const struct listed_fi
 /* Returns the names of the nodes in the bit set `nodes` as a string like "a, b and 3 more". The list is cut
  * after `max` names, unless that would leave out only one. */
 const char *api_join_node_names(const struct api_call *call, uint64_t nodes, unsigned max);
+
+/* Works like api_join_node_names(), but returns a string like "a, b or c". */
+const char *api_join_alternative_nodes(const struct api_call *call, uint64_t nodes, unsigned max);
 
 /* Returns a string like " since 08:04:50", with the date unless it is today's. Returns "" if the Unix time
  * `since_ms` is not positive. */

@@ -124,6 +124,6 @@ void api_diagnose_keeping(const struct api_call *call)
                  api_format(call, "a move of %s from this node keeps no open connections, because %s",
                             format_names(call, &by_limit[limit]),
                             keeping_describe_limit((enum keeping_limit)limit)),
-                 "they are treated as with an exclusive VIP; see docs/configure/stateless.md");
+                 "clients must reconnect after a move; see docs/configure/stateless.md");
     }
 }

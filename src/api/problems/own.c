@@ -105,8 +105,13 @@ static struct value *collect_failing_check_outputs(const struct api_call *call)
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
         bool fails = call->daemon->checks[slot].runs && core_own_check(call->core, slot) == DAMPING_FAILS;
         if (fails || has_bit(call->daemon->units.failed_checks, slot)) {
-            value_put_string(call->arena, failing, call->table->checks[slot].spec.name,
-                             call->daemon->checks[slot].detail);
+            const struct api_check *check = &call->daemon->checks[slot];
+            const char *output = check->detail;
+
+            if (fails && check->passed) {
+                output = "its last run passed, but it has not passed for long enough yet";
+            }
+            value_put_string(call->arena, failing, call->table->checks[slot].spec.name, output);
         }
     }
     return failing;

@@ -5,32 +5,56 @@
 #include "api/problems/finding.h"
 #include "api/problems/without_quorum.h"
 #include "table/format.h"
+#include "table/stateless.h"
 
 #define LISTED_SILENT_NODES_MAX 8
 #define SUGGESTED_NODES_MAX 2
 
-/*
- * Adds a problem if this node listens at a different address from the one that the cluster has on record for
- * it. `self` is this node's index in the node table. Returns whether a problem was added.
- */
-static bool diagnose_listen_address_mismatch(const struct api_call *call, int self)
+/* Why this node has no quorum. */
+enum loss_kind
+{
+    LOSS_PEER_SILENT,
+    LOSS_TAKEOVER_UNFINISHED,
+    LOSS_ELECTION_STUCK,
+    LOSS_NOT_ACKNOWLEDGED,
+    LOSS_MISCONFIGURED, /* The node listens at the wrong address, or only UDP is blocked. */
+    LOSS_VOTERS_SILENT,
+};
+
+struct loss
+{
+    enum loss_kind kind;
+    uint64_t others; /* all other nodes */
+    uint64_t silent; /* the voters among them whose heartbeats do not arrive */
+    uint64_t absent; /* the nodes that a takeover must name */
+    int n_voters;
+    int n_reached;
+    int n_needed;
+};
+
+/* Returns whether this node listens at a different address from the one that the cluster has on record. */
+static bool has_wrong_address(const struct api_call *call)
 {
     const struct endpoint *here = call->daemon->listen;
-    const struct endpoint *known = self == SLOT_NONE ? here : &call->table->nodes[self].at;
+    int self = table_node_by_id(call->table, call->daemon->id);
 
-    if (here == NULL || !core_caught_up(call->core) || endpoint_equal(here, known)) {
-        return false;
-    }
-    const char *name = call->table->nodes[self].name;
+    return here != NULL && self != SLOT_NONE && core_caught_up(call->core) &&
+           !endpoint_equal(here, &call->table->nodes[self].at);
+}
+
+static void add_wrong_address_problem(const struct api_call *call)
+{
+    const struct endpoint *here = call->daemon->listen;
+    const struct node *self = &call->table->nodes[table_node_by_id(call->table, call->daemon->id)];
+
     api_add_problem(
         call, "address", PROBLEM_LISTEN_ADDRESS,
         api_format(
             call,
             "stop vipd on %s, run vipctl node set %s --address %s on another node, then start vipd again",
-            name, name, ENDPOINT_TEXT(here)),
-        "node %s listens at %s, but the cluster expects it at %s, so other nodes cannot reach it", name,
-        ENDPOINT_TEXT(here), ENDPOINT_TEXT(known));
-    return true;
+            self->name, self->name, ENDPOINT_TEXT(here)),
+        "node %s listens at %s, but the cluster expects it at %s, so other nodes cannot reach it", self->name,
+        ENDPOINT_TEXT(here), ENDPOINT_TEXT(&self->at));
 }
 
 /* Returns whether this node would have a quorum if the voters that it reaches only by TCP could also be
@@ -40,63 +64,6 @@ static bool is_quorum_blocked_by_udp(const struct api_call *call, uint64_t silen
     uint64_t maybe_down = silent & ~call->daemon->connected;
 
     return __builtin_popcountll(call->table->voters & ~maybe_down) >= n_needed;
-}
-
-/* Says what the loss of the quorum means for the VIPs. Unless it is connected to them by TCP, this node
- * cannot tell whether the `silent` voters are down or only unreachable. */
-static const char *describe_effect_of_silent_voters(const struct api_call *call, uint64_t silent,
-                                                    int n_needed)
-{
-    int n_silent = __builtin_popcountll(silent);
-    const char *names = api_join_node_names(call, silent, LISTED_SILENT_NODES_MAX);
-
-    uint32_t long_lease_ms = core_get_long_lease_ms(call->core, call->now);
-    if (long_lease_ms > 0) {
-        return api_format(call,
-                          "This node keeps its VIPs for another %u s, because it has a long lease. Do not "
-                          "restart vipd here, or they go down. The other VIPs may be down.",
-                          long_lease_ms / 1000);
-    }
-    if (n_silent < n_needed) {
-        return api_format(call, "All VIPs may be down, because no quorum is possible without %s.", names);
-    }
-    if (is_quorum_blocked_by_udp(call, silent, n_needed)) {
-        uint64_t running = silent & call->daemon->connected;
-        return api_format(call, "The VIPs may be up elsewhere, because %s %s running.",
-                          api_join_node_names(call, running, LISTED_SILENT_NODES_MAX),
-                          __builtin_popcountll(running) == 1 ? "is" : "are");
-    }
-    return api_format(
-        call,
-        "If %s %s down, all VIPs are down. If only the network to %s has failed, the VIPs may be up there.",
-        names, n_silent == 1 ? "is" : "are", n_silent == 1 ? "it" : "them");
-}
-
-/* Adds the command that ends the wait for the `absent` nodes, and what it may cost. */
-static void advise_takeover(const struct api_call *call, uint64_t absent, struct finding *finding)
-{
-    if (call->table->format < EPOCH_FORMAT) {
-        return;
-    }
-    const char *command = api_format_takeover_command(call, absent);
-    finding->command = api_format(call, "%s  # only if switched off", command);
-    finding->advice = api_format(call,
-                                 "%s A takeover brings the VIPs up without these nodes, but loses the "
-                                 "changes that only they have stored.",
-                                 finding->advice);
-}
-
-static void add_unfinished_takeover_problem(const struct api_call *call, struct finding *finding)
-{
-    finding->effect = "All VIPs are down.";
-    finding->advice = "Start the nodes that are down, or repair the network.";
-    advise_takeover(call, call->daemon->unconnected, finding);
-    api_add_quorum_finding(
-        call,
-        api_format(call, "%s has no quorum: a takeover is waiting for %s", call->daemon->node,
-                   api_join_node_names(call, call->table->epoch.awaited & call->daemon->unconnected,
-                                       LISTED_SILENT_NODES_MAX)),
-        finding);
 }
 
 /* Returns whether the running nodes elect no leader, although this node's table makes them a majority. The
@@ -110,13 +77,161 @@ static bool is_election_stuck(const struct api_call *call, uint64_t others)
            __builtin_popcountll(call->table->voters & ~absent) >= majority_of(call->table->voters);
 }
 
-static void add_stuck_election_problem(const struct api_call *call, struct finding *finding)
+static struct loss analyse_loss(const struct api_call *call)
 {
-    const char *names = api_join_node_names(call, call->daemon->unconnected, LISTED_SILENT_NODES_MAX);
+    const struct api_daemon *daemon = call->daemon;
+    struct loss loss = {.absent = daemon->unconnected};
 
-    finding->effect = "All VIPs may be down. This node's list of voters may be outdated.";
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (!streq(node->name, daemon->node)) {
+            loss.others |= 1ull << slot;
+        }
+    }
+    loss.silent = call->table->voters & loss.others & ~daemon->heard;
+    loss.n_voters = __builtin_popcountll(call->table->voters);
+    loss.n_reached = loss.n_voters - __builtin_popcountll(loss.silent);
+    loss.n_needed = loss.n_voters / 2 + 1;
+
+    if (api_is_pair_peer_silent(call)) {
+        loss.kind = LOSS_PEER_SILENT;
+    } else if ((call->table->epoch.awaited & daemon->unconnected) != 0) {
+        loss.kind = LOSS_TAKEOVER_UNFINISHED;
+    } else if (!has_wrong_address(call) && is_election_stuck(call, loss.others)) {
+        loss.kind = LOSS_ELECTION_STUCK;
+    } else if (loss.n_reached >= loss.n_needed) {
+        loss.kind = LOSS_NOT_ACKNOWLEDGED;
+    } else if (has_wrong_address(call) || is_quorum_blocked_by_udp(call, loss.silent, loss.n_needed)) {
+        loss.kind = LOSS_MISCONFIGURED;
+    } else {
+        loss.kind = LOSS_VOTERS_SILENT;
+        loss.absent |= loss.silent & ~daemon->connected;
+    }
+    return loss;
+}
+
+/* Returns the command that ends the wait for the absent nodes, or NULL if the cluster's format has none. */
+static const char *format_takeover(const struct api_call *call, const struct loss *loss)
+{
+    return call->table->format >= EPOCH_FORMAT ? api_format_takeover_command(call, loss->absent) : NULL;
+}
+
+struct quorum_wait api_find_quorum_wait(const struct api_call *call)
+{
+    const struct loss loss = analyse_loss(call);
+    int peer = table_node_by_id(call->table, call->daemon->pair.peer_id);
+    uint64_t awaited = call->table->epoch.awaited & loss.absent;
+
+    switch (loss.kind) {
+    case LOSS_PEER_SILENT:
+        if (peer == SLOT_NONE) {
+            break;
+        }
+        return (struct quorum_wait){1ull << peer, 1, api_format_takeover_from_peer(call)};
+    case LOSS_TAKEOVER_UNFINISHED:
+        return (struct quorum_wait){awaited, __builtin_popcountll(awaited), format_takeover(call, &loss)};
+    case LOSS_ELECTION_STUCK:
+        return (struct quorum_wait){loss.absent, __builtin_popcountll(loss.absent),
+                                    format_takeover(call, &loss)};
+    case LOSS_VOTERS_SILENT:
+        return (struct quorum_wait){loss.silent, loss.n_needed - loss.n_reached,
+                                    format_takeover(call, &loss)};
+    case LOSS_NOT_ACKNOWLEDGED:
+    case LOSS_MISCONFIGURED:
+        break;
+    }
+    return (struct quorum_wait){0};
+}
+
+const char *api_advise_on_quorum_wait(const struct api_call *call, const struct quorum_wait *wait,
+                                      bool is_only_for_changes)
+{
+    int n_missing = __builtin_popcountll(wait->missing);
+    const char *nodes = api_join_node_names(call, wait->missing, LISTED_SILENT_NODES_MAX);
+
+    if (wait->n_needed == 1) {
+        nodes = api_join_alternative_nodes(call, wait->missing, LISTED_SILENT_NODES_MAX);
+    } else if (wait->n_needed < n_missing) {
+        nodes = api_format(call, "%d of %s", wait->n_needed, nodes);
+    }
+    if (wait->takeover == NULL) {
+        return api_format(call, "Start %s, or repair the network.", nodes);
+    }
+    return api_format(call, "Start %s. If %s switched off%s, run:", nodes,
+                      n_missing == 1 ? "it is" : "they are all",
+                      is_only_for_changes ? " and you need to make changes" : "");
+}
+
+/* Says what the loss of the quorum means for the VIPs that need one. Unless it is connected to them by TCP,
+ * this node cannot tell whether the silent voters are down or only unreachable. */
+static const char *describe_effect_of_silent_voters(const struct api_call *call, const struct loss *loss)
+{
+    int n_silent = __builtin_popcountll(loss->silent);
+    const char *names = api_join_node_names(call, loss->silent, LISTED_SILENT_NODES_MAX);
+    const char *vip = api_name_vip_that_needs_quorum(call);
+
+    uint32_t long_lease_ms = core_get_long_lease_ms(call->core, call->now);
+    if (long_lease_ms > 0) {
+        return api_format(call,
+                          "This node keeps its %ss for another %u s, because it has a long lease. Do not "
+                          "restart vipd here, or they go down. The other %ss may be down.",
+                          vip, long_lease_ms / 1000, vip);
+    }
+    if (n_silent < loss->n_needed) {
+        return api_format(call, "All %ss may be down, because no quorum is possible without %s.", vip, names);
+    }
+    if (is_quorum_blocked_by_udp(call, loss->silent, loss->n_needed)) {
+        uint64_t running = loss->silent & call->daemon->connected;
+        return api_format(call, "The %ss may be up elsewhere, because %s %s running.", vip,
+                          api_join_node_names(call, running, LISTED_SILENT_NODES_MAX),
+                          __builtin_popcountll(running) == 1 ? "is" : "are");
+    }
+    return api_format(
+        call,
+        "If %s %s down, all %ss are down. If only the network to %s has failed, the VIPs may be up there.",
+        names, n_silent == 1 ? "is" : "are", vip, n_silent == 1 ? "it" : "them");
+}
+
+/* Adds the command that ends the wait for the absent nodes, and what it may cost. */
+static void advise_takeover(const struct api_call *call, const struct loss *loss, struct finding *finding)
+{
+    const char *command = format_takeover(call, loss);
+
+    if (command == NULL) {
+        finding->advice = api_format(call,
+                                     "%s If the voters are lost for good, create a cluster of one node with "
+                                     "vipd --recover (see docs/reference/without-quorum.md).",
+                                     finding->advice);
+        return;
+    }
+    finding->command = api_format(call, "%s  # only if switched off", command);
+    finding->advice = api_format(
+        call, "%s A takeover %s without these nodes, but loses the changes that only they have stored.",
+        finding->advice, stateless_covers_all_vips(call->table) ? "allows changes" : "brings the VIPs up");
+}
+
+static void add_unfinished_takeover_problem(const struct api_call *call, const struct loss *loss,
+                                            struct finding *finding)
+{
+    finding->effect = api_format(call, "All %ss are down.", api_name_vip_that_needs_quorum(call));
     finding->advice = "Start the nodes that are down, or repair the network.";
-    advise_takeover(call, call->daemon->unconnected, finding);
+    advise_takeover(call, loss, finding);
+    api_add_quorum_finding(call,
+                           api_format(call, "%s has no quorum: a takeover is waiting for %s",
+                                      call->daemon->node,
+                                      api_join_node_names(call, call->table->epoch.awaited & loss->absent,
+                                                          LISTED_SILENT_NODES_MAX)),
+                           finding);
+}
+
+static void add_stuck_election_problem(const struct api_call *call, const struct loss *loss,
+                                       struct finding *finding)
+{
+    const char *names = api_join_node_names(call, loss->absent, LISTED_SILENT_NODES_MAX);
+
+    finding->effect = api_format(call, "All %ss may be down. This node's list of voters may be outdated.",
+                                 api_name_vip_that_needs_quorum(call));
+    finding->advice = "Start the nodes that are down, or repair the network.";
+    advise_takeover(call, loss, finding);
     api_add_quorum_finding(call,
                            api_format(call, "%s has no quorum%s: it finds no leader, and does not reach %s",
                                       call->daemon->node, api_format_since_time(call, finding->since_ms),
@@ -124,67 +239,74 @@ static void add_stuck_election_problem(const struct api_call *call, struct findi
                            finding);
 }
 
-/* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
- * and the way out. `others` are the slots of all other nodes. If this node listens at the wrong address, or
- * only UDP is blocked, another problem already gives the remedy. */
-static void add_no_quorum_problem(const struct api_call *call, uint64_t others, int64_t since_ms,
-                                  bool has_wrong_address)
+static void add_unacknowledged_problem(const struct api_call *call, const struct loss *loss,
+                                       struct finding *finding)
 {
-    const struct api_daemon *daemon = call->daemon;
-    uint64_t silent = call->table->voters & others & ~daemon->heard;
-    int n_voters = __builtin_popcountll(call->table->voters);
-    int n_reached = n_voters - __builtin_popcountll(silent);
-    int n_needed = n_voters / 2 + 1;
-    const char *since = api_format_since_time(call, since_ms);
-    struct finding finding = {.check = "quorum", .cause = PROBLEM_NO_QUORUM, .since_ms = since_ms};
+    const char *vip = api_name_vip_that_needs_quorum(call);
 
-    if (api_is_pair_peer_silent(call)) {
-        api_add_silent_peer_problem(call, since_ms);
-        return;
+    finding->cause = PROBLEM_NOT_ACKNOWLEDGED;
+    if (core_is_leased(call->core, call->now)) {
+        finding->effect = api_format(
+            call, "This node keeps its lease for now. The %ss of the other nodes may be down.", vip);
+    } else {
+        finding->effect = api_format(
+            call, "This node holds no %s. If the other nodes have no quorum either, all %ss are down.", vip,
+            vip);
     }
-    if ((call->table->epoch.awaited & daemon->unconnected) != 0) {
-        add_unfinished_takeover_problem(call, &finding);
-        return;
-    }
-    if (!has_wrong_address && is_election_stuck(call, others)) {
-        add_stuck_election_problem(call, &finding);
-        return;
-    }
-    if (n_reached >= n_needed) {
-        finding.cause = PROBLEM_NOT_ACKNOWLEDGED;
-        finding.effect =
-            core_is_leased(call->core, call->now)
-                ? "This node keeps its lease for now. The VIPs of the other nodes may be down."
-                : "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
-        finding.command = api_format(call, "vipctl status  # on %s",
-                                     api_join_node_names(call, others, SUGGESTED_NODES_MAX));
-        api_add_quorum_finding(
-            call,
-            api_format(call,
-                       "%s has no quorum%s: it reaches %d of %d voters, but too few of them "
-                       "acknowledge its heartbeats",
-                       daemon->node, since, n_reached, n_voters),
-            &finding);
-        return;
-    }
-    finding.effect = describe_effect_of_silent_voters(call, silent, n_needed);
-    finding.command =
-        api_format(call, "vipctl status  # on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
-    if (!has_wrong_address && !is_quorum_blocked_by_udp(call, silent, n_needed)) {
-        finding.advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
-                         "and UDP to vipd's port (7400 by default).";
-        if (call->table->format < EPOCH_FORMAT) {
-            finding.advice = api_format(call,
-                                        "%s If the voters are lost for good, create a cluster of one node "
-                                        "with vipd --recover (see docs/reference/without-quorum.md).",
-                                        finding.advice);
-        }
-        advise_takeover(call, (silent & ~daemon->connected) | daemon->unconnected, &finding);
+    finding->command = api_format(call, "vipctl status  # on %s",
+                                  api_join_node_names(call, loss->others, SUGGESTED_NODES_MAX));
+    api_add_quorum_finding(call,
+                           api_format(call,
+                                      "%s has no quorum%s: it reaches %d of %d voters, but too few of them "
+                                      "acknowledge its heartbeats",
+                                      call->daemon->node, api_format_since_time(call, finding->since_ms),
+                                      loss->n_reached, loss->n_voters),
+                           finding);
+}
+
+/* If this node is misconfigured, another problem already gives the remedy. */
+static void add_silent_voters_problem(const struct api_call *call, const struct loss *loss,
+                                      struct finding *finding)
+{
+    finding->effect = describe_effect_of_silent_voters(call, loss);
+    finding->command = api_format(call, "vipctl status  # on %s",
+                                  api_join_node_names(call, loss->silent, SUGGESTED_NODES_MAX));
+    if (loss->kind == LOSS_VOTERS_SILENT) {
+        finding->advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
+                          "and UDP to vipd's port (7400 by default).";
+        advise_takeover(call, loss, finding);
     }
     api_add_quorum_finding(call,
                            api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
-                                      daemon->node, since, n_reached, n_voters, n_needed),
-                           &finding);
+                                      call->daemon->node, api_format_since_time(call, finding->since_ms),
+                                      loss->n_reached, loss->n_voters, loss->n_needed),
+                           finding);
+}
+
+/* Adds the problem that this node has no quorum: which voters are missing, what that means for the VIPs, and
+ * the way out. */
+static void add_no_quorum_problem(const struct api_call *call, const struct loss *loss, int64_t since_ms)
+{
+    struct finding finding = {.check = "quorum", .cause = PROBLEM_NO_QUORUM, .since_ms = since_ms};
+
+    switch (loss->kind) {
+    case LOSS_PEER_SILENT:
+        api_add_silent_peer_problem(call, since_ms);
+        break;
+    case LOSS_TAKEOVER_UNFINISHED:
+        add_unfinished_takeover_problem(call, loss, &finding);
+        break;
+    case LOSS_ELECTION_STUCK:
+        add_stuck_election_problem(call, loss, &finding);
+        break;
+    case LOSS_NOT_ACKNOWLEDGED:
+        add_unacknowledged_problem(call, loss, &finding);
+        break;
+    case LOSS_MISCONFIGURED:
+    case LOSS_VOTERS_SILENT:
+        add_silent_voters_problem(call, loss, &finding);
+        break;
+    }
 }
 
 static void add_cluster_link_problem(const struct api_call *call)
@@ -222,22 +344,17 @@ static int64_t estimate_loss_of_quorum_ms(const struct api_call *call)
 void api_diagnose_lost_quorum(const struct api_call *call)
 {
     const struct api_daemon *daemon = call->daemon;
-    int self = table_node_by_name(call->table, daemon->node);
-    bool has_wrong_address =
-        diagnose_listen_address_mismatch(call, table_node_by_id(call->table, daemon->id));
-    uint64_t others = 0;
 
+    if (has_wrong_address(call)) {
+        add_wrong_address_problem(call);
+    }
     if (api_has_quorum(call->view)) {
         return;
     }
-    FOR_NODES(slot, call->table) {
-        if (slot != self) {
-            others |= 1ull << slot;
-        }
-    }
+    const struct loss loss = analyse_loss(call);
     /* A node that has had no leader since its start sends no heartbeats, whatever the firewalls allow. */
-    if (!has_wrong_address && !is_election_stuck(call, others)) {
-        FOR_BITS(slot, others & daemon->connected) {
+    if (!has_wrong_address(call) && !is_election_stuck(call, loss.others)) {
+        FOR_BITS(slot, loss.others & daemon->connected) {
             api_add_problem(call, "node", PROBLEM_UDP_BLOCKED,
                             "allow UDP to vipd's port (7400 by default); check this node's firewall first",
                             "node %s is connected by TCP, but its UDP heartbeats do not arrive",
@@ -247,5 +364,27 @@ void api_diagnose_lost_quorum(const struct api_call *call)
     if (daemon->dead_link != NULL) {
         add_cluster_link_problem(call);
     }
-    add_no_quorum_problem(call, others, estimate_loss_of_quorum_ms(call), has_wrong_address);
+    add_no_quorum_problem(call, &loss, estimate_loss_of_quorum_ms(call));
+}
+
+void api_name_missing_nodes(const struct api_view *view, struct value_arena *arena,
+                            struct control_reply *refusal)
+{
+    const struct api_call call = API_INTERNAL_CALL(view, arena);
+
+    if (view->table->cluster_id == 0 || api_has_quorum(view) ||
+        core_leader_of_others(view->core, view->now) != 0) {
+        return;
+    }
+    const struct quorum_wait wait = api_find_quorum_wait(&call);
+    if (wait.missing == 0) {
+        return;
+    }
+    refusal->error = api_format(&call, "no quorum: %s %s unreachable, so nothing can be changed now",
+                                api_join_node_names(&call, wait.missing, LISTED_SILENT_NODES_MAX),
+                                __builtin_popcountll(wait.missing) == 1 ? "is" : "are");
+    refusal->hint = api_advise_on_quorum_wait(&call, &wait, false);
+    if (wait.takeover != NULL) {
+        refusal->hint = api_format(&call, "%s %s", refusal->hint, wait.takeover);
+    }
 }

@@ -7,6 +7,7 @@
 #include "api/problems/own.h"
 #include "api/request/call.h"
 #include "table/arbiter.h"
+#include "table/stateless.h"
 #include "wire/value.h"
 
 #define REASON_SIZE 512
@@ -95,12 +96,13 @@ static const char *describe_effect_of_silent_peer(const struct api_call *call, b
 {
     const char *peer = call->daemon->pair.peer;
     int self = table_node_by_id(call->table, call->daemon->id);
+    const char *vip = api_name_vip_that_needs_quorum(call);
 
     if (is_leased && self != SLOT_NONE && has_bit(core_owners(call->core), self)) {
-        return api_format(call, "This node keeps its VIPs. If %s is down, the VIPs of %s are down.", peer,
+        return api_format(call, "This node keeps its VIPs. If %s is down, the %ss of %s are down.", peer, vip,
                           peer);
     }
-    return api_format(call, "This node holds no VIP. If %s is down, all VIPs are down.", peer);
+    return api_format(call, "This node holds no %s. If %s is down, all %ss are down.", vip, peer, vip);
 }
 
 const char *api_format_takeover_command(const struct api_call *call, uint64_t off)
@@ -113,9 +115,7 @@ const char *api_format_takeover_command(const struct api_call *call, uint64_t of
     return command;
 }
 
-/* Returns the command that takes over from the other voter. It must also name any further member that is off.
- */
-static const char *format_takeover_from_peer(const struct api_call *call)
+const char *api_format_takeover_from_peer(const struct api_call *call)
 {
     const struct api_pair *pair = &call->daemon->pair;
     const char *command = api_format(call, "vipctl takeover %s", pair->peer);
@@ -125,24 +125,24 @@ static const char *format_takeover_from_peer(const struct api_call *call)
             command = api_format(call, "%s %s", command, call->table->nodes[slot].name);
         }
     }
-    return command;
+    /* While the arbiter refuses, `vipctl takeover` is rejected unless it has --force. */
+    return pair->state == API_ARBITER_REFUSED ? api_format(call, "%s --force", command) : command;
 }
 
 static const char *format_advice_for_silent_peer(const struct api_call *call)
 {
     const struct api_pair *pair = &call->daemon->pair;
 
-    /* While the arbiter refuses, `vipctl takeover` is rejected unless it has --force. */
     if (pair->state == API_ARBITER_REFUSED) {
         return api_format(call,
                           "Start vipd on %s, or repair the network between the nodes. If %s is off, or its "
-                          "vipd is stopped and stays so, run %s --force here.",
-                          pair->peer, pair->peer, format_takeover_from_peer(call));
+                          "vipd is stopped and stays so, run %s here.",
+                          pair->peer, pair->peer, api_format_takeover_from_peer(call));
     }
     return api_format(call,
                       "Start %s, or repair the network. If %s is off, run %s here. If only its vipd is "
                       "stopped, and stays so, add --force.",
-                      pair->peer, pair->peer, format_takeover_from_peer(call));
+                      pair->peer, pair->peer, api_format_takeover_from_peer(call));
 }
 
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
@@ -163,8 +163,8 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
                                  describe_effect_of_silent_peer(call, is_leased),
                                  describe_why_no_takeover(&call->daemon->pair, is_leased, reason)),
             .advice = format_advice_for_silent_peer(call),
-            .command = api_format(call, "%s%s  # only if %s is off", format_takeover_from_peer(call),
-                                  pair->state == API_ARBITER_REFUSED ? " --force" : "", pair->peer),
+            .command =
+                api_format(call, "%s  # only if %s is off", api_format_takeover_from_peer(call), pair->peer),
         });
 }
 
@@ -179,6 +179,15 @@ static void add_arbiter_problem(const struct api_call *call, const char *message
                     });
 }
 
+static const char *describe_effect_of_failed_trial(const struct api_call *call)
+{
+    if (stateless_covers_all_vips(call->table)) {
+        return "if the other node fails, the configuration cannot be changed until you run vipctl takeover";
+    }
+    return api_format(call, "if the other node fails, all %ss can go down, even those of this node",
+                      api_name_vip_that_needs_quorum(call));
+}
+
 static void add_failed_trial_problem(const struct api_call *call, const char *kind)
 {
     const struct api_arbiter_trial *trial = &call->daemon->pair.trial;
@@ -188,7 +197,7 @@ static void add_failed_trial_problem(const struct api_call *call, const char *ki
         &(struct finding){
             .check = "arbiter",
             .cause = PROBLEM_ARBITER_UNUSABLE,
-            .effect = "if the other node fails, all VIPs can go down, even those of this node",
+            .effect = describe_effect_of_failed_trial(call),
             .advice = "repair the arbiter, or choose another one: docs/start/two-machines.md",
         });
 }
@@ -351,8 +360,9 @@ static const char *find_gateway_failure(const struct api_call *call)
 
 static void add_no_arbiter_note(const struct api_call *call)
 {
-    const char *message =
-        "the pair has no arbiter: if a node fails, its exclusive VIPs are down until you run vipctl takeover";
+    const char *message = api_format(
+        call, "the pair has no arbiter: if a node fails, its %ss are down until you run vipctl takeover",
+        api_name_vip_that_needs_quorum(call));
     const char *failure = find_gateway_failure(call);
 
     api_add_finding(call, failure != NULL ? api_format(call, "%s (%s)", message, failure) : message,
@@ -369,7 +379,9 @@ void api_add_two_voters_finding(const struct api_call *call)
 {
     if (call->table->pair.number == 0 &&
         (call->table->format < PAIR_FORMAT || count_members(call->table) != 2)) {
-        api_add_finding(call, "the cluster has only two voters: losing either takes all VIPs down",
+        api_add_finding(call,
+                        api_format(call, "the cluster has only two voters: losing either takes all %ss down",
+                                   api_name_vip_that_needs_quorum(call)),
                         &(struct finding){
                             .check = "redundancy",
                             .cause = PROBLEM_TWO_VOTERS,

@@ -60,6 +60,10 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms);
 /* Returns the command that lets the cluster continue without the nodes in the set `off`. */
 const char *api_format_takeover_command(const struct api_call *call, uint64_t off);
 
+/* Returns the command that takes over from the other node of a pair. It also names any further member that is
+ * off. */
+const char *api_format_takeover_from_peer(const struct api_call *call);
+
 /* Adds a finding about whether this node can use the arbiter that the settings name, and a problem if the
  * arbiter has yet to record a takeover. */
 void api_add_arbiter_finding(const struct api_call *call);

@@ -9,17 +9,17 @@
 #define NAMED_VIPS_MAX 5
 #define NAMED_NODES_MAX 3
 
+const char *api_name_vip_that_needs_quorum(const struct api_call *call)
+{
+    return stateless_is_used(call->table) ? "exclusive VIP" : "VIP";
+}
+
 void api_add_quorum_finding(const struct api_call *call, const char *message, const struct finding *finding)
 {
     struct finding corrected = *finding;
 
-    if (api_are_all_vips_served_by_link(call->view)) {
-        corrected.effect =
-            "Every VIP is stateless, and a running node holds it. The configuration cannot be changed now.";
-    } else if (stateless_is_used(call->table)) {
-        corrected.effect = api_format(
-            call, "A stateless VIP needs only a node that is healthy and not drained. For exclusive VIPs: %s",
-            finding->effect);
+    if (stateless_covers_all_vips(call->table)) {
+        corrected.effect = "The VIPs need no quorum, but the configuration cannot be changed now.";
     }
     api_add_finding(call, message, &corrected);
 }
@@ -63,9 +63,7 @@ void api_add_without_quorum_finding(const struct api_call *call)
                         .check = "serving",
                         .cause = PROBLEM_SERVED_WITHOUT_QUORUM,
                         .vip = n_vips == 1 ? first : NULL,
-                        .effect = "If that node fails, another running node takes over.",
-                        .advice =
-                            "Start the nodes that are down, or repair their network or disks. A stateless "
-                            "VIP needs no takeover.",
+                        .effect = "The VIP cannot be moved on request until its holder has a quorum again.",
+                        .advice = "Start the nodes that are down, or repair their network or disks.",
                     });
 }

@@ -17,10 +17,12 @@
 #include "api/request/vip_cause.h"
 #include "api/service/service_status.h"
 #include "api/status/doctor.h"
+#include "api/status/summary.h"
 #include "api/vip/serving.h"
 #include "ownership/core.h"
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
+#include "table/stateless.h"
 #include "wire/value.h"
 
 #define UNHELD_MAX 100 /* VIPs that `status` names; its counters have all */
@@ -117,6 +119,12 @@ static void put_problems(const struct api_call *call, struct value *result)
         value_say(call->arena, warnings, "%s", problem->message);
     }
     value_fill(call->arena, result, "problems %p, warnings %p", problems, warnings);
+
+    const struct summary summary = api_summarise_problems(call, list);
+    if (summary.text != NULL) {
+        value_fill(call->arena, result, "summary %p",
+                   value_row(call->arena, "text %s, advice %s?, command %s?", summary.text, summary.advice, summary.command));
+    }
 }
 
 /* A slow disk is no problem: it makes changes and failovers slower, and nothing else. */
@@ -152,6 +160,8 @@ struct value *api_show_status(const struct api_call *call)
     put_own(call, result);
     value_fill(call->arena, result, "nodes %p", api_make_node_rows(call));
     put_vips(call, result);
+    value_put_bool(call->arena, result, "has_stateless", stateless_is_used(call->table));
+    value_put_bool(call->arena, result, "all_stateless", stateless_covers_all_vips(call->table));
     api_put_outage_summary(call, result);
     api_put_service_summary(call, result);
     api_put_timing(call, result);

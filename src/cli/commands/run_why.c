@@ -67,8 +67,12 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     say(cli, "%s (%s) is %s", get_text(vip, "name"), get_text(vip, "address"),
            COLOURED(state, text_state_colour(state)));
     bool held = streq(state, "held");
-    say(cli, "%s%s, moved %s, reason: %s\n", owner != NULL ? ", owner " : "", owner != NULL ? owner : "",
-           AGO(get_int(vip, "since_ms")), held && why != NULL ? why : phrase_for_move_reason(vip));
+    if (has_text(vip, "cause", "served-without-quorum")) {
+        say(cli, " by %s without a quorum, because no other host answers for it\n", get_text(vip, "owner"));
+    } else {
+        say(cli, "%s%s, moved %s, reason: %s\n", owner != NULL ? ", owner " : "", owner != NULL ? owner : "",
+               AGO(get_int(vip, "since_ms")), held && why != NULL ? why : phrase_for_move_reason(vip));
+    }
     if (streq(state, "disabled")) {
         say(cli, "To enable it: vipctl vip enable %s\n", get_text(vip, "name"));
         return;

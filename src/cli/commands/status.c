@@ -22,43 +22,60 @@
 #define KEEPERS_SHOWN_MAX 3
 #define DEFAULT_SCREEN_ROWS 24 /* screen height that is assumed if standard output is not a terminal */
 #define FIXED_ROWS 10          /* screen rows reserved for the summary, table headings and blank lines */
+#define ADVICE_ROWS 2          /* screen rows of the next step below the headline */
 #define NODE_SUMMARY_ROWS 3    /* screen rows reserved for the node summary of a large cluster */
 #define LINE_COLUMNS 80
 #define MESSAGE_SIZE 1024
 
-static void print_headline(struct cli *cli, const struct vipd_value *status, const struct vipd_value *daemon)
+static unsigned count_shown_problems(const struct cli *cli, const struct vipd_value *status)
 {
     /* Old daemons send only `warnings`. */
     unsigned n_problems =
         MAX(vipd_count(vipd_get(status, "problems")), vipd_count(vipd_get(status, "warnings")));
-    const char *leader = get_text_or(status, "leader", "unknown");
 
     FOR_EACH(problem, vipd_get(status, "problems")) {
         if (cli->format != FORMAT_WIDE && get_bool(problem, "duplicate")) {
             n_problems--;
         }
     }
+    return n_problems;
+}
+
+/* Prints what is down, and on a second line what to type. Old daemons send no summary. */
+static void print_headline(struct cli *cli, const struct vipd_value *status, const struct vipd_value *daemon)
+{
+    const struct vipd_value *summary = vipd_get(status, "summary");
+    const char *text = get_text_or(summary, "text", NULL);
+    const char *advice = get_text_or(summary, "advice", NULL);
+    const char *command = get_text_or(summary, "command", NULL);
+    const char *leader = get_text_or(status, "leader", NULL);
+    unsigned n_problems = count_shown_problems(cli, status);
+
     say(cli, "Cluster %s: ", get_text(status, "cluster"));
     if (!get_bool(daemon, "quorum")) {
-        /* A node of a pair, or one with a long lease, keeps its VIPs without a quorum. */
-        bool holds_vips = get_uint(vipd_get(status, "vips"), "held") > 0;
-        if (get_bool(status, "served_without_quorum")) {
-            say(cli, "%s (every VIP is served)", COLOURED("no quorum", COLOUR_WARN));
-        } else {
-            say(cli, "%s%s", COLOURED("no quorum", COLOUR_BAD),
-                holds_vips ? "" : " (this node holds no VIP)");
-        }
+        say(cli, "%s",
+            COLOURED("no quorum", get_bool(status, "served_without_quorum") ? COLOUR_WARN : COLOUR_BAD));
     } else if (n_problems > 0) {
         const char *count = FORMAT_TEMP("%u problem%s", n_problems, plural(n_problems));
         say(cli, "%s", COLOURED(count, COLOUR_BAD));
     } else {
         say(cli, "%s", COLOURED("healthy", COLOUR_GOOD));
     }
-    say(cli, ", leader %s", leader);
+    if (leader != NULL) {
+        say(cli, ", leader %s", leader);
+    }
     if (cli->format == FORMAT_WIDE) {
         say(cli, ", log index %ju", get_uint(status, "index"));
     }
+    if (text != NULL) {
+        say(cli, "; %s", CLEAN(text));
+    }
     say(cli, "\n");
+    if (advice != NULL && command != NULL) {
+        say(cli, "%s %s\n\n", CLEAN(advice), CLEAN(command));
+    } else if (advice != NULL) {
+        say(cli, "%s\n\n", CLEAN(advice));
+    }
 }
 
 static void print_local_node(struct cli *cli, const struct vipd_value *daemon)
@@ -136,7 +153,8 @@ static void print_maintenance_summary(struct cli *cli, const struct vipd_value *
 }
 
 /* Prints what the failure of one node would cost, for example "! if b fails, no node can hold web, db". */
-static void print_effect_of_node_failure(struct cli *cli, const struct vipd_value *loss)
+static void print_effect_of_node_failure(struct cli *cli, const struct vipd_value *status,
+                                         const struct vipd_value *loss)
 {
     const struct vipd_value *listed_vips = vipd_get(loss, "vips");
     const char *node = get_text(loss, "node");
@@ -144,8 +162,9 @@ static void print_effect_of_node_failure(struct cli *cli, const struct vipd_valu
     bool is_list_truncated = n_unheld > vipd_count(listed_vips);
 
     say(cli, "%s if %s fails, ", COLOURED("!", COLOUR_WARN), node);
-    if (!vipd_bool(vipd_get(loss, "quorum"), true)) {
-        say(cli, "the cluster loses its quorum and all VIPs go down\n");
+    if (!vipd_bool(vipd_get(loss, "quorum"), true) && !get_bool(status, "all_stateless")) {
+        say(cli, "the cluster loses its quorum and all %sVIPs go down\n",
+            get_bool(status, "has_stateless") ? "exclusive " : "");
         return;
     }
     if (n_unheld == 0) {
@@ -232,7 +251,7 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
     }
     for (const struct vipd_value *loss = vipd_first(losses); loss != NULL && n_shown < LOSSES_SHOWN_MAX;
          loss = vipd_next(loss)) {
-        print_effect_of_node_failure(cli, loss);
+        print_effect_of_node_failure(cli, status, loss);
         n_shown++;
     }
     if (vipd_count(losses) > n_shown) {
@@ -255,13 +274,14 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *status)
         say(cli, "Arbiter: the gateway %s\n", gateway);
         return 1;
     }
-    if (arbiter[0] == '\0' && get_bool(status, "survives")) {
-        return 0; /* All VIPs are stateless. */
+    if (arbiter[0] == '\0' && (get_bool(status, "survives") || get_bool(status, "all_stateless"))) {
+        return 0; /* No VIP needs an arbiter. */
     }
     if (get_bool(pair, "trying_gateway")) {
         say(cli, "Arbiter: none yet; the nodes are trying the gateway\n");
     } else if (arbiter[0] == '\0') {
-        say(cli, "Arbiter: none, so a failed node's exclusive VIPs wait for vipctl takeover\n");
+        say(cli, "Arbiter: none, so a failed node's %sVIPs wait for vipctl takeover\n",
+            get_bool(status, "has_stateless") ? "exclusive " : "");
     } else {
         say(cli, "Arbiter: %s\n", CLEAN(arbiter));
     }
@@ -691,6 +711,9 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     unsigned n_used_rows = FIXED_ROWS;
 
     print_cluster_summary(cli, status, daemon);
+    if (vipd_get(vipd_get(status, "summary"), "advice") != NULL) {
+        n_used_rows += ADVICE_ROWS;
+    }
     n_used_rows +=
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));

@@ -307,9 +307,12 @@ void call_no_quorum(struct call *call)
                                   .hint = "vipctl status and vipctl doctor show the state of the cluster",
                                   .retry = true};
     struct api_view view = view_make(call->calls->view, false);
+    CALL_ARENA(arena);
 
     if (call->state != CALL_FORWARDED && call->state != CALL_PROPOSED && !(call->kind == API_DAEMON && call->index)) {
         api_no_quorum(&view, &reply);
+        view_use_stored_state(call->calls->view, &view);
+        api_name_missing_nodes(&view, &arena, &reply);
     } else if ((call->kind == API_CHANGE || call->kind == API_DAEMON) && !call->request.dry_run) {
         api_unknown(&reply);
     }

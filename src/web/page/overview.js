@@ -96,33 +96,38 @@ function createProblemList(problems) {
 const hasUnservedVip = ({ outages, problems }) =>
   outages > 0 || problems.some((problem) => problem.cause === "vip-not-serving");
 
+const capitalise = (text) => text[0].toUpperCase() + text.slice(1);
+
+/* Daemons of older versions send no summary. */
 function formatHealthHeadline(status) {
-  const { quorum, vips, nodes, problems } = status;
-  const missing = nodes.filter((node) => STATE_TONES[node.status] === "bad").length;
-  const wrong =
-    missing > 0
-      ? `${formatCount(missing, "node is", "nodes are")} missing`
-      : `${formatCount(problems.length, "problem needs", "problems need")} attention`;
-  if (!quorum && problems.some((problem) => problem.cause === "served-without-quorum")) {
-    return status.served_without_quorum
-      ? "This node has no quorum, but every VIP is served"
-      : "This node has no quorum: some VIPs may be down";
-  }
+  const { quorum, summary, vips, problems } = status;
   if (!quorum) {
-    return "This node has no quorum: all VIPs may be down";
+    return summary ? `No quorum: ${summary.text}` : "This node has no quorum";
   }
-  if (vips.unheld > 0) {
-    return `${formatCount(vips.unheld, "VIP is", "VIPs are")} not held by any node`;
-  }
-  if (hasUnservedVip(status)) {
-    return "Not every VIP is serving its clients";
-  }
-  if (problems.length === 0) {
+  if (problems.length === 0 && !hasUnservedVip(status)) {
     return vips.total === 0 ? "The cluster is ready" : "All VIPs are held";
   }
-  return vips.held > 0 && vips.held === vips.total - vips.disabled
-    ? `Every VIP is held, but ${wrong}`
-    : wrong[0].toUpperCase() + wrong.slice(1);
+  if (summary?.advice) {
+    return capitalise(summary.text);
+  }
+  if (vips.unheld > 0 || hasUnservedVip(status)) {
+    return "Not every VIP is serving its clients";
+  }
+  const wrong = `${formatCount(problems.length, "problem needs", "problems need")} attention`;
+  return summary ? `${capitalise(summary.text)}, but ${wrong}` : wrong;
+}
+
+/* Creates the next step, which follows the headline. */
+function createNextStep(summary) {
+  if (!summary?.advice) {
+    return null;
+  }
+  return createElement(
+    "div",
+    { class: "next" },
+    createElement("p", {}, summary.advice),
+    summary.command ? createCommandBox(summary) : null,
+  );
 }
 
 /* Creates a link to the web page of another node. The link exists only if this page was opened at its own
@@ -160,16 +165,18 @@ function describeRedundancy(status) {
   if (survives !== false) {
     return "Redundancy is unknown at the moment.";
   }
-  if (pair && losses.some((loss) => loss.quorum === false)) {
-    return "If one of the two nodes fails, its VIPs are down until you run vipctl takeover.";
+  const losesQuorum = !status.all_stateless && losses.some((loss) => loss.quorum === false);
+  const lostVips = status.has_stateless ? "exclusive VIPs" : "VIPs";
+  if (pair && losesQuorum) {
+    return `If one of the two nodes fails, its ${lostVips} are down until you run vipctl takeover.`;
   }
   const names = formatNameList(
     losses.map((loss) => loss.node),
     SIMILAR_SHOWN_MAX,
   );
   const condition = losses.length === 1 ? `If ${names} failed` : `If any one of ${names} failed`;
-  if (losses.some((loss) => loss.quorum === false)) {
-    return `${condition}, the cluster would lose its quorum and all VIPs would be down.`;
+  if (losesQuorum) {
+    return `${condition}, the cluster would lose its quorum and all ${lostVips} would be down.`;
   }
   const vips = [...new Set(losses.flatMap((loss) => loss.vips))];
   if (vips.length === 0 && losses.every((loss) => loss.standby !== undefined)) {
@@ -239,6 +246,9 @@ function renderHealthSummary(status) {
       status.quorum,
       status.outages,
       status.served_without_quorum,
+      status.summary,
+      status.has_stateless,
+      status.all_stateless,
       services,
       outages,
       problems,
@@ -252,6 +262,7 @@ function renderHealthSummary(status) {
           "div",
           { class: "health aged", "data-is": is },
           createElement("p", { class: "headline" }, formatHealthHeadline({ ...status, problems })),
+          createNextStep(status.summary),
           createElement(
             "p",
             { class: "under" },

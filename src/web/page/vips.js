@@ -77,10 +77,11 @@ function createVipStateBadge(vip) {
   if (vip.reached === false) {
     return createBadge("unreachable", "bad");
   }
-  if (isServedWithoutQuorum(vip)) {
-    return createBadge("held without a quorum", STATE_TONES.moving);
+  if (isHeldButNotServing(vip)) {
+    return createBadge("not serving", "bad");
   }
-  return isHeldButNotServing(vip) ? createBadge("not serving", "bad") : createBadge(vip.state);
+  /* The row's reason says that there is no quorum. */
+  return isServedWithoutQuorum(vip) ? createBadge("held", STATE_TONES.moving) : createBadge(vip.state);
 }
 
 const formatVipUnits = (vip) => `${vip.unit.join(", ")}${vip.unit_state ? ` (${vip.unit_state})` : ""}`;

@@ -58,7 +58,7 @@ def test_a_move_that_does_not_end_is_an_outage_for_every_reader():
             assert "vip-move-overdue" in [problem["cause"] for problem in node.vipctl("status")["problems"]]
             assert 'vipd_vip_outage{vip="web"} 1' in node.vipctl_raw("metrics").stdout
             eventually(lambda: web.get("/healthz")[0], 503)
-            expect_page(chrome, node, ["Not every VIP is serving", "one is ongoing"])
+            expect_page(chrome, node, ["VIP web is down", "one is ongoing"])
 
             node.vipctl("vip", "set", "web", "--name", "shop")
             (hooks / "hangs").unlink()

@@ -261,7 +261,7 @@ def test_page_recovers_after_its_daemon_is_killed(cluster, web, chrome):
         if node.name != "a":
             node.kill()
     cluster["a"].start()
-    wait_element_shows(chrome, "#health", "This node has no quorum: all VIPs may be down", "it reaches 1 of 3 voters, and needs 2")
+    wait_element_shows(chrome, "#health", "No quorum: VIP", "down unless b or c serves", "vipctl takeover b c", "it reaches 1 of 3 voters, and needs 2")
     wait_element_shows(chrome, "#vip-table", "unknown")
     assert "held" not in get_element_text(chrome, "#vip-table")
     assert web.get("/healthz")[0] == 503
@@ -333,7 +333,7 @@ def test_page_shows_a_vip_that_is_not_serving_in_red_above_the_nodes(chrome):
         open_page(chrome, url)
         wait_element_shows(chrome, "#vip-table", "nginx.service (failed)")
         wait_element_shows(chrome, "#vip-table [data-is=bad]", "not serving")
-        wait_element_shows(chrome, "#health [data-is=bad]", "Not every VIP is serving")
+        wait_element_shows(chrome, "#health [data-is=bad]", "is down")
         assert chrome.find_element("id", "vips").location["y"] < chrome.find_element("id", "nodes").location["y"]
         assert_no_browser_errors(chrome)
 
