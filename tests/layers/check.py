@@ -71,7 +71,7 @@ FOLDER_ORDER = {
 }
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = FOLDER_ORDER | {
-    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools", "bgp", "programs", "checks", "connections"),
+    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections"),
     "table": ("apply", "attribute"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),
@@ -87,8 +87,10 @@ DAEMON_LEVELS = {
     "vip": 2, "cluster": 2,
     "checks": 3, "connections": 3, "reach": 3, "pair": 3,
     "services": 4,
-    "control": 5, "tools": 5,
-    "top": 6,
+    "view": 5,
+    "notify": 6,
+    "control": 7, "tools": 7,
+    "top": 8,
 }  # fmt: skip
 
 # Third-party headers: pattern -> (what it is, which files may include it; None: any one file).

@@ -6,7 +6,7 @@
 
 #include "daemon/cluster/members.h"
 #include "daemon/context.h"
-#include "daemon/control/view.h"
+#include "daemon/view/view.h"
 #include "io/control/control.h"
 
 struct calls;

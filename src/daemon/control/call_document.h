@@ -5,7 +5,7 @@
 
 #include "daemon/context.h"
 #include "daemon/control/call.h"
-#include "daemon/control/view.h"
+#include "daemon/view/view.h"
 
 struct document_parser;
 

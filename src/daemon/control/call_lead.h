@@ -13,7 +13,7 @@
 #include "daemon/control/call.h"
 #include "daemon/control/call_answer.h"
 #include "daemon/control/call_document.h"
-#include "daemon/control/view.h"
+#include "daemon/view/view.h"
 
 struct call_leader;
 

@@ -11,7 +11,7 @@
 #include "daemon/context.h"
 #include "daemon/control/call.h"
 #include "daemon/control/call_answer.h"
-#include "daemon/control/view.h"
+#include "daemon/view/view.h"
 #include "daemon/vip/addresses.h"
 
 struct call_node;

@@ -1,4 +1,4 @@
-#include "daemon/control/quorum_alert.h"
+#include "daemon/notify/quorum_alert.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
-#include "daemon/control/notification_program.h"
+#include "daemon/notify/notification_program.h"
 
 #define POLL_INTERVAL_MS 250u
 #define ALERT_DELAY_MS 10000u /* An election or an arbiter's takeover is over by then. */

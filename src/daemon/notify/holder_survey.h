@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_CONTROL_HOLDER_SURVEY_H
-#define VIPD_DAEMON_CONTROL_HOLDER_SURVEY_H
+#ifndef VIPD_DAEMON_NOTIFY_HOLDER_SURVEY_H
+#define VIPD_DAEMON_NOTIFY_HOLDER_SURVEY_H
 
 /* Finds out on the link whether other members hold the VIPs while this node has no quorum. A node that is
  * only cut off from the cluster's network must not report an outage. See docs/design/notifications.md. */

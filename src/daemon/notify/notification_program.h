@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_CONTROL_NOTIFICATION_PROGRAM_H
-#define VIPD_DAEMON_CONTROL_NOTIFICATION_PROGRAM_H
+#ifndef VIPD_DAEMON_NOTIFY_NOTIFICATION_PROGRAM_H
+#define VIPD_DAEMON_NOTIFY_NOTIFICATION_PROGRAM_H
 
 /* Starts the program that delivers one notification: vipd-notify for mail and webhooks, or the user's own. */
 

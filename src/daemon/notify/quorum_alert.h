@@ -1,11 +1,11 @@
-#ifndef VIPD_DAEMON_CONTROL_QUORUM_ALERT_H
-#define VIPD_DAEMON_CONTROL_QUORUM_ALERT_H
+#ifndef VIPD_DAEMON_NOTIFY_QUORUM_ALERT_H
+#define VIPD_DAEMON_NOTIFY_QUORUM_ALERT_H
 
 /* Sends the notification that this node has no quorum, and later that it has one again. No leader can send
  * the first one, and no log can record it, so the node's own store notes which receivers await the second. */
 
-#include "daemon/control/holder_survey.h"
-#include "daemon/control/view.h"
+#include "daemon/notify/holder_survey.h"
+#include "daemon/view/view.h"
 
 struct quorum_alert;
 

@@ -1,4 +1,4 @@
-#include "daemon/control/notifications.h"
+#include "daemon/notify/notifications.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -8,10 +8,10 @@
 #include "api/notify/alert_watch.h"
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
-#include "daemon/control/notification_program.h"
-#include "daemon/control/notification_relay.h"
-#include "daemon/control/owed_resolutions.h"
-#include "daemon/control/quorum_alert.h"
+#include "daemon/notify/notification_program.h"
+#include "daemon/notify/notification_relay.h"
+#include "daemon/notify/owed_resolutions.h"
+#include "daemon/notify/quorum_alert.h"
 #include "daemon/programs/hooks.h"
 #include "table/format.h"
 

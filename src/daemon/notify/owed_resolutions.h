@@ -1,11 +1,11 @@
-#ifndef VIPD_DAEMON_CONTROL_OWED_RESOLUTIONS_H
-#define VIPD_DAEMON_CONTROL_OWED_RESOLUTIONS_H
+#ifndef VIPD_DAEMON_NOTIFY_OWED_RESOLUTIONS_H
+#define VIPD_DAEMON_NOTIFY_OWED_RESOLUTIONS_H
 
 /* Resolves the alerts that this node's side had announced before it lost to a takeover
  * (daemon/cluster/lost_alerts.h), once this node has the winner's table. */
 
 #include "daemon/cluster/storage.h"
-#include "daemon/control/view.h"
+#include "daemon/view/view.h"
 
 struct owed_resolutions;
 

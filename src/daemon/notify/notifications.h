@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_CONTROL_NOTIFICATIONS_H
-#define VIPD_DAEMON_CONTROL_NOTIFICATIONS_H
+#ifndef VIPD_DAEMON_NOTIFY_NOTIFICATIONS_H
+#define VIPD_DAEMON_NOTIFY_NOTIFICATIONS_H
 
 /* Delivers notifications, on the leader (docs/design/notifications.md).
  *
@@ -13,8 +13,8 @@
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
 #include "daemon/context.h"
-#include "daemon/control/holder_survey.h"
-#include "daemon/control/view.h"
+#include "daemon/notify/holder_survey.h"
+#include "daemon/view/view.h"
 
 struct notifications;
 

@@ -1,7 +1,7 @@
 /* What the answers to clients are made of: the table, the core, and what this node knows of itself. What each node alone can know it also reports to the
  * leader, which tells people of any node (api/problems/own.c, docs/design/problems.md). */
 
-#include "daemon/control/view.h"
+#include "daemon/view/view.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "daemon/control/notification_program.h"
+#include "daemon/notify/notification_program.h"
 
 #include <errno.h>
 #include <limits.h>

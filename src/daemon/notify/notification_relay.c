@@ -1,4 +1,4 @@
-#include "daemon/control/notification_relay.h"
+#include "daemon/notify/notification_relay.h"
 
 #include <errno.h>
 #include <stdlib.h>

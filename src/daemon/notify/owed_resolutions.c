@@ -1,6 +1,6 @@
 /* Sends one resolution for each lost incident. See owed_resolutions.h. */
 
-#include "daemon/control/owed_resolutions.h"
+#include "daemon/notify/owed_resolutions.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 
 #include "base/backoff.h"
 #include "daemon/cluster/lost_alerts.h"
-#include "daemon/control/notification_program.h"
+#include "daemon/notify/notification_program.h"
 
 #define POLL_INTERVAL_MS 500u
 #define RETRY_FIRST_MS 5000u

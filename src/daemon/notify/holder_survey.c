@@ -1,6 +1,6 @@
 /* Asks by ARP or ND for a sample of the VIPs. See holder_survey.h. */
 
-#include "daemon/control/holder_survey.h"
+#include "daemon/notify/holder_survey.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_CONTROL_VIEW_H
-#define VIPD_DAEMON_CONTROL_VIEW_H
+#ifndef VIPD_DAEMON_VIEW_VIEW_H
+#define VIPD_DAEMON_VIEW_VIEW_H
 
 /*
  * Collects the view (struct api_view), which is the data from which api/ builds its answers: the cluster

@@ -1,12 +1,12 @@
-#ifndef VIPD_DAEMON_CONTROL_NOTIFICATION_RELAY_H
-#define VIPD_DAEMON_CONTROL_NOTIFICATION_RELAY_H
+#ifndef VIPD_DAEMON_NOTIFY_NOTIFICATION_RELAY_H
+#define VIPD_DAEMON_NOTIFY_NOTIFICATION_RELAY_H
 
 /* Delivers a message through other nodes when the leader cannot reach the receiver. In one round, the leader
  * sends the encoded message to one node after another. Each runs the notification program, and returns the
  * result. All functions run on the event loop. */
 
 #include "daemon/cluster/members.h"
-#include "daemon/control/notification_program.h"
+#include "daemon/notify/notification_program.h"
 
 struct notification_relay;
 
