@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/problem_cause.h"
 #include "cli/cli.h"
 #include "cli/output/phrases.h"
@@ -41,40 +42,87 @@ static unsigned count_shown_problems(const struct cli *cli, const struct vipd_va
     return n_problems;
 }
 
+/* Returns the width of the terminal. Output that goes elsewhere has no limit. */
+static size_t get_screen_width(void)
+{
+    struct winsize size = {0};
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) {
+        return SIZE_MAX;
+    }
+    return MAX(size.ws_col, LINE_COLUMNS);
+}
+
+/* Appends the words of `text` to a line that has `column` characters, and ends the line. */
+static void print_rest_of_line(struct cli *cli, size_t column, const char *text)
+{
+    size_t width = get_screen_width();
+
+    while (*text != '\0') {
+        size_t length = strcspn(text, " ");
+        const char *word = FORMAT_TEMP("%.*s", (int)length, text);
+
+        if (column + 1 + text_width(word) > width) {
+            say(cli, "\n ");
+            column = 1;
+        }
+        say(cli, " %s", word);
+        column += 1 + text_width(word);
+        text += length + strspn(text + length, " ");
+    }
+    say(cli, "\n");
+}
+
+/* The command is not wrapped, so that the user can copy it. */
+static void print_next_step(struct cli *cli, const char *advice, const char *command)
+{
+    size_t width = get_screen_width();
+
+    if (command != NULL && text_width(advice) + 1 + text_width(command) <= width) {
+        say(cli, "%s %s\n\n", CLEAN(advice), CLEAN(command));
+        return;
+    }
+    text_wrap(cli->out, CLEAN(advice), (unsigned)MIN(width, MESSAGE_SIZE), 0);
+    if (command != NULL) {
+        say(cli, "  %s\n", CLEAN(command));
+    }
+    say(cli, "\n");
+}
+
 /* Prints what is down, and on a second line what to type. Old daemons send no summary. */
 static void print_headline(struct cli *cli, const struct vipd_value *status, const struct vipd_value *daemon)
 {
     const struct vipd_value *summary = vipd_get(status, "summary");
-    const char *text = get_text_or(summary, "text", NULL);
-    const char *advice = get_text_or(summary, "advice", NULL);
-    const char *command = get_text_or(summary, "command", NULL);
-    const char *leader = get_text_or(status, "leader", NULL);
+    const char *cluster = get_text(status, "cluster");
     unsigned n_problems = count_shown_problems(cli, status);
+    enum colour colour = COLOUR_BAD;
+    char verdict[32];
+    char bytes[TEXT_SIZE];
+    struct buffer details = buffer_from_array(bytes, sizeof bytes);
 
-    say(cli, "Cluster %s: ", get_text(status, "cluster"));
     if (!get_bool(daemon, "quorum")) {
-        say(cli, "%s",
-            COLOURED("no quorum", get_bool(status, "served_without_quorum") ? COLOUR_WARN : COLOUR_BAD));
+        TEXT_COPY(verdict, "no quorum");
+        colour = get_bool(status, "served_without_quorum") ? COLOUR_WARN : COLOUR_BAD;
     } else if (n_problems > 0) {
-        const char *count = FORMAT_TEMP("%u problem%s", n_problems, plural(n_problems));
-        say(cli, "%s", COLOURED(count, COLOUR_BAD));
+        TEXT_PRINT(verdict, "%u problem%s", n_problems, plural(n_problems));
     } else {
-        say(cli, "%s", COLOURED("healthy", COLOUR_GOOD));
+        TEXT_COPY(verdict, "healthy");
+        colour = COLOUR_GOOD;
     }
-    if (leader != NULL) {
-        say(cli, ", leader %s", leader);
+    if (get_text_or(status, "leader", NULL) != NULL) {
+        buffer_print(&details, ", leader %s", get_text(status, "leader"));
     }
     if (cli->format == FORMAT_WIDE) {
-        say(cli, ", log index %ju", get_uint(status, "index"));
+        buffer_print(&details, ", log index %ju", get_uint(status, "index"));
     }
-    if (text != NULL) {
-        say(cli, "; %s", CLEAN(text));
+    if (summary != NULL) {
+        buffer_append(&details, ";");
     }
-    say(cli, "\n");
-    if (advice != NULL && command != NULL) {
-        say(cli, "%s %s\n\n", CLEAN(advice), CLEAN(command));
-    } else if (advice != NULL) {
-        say(cli, "%s\n\n", CLEAN(advice));
+    say(cli, "Cluster %s: %s%s", cluster, COLOURED(verdict, colour), bytes);
+    print_rest_of_line(cli, strlen("Cluster : ") + text_width(cluster) + strlen(verdict) + text_width(bytes),
+                       CLEAN(get_text(summary, "text")));
+    if (get_text_or(summary, "advice", NULL) != NULL) {
+        print_next_step(cli, get_text(summary, "advice"), get_text_or(summary, "command", NULL));
     }
 }
 

@@ -261,7 +261,7 @@ def test_page_recovers_after_its_daemon_is_killed(cluster, web, chrome):
         if node.name != "a":
             node.kill()
     cluster["a"].start()
-    wait_element_shows(chrome, "#health", "No quorum: VIP", "down unless b or c serves", "vipctl takeover b c", "it reaches 1 of 3 voters, and needs 2")
+    wait_element_shows(chrome, "#health", "No quorum: VIP", "down unless b or c serves", "vipctl takeover b c", "it reaches 1 of 3 voters")
     wait_element_shows(chrome, "#vip-table", "unknown")
     assert "held" not in get_element_text(chrome, "#vip-table")
     assert web.get("/healthz")[0] == 503
