@@ -19,6 +19,7 @@ struct flow_scan
 {
     struct job job;
     int err;
+    int reroute_err;
     struct stale_flows_input input;
 };
 
@@ -167,6 +168,7 @@ static void run_flow_scan(void *data)
 {
     struct flow_scan *scan = data;
 
+    scan->reroute_err = stale_flows_reroute(&scan->input);
     scan->err = stale_flows_delete(&scan->input);
 }
 
@@ -178,6 +180,7 @@ static void on_flow_scan_done(void *ud)
         log_write(LOG_CONNTRACK_FAILED, "error=\"%s\"", strerror(-cleanup->scan.err));
     }
     cleanup->last_err = cleanup->scan.err;
+    (void)log_error(LOG_NETLINK, "cached routes", cleanup->scan.reroute_err);
     move_cleanup_poll(cleanup);
 }
 

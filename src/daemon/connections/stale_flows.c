@@ -12,6 +12,9 @@
 #include "base/heap.h"
 #include "io/net/conntrack.h"
 #include "io/net/route.h"
+#include "io/net/route_cache.h"
+
+#define IPV6_SUBNET_BITS 64
 
 /* The search for the stale entries of one address family. */
 struct search
@@ -180,4 +183,27 @@ int stale_flows_delete(struct stale_flows_input *input)
     int ipv4_err = delete_flows_of_family(input, 4);
     int ipv6_err = delete_flows_of_family(input, 6);
     return ipv4_err < 0 ? ipv4_err : ipv6_err;
+}
+
+/* The VIPs of a subnet share their route, so one request serves thousands of them. */
+int stale_flows_reroute(struct stale_flows_input *input)
+{
+    struct prefix done = {.len = IPV6_SUBNET_BITS};
+
+    if (!has_moved_vip(input, 6)) {
+        return 0;
+    }
+    qsort(input->vips, input->n_vips, sizeof input->vips[0], compare_vips);
+    FOR_FIRST(vip, input->vips, input->n_vips) {
+        if (vip->addr.family != 6 || vip->movement != MOVEMENT_ARRIVED ||
+            prefix_contains(&done, &vip->addr)) {
+            continue;
+        }
+        done.addr = vip->addr;
+        int err = route_cache_invalidate_ipv6(&vip->addr);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
 }

@@ -1,8 +1,8 @@
 #ifndef VIPD_DAEMON_CONNECTIONS_STALE_FLOWS_H
 #define VIPD_DAEMON_CONNECTIONS_STALE_FLOWS_H
 
-/* Deletes the conntrack entries of UDP flows that this host and its containers send to VIPs that have moved.
- */
+/* Removes what binds the flows of this host and its containers to the former place of a VIP that has moved:
+ * the conntrack entries of UDP flows, and the routes that IPv6 sockets have cached. */
 
 #include "io/net/mirror.h"
 #include "table/service.h"
@@ -43,5 +43,8 @@ struct stale_flows_input
 
 /* Deletes the entries, and may reorder the input. Returns 0 or -errno. Only a worker may call it. */
 NODISCARD int stale_flows_delete(struct stale_flows_input *input);
+
+/* Invalidates the cached routes to the IPv6 VIPs that have arrived. The same rules apply. */
+NODISCARD int stale_flows_reroute(struct stale_flows_input *input);
 
 #endif
