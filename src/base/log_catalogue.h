@@ -59,6 +59,7 @@ X(CONNECTIONS_KEPT, LOG_NOTE, "this node goes on serving the open connections of
 X(CONNECTIONS_NOT_KEPT, LOG_NOTE, "some connections of a stateless VIP that has moved cannot work on this node, and are reset", "their clients must connect again")
 X(KEEPING_ENDED, LOG_NOTE, "this node has stopped serving the connections of a stateless VIP that has moved", "")
 X(KEEPING_FAILED, LOG_WARN, "some connections of a stateless VIP cannot stay on their node, and are reset", "their clients must connect again")
+X(NAT_EXEMPTION_FAILED, LOG_WARN, "while this node keeps connections of an IPv4 VIP, a NAT rule for every local address may keep its own programs and containers from the VIP's new owner", "vipd needs Linux 5.13 and nftables with NAT to prevent this; otherwise stop a container only when `vipctl status` shows no kept connections")
 X(TICKLED, LOG_INFO, "sent tickle ACKs to the clients of a VIP's previous owner, so that they reconnect at once", "")
 X(TICKLE_FAILED, LOG_WARN, "tickle ACKs cannot be sent to all clients, so idle clients may not notice a failover", "these clients notice it when they next send data or time out")
 X(RESET_FAILED, LOG_WARN, "could not reset all connections of VIPs that are leaving this node", "the remaining clients notice the move when they time out")

@@ -133,6 +133,7 @@ static void close_all(void *ud)
     audit_close(modules->audit);
     notifications_close(modules->notifications);
     move_cleanup_close(modules->move_cleanup);
+    keeper_close(modules->keeper);
     resets_close(modules->resets);
     socket_sync_close(modules->socket_sync);
     requests_close(modules->requests);

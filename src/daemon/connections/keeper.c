@@ -8,6 +8,7 @@
 
 #include "daemon/connections/keep_rules.h"
 #include "daemon/connections/kept_entries.h"
+#include "daemon/connections/nat_exemptions.h"
 #include "daemon/timer.h"
 #include "io/net/bypass_route.h"
 #include "io/net/interim_route.h"
@@ -62,6 +63,7 @@ struct keeper
     const struct context *context;
     struct keeper_deps deps;
     struct kept_entries *entries;
+    struct nat_exemptions *exemptions;
     struct timer timer;
     bool has_started;
     bool has_stateless_vips;
@@ -323,6 +325,9 @@ static void enter_state(struct keeper *keeper, int slot, enum keeper_state state
     if (state == STATE_KEEPING && kept->route == ROUTE_PRESENT) {
         kept->route = ROUTE_UNCERTAIN; /* The removal of the address may have deleted it. */
     }
+    if (state == STATE_IDLE || state == STATE_HOLDING) {
+        nat_exemptions_withdraw(keeper->exemptions, slot);
+    }
     kept->state = state;
     kept->since_ms = daemon_now_ms();
     kept->grace_end_ms = 0;
@@ -525,7 +530,8 @@ static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         kept->has_logged = true;
         log_write(LOG_CONNECTIONS_KEPT, "vip=%s connections=%u", vip->name, n_connections);
     }
-    if (n_connections > 0 && kept->route != ROUTE_PRESENT) {
+    if (n_connections > 0 && kept->route != ROUTE_PRESENT &&
+        nat_exemptions_request(keeper->exemptions, slot)) {
         add_route(keeper, slot);
     }
     if (kept->state == STATE_KEEPING && kept->route == ROUTE_PRESENT &&
@@ -691,6 +697,7 @@ static void update_vips(void *ud)
     }
     delete_timed_out_forwards(keeper);
     resets_poll(keeper->deps.resets);
+    nat_exemptions_poll(keeper->exemptions);
 }
 
 /* Returns for how long this node has had no lease. Only the table knows that of the time before the start. */
@@ -818,7 +825,7 @@ static bool find_path(void *ud, int node, int slot, struct fence_kept_path *ret_
     return true;
 }
 
-static void on_fence_vips_changed(void *ud)
+static void on_kernel_changed(void *ud)
 {
     schedule_update(ud);
 }
@@ -881,7 +888,7 @@ struct keeper *keeper_new(const struct context *context, const struct keeper_dep
     static const struct kept_entries_ops ENTRIES_OPS = {.get_end_index = get_end_index,
                                                         .get_connection = get_connection,
                                                         .find_path = find_path,
-                                                        .vips_changed = on_fence_vips_changed};
+                                                        .vips_changed = on_kernel_changed};
     static const struct tickles_listener TICKLES_LISTENER = {.defers_tickle = defers_tickle,
                                                              .entry_changed = on_remote_entry_changed,
                                                              .table_cleared = on_remote_table_cleared};
@@ -890,14 +897,21 @@ struct keeper *keeper_new(const struct context *context, const struct keeper_dep
     keeper->context = context;
     keeper->deps = *deps;
     keeper->entries = kept_entries_new(context, deps->fence, &ENTRIES_OPS, keeper);
+    keeper->exemptions = nat_exemptions_new(context, on_kernel_changed, keeper);
     timer_init(&keeper->timer, context, keeper);
     tickles_set_listener(deps->tickles, &TICKLES_LISTENER, keeper);
     socket_table_set_listener(deps->sockets, on_sockets_scanned, keeper);
     return keeper;
 }
 
+void keeper_close(struct keeper *keeper)
+{
+    nat_exemptions_close(keeper->exemptions);
+}
+
 void keeper_free(struct keeper *keeper)
 {
+    nat_exemptions_free(keeper->exemptions);
     kept_entries_free(keeper->entries);
     free(keeper);
 }

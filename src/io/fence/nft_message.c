@@ -321,13 +321,24 @@ void nft_add_chain(struct nft_batch *batch, const char *name)
     put_string(batch, NFTA_CHAIN_NAME, name);
 }
 
-void nft_add_base_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority)
+static void put_chain_hook(struct nft_batch *batch, const char *type, uint32_t hook, int32_t priority)
 {
-    nft_add_chain(batch, name);
-    put_string(batch, NFTA_CHAIN_TYPE, "filter");
+    put_string(batch, NFTA_CHAIN_TYPE, type);
     begin_nest(batch, NFTA_CHAIN_HOOK);
     put_be32(batch, NFTA_HOOK_HOOKNUM, hook);
     put_be32(batch, NFTA_HOOK_PRIORITY, (uint32_t)priority);
+}
+
+void nft_add_base_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority)
+{
+    nft_add_chain(batch, name);
+    put_chain_hook(batch, "filter", hook, priority);
+}
+
+void nft_add_nat_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority)
+{
+    nft_add_chain(batch, name);
+    put_chain_hook(batch, "nat", hook, priority);
 }
 
 /* ------------------------------------------------------------------ rules */
@@ -382,12 +393,22 @@ void nft_load_conntrack(struct nft_batch *batch, enum nft_ct_keys key)
     put_be32(batch, NFTA_CT_KEY, key);
 }
 
-void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
+static void put_fib_expression(struct nft_batch *batch, enum nft_fib_result result, uint32_t fib_flags)
 {
     begin_expression(batch, "fib");
     put_be32(batch, NFTA_FIB_DREG, NFT_REG_1);
-    put_be32(batch, NFTA_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
+    put_be32(batch, NFTA_FIB_RESULT, result);
     put_be32(batch, NFTA_FIB_FLAGS, fib_flags);
+}
+
+void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
+{
+    put_fib_expression(batch, NFT_FIB_RESULT_ADDRTYPE, fib_flags);
+}
+
+void nft_load_route_ifindex(struct nft_batch *batch, uint32_t fib_flags)
+{
+    put_fib_expression(batch, NFT_FIB_RESULT_OIF, fib_flags);
 }
 
 void nft_load_extension_header(struct nft_batch *batch, uint8_t type, uint32_t offset, uint32_t size)
@@ -486,6 +507,17 @@ void nft_set_packet_type(struct nft_batch *batch, uint8_t type)
     begin_expression(batch, "meta");
     put_be32(batch, NFTA_META_KEY, NFT_META_PKTTYPE);
     put_be32(batch, NFTA_META_SREG, NFT_REG_1);
+}
+
+void nft_translate_destination(struct nft_batch *batch, const uint8_t address[4])
+{
+    begin_expression(batch, "immediate");
+    put_be32(batch, NFTA_IMMEDIATE_DREG, NFT_REG_1);
+    put_value(batch, NFTA_IMMEDIATE_DATA, address, sizeof(struct in_addr));
+    begin_expression(batch, "nat");
+    put_be32(batch, NFTA_NAT_TYPE, NFT_NAT_DNAT);
+    put_be32(batch, NFTA_NAT_FAMILY, NFPROTO_IPV4);
+    put_be32(batch, NFTA_NAT_REG_ADDR_MIN, NFT_REG_1);
 }
 
 void nft_append_verdict(struct nft_batch *batch, int32_t verdict)

@@ -57,6 +57,7 @@ void nft_add_element(struct nft_batch *batch, const char *set, const void *key, 
 
 void nft_add_chain(struct nft_batch *batch, const char *name);
 void nft_add_base_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority);
+void nft_add_nat_chain(struct nft_batch *batch, const char *name, uint32_t hook, int32_t priority);
 
 /* Appends a rule to a chain. The following calls append the rule's expressions. */
 void nft_add_rule(struct nft_batch *batch, const char *chain);
@@ -66,6 +67,7 @@ void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key);
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size);
 void nft_load_conntrack(struct nft_batch *batch, enum nft_ct_keys key);
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags);
+void nft_load_route_ifindex(struct nft_batch *batch, uint32_t fib_flags); /* It is 0 for a local route. */
 void nft_load_extension_header(struct nft_batch *batch, uint8_t type, uint32_t offset, uint32_t size);
 
 /* These expressions load a further part of a concatenated key, after its first `position` bytes. Each part
@@ -92,6 +94,9 @@ void nft_append_dynset_expression(struct nft_batch *batch, const char *set, enum
 
 /* Sets the packet's type, such as PACKET_HOST. Only a chain at the prerouting hook may do that. */
 void nft_set_packet_type(struct nft_batch *batch, uint8_t type);
+
+/* Translates the destination of the packet's connection to an IPv4 address, and leaves its port. */
+void nft_translate_destination(struct nft_batch *batch, const uint8_t address[4]);
 
 /* Appends a verdict to the rule: NF_ACCEPT, NF_DROP or NFT_RETURN. */
 void nft_append_verdict(struct nft_batch *batch, int32_t verdict);

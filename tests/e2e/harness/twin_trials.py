@@ -8,7 +8,7 @@ import pytest
 
 from cluster import PATIENCE_S, wait_for_ipv6_addresses, wait_until
 from drawn_networks import FAMILIES
-from site_plans import FORWARDED_SERVICES, PORT_FORWARDS, PUBLISHED_SERVICES
+from site_plans import FORWARDED_SERVICES
 from twin_sites import LANES
 from twin_traffic import Kind, list_kinds
 from waits import after
@@ -28,12 +28,6 @@ class Fate(enum.IntEnum):
     HANGS = 0
     FAILS = 1
     LIVES = 2
-
-
-def is_caught_by_keeper(kind):
-    """A keeper's NAT rules take an IPv4 VIP for a local address, and so catch its own new connections (docs/design/kept-connections.md)."""
-    is_translated = kind.service in PUBLISHED_SERVICES + PORT_FORWARDS
-    return is_translated and kind.family == 4 and kind.client in ("node-a", "container-a", "guest-a")
 
 
 class Trial:
@@ -67,8 +61,6 @@ class Trial:
             return False  # The site does not allow this connection any more.
         if not self.is_timed or Fate.HANGS in (fate, twins_fate) or fate != twins_fate:
             return fate < twins_fate
-        if (twins.stateless.kind.client, twins.stateless.kind.family) == ("node-b", 6):
-            return False  # Such a client is sometimes late with an exclusive VIP too.
         return self.get_delay_s(twins.stateless) > max(RESET_BOUND_S, self.get_delay_s(twins.exclusive) + BEHIND_TWIN_S)
 
     def describe(self, connection):
@@ -148,7 +140,7 @@ class Trial:
         kinds = {twins.stateless.kind._replace(style="new") for twins in self.twins}
         wait_for_ipv6_addresses(self.site["b"].netns)
         self.wait_until_site_works()
-        self.twins += self.connect(kind for kind in sorted(kinds) if not is_caught_by_keeper(kind))
+        self.twins += self.connect(sorted(kinds))
 
     def judge_round(self, when, least_s=0):
         def are_twins_settled():

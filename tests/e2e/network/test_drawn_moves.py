@@ -31,6 +31,9 @@ SITES = {
     "guest-and-redirect": Plan(services=("server", "redirect"), clients=("far", "guest-a"), firewall="reject-unknown", **FILTERED_BRIDGE),
     "proxy-from-the-vip": Plan(services=("server", "proxy-from-vip"), gateway="in-group", styles=("idle",), proxies_reconnect=True),
     "clients-on-the-nodes": Plan(clients=("far", "node-a", "container-a", "node-b", "container-b")),
+    "containers-and-clients-on-the-nodes": Plan(
+        services=("server", "container"), clients=("far", "node-a", "container-a", "node-b", "container-b"), firewall="drop-unknown"
+    ),
 }
 
 

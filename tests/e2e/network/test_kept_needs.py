@@ -10,7 +10,7 @@ import time
 import pytest
 
 import kernel
-from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
+from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
 from releases import RELEASE_0_8, build_vipd, upgrade_node
 from reported import has_logged, list_findings
 from test_kept_connections import (
@@ -402,6 +402,69 @@ def test_the_programs_and_containers_of_a_keeper_reach_the_new_holder(site, end)
         close(kept)
     wait_until(lambda: list_rules(a) == rules and not has_local_route(a), "a has its former rules and routes")
     assert not any(a.exec("ip", family, "route", "show", "table", "all", "proto", "119").stdout for family in ("-4", "-6"))
+
+
+def publish_on_every_address(site, node):
+    """Does what `docker run -p` does. Returns the namespace of the server's container."""
+    container = add_container(node, f"pod-{node.name}")
+    listen(site, container)
+    for chain in ("PREROUTING", "OUTPUT"):
+        rule = f"-m addrtype --dst-type LOCAL -p tcp --dport {FORWARDED_PORT} -j DNAT --to-destination 10.17.0.2:{PORT}"
+        node.exec("iptables", "-t", "nat", "-A", chain, *rule.split())
+    return container
+
+
+def test_a_port_that_is_published_on_every_address_does_not_capture_the_keepers_programs(site):
+    a, b, _ = site.cluster
+    on_a, on_b = (publish_on_every_address(site, node) for node in (a, b))
+    job = add_host_behind(site.cluster, a.netns, "job", 18)
+    load_rules(a, "postrouting", "iifname job masquerade")
+    site.add_vips()
+
+    def connect_from_everywhere(server):
+        clients = (site.cluster.client, a.netns, job)
+        return [pair for netns in clients for pair in site.connect(server, [VIP4], port=FORWARDED_PORT, netns=netns)]
+
+    kept = site.connect(on_a, [VIP4], port=FORWARDED_PORT) + site.connect(a, [VIP4])
+    site.move(b)
+    site.wait_until_kept(a, len(kept))
+    exchange(connect_from_everywhere(on_b) + kept)
+    exchange(site.connect(on_a, [a.ip4], port=FORWARDED_PORT, netns=job))
+
+    site.move(a)
+    wait_until(lambda: "vipd_kept" not in a.exec("nft", "list", "tables").stdout, "a has removed its table")
+    wait_until(lambda: not a.exec("ip", "route", "show", "table", "all", "proto", "119").stdout, "a has removed its bypass")
+    exchange(connect_from_everywhere(on_a) + kept)
+
+
+def test_keeping_does_not_switch_connection_tracking_on(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    pairs = site.connect(a)
+    site.move(b)
+    site.wait_until_kept(a, len(pairs))
+    exchange(pairs)
+    assert "vipd_kept" not in a.exec("nft", "list", "tables").stdout
+
+
+# -- The new owner's own traffic --
+
+
+@pytest.mark.parametrize("stateless", ["yes", pytest.param("no", marks=pytest.mark.release)])
+def test_an_ipv6_socket_on_the_new_owner_stops_sending_to_the_former_one(site, stateless):
+    """The socket has cached its route. Only the new owner's kernel can reset it, because the former owner's segments are lost."""
+    a, b, _ = site.cluster
+    site.cluster.add_vip(f"{VIP6}/64", "--stateless", stateless)
+    site.cluster.move(VIP6, a)
+    wait_for_ipv6_addresses(b.netns)
+    pairs = site.connect(a, [VIP6], netns=b.netns)
+    exchange(pairs)
+    load_rules(b, "input", f"iifname eth0 tcp sport {PORT} drop")
+    load_rules(b, "output", f"oifname eth0 tcp dport {PORT} drop")
+    site.cluster.move(VIP6, b)
+    with pytest.raises(ConnectionResetError):
+        pairs[0][0].send(b"q")
+        pairs[0][0].recv(1)
 
 
 # -- Rolling upgrades --
