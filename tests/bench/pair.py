@@ -28,8 +28,8 @@ def limit_arp(cluster):
 
 
 class KeepalivedPair(outage.Keepalived):
-    def __init__(self):
-        super().__init__(None, nodes=2)
+    def __init__(self, advert_s):
+        super().__init__(advert_s, nodes=2)
         limit_arp(self.cluster)
 
 
@@ -77,4 +77,6 @@ def measure(rounds):
     """Returns a row for each system. The rounds are doubled, because the owner leads in only half of them."""
     power = {"power": 2 * rounds}
     lanes = [functools.partial(outage.measure_system, functools.partial(VipdPair, arbiter), power) for arbiter in [*ARBITERS, "none"]]
-    return side_by_side([*lanes, lambda: outage.measure_system(KeepalivedPair, power, pool_size=2)])
+    rivals = [functools.partial(outage.measure_system, functools.partial(KeepalivedPair, advert_s), power, pool_size=2)
+              for advert_s in (None, 0.02)]  # fmt: skip
+    return side_by_side([*lanes, *rivals])

@@ -188,7 +188,7 @@ def list_compared_cells(part, rows):
         return {
             ("power", "vipd, auto"): "until `vipctl takeover`",
             ("power", "vipd, stateless"): outages["vipd, none"],
-            ("power", "keepalived, its defaults"): outages["keepalived, its defaults"],
+            **{("power", system): outage for system, outage in outages.items() if system.startswith("keepalived")},
         }
     describe = {"outage": lambda row: duration(row["median_ms"]), "connections": describe_survivors, "split-brain": describe_split_brain,
                 "refused": lambda row: str(row["refused"])}  # fmt: skip
@@ -225,6 +225,12 @@ def troubles_table(rows):
 
 def pair_table(rows):
     return ["System", "Rounds", "Outage"], [[SYSTEMS[r["system"]], r["rounds"], describe_outage(r)] for r in rows]
+
+
+def stateless_table(rows):
+    body = [[row["setup"], SYSTEMS[row["system"]], f"IPv{row['family']}", row["rounds"], median_and_worst(row["median_ms"], row["worst_ms"])]
+            for row in rows if "median_ms" in row]  # fmt: skip
+    return ["Setup", "System", "Family", "Rounds", "Outage"], sorted(body, key=lambda row: row[0])
 
 
 def scale_table(rows):
@@ -303,7 +309,7 @@ TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_b
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
-          "instructions": instructions_table, "refused": refused_table,
+          "instructions": instructions_table, "refused": refused_table, "stateless": stateless_table,
           "renewal": renewal_table, "routes": routes_table, "release": release_table, "kubernetes": kubernetes_table}  # fmt: skip
 
 

@@ -8,6 +8,7 @@ import kubernetes
 import services
 import outage
 import release
+import stateless
 
 COLUMNS = ["Comparison", "Result", "Target, at most", "Met"]
 
@@ -104,7 +105,7 @@ def compare_with_last_release(rows):
     ]
 
 
-COMPARISONS = {"kubernetes": kubernetes.compare,
+COMPARISONS = {"kubernetes": kubernetes.compare, "stateless": stateless.compare,
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
                "bgp": compare_routed_outages, "routes": compare_route_changes,
