@@ -14,6 +14,7 @@ from seeds import RUN_SEED
 from sites import refusals, returns, single_faults, story
 from sites.batch import select_seeds, summarize
 from sites.comparison import measure_lag_s
+from sites.connections import measure_hang_s
 from sites.excuses import find_causing_stall_ms, find_stall_in_hold_ms
 from sites.plan import FEATURE_CHANCES, NODE_NAMES, ROUTER_WEIGHTS, SERVICE_FEATURE_CHANCES, State
 from sites.rules import Referee
@@ -114,7 +115,7 @@ def test_a_stateless_vip_serves_whenever_keepalived_does(number, say):
 @pytest.mark.exclusive
 @pytest.mark.parametrize("seed", REFUSAL_SEEDS)
 def test_a_server_that_stops_refuses_no_client(seed, say):
-    assert "must refuse nobody" in run_story(seed, say, "--keepalived"), "the rule has applied to no step"
+    assert "must refuse nobody" in run_story(seed, say, "--keepalived", "--one-vip"), "the rule has applied to no step"
 
 
 @needs_hosts
@@ -256,7 +257,7 @@ def test_seeds_draw_every_shape_feature_and_step():
 
 def test_keepalived_changes_nothing_else_that_a_seed_draws():
     for seed in range(200):
-        (plan, steps), (extended_plan, extended_steps) = draw(seed), draw(seed, has_keepalived=True)
+        (plan, steps), (extended_plan, extended_steps) = draw(seed), draw(seed, has_keepalived=True, has_many_vips=True)
         assert str(extended_plan).startswith(f"{plan}\n  front on ")
         assert [str(step) for step in extended_steps if type(step) not in refusals.KINDS] == list(map(str, steps))
 
@@ -288,6 +289,19 @@ def test_seeds_draw_each_fault_of_a_server_with_either_setting():
 )
 def test_an_outage_counts_only_while_keepalived_serves(outages, keepalived_outages, lag_s):
     assert measure_lag_s(outages, keepalived_outages, since=10) == lag_s
+
+
+@pytest.mark.parametrize(
+    ("waiting_since", "outages", "hang_s"),
+    [
+        (None, [(0, 1)], 0),
+        (20, [(0, 1)], 10),
+        (20, [(20, 23)], 4),  # TCP may wait for another 3 s after the outage.
+        (20, [(20, 25)], 0),
+    ],
+)
+def test_a_connection_hangs_only_beyond_the_backoff_of_tcp(waiting_since, outages, hang_s):
+    assert measure_hang_s(waiting_since, outages, now=30) == hang_s
 
 
 def test_a_person_takes_over_only_from_hosts_that_are_off():

@@ -62,6 +62,7 @@ class Client:
     service that loses every third connection does not count as serving."""
 
     STEADY_N = 12
+    EVERY_S = REQUEST_EVERY_S
 
     def __init__(self, netns, vip, clock):
         self.vip, self.clock = vip, clock
@@ -81,7 +82,7 @@ class Client:
         return "gateway" not in vip.features or fetch_page(vip.address, GATEWAY_PORT, source=(vip.distant_client, 0)) == vip.distant_client
 
     def _request(self):
-        while not self.ended.wait(REQUEST_EVERY_S):
+        while not self.ended.wait(self.EVERY_S):
             start = self.clock.now
             if self._fetch_all_pages():
                 self.successes += 1
@@ -108,3 +109,10 @@ class Client:
     def close(self):
         self.ended.set()
         self.thread.join()
+
+
+class SlowClient(Client):
+    """A client for one of many VIPs, which together must not overload the machine."""
+
+    STEADY_N = 3
+    EVERY_S = 0.5

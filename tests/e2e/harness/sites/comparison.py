@@ -1,9 +1,10 @@
-"""The rule `stateless`: whenever keepalived serves the client, the stateless VIP on the same hosts must too, without any command.
+"""The rule `stateless`: whenever keepalived serves the client, the stateless VIPs on the same hosts must too, without any command.
 
 All times are those of sites.client.Clock."""
 
 import math
 
+from sites.connections import ConnectionRules
 from sites.plan import WITNESS
 
 # The two checks of a server run up to 2 s apart, and a request that is lost during a failover takes another second.
@@ -39,7 +40,9 @@ class Comparison:
 
     def __init__(self, site):
         self.site, self.state, self.clock, self.vip = site, site.state, site.clock, site.plan.stateless_vip
-        self.client, self.reference = site.clients[self.vip], site.clients[site.plan.keepalived_vip]
+        self.clients = [site.clients[vip] for vip in site.plan.stateless_vips]
+        self.reference = site.clients[site.plan.keepalived_vip]
+        self.connection_rules = ConnectionRules(site) if site.open_connections else None
         self.drained = set()
         self.since = self.clock.now  # The rule has applied without interruption from this time on.
         self.step_start = self.clock.now
@@ -64,8 +67,11 @@ class Comparison:
         self._update_drained()
         self.step_start = self.clock.now
         self.since = min(self.since, self.step_start)
-        are_apart = self._list_holders(self.vip) != self._list_holders(self.site.plan.keepalived_vip)
-        self.lag_max_s = LONE_LAG_MAX_S if step.is_fault_of_vip and are_apart else LAG_MAX_S
+        reference_holders = self._list_holders(self.site.plan.keepalived_vip)
+        are_apart = any(holders != reference_holders for holders in self.site.list_stateless_holders().values())
+        self.lag_max_s = (LONE_LAG_MAX_S if step.is_fault_of_vip and are_apart else LAG_MAX_S) + self.site.plan.announcing_s
+        if self.connection_rules:
+            self.connection_rules.begin_step(step)
         self.boots = {name: self.site.hosts[name].process for name in self._list_candidates() if name != step.silenced_node}
 
     def _has_rule_applied_throughout(self, step):
@@ -75,8 +81,19 @@ class Comparison:
             return bool(self.boots)
         return any(self.site.hosts[name].process is self.boots.get(name, False) for name in self._list_candidates())
 
-    def _measure_lag_s(self):
-        return measure_lag_s(self.client.outages, self.reference.outages, self.since)
+    def _measure_lags_s(self):
+        return {client.vip: measure_lag_s(client.outages, self.reference.outages, self.since) for client in self.clients}
+
+    def _find_shared_vips(self):
+        return {vip: holders for vip, holders in self.site.list_stateless_holders().items() if len(holders) > 1}
+
+    def _print_outages(self):
+        outages = {client.vip: client.measure_longest_outage(self.step_start) for client in self.clients}
+        worst = max(outages, key=outages.get)
+        print(f"  {worst} down {outages[worst]:.1f} s, keepalived down {self.reference.measure_longest_outage(self.step_start):.1f} s")
+        if self.connection_rules:
+            breaks_n = sum(n for each in self.site.open_connections.values() for server, n in list(each.breaks.items()) if server)
+            print(f"  so far, {breaks_n} connections have broken, and the switch has dropped {self.site.count_dropped_arp_frames()} ARP frames")
 
     def _list_holders(self, vip):
         return [name for name in self.state.reachable if name != WITNESS and self.site.network[name].has(vip.address)]
@@ -94,17 +111,20 @@ class Comparison:
             return []
 
         def is_decided():
-            return self._measure_lag_s() > self.lag_max_s or (self.client.is_served and self.client.served_at > end + step.effect_s)
+            are_all_served = all(client.is_served and client.served_at > end + step.effect_s for client in self.clients)
+            return are_all_served or max(self._measure_lags_s().values()) > self.lag_max_s
 
-        self.clock.wait(is_decided, VERDICT_S)
-        outages = (client.measure_longest_outage(self.step_start) for client in (self.client, self.reference))
-        print("  {} down {:.1f} s, keepalived down {:.1f} s".format(self.vip, *outages))
+        self.clock.wait(is_decided, VERDICT_S + self.site.plan.announcing_s)
+        self._print_outages()
         violations = []
-        lag_s = self._measure_lag_s()
+        lags_s = self._measure_lags_s()
+        lag_s = max(lags_s.values())
         if lag_s > self.lag_max_s:
-            violations.append(f"keepalived has served the client for {lag_s:.0f} s in which {self.vip} has not")
-        if lag_s > LAG_MAX_S:
+            late = ", ".join(str(vip) for vip in lags_s if lags_s[vip] > self.lag_max_s)
+            violations.append(f"keepalived has served the client for {lag_s:.0f} s in which this VIP has not: {late}")
+        if lag_s > LAG_MAX_S + self.site.plan.announcing_s:
             self.since = self.clock.now
-        if not self.state.are_rooms_split and not self.clock.wait(lambda: len(self._list_holders(self.vip)) <= 1, LAG_MAX_S):
-            violations.append(f"{' and '.join(self._list_holders(self.vip))} share a link, and keep holding {self.vip}")
-        return violations
+        if not self.state.are_rooms_split and not self.clock.wait(lambda: not self._find_shared_vips(), LAG_MAX_S):
+            shared = self._find_shared_vips()
+            violations += [f"{' and '.join(shared[vip])} share a link, and keep holding {vip}" for vip in list(shared)[:1]]
+        return violations + (self.connection_rules.judge_step() if self.connection_rules else [])

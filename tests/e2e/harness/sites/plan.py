@@ -19,6 +19,8 @@ PORT_RANGE, GATEWAY_PORT = range(10000, 20000), 82
 ROOMS = "ab"  # In a site with redundant routers, each of these nodes has its own room.
 VRRP_GATEWAY = "10.77.0.249"
 KEEPALIVED_ADDRESS = "10.77.1.100"
+MANY_VIPS_N = 30  # This many VIPs are stateless in a site whose switch limits ARP.
+ANNOUNCE_RATE, ANNOUNCE_RATE_CHANCE = 5, 0.5  # The manual advises that rate for such a switch.
 VRRP_ADVERTS_S = [1, 0.1]
 # The last two kinds reply from their own MAC addresses. With "unicast", the nodes do not even receive the advertisements.
 ROUTER_WEIGHTS = {"virtual-mac": 6, "multicast": 2, "unicast": 2}
@@ -96,6 +98,20 @@ class KeepalivedVip(StatelessVip):
         return KEEPALIVED_ADDRESS
 
 
+@dataclasses.dataclass(frozen=True)
+class FurtherVip(StatelessVip):
+    """A further stateless VIP for the server of the first one."""
+
+    index: int
+
+    def __str__(self):
+        return f"front-{self.index}"
+
+    @property
+    def address(self):
+        return f"10.77.3.{self.index}"
+
+
 def fork_rng(rng, purpose):
     """Returns a new generator. It draws nothing from `rng`, so a seed keeps the rest of its site and its story."""
     return random.Random(f"{purpose} {rng.getstate()}")
@@ -113,6 +129,8 @@ class Plan:
     cluster_network_chance, storage_network_chance = 0.3, 0.25
     routers = None
     stateless_vip = keepalived_vip = None  # These are not among `vips`, so that the story and the other rules leave them out.
+    further_vips = ()  # A site that has these has a switch that limits ARP.
+    announce_rate = 0  # This is the setting `announce.rate`.
     moves_on_refusal = True  # This is the setting `move-on-refusal`.
     is_whole_before_faults = False  # The story mends each fault before the next one.
 
@@ -140,6 +158,21 @@ class Plan:
             features.add("dnat")
         fields = len(VIP_NAMES), rng.choice("aab"), frozenset(features), follows
         self.stateless_vip, self.keepalived_vip = StatelessVip(*fields), KeepalivedVip(*fields)
+
+    def add_further_vips(self, rng):
+        first = self.stateless_vip
+        fields = first.number, first.home, first.features - {"dnat"}, first.follows
+        self.further_vips = [FurtherVip(*fields, index) for index in range(2, MANY_VIPS_N + 1)]
+        self.announce_rate = ANNOUNCE_RATE if rng.random() < ANNOUNCE_RATE_CHANCE else 0
+
+    @property
+    def stateless_vips(self):
+        return [self.stateless_vip, *self.further_vips] if self.stateless_vip else []
+
+    @property
+    def announcing_s(self):
+        """The switch's limit may delay the announcement of a VIP by this much."""
+        return MANY_VIPS_N / ANNOUNCE_RATE if self.further_vips else 0
 
     @property
     def all_vips(self):
@@ -174,6 +207,8 @@ class Plan:
         vips = "".join(f"\n  {vip} on {vip.home}: {', '.join(sorted(vip.features)) or 'plain'}" for vip in self.all_vips)
         if self.stateless_vip:
             vips += f"; stateless, beside keepalived; its server breaks with that of {self.stateless_vip.follows}"
+        if self.further_vips:
+            vips += f"; {len(self.further_vips)} more like it; the switch limits ARP, and announce.rate is {self.announce_rate}"
         if not self.moves_on_refusal:
             vips += "; move-on-refusal is off"
         return f"nodes {nodes}{arbiter}; fence {self.fence}{network}{vips}"

@@ -79,9 +79,10 @@ class Referee:
         if not site.console.read_status().get("node_quorum"):
             print(f"  {site.console.name} has no quorum")
         for vip, holder in holders.items():
-            if step.is_planned and outages[vip] > MOVE_S:
+            move_s = MOVE_S + site.plan.announcing_s
+            if step.is_planned and outages[vip] > move_s:
                 self._report("planned-work", vip, f"{vip} was served before, and then not for {outages[vip]:.0f} s")
-            if step.is_fault_of_vip and vip != step.vip and (outages[vip] > MOVE_S or site.find_holder(vip) != holder):
+            if step.is_fault_of_vip and vip != step.vip and (outages[vip] > move_s or site.find_holder(vip) != holder):
                 self._report("independence", vip, f"a fault of {step.vip} has moved or interrupted {vip}")
             if vip in self.down:
                 self._check_notified(vip, self.old_notifications_n)

@@ -1,6 +1,7 @@
 """Runs the story of one seed, and prints what has come of it."""
 
 import contextlib
+import dataclasses
 import random
 import time
 import traceback
@@ -28,19 +29,39 @@ def get_plot(seed):
     return PLOTS_BY_LAST_DIGIT.get(str(seed)[-1], "mixed")
 
 
-def draw(seed, has_keepalived=False):
-    """Returns the plan and the story. keepalived, the stateless VIP and the faults of its server change nothing else in them."""
+def draw(seed, has_keepalived=False, has_many_vips=False):
+    """Returns the plan and the story. keepalived, the stateless VIPs and the faults of their server change nothing else in them."""
     plan_class, draw_steps = PLOTS[get_plot(seed)]
     plan = plan_class(random.Random(f"{seed}/site"))
     story = draw_steps(random.Random(f"{seed}/story"), plan)
     if has_keepalived:
         plan.add_keepalived(random.Random(f"{seed}/keepalived"))
         refusals.add_faults(random.Random(f"{seed}/refusals"), plan, story)
+    if has_many_vips:
+        plan.add_further_vips(random.Random(f"{seed}/many"))
     return plan, story
 
 
-def describe(seed, has_keepalived):
-    plan, story = draw(seed, has_keepalived)
+@dataclasses.dataclass(frozen=True)
+class Options:
+    """The options of tests/nemesis that affect a story."""
+
+    profile: str | None = None
+    is_strict: bool = False  # Known violations and documented limits count too.
+    has_keepalived: bool = False
+    has_one_vip: bool = False
+    has_paging: bool = False
+
+    def draw(self, seed):
+        return draw(seed, self.has_keepalived, self.has_keepalived and not self.has_one_vip)
+
+    def list_words(self):
+        flags = {"--strict": self.is_strict, "--keepalived": self.has_keepalived, "--one-vip": self.has_one_vip, "--paging": self.has_paging}
+        return (["--profile", self.profile] if self.profile else []) + [flag for flag, is_set in flags.items() if is_set]
+
+
+def describe(seed, options):
+    plan, story = options.draw(seed)
     return f"site {seed}: {plan}\nstory:" + "".join(f"\n  {number}. {step}" for number, step in enumerate(story, 1))
 
 
@@ -91,29 +112,22 @@ def print_evidence(site):
     print(*(observer.report() for observer in site.observers), sep="\n")
 
 
-def list_options(profile, is_strict, has_keepalived, has_paging):
-    """Returns the options of tests/nemesis that repeat a story."""
-    options = ["--profile", profile] if profile else []
-    flags = {"--strict": is_strict, "--keepalived": has_keepalived, "--paging": has_paging}
-    return options + [flag for flag, is_set in flags.items() if is_set]
-
-
-def run_site(seed, profile, is_strict, has_keepalived, has_paging=False):
-    """Returns the exit code. With is_strict, known violations and documented limits count too."""
-    print(describe(seed, has_keepalived), flush=True)
-    plan, story = draw(seed, has_keepalived)
+def run_site(seed, options):
+    """Returns the exit code."""
+    print(describe(seed, options), flush=True)
+    plan, story = options.draw(seed)
     start = time.monotonic()
     with contextlib.ExitStack() as stack:
-        site = MonitoredSite(plan, stack) if has_paging else Site(plan, stack)
+        site = MonitoredSite(plan, stack) if options.has_paging else Site(plan, stack)
         try:
-            site.start(profile)
-            failures = play(site, story, {} if is_strict else read_known(), accepts_limits=not is_strict)
+            site.start(options.profile)
+            failures = play(site, story, {} if options.is_strict else read_known(), accepts_limits=not options.is_strict)
         except Exception:  # A command of the manual has failed, or the test itself. The evidence is needed in both cases.
             failures = [traceback.format_exc()]
         if not failures:
             print(f"site {seed}: no new violation in {time.monotonic() - start:.0f} s")
             return 0
-        print(*(f"VIOLATION: {failure}" for failure in failures), describe(seed, has_keepalived), sep="\n")
-        print(f"once more: tests/nemesis --site --seed {seed}", *list_options(profile, is_strict, has_keepalived, has_paging), flush=True)
+        print(*(f"VIOLATION: {failure}" for failure in failures), describe(seed, options), sep="\n")
+        print(f"once more: tests/nemesis --site --seed {seed}", *options.list_words(), flush=True)
         print_evidence(site)
         return 1

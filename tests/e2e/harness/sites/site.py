@@ -1,6 +1,7 @@
 """Builds the site of a Plan with the commands of the manual, and operates it."""
 
 import json
+import re
 import shutil
 import signal
 import sys
@@ -10,7 +11,8 @@ from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
 from pairs import ETCD_URL, GATEWAY, PROGRAMS, Pair
 from sites import stall_meter
-from sites.client import Client, Clock
+from sites.client import Client, Clock, SlowClient
+from sites.connections import OpenConnection
 from sites.host import STORAGE_BRIDGE, Host
 from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State
 from sites.rooms import Rooms
@@ -21,6 +23,15 @@ WEBHOOK_PORT, SMTP_PORT = 8080, 8025
 PROBE_PERIOD_MS = 20
 VIPD_UID = 900
 ARBITER_FOLDER = "/mnt/vipd-arbiter"
+# ARP inspection has this limit by default. Replies to the observer do not count, because a real network has no such host.
+ARP_LIMIT = """table bridge inspection {{
+    chain port_{name} {{
+        type filter hook prerouting priority 0;
+        arp daddr ip 10.77.0.199-10.77.0.231 accept
+        iifname "p-{name}" ether type arp limit rate over 15/second burst 15 packets counter drop
+    }}
+}}
+"""
 
 
 class Site(Stage):
@@ -43,7 +54,7 @@ class Site(Stage):
         self.stall_log = self.network.folder / "stalls"
         self.stall_meter = self._start_program([sys.executable, "-I", stall_meter.__file__], self.stall_log)
         self.observers = self.network.witnesses  # Only the last one runs.
-        self.clients = {}
+        self.clients, self.open_connections = {}, {}
 
     def start(self, profile):
         """Returns when the cluster is complete and the client is served. Without a `profile`, the timing is vipd's default."""
@@ -71,14 +82,44 @@ class Site(Stage):
             self._start_client(vip)
         if self.plan.keepalived_vip:
             self._start_client(self.plan.keepalived_vip)
+        if self.plan.further_vips:
+            self._add_further_vips(first)
         wait_until(self.is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
+        if self.plan.further_vips:
+            self._limit_arp()
         first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
         first.vipctl("notify", "test", "pager")
         wait_until(self.read_notifications, "the test message arrives")
 
-    def _start_client(self, vip):
-        self.clients[vip] = Client(self.network.client, vip, self.clock)
+    def _start_client(self, vip, kind=Client):
+        self.clients[vip] = kind(self.network.client, vip, self.clock)
         self.stack.callback(self.clients[vip].close)
+
+    def _add_further_vips(self, host):
+        first = self.plan.stateless_vip
+        check = ["--require", first] if "check" in first.features else []
+        host.vipctl("settings", "set", f"announce.rate={self.plan.announce_rate}")
+        for vip in self.plan.further_vips:
+            host.vipctl("vip", "add", f"{vip.address}/16", "--name", vip, "--prefer", f"{vip.home}=100", "--stateless", "yes", *check)
+            self._start_client(vip, SlowClient)
+        for vip in self.plan.stateless_vips:
+            self.open_connections[vip] = OpenConnection(self.network.client, vip, self.clock)
+            self.stack.callback(self.open_connections[vip].close)
+        for user in [*self.clients.values(), *self.open_connections.values()]:
+            self.stack.callback(user.ended.set)  # All threads begin to end before the first one is awaited.
+
+    def _limit_arp(self):
+        rules = "".join(ARP_LIMIT.format(name=name) for name in self.hosts)
+        run("ip", "netns", "exec", self.network.bridge, "nft", "-f", "-", input=rules)
+
+    def count_dropped_arp_frames(self):
+        rules = run("ip", "netns", "exec", self.network.bridge, "nft", "list", "table", "bridge", "inspection").stdout
+        return sum(map(int, re.findall(r"counter packets (\d+)", rules)))
+
+    def list_stateless_holders(self):
+        """Returns the nodes that have each stateless VIP, and that the client reaches."""
+        addresses = {name: self.network[name].addresses("eth0") for name in self.state.reachable if name != WITNESS}
+        return {vip: [name for name in addresses if vip.address in addresses[name]] for vip in self.plan.stateless_vips}
 
     def _start_program(self, command, output):
         with open(output, "ab") as file:
