@@ -150,7 +150,8 @@ def measure_outages(kind, setup, rounds):
 
 def count_moves(setup, rounds):
     with contextlib.closing(outage.Pool(functools.partial(Vipd, setup))) as pool:
-        return [{"setup": setup, "fault": fault, "rounds": rounds, "moves": sum(any(pool.round(fault, detect_moves)) for _ in range(rounds))}
+        return [{"setup": setup, "fault": fault, "rounds": rounds,
+                 "moves": sum(any(pool.round(fault, detect_moves)) for _ in range(rounds))}
                 for fault in (STALL, SILENCE)]  # fmt: skip
 
 

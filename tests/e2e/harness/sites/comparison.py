@@ -93,7 +93,8 @@ class Comparison:
         print(f"  {worst} down {outages[worst]:.1f} s, keepalived down {self.reference.measure_longest_outage(self.step_start):.1f} s")
         if self.connection_rules:
             breaks_n = sum(n for each in self.site.open_connections.values() for server, n in list(each.breaks.items()) if server)
-            print(f"  so far, {breaks_n} connections have broken, and the switch has dropped {self.site.count_dropped_arp_frames()} ARP frames")
+            dropped_n = self.site.count_dropped_arp_frames()
+            print(f"  so far, {breaks_n} connections have broken, and the switch has dropped {dropped_n} ARP frames")
 
     def _list_holders(self, vip):
         return [name for name in self.state.reachable if name != WITNESS and self.site.network[name].has(vip.address)]

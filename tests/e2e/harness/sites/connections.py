@@ -91,13 +91,18 @@ class ConnectionRules:
 
     def _list_broken(self):
         holders = self.site.list_stateless_holders()
-        return [vip for vip, (name, boot, breaks_n) in self.protected.items()
-                if holders[vip] == [name] and self.site.hosts[name].process is boot and self.connections[vip].breaks[name] > breaks_n]  # fmt: skip
+
+        def is_broken(vip, name, boot, breaks_n):
+            has_stayed = holders[vip] == [name] and self.site.hosts[name].process is boot
+            return has_stayed and self.connections[vip].breaks[name] > breaks_n
+
+        return [vip for vip, before in self.protected.items() if is_broken(vip, *before)]
 
     def _list_hanging(self):
         def hangs(vip):
             client = self.site.clients[vip]
-            return client.is_served and measure_hang_s(self.connections[vip].waiting_since, client.outages, self.site.clock.now) > HANG_MAX_S
+            hang_s = measure_hang_s(self.connections[vip].waiting_since, client.outages, self.site.clock.now)
+            return client.is_served and hang_s > HANG_MAX_S
 
         return [vip for vip in self.connections if hangs(vip)]
 

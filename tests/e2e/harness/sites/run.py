@@ -56,7 +56,8 @@ class Options:
         return draw(seed, self.has_keepalived, self.has_keepalived and not self.has_one_vip)
 
     def list_words(self):
-        flags = {"--strict": self.is_strict, "--keepalived": self.has_keepalived, "--one-vip": self.has_one_vip, "--paging": self.has_paging}
+        flags = {"--strict": self.is_strict, "--keepalived": self.has_keepalived, "--one-vip": self.has_one_vip,
+                 "--paging": self.has_paging}  # fmt: skip
         return (["--profile", self.profile] if self.profile else []) + [flag for flag, is_set in flags.items() if is_set]
 
 
