@@ -174,6 +174,7 @@ def test_a_node_that_loses_its_log_to_a_takeover_resolves_its_pages():
             stage.play("cut_power b")
             a.start()
             wait_until(lambda: a.vipctl_raw("takeover", "b").returncode == 0, "a takes over", every=0.5)
+            wait_until(lambda: a.has(pair.vip4(0)), "a serves, so that its takeover wins against the changes of b")
             stage.play("boot b")
 
             def list_resolved_alerts():
