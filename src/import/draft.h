@@ -125,8 +125,8 @@ struct draft_service
     bool keeps; /* Existing connections stay with a backend that has failed (`on-fail: keep`). */
     struct draft_backend *backends;
     size_t n_backends;
-    const char *check;        /* kind of the backends' check: "http", "https", "tcp", "exec", or NULL */
-    const char *check_target; /* HTTP path or program of the check, or NULL */
+    const char *check; /* kind of the backends' check: "http", "https", "tcp", "dns", "exec", or NULL */
+    const char *check_target; /* HTTP path, DNS name or program of the check, or NULL */
     const char *check_host;   /* Host header of the check, or NULL */
     const char *check_expect; /* text that the checked page must contain, or NULL */
     unsigned check_port;      /* port that is checked, or 0 for the backend's own port */

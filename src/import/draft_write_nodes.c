@@ -123,7 +123,7 @@ void draft_write_node_files(struct import *import)
         import_add_note(
             import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "listen",
             "if the nodes' addresses are on a network for heartbeats alone, its failure costs the "
-            "quorum. Use addresses on the VIPs' network, or a bond");
+            "quorum, which exclusive VIPs and changes need. Use addresses on the VIPs' network, or a bond");
     }
     if (is_address_missing) {
         import_add_note(

@@ -19,6 +19,10 @@
 #define RETRY_DELAY_DEFAULT_MS 1000
 #define HTTP_RETRY_DELAY_DEFAULT_MS 3000
 
+/* These are keepalived's defaults for `retry` and `name` of a DNS_CHECK. */
+#define DNS_RETRIES_DEFAULT 3
+#define DNS_NAME_DEFAULT "."
+
 #define REGEX_SPECIAL_CHARS "\\^$.[|()?*+{"
 #define RETRIES_MAX 99
 #define INTERVAL_STEP_MS 50 /* An interval of more than a second is rounded down to a multiple of this. */
@@ -142,6 +146,27 @@ static const char *format_curl_commands(struct import *import, const struct ka_s
     return text_get_string(&lines);
 }
 
+/* Returns the delay_before_retry of a checker that does not set it. */
+static uint32_t get_default_retry_delay_ms(const struct ka_statement *checker, uint32_t loop_ms)
+{
+    if (streq(checker->words[0], "DNS_CHECK")) {
+        return loop_ms;
+    }
+    if (word_list_contains("HTTP_GET SSL_GET", checker->words[0])) {
+        return HTTP_RETRY_DELAY_DEFAULT_MS;
+    }
+    return RETRY_DELAY_DEFAULT_MS;
+}
+
+/* Returns the `retry` of a checker that does not set it. */
+static unsigned get_default_retries(const struct ka_statement *checker)
+{
+    if (streq(checker->words[0], "DNS_CHECK")) {
+        return DNS_RETRIES_DEFAULT;
+    }
+    return streq(checker->words[0], "MISC_CHECK") ? 0 : 1;
+}
+
 /*
  * Sets the interval, the timeout and `fall` (the number of failures that mark a backend as down) of a
  * backend's check, from the delays, timeout and retries of its keepalived checker.
@@ -151,7 +176,6 @@ static void read_checker_intervals(struct import *import, struct ka_backend_chec
     const struct ka_statement *checker = check->checker;
     const struct ka_statement *retry = find_inherited_statement(checker, "retry");
     bool is_misc = streq(checker->words[0], "MISC_CHECK");
-    bool is_http = strstr(checker->words[0], "_GET") != NULL;
 
     if (retry == NULL) {
         retry = find_inherited_statement(checker, "nb_get_retry");
@@ -160,12 +184,12 @@ static void read_checker_intervals(struct import *import, struct ka_backend_chec
                                                    DELAY_LOOP_DEFAULT_MS);
     uint32_t retry_delay_ms =
         statement_parse_duration_ms(import, find_inherited_statement(checker, "delay_before_retry"),
-                                    is_http ? HTTP_RETRY_DELAY_DEFAULT_MS : RETRY_DELAY_DEFAULT_MS);
+                                    get_default_retry_delay_ms(checker, loop_ms));
     const struct ka_statement *timeout =
         find_inherited_statement(checker, is_misc ? "misc_timeout" : "connect_timeout");
     uint32_t timeout_ms =
         statement_parse_duration_ms(import, timeout, is_misc ? loop_ms : CONNECT_TIMEOUT_DEFAULT_MS);
-    unsigned retries = statement_parse_number(import, retry, 0, RETRIES_MAX, is_misc ? 0 : 1);
+    unsigned retries = statement_parse_number(import, retry, 0, RETRIES_MAX, get_default_retries(checker));
 
     check->timeout_ms = timeout_ms > 0 ? timeout_ms : loop_ms;
     check->fall = 1 + retries;
@@ -198,7 +222,7 @@ static const struct ka_statement *find_first_checker(struct import *import,
     const struct ka_statement *first = NULL;
 
     FOR_LINES(line, real_server) {
-        if (!word_list_contains("TCP_CHECK HTTP_GET SSL_GET MISC_CHECK", line->words[0])) {
+        if (!word_list_contains("TCP_CHECK HTTP_GET SSL_GET DNS_CHECK MISC_CHECK", line->words[0])) {
             continue;
         }
         if (first != NULL) {
@@ -236,6 +260,22 @@ static void choose_url_check(struct import *import, struct ka_backend_check *che
     check->expect = find_expected_text(import, url);
 }
 
+/* Sets the kind and the name of a DNS_CHECK. Without a valid name, the service keeps the default check. */
+static void read_dns_checker(struct import *import, struct ka_backend_check *check)
+{
+    const struct ka_statement *name = statement_find_last(check->checker, "name");
+    const char *text = name != NULL ? statement_get_word(name, 1) : DNS_NAME_DEFAULT;
+
+    if (strlen(text) > CHECK_TARGET_MAX_LEN || !target_is_dns_name(text, strlen(text))) {
+        NOTE_STATEMENT(import, IMPORT_LOST, name,
+                       "a check cannot ask for this name, so the service uses the default check. Set `dns` "
+                       "in the service's `check` to a domain name");
+        return;
+    }
+    check->kind = "dns";
+    check->target = text;
+}
+
 struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
                                            bool is_udp)
 {
@@ -253,7 +293,9 @@ struct ka_backend_check backend_check_read(struct import *import, const struct k
     if (!streq(port, statement_get_word(real_server, 2))) {
         check.port = (uint16_t)strtoul(port, NULL, 10);
     }
-    if (url != NULL) {
+    if (streq(checker->words[0], "DNS_CHECK")) {
+        read_dns_checker(import, &check);
+    } else if (url != NULL) {
         choose_url_check(import, &check, url);
         report_lost_regexes(import, checker);
         check.target = statement_get_value(url, "path");
@@ -296,6 +338,12 @@ void backend_check_report_differences(struct import *import, const struct ka_bac
         return;
     }
     report_changed_interval(import, check);
+    if (check->kind != NULL && streq(check->kind, "dns")) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, check->checker,
+                       "the check asks for the name's A record, whatever the `type`. It also passes if the "
+                       "server replies that the name does not exist, which fails keepalived's check");
+        return;
+    }
     const struct ka_statement *url = statement_find(check->checker, "url", NULL);
     if (url == NULL) {
         return;

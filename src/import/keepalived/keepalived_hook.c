@@ -73,7 +73,7 @@ static const struct ka_notify *find_script_for_state(struct import *import, cons
         import_add_note(
             import, IMPORT_NOTE, notify->at, notify->event,
             "there is no notify_fault, so this script also runs when the node releases the VIP after a "
-            "fault or without quorum. keepalived runs it later, when the node recovers");
+            "fault. keepalived runs it later, when the node recovers");
     }
     return notify;
 }

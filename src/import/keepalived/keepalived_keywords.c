@@ -160,7 +160,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "default_interface dynamic_interfaces",
      "not needed: interfaces can be added and removed while vipd runs. A VIP without `dev` uses the interface whose subnet contains its address"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "vrrp_startup_delay vrrp_delay_after_boot",
-     "vipd has no startup delay: a node can hold VIPs as soon as it is in contact with a majority of the voters. To delay the return of a VIP, set `failback: after 1m`"},
+     "vipd has no startup delay: a node can hold a stateless VIP a few seconds after its start, and an exclusive one as soon as it has a quorum. To delay the return of a VIP, set `failback: after 1m`"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "umask", "the checks and hooks that vipd starts run with umask 077. If a script needs a different umask, set it in the script"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "reload_time_file", "vipd does not schedule configuration changes. Run `vipctl apply` from a systemd timer instead"},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE,
@@ -203,7 +203,8 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_RS, KEYWORD_IMPORTED, BLOCK_CHECKER, "TCP_CHECK HTTP_GET SSL_GET MISC_CHECK",
      "`check` of the service: a TCP connection, `http`, `https` or `exec`. For `exec`, `--nodes DIR` writes a program that calls curl or the script named in keepalived.conf"},
     {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "SMTP_CHECK UDP_CHECK BFD_CHECK FILE_CHECK", ADVICE_CHECK_PROGRAM},
-    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "DNS_CHECK", "set `dns: NAME` in the service's `check`, which asks each backend for that name"},
+    {BLOCK_RS, KEYWORD_IMPORTED, BLOCK_CHECKER, "DNS_CHECK", "`dns` of the service's `check`, which asks each backend for a name"},
+    {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_NONE, "name type", "`dns` of the service's `check` has the name. The type is always A"},
     {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "PING_CHECK", "the default check pings the backends of a UDP service, but connects to those of a TCP service. To only ping them, use an `exec` check"},
     {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_URL, "url", "`http` of the check. Several URLs become an `exec` check"},
     {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_NONE, "connect_port misc_path", "`port` and `exec` of the service's `check`"},
@@ -211,7 +212,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_CHECKER, KEYWORD_LOST, BLOCK_NONE, "bindto bind_if bind_port fwmark user", "checks always connect from the node's own address, and run as the user `vipd`"},
     {BLOCK_CHECKER, KEYWORD_LOST, BLOCK_NONE, "misc_dynamic", "the program's exit status determines only whether the backend passes. To change the backend's weight, use `vipctl service set`"},
     {BLOCK_CHECKER | BLOCK_URL, KEYWORD_LOST, BLOCK_NONE,
-     "connect_ip http_protocol enable_sni helo_name type name payload require_reply min_reply_length max_reply_length sni_name tls_compliant host dynamic "
+     "connect_ip http_protocol enable_sni helo_name payload require_reply min_reply_length max_reply_length sni_name tls_compliant host dynamic "
      "regex_no_match regex_options regex_min_offset regex_max_offset regex_stack",
      ADVICE_CHECK_PROGRAM},
     {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "path", "`http` of the check"},

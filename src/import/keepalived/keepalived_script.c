@@ -16,6 +16,10 @@
 #define OPTION_LETTERS_SIZE 32
 #define OPERANDS_MAX 3
 #define PORT_TEXT_SIZE 6
+#define SYSTEMCTL_WORDS 3 /* the program, its command and one unit */
+
+/* These options of systemctl do not affect its exit status. */
+#define SYSTEMCTL_OUTPUT_OPTIONS "-q --quiet -l --full --no-pager"
 
 /* These parts of a command do not affect whether it succeeds. */
 static const char *const IGNORED_FRAGMENTS[] = {"&>/dev/null", "&> /dev/null", "2>/dev/null", "2> /dev/null",
@@ -201,6 +205,43 @@ static bool convert_known_command(struct import *import, const char *command, st
         }
     }
     return false;
+}
+
+/*
+ * Converts `systemctl is-active UNIT` or `systemctl status UNIT` to a check of that unit. Both succeed while
+ * the unit is active. Returns whether the command matched.
+ */
+static bool convert_systemctl_command(struct import *import, const char *command, struct draft_check *check)
+{
+    const char *simplified = remove_ignored_fragments(import, command);
+    const char *words[SYSTEMCTL_WORDS];
+    size_t n_words = 0;
+
+    if (strpbrk(simplified, SHELL_SPECIAL_CHARS) != NULL) {
+        return false;
+    }
+    const char *cursor = simplified + strspn(simplified, BLANKS);
+    while (*cursor != '\0') {
+        size_t len = strcspn(cursor, BLANKS);
+        const char *word = IMPORT_COPY(import, cursor, len);
+
+        cursor += len + strspn(cursor + len, BLANKS);
+        if (word_list_contains(SYSTEMCTL_OUTPUT_OPTIONS, word)) {
+            continue;
+        }
+        if (word[0] == '-' || n_words == SYSTEMCTL_WORDS) {
+            return false;
+        }
+        words[n_words++] = word;
+    }
+    if (n_words != SYSTEMCTL_WORDS || !streq(path_skip_directory(words[0]), "systemctl")) {
+        return false;
+    }
+    if (!word_list_contains("is-active status", words[1])) {
+        return false;
+    }
+    char *unit = arena_alloc(&import->arena, CHECK_TARGET_SIZE);
+    return set_check_target_if_valid(check, CHECK_UNIT, target_meant(CHECK_UNIT, words[2], unit));
 }
 
 /* Converts a command such as "bash -c '</dev/tcp/127.0.0.1/443'" to a TCP check. Returns whether it matched.
@@ -433,7 +474,8 @@ void script_convert_to_check(struct import *import, const char *command, const c
         script_warn_of_hidden_path(import, check->target, at, "script");
         return;
     }
-    if (convert_dev_tcp_command(import, command, check)) {
+    if (convert_dev_tcp_command(import, command, check) ||
+        convert_systemctl_command(import, command, check)) {
         return;
     }
     convert_to_exec_check(import, command, user, at, check);

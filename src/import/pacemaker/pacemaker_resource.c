@@ -562,7 +562,7 @@ static void read_cluster_options(struct cib *cib)
         const char *difference;
     } OPTIONS[] = {
         {"no-quorum-policy", "stop suicide fence demote",
-         "a node without quorum always releases its VIPs. For the options with two nodes, see "
+         "a node without quorum always releases its exclusive VIPs. For the options with two nodes, see "
          "docs/start/two-machines.md"},
         {"maintenance-mode", "",
          "Pacemaker is currently not managing any resources, but vipd will place and move the VIPs"},
