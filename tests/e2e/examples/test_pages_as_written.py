@@ -95,7 +95,8 @@ def provide_what_the_examples_assume(machines):
         a.path(f"/var/tmp/{name}.conf").write_text(KEEPALIVED_CONF.format(state="BACKUP", priority=priority))
     a.put_program("ssh", SSH)
     wait_until(lambda: all("lan0" in str(a.vipctl(f"node show {name}")["links"]) for name in "abc"), "the nodes report lan0")
-    wait_until(lambda: a.shell("vipctl vip set web --unit app.service --dry-run", code=None).returncode == 0, "the nodes permit the unit")
+    dry_run = "vipctl vip add 10.1.0.63/24 --unit app.service --dry-run"
+    wait_until(lambda: a.shell(dry_run, code=None).returncode == 0, "the nodes permit the unit")
 
 
 def start_bird_like_its_unit(machine):
