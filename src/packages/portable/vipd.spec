@@ -22,7 +22,8 @@ Requires(postun): systemd
 vipd keeps virtual IP addresses (VIPs) available on a cluster of machines, and
 can replace keepalived. The nodes use Raft to agree on the owner of each VIP.
 If the owner fails, another node takes over within a second.
-Two machines never hold the same VIP.
+Two machines never hold an exclusive VIP. A stateless VIP needs no quorum, and
+keeps its connections when it moves.
 
 This package contains the daemon, its command vipctl, and the client library.
 
