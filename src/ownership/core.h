@@ -213,6 +213,8 @@ void core_set_approved_gateway(struct core *core, struct addr gateway);
 void core_set_rejected_gateway(struct core *core, struct addr gateway);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
 int64_t core_get_unheld_since_ms(const struct core *core, int vip);
+/* Returns what the last EV_SILENCE has said about the service. */
+const struct service_silence *core_get_service_silence(const struct core *core, int service);
 /* Returns whether this node leads, and its last scan has found that the VIP answers on some node. */
 bool core_was_vip_answering(const struct core *core, int vip);
 /* Returns whether a planned move waits for the previous owner, on which the VIP still answers. */

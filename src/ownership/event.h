@@ -44,10 +44,20 @@ enum event_type
     EV_HOOK,      /* a before-take or before-release hook has ended, whatever came of it; or the program of `attach` */
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
+    EV_SILENCE,   /* the reports on the silent backends of a service have changed */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
     EV_EPOCH,     /* this node begins a new epoch, or has met another branch of the cluster (enum epoch_news) */
     EV_SHUTDOWN,  /* SIGTERM: give the VIPs away, then ACT_EXIT */
+};
+
+/* What the owners of a service's VIPs report about its backends. Bit i of a set stands for service.vips[i]. */
+struct service_silence
+{
+    uint64_t changed;    /* the log index of the service's definition */
+    int64_t since_ms;    /* the Unix time since which the VIPs in `silent` have had no backend that answers */
+    uint32_t silent;
+    uint32_t unreported; /* This node lacks a current report of the VIP's owner. */
 };
 
 enum epoch_news
@@ -206,6 +216,11 @@ struct event
             bool have_stopped; /* None of them runs, and none is about to be started. */
             bool have_failed;  /* One of them failed while it should run, and they have not recovered. */
         } units;
+        struct
+        {
+            uint16_t service;
+            struct service_silence state;
+        } silence;
         struct
         {
             const struct asked_vip *list; /* valid until the event was stepped */

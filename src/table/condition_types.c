@@ -669,7 +669,7 @@ const struct condition_type CONDITION_TYPES[] = {
     },
     [CONDITION_BACKENDS_SILENT] = {
         .code = "backend-route-missing",
-        .in[VIEW_SERVING] = {"no backend of service {detail} replies through {node}"},
+        .in[VIEW_SERVING] = {"no backend of service {detail} answers the clients that {node} forwards"},
         .problem = {.command = "vipctl service show {detail}"},
     },
     [CONDITION_CLIENTS_REFUSED] = {

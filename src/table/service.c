@@ -113,6 +113,21 @@ bool service_all_backends_failed(const struct service *service, const struct ser
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }
 
+uint32_t service_find_avoided_silent_backends(const struct service *service,
+                                              const struct service_health *health)
+{
+    uint32_t used = service_select_backends_for_new_flows(service, health, NULL);
+    uint32_t avoided = 0;
+
+    FOR_BITS(i, health->silent & ~used) {
+        struct service_health recovered = *health;
+
+        recovered.silent &= ~(UINT32_C(1) << i);
+        avoided |= service_select_backends_for_new_flows(service, &recovered, NULL) & UINT32_C(1) << i;
+    }
+    return avoided;
+}
+
 uint32_t service_find_backends_passing_role_check(const struct service *service,
                                                   const struct service_health *health, unsigned family)
 {
@@ -205,6 +220,11 @@ static uint32_t select_backends_of_family(const struct service *service, const s
             healthy |= 1u << i;
         }
     }
+    /* A UDP backend that sends no replies may still do its work. */
+    uint32_t avoided =
+        service->protocol != SERVICE_UDP && (healthy & ~health->silent) != 0 ? health->silent : 0;
+    healthy &= ~avoided;
+    ordinary &= ~avoided;
     uint32_t resting = service->check.role ? 0 : resting_get_backends(service);
     if ((healthy & ~resting) != 0) {
         healthy &= ~resting;

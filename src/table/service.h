@@ -96,6 +96,7 @@ struct service_health
 {
     /* Bit i stands for backends[i]. A backend that is in neither bitmap has no result yet. */
     uint32_t passing, failing;
+    uint32_t silent; /* These backends answer no client, although their check may pass. */
     /*
      * This is true if this node was running when the service was created. The node then treats the service's
      * original backends as healthy until their first check result.

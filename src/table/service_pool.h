@@ -29,6 +29,10 @@ uint32_t service_get_backup_backends(const struct service *service);
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,
                                  unsigned family);
 
+/* Returns the bitmap of the backends that get no new flows only because they are silent. */
+uint32_t service_find_avoided_silent_backends(const struct service *service,
+                                              const struct service_health *health);
+
 /* For a service whose health check tests for a role, such as that of a database's primary, returns the bitmap
  * of the backends of one address family that have the role. Returns 0 for any other service. */
 uint32_t service_find_backends_passing_role_check(const struct service *service,

@@ -10,6 +10,7 @@
 #include "wire/control.h"
 
 #define API_BACKEND_WHY_SIZE 128
+#define API_SILENT_SINCE_UNKNOWN INT64_MAX
 
 /* The health of a backend. The numeric values are sent to other nodes in reports. */
 enum api_backend_health
@@ -24,12 +25,13 @@ struct api_backend_report
 {
     struct endpoint at;
     enum api_backend_health verdict;
-    int64_t since_ms;    /* Unix time at which `verdict` last changed, or 0 if unknown */
-    bool failing;        /* true if the last check failed, so that `verdict` may change soon */
-    uint32_t open;       /* open connections through the reporting node */
-    uint32_t rate;       /* new connections per second */
-    uint32_t unanswered; /* open connections without a response from the backend, if there are many */
-    bool lacks_route;    /* In mode dnat, the backend's replies do not come to the reporting node. */
+    int64_t since_ms;        /* Unix time at which `verdict` last changed, or 0 if unknown */
+    bool failing;            /* true if the last check failed, so that `verdict` may change soon */
+    uint32_t open;           /* open connections through the reporting node */
+    uint32_t rate;           /* new connections per second */
+    uint32_t unanswered;     /* open connections without a response from the backend, if there are many */
+    bool lacks_route;        /* In mode dnat, the backend's replies do not come to the reporting node. */
+    int64_t silent_since_ms; /* the Unix time since which the backend has answered no client, or 0 */
     char why[API_BACKEND_WHY_SIZE]; /* the output of the backend's last health check */
 };
 

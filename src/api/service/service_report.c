@@ -53,6 +53,9 @@ struct service_health api_get_service_health(const struct service *service,
         const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
         enum api_backend_health verdict = backend != NULL ? backend->verdict : API_BACKEND_UNCHECKED;
 
+        if (backend != NULL && backend->silent_since_ms != 0) {
+            health.silent |= 1u << i;
+        }
         switch (verdict) {
         case API_BACKEND_PASSES:
             health.passing |= 1u << i;
@@ -65,6 +68,23 @@ struct service_health api_get_service_health(const struct service *service,
         }
     }
     return health;
+}
+
+int64_t api_find_service_silence_ms(const struct service *service, const struct api_service_report *report,
+                                    unsigned family)
+{
+    const struct service_health health = api_get_service_health(service, report);
+    uint32_t used = service_select_backends_for_new_flows(service, &health, NULL) &
+                    service_get_backends_of_family(service, family);
+    int64_t since_ms = 0;
+
+    if ((used & ~health.silent) != 0) {
+        return 0;
+    }
+    FOR_BITS(i, used) {
+        since_ms = MAX(since_ms, api_find_backend_report(report, &service->backends[i].at)->silent_since_ms);
+    }
+    return since_ms;
 }
 
 const struct value *api_encode_service_report(struct value_arena *arena, const char *name,
@@ -85,10 +105,11 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
         value_push(arena, rows,
                    value_row(arena,
                              "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
-                             "lacks_route %d, why %s",
+                             "lacks_route %d, silent_since_ms %jd, why %s",
                              service_format_endpoint(&backend->at, endpoint), backend->verdict,
                              backend->since_ms, backend->failing, backend->open, backend->rate,
-                             backend->unanswered, backend->lacks_route, backend->why));
+                             backend->unanswered, backend->lacks_route, backend->silent_since_ms,
+                             backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
@@ -116,6 +137,10 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     ret->rate = get_saturated_uint32(row, "rate");
     ret->unanswered = get_saturated_uint32(row, "unanswered");
     ret->lacks_route = value_get_bool(row, "lacks_route", false);
+    /* A node of 0.8 knows only this kind of silence, and does not say when it began. */
+    int64_t older_since_ms =
+        ret->lacks_route && ret->verdict == API_BACKEND_PASSES ? API_SILENT_SINCE_UNKNOWN : 0;
+    ret->silent_since_ms = value_get_int(row, "silent_since_ms", older_since_ms);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
     return service_parse_endpoint(value_get_string(row, "at", ""), &ret->at);
 }

@@ -23,4 +23,9 @@ bool api_is_backend_node_unready(const struct api_call *call, int slot, const st
  */
 bool api_is_backend_only_node_unready(const struct api_call *call, int slot, const struct backend *backend);
 
+/* Returns the Unix time since which all backends that get the new flows of an address family have been
+ * silent, or 0 if they are not. `report` may be NULL. */
+int64_t api_find_service_silence_ms(const struct service *service, const struct api_service_report *report,
+                                    unsigned family);
+
 #endif

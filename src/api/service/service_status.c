@@ -43,6 +43,7 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
 
     for (int slot = 0; slot < call->table->services_end; slot++) {
         const struct service *service = &call->table->services[slot];
+        uint32_t silent = api_get_service_health(service, api_get_primary_service_report(call, slot)).silent;
 
         for (int i = 0; i < service->n_backends; i++) {
             enum api_backend_health verdict = api_get_backend_health(call, slot, i);
@@ -54,6 +55,9 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
             if (api_is_standby_backend(call, slot, i)) {
                 n_up++;
                 continue;
+            }
+            if (has_bit(silent, i)) {
+                verdict = API_BACKEND_FAILS;
             }
             switch (verdict) {
             case API_BACKEND_PASSES:

@@ -4,7 +4,7 @@
 
 #include "api/events/notice_events.h"
 #include "api/request/link_holder.h"
-#include "api/service/service_gateway.h"
+#include "api/service/service_report.h"
 #include "api/vip/bgp.h"
 #include "ownership/lease/unit_starts.h"
 #include "table/bgp.h"
@@ -17,36 +17,42 @@
 #define NEW_VIP_GRACE_MS 60000 /* A VIP that is being set up has no clients yet. */
 #define CLOCK_JITTER_MS 1000
 
-/* Returns whether the owner's report shows that no usable backend's replies come back to it. */
-static bool lacks_all_replies(const struct api_call *call, int slot, const struct vip *vip)
+static bool has_only_silent_backends(const struct api_call *call, int service, int vip)
 {
-    const struct service *service = &call->table->services[slot];
+    const struct api_service_report *report =
+        api_get_service_report(call, api_get_holder(call->view, vip), service);
 
-    if (service->mode != SERVICE_DNAT) {
-        return false;
-    }
-    uint32_t pool = service_get_backends_of_family(service, vip->address.addr.family) &
-                    service_get_non_draining_backends(service) & ~service_get_recorded_failures(service);
-    FOR_BITS(backend, pool) {
-        if (api_advise_on_missing_route(call, slot, backend) == NULL) {
-            return false;
-        }
-    }
-    return pool != 0;
+    return api_find_service_silence_ms(&call->table->services[service], report,
+                                       call->table->vips[vip].address.addr.family) != 0;
 }
 
-static const struct service *find_service_without_replies(const struct api_call *call, int vip)
+static bool has_only_failing_backends(const struct api_call *call, int service, int vip)
+{
+    const struct service *definition = &call->table->services[service];
+    const struct service_health health = api_get_service_health(
+        definition, api_get_service_report(call, api_get_holder(call->view, vip), service));
+
+    return service_all_backends_failed(definition, &health, call->table->vips[vip].address.addr.family);
+}
+
+typedef bool service_test(const struct api_call *call, int service, int vip);
+
+/* Returns whether one of the VIP's services passes `test`. If so, *ret is a condition of this kind. */
+static bool find_reported_fault(const struct api_call *call, int vip, service_test *test,
+                                enum condition_kind kind, struct condition *ret)
 {
     for (int slot = 0; slot < call->table->services_end; slot++) {
         const struct service *service = &call->table->services[slot];
 
         FOR_FIRST(member, service->vips, service->n_vips) {
-            if (*member == vip && lacks_all_replies(call, slot, &call->table->vips[vip])) {
-                return service;
+            if (*member == vip && test(call, slot, vip)) {
+                *ret = (struct condition){.kind = kind, .node = api_get_holder(call->view, vip), .vip = vip};
+                TEXT_COPY(ret->detail, service->name);
+                return true;
             }
         }
     }
-    return NULL;
+    return false;
 }
 
 /* The table has no fault of starting units. Yet their check may fail, or an earlier outage may still last. */
@@ -65,7 +71,7 @@ void api_begin_served_scan(const struct api_call *call, struct served_scan *ret)
         const struct service *service = &call->table->services[slot];
 
         FOR_FIRST(vip, service->vips, service->n_vips) {
-            if (lacks_all_replies(call, slot, &call->table->vips[*vip])) {
+            if (has_only_silent_backends(call, slot, *vip)) {
                 bitset_assign(ret->suspects, *vip, true);
             }
         }
@@ -108,7 +114,7 @@ static bool find_own_fault(const struct api_call *call, int slot, int self, stru
         *ret = (struct condition){.kind = CONDITION_NO_BGP_ROUTER, .node = self, .vip = slot};
         return true;
     }
-    return false;
+    return find_reported_fault(call, slot, has_only_failing_backends, CONDITION_BACKENDS_FAIL, ret);
 }
 
 /* The faults in the table concern the VIP's owner, but the link's decision may have chosen another node. */
@@ -160,13 +166,7 @@ bool api_find_serving_fault(const struct api_call *call, int slot, struct condit
         *ret = (struct condition){.kind = CONDITION_UNITS_STARTING, .node = holder, .vip = slot};
         return true;
     }
-    const struct service *service = find_service_without_replies(call, slot);
-    if (service == NULL) {
-        return false;
-    }
-    *ret = (struct condition){.kind = CONDITION_BACKENDS_SILENT, .node = holder, .vip = slot};
-    TEXT_COPY(ret->detail, service->name);
-    return true;
+    return find_reported_fault(call, slot, has_only_silent_backends, CONDITION_BACKENDS_SILENT, ret);
 }
 
 /* A start in the future shows that a clock is wrong, which must not hide an outage. */
@@ -206,8 +206,7 @@ static struct served judge_starting_units(const struct api_call *call, int slot,
 static struct served judge_faulty_vip(const struct api_call *call, int slot, const struct condition *fault)
 {
     const struct vip *vip = &call->table->vips[slot];
-    bool is_recordable = api_has_quorum(call->view) && call->table->format >= SERVING_FORMAT &&
-                         fault->kind != CONDITION_BACKENDS_SILENT;
+    bool is_recordable = api_has_quorum(call->view) && call->table->format >= SERVING_FORMAT;
 
     if (vip->unserved_since_ms == 0 && is_recordable && fault->kind == CONDITION_UNITS_STARTING) {
         return judge_starting_units(call, slot, SERVED_FAULTY);

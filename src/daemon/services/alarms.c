@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "api/service/service_report.h"
 #include "table/role.h"
 #include "table/service_pool.h"
 #include "table/upgrade.h"
@@ -160,6 +161,36 @@ static void poll_service_alarms(struct alarms *alarms, int slot)
     }
 }
 
+/* The record of outages needs to know which VIPs have only silent backends. A follower keeps that current
+ * too, so that as a new leader it knows which reports it lacks. */
+static void post_service_silence(const struct alarms *alarms, int slot)
+{
+    const struct table *table = alarms->context->table;
+    const struct service *service = &table->services[slot];
+    const struct service_silence *known = core_get_service_silence(alarms->context->core, slot);
+    struct service_silence state = {.changed = service->changed};
+
+    for (int i = 0; i < service->n_vips; i++) {
+        const struct vip *vip = &table->vips[service->vips[i]];
+
+        if (vip->owner == SLOT_NONE) {
+            continue;
+        }
+        const struct api_service_report *report = alarms->reports.of(alarms->reports.ud, vip->owner, slot);
+        int64_t since_ms = api_find_service_silence_ms(service, report, vip->address.addr.family);
+        if (report == NULL) {
+            state.unreported |= UINT32_C(1) << i;
+        } else if (since_ms != 0) {
+            state.silent |= UINT32_C(1) << i;
+            state.since_ms = MAX(state.since_ms, since_ms);
+        }
+    }
+    if (state.changed != known->changed || state.since_ms != known->since_ms ||
+        state.silent != known->silent || state.unreported != known->unreported) {
+        POST_EVENT(alarms->context, EV_SILENCE, .silence = {.service = (uint16_t)slot, .state = state});
+    }
+}
+
 void alarms_poll(struct alarms *alarms)
 {
     const struct context *context = alarms->context;
@@ -175,6 +206,9 @@ void alarms_poll(struct alarms *alarms)
     alarms->polled_ms = now_ms;
     alarms->n_polls++;
     alarms->n_proposals = 0;
+    for (int slot = 0; slot < table->services_end; slot++) {
+        post_service_silence(alarms, slot);
+    }
     if (!raft_node_is_leader(alarms->raft) || !core_caught_up(context->core) ||
         context_is_stopping(context) || table->format < format_since(COMMAND_ALARM)) {
         return;

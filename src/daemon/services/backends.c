@@ -52,6 +52,7 @@ struct checked_service
     struct service_status status;
     struct check_spec check; /* the definition with which the backends are scheduled */
     struct checked_backend *backends[BACKENDS_MAX];
+    struct silence_trial trial;
 };
 
 struct backends
@@ -131,6 +132,35 @@ static void request_map_rewrite(struct backends *backends)
 {
     datapath_mark_stale(backends->datapath);
     timer_start(&backends->wake_timer, wake_dispatcher, NEXT_TURN);
+}
+
+static uint32_t read_now_s(void)
+{
+    return (uint32_t)(daemon_now_ms() / 1000);
+}
+
+/* Follows a change of `status.silence`. */
+static void publish_silence(struct checked_backend *backend)
+{
+    struct backend_status *status = &backend->status;
+    char endpoint[ENDPOINT_TEXT_MAX];
+
+    if (status->silence.is_silent == (status->silent_since_ms != 0)) {
+        return;
+    }
+    status->silent_since_ms = 0;
+    if (status->silence.is_silent) {
+        int64_t age_ms = (int64_t)daemon_now_ms() - (int64_t)status->silence.since_s * 1000;
+
+        status->silent_since_ms = MAX(daemon_wall_ms() - age_ms, 1);
+        log_write(LOG_BACKEND_FAILS,
+                  "service=%s backend=%s why=\"it passes its check, but answers no client\"",
+                  get_service(backend)->name, service_format_endpoint(&status->at, endpoint));
+    } else if (status->health.damping.verdict == DAMPING_PASSES) {
+        log_write(LOG_BACKEND_PASSES, "service=%s backend=%s why=\"it no longer counts as silent\"",
+                  get_service(backend)->name, service_format_endpoint(&status->at, endpoint));
+    }
+    request_map_rewrite(backend->backends);
 }
 
 static void record_check_result(struct checked_backend *backend, enum check_outcome outcome,
@@ -405,6 +435,7 @@ static struct checked_backend *create_backend(struct backends *backends, int ser
     backend->backends = backends;
     backend->service = service;
     backend->status.at = in_table->at;
+    backend_silence_excuse(&backend->status.silence, read_now_s() - 1);
     backend->had_failed = in_table->has_failed;
     backend->schedule = scheduled_check_new(backends->context->check_scheduler, service, &OPS, backend);
     if (!backend->schedule) {
@@ -689,6 +720,23 @@ static uint32_t ignore_few_unanswered_flows(struct checked_backend *backend, uin
                                                                                               : 0;
 }
 
+static void update_silence(struct checked_backend *backend, const struct balance_count *count)
+{
+    struct backend_status *status = &backend->status;
+    bool is_standby = backend->backends->services[backend->service].status.is_standby;
+    /* The clients of a backend that is down get no reply either, and must not count when it is back. */
+    bool is_down = status->health.damping.verdict == DAMPING_FAILS ||
+                   (status->health.has_last_run_failed && !status->silence.is_silent);
+
+    if (is_standby || is_down || backend->takes_no_connections) {
+        backend_silence_excuse(&status->silence, read_now_s());
+    } else {
+        backend_silence_update(&status->silence, count, get_service(backend)->protocol == SERVICE_UDP,
+                               read_now_s());
+    }
+    publish_silence(backend);
+}
+
 void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index)
 {
     struct checked_service *checked = &backends->services[count->service];
@@ -709,18 +757,39 @@ void backends_store_flow_counts(struct backends *backends, const struct balance_
     status->flows_per_s =
         status->is_counted && elapsed_ms > 0 ? (uint32_t)(n_new_flows * 1000 / elapsed_ms) : 0;
     status->n_open = count->open;
-    status->lacks_route = count->lacks_route;
-    /*
-     * After a retransmitted SYN, the scan takes a connection for new, and not for unanswered, for two
-     * seconds. So a connection that was counted as unanswered stays counted until it has a reply.
-     */
-    uint32_t n_still_unanswered = MIN(status->n_unanswered, count->awaiting);
-    status->n_unanswered = ignore_few_unanswered_flows(backend, MAX(count->unanswered, n_still_unanswered),
-                                                       count->total, now_ms);
+    update_silence(backend, count);
+    uint32_t n_unanswered = ignore_few_unanswered_flows(backend, count->unanswered, count->total, now_ms);
+    if (status->silence.is_silent) {
+        /* The evidence remains, although its clients have given up or gone to other backends. */
+        status->n_unanswered = MAX(status->n_unanswered, count->unanswered);
+        status->lacks_route |= count->lacks_route;
+    } else {
+        status->n_unanswered = n_unanswered;
+        status->lacks_route = count->lacks_route;
+    }
     status->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
     status->is_counted = true;
     backend->counted_ms = now_ms;
     update_check_timer(backend);
+}
+
+void backends_offer_trial(struct backends *backends, int slot)
+{
+    const struct service *service = &backends->context->table->services[slot];
+    struct checked_service *checked = &backends->services[slot];
+    const struct service_health health = backends_get_service_health(backends, slot);
+    uint64_t n_flows = 0;
+
+    for (int i = 0; i < checked->status.n_backends; i++) {
+        n_flows += checked->backends[i]->status.traffic.flows;
+    }
+    int position = backend_silence_choose_trial(
+        &checked->trial, service_find_avoided_silent_backends(service, &health), n_flows, read_now_s());
+    if (position >= 0) {
+        /* After an error, the backend waits for its next turn. */
+        (void)!balance_offer_trial(datapath_get_load_balancer(backends->datapath),
+                                   &service->backends[position].at, service->seed);
+    }
 }
 
 /* ------------------------------------------------------------ Reading the status of services and backends */
@@ -735,6 +804,9 @@ struct service_health backends_get_service_health(const struct backends *backend
         const struct checked_backend *backend = find_backend(checked, &in_table->backends[i].at);
         if (!backend) {
             continue;
+        }
+        if (backend->status.silence.is_silent) {
+            health.silent |= UINT32_C(1) << i;
         }
         if (inherits_pass(backends, service, &in_table->backends[i], backend)) {
             health.passing |= UINT32_C(1) << i;

@@ -9,6 +9,7 @@
 #include "api/service/service.h"
 #include "daemon/context.h"
 #include "daemon/services/backend_health.h"
+#include "daemon/services/backend_silence.h"
 #include "daemon/services/datapath.h"
 #include "table/service_pool.h"
 
@@ -23,6 +24,8 @@ struct backend_status
     uint32_t n_open;
     uint32_t n_unanswered;
     bool lacks_route; /* See struct balance_count. */
+    struct backend_silence silence;
+    int64_t silent_since_ms; /* the Unix time of `silence.since_s`, or 0 unless the backend is silent */
     uint32_t flows_per_s;
     struct api_traffic traffic;
 };
@@ -57,6 +60,9 @@ uint32_t backends_get_fenced(const struct backends *backends, int service);
 
 /* Stores the flow counts of one backend. `index` is the last applied log index when the counting began. */
 void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index);
+
+/* Gives one of the service's silent backends a trial connection, if that is due. */
+void backends_offer_trial(struct backends *backends, int slot);
 
 /* Returns the status of the service in that slot. */
 const struct service_status *backends_get_service_status(const struct backends *backends, int service);

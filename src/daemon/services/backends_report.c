@@ -82,6 +82,7 @@ static void fill_backend_report(const struct backends_report *report, const stru
     ret->rate = status->flows_per_s;
     ret->unanswered = status->n_unanswered;
     ret->lacks_route = status->lacks_route;
+    ret->silent_since_ms = status->silent_since_ms;
     if (error[0] != '\0') {
         ret->verdict = API_BACKEND_UNCHECKED;
         ret->failing = true;

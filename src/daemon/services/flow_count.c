@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "table/service_ports.h"
+
 /* The pause after a scan is this many times as long as the scan's processor time. */
 #define ROUTINE_PAUSE_FACTOR 50
 #define RESET_PAUSE_FACTOR 4
@@ -96,6 +98,9 @@ static void store_scan_results(struct flow_counter *counter)
             backends_store_flow_counts(counter->backends, count, counter->started_index);
         }
     }
+    for (int slot = 0; slot < table->services_end; slot++) {
+        backends_offer_trial(counter->backends, slot);
+    }
 }
 
 static void on_flows_counted(void *ud)
@@ -113,14 +118,20 @@ static void on_flows_counted(void *ud)
     counter->reset_pause_ms = MIN(counter->reset_pause_ms * RESET_PAUSE_GROWTH, RESET_PAUSE_MAX_MS);
 }
 
-static void list_service_backends(struct count_job *scan, int slot, const struct service *service)
+static void list_service_backends(struct flow_counter *counter, int slot, const struct service *service)
 {
+    struct count_job *scan = &counter->scan;
+
     for (int i = 0; i < service_count_backends_including_removed(service); i++) {
         const struct backend *backend = &service->backends[i];
+        const struct backend_status *status = backends_find_status(counter->backends, slot, &backend->at);
+
         scan->counts[scan->n_counts++] =
             (struct balance_count){.service = (uint16_t)slot,
                                    .at = backend->at,
                                    .seed = service->seed,
+                                   .main_port = service_find_fixed_port(service),
+                                   .excused_until_s = status != NULL ? status->silence.excused_until_s : 0,
                                    .drains = i < service->n_backends && backend->draining};
     }
 }
@@ -137,7 +148,7 @@ void flow_counter_start(struct flow_counter *counter)
     counter->scan.n_counts = 0;
     for (int slot = 0; slot < table->services_end; slot++) {
         if (table->services[slot].name[0] != '\0') {
-            list_service_backends(&counter->scan, slot, &table->services[slot]);
+            list_service_backends(counter, slot, &table->services[slot]);
         }
     }
     counter->started_index = table->applied;

@@ -235,6 +235,7 @@ static void avoid_other_nodes(const struct context *context, const struct servic
     if (service->mode == SERVICE_DIRECT) {
         backend->takes = false;
         backend->is_working = false;
+        backend->is_on_trial = false;
     }
 }
 
@@ -302,6 +303,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
     uint32_t fenced = backends_get_fenced(maps->backends, slot) | (is_direct ? lost : 0);
     uint32_t taking_new_flows =
         avoid_fenced_backends(service, service_select_backends_for_new_flows(service, &health, NULL), fenced);
+    uint32_t on_trial = service_find_avoided_silent_backends(service, &health);
     uint32_t keeping_flows = service_select_backends_keeping_flows(service, &health);
 
     for (int i = 0; i < service_count_backends_including_removed(service); i++) {
@@ -314,7 +316,8 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
                                              : backend->place,
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
-            .is_working = !has_bit(health.failing | fenced, i),
+            .is_working = !has_bit(health.failing | fenced | on_trial, i),
+            .is_on_trial = has_bit(on_trial & ~fenced, i),
             .node = is_forwarding_node(context->table, &backend->at.addr) && (is_direct || !has_bit(lost, i)),
             .own = own ? *own : (struct addr){0},
         };

@@ -17,14 +17,14 @@ static __always_inline void build_flow_key_from_reply(struct work *work, const s
 }
 
 /*
- * Updates a flow's last-seen time and flags for a backend's reply: on FIN or RST, and otherwise once a
+ * Updates a flow's last-seen time and flags for a backend's reply: on SYN, FIN or RST, and otherwise once a
  * second. Replies must keep the flow alive, because a backend may send for a long time while its client is
  * idle.
  */
 static __always_inline void update_flow_for_reply(struct work *work, struct origin *origin)
 {
     bool ends = work->tcp_flags & (TCP_FIN | TCP_RST);
-    if (!ends && origin->seen_s == work->now_s) {
+    if (!ends && !(work->tcp_flags & TCP_SYN) && origin->seen_s == work->now_s) {
         return;
     }
     origin->seen_s = work->now_s;
@@ -35,6 +35,9 @@ static __always_inline void update_flow_for_reply(struct work *work, struct orig
     }
     if (flow->kind == FLOW_DNAT) {
         flow->answer_flags |= FLOW_ROUTED_BACK;
+    }
+    if (work->tcp_flags & TCP_SYN && flow_is_connecting(flow)) {
+        flow->flags |= FLOW_SYN_ACKED; /* The client's side writes no flag until it has this packet. */
     }
     update_flow_last_seen(work, &work->reply, flow);
     if (ends) {

@@ -45,6 +45,7 @@
 #include "io/balance/socket.bpf.h"
 #include "io/balance/sticky.bpf.h"
 #include "io/balance/outgoing.bpf.h"
+#include "io/balance/handshake.bpf.h"
 #include "io/balance/client.bpf.h"
 #include "io/balance/answer.bpf.h"
 #include "io/balance/error.bpf.h"

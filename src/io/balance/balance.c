@@ -236,6 +236,7 @@ static void create_shadow_maps(struct balance *balance)
     balance->backends = shadow_map_create(skeleton->maps.backends);
     balance->backends.dependent_fds[0] = MAP_FD(balance, totals);
     balance->backends.dependent_fds[1] = MAP_FD(balance, traffic);
+    balance->backends.dependent_fds[2] = MAP_FD(balance, handshakes);
     balance->pools = shadow_map_create(skeleton->maps.pools);
     balance->allowed = shadow_map_create(skeleton->maps.allowed);
     balance->sources = shadow_map_create(skeleton->maps.sources);

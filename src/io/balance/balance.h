@@ -83,7 +83,8 @@ struct balance_backend
     /* The backend keeps its existing flows. Otherwise they go to other backends, which reset TCP connections.
      */
     bool keeps;
-    bool is_working; /* The backend is not known to have failed, although it may be drained or removed. */
+    bool is_working;  /* The backend is not known to have failed, although it may be drained or removed. */
+    bool is_on_trial; /* The backend accepts no new flows, except by balance_offer_trial(). */
     /* For mode direct: this host's address on the link to the backend; 0.0.0.0 if unknown. */
     struct addr own;
     /*
@@ -314,6 +315,19 @@ NODISCARD int balance_hand_over_vip(struct balance *balance, const struct addr *
 NODISCARD int balance_redirect_health_check(struct balance *balance, const struct endpoint *own,
                                             const struct endpoint *backend, const struct endpoint *vip);
 
+/* Sends the next new TCP connection of its service and address family to a backend that `is_on_trial`. `seed`
+ * is that of the service. Returns 0 or a negative errno. */
+NODISCARD int balance_offer_trial(struct balance *balance, const struct endpoint *at, uint64_t seed);
+
+/* The evidence that a backend answers nobody. The times are those of CLOCK_BOOTTIME. */
+struct balance_silence
+{
+    uint32_t answered_s;    /* when the backend last established a TCP connection, or 0 */
+    uint32_t n_connections; /* the later connections that it should have answered, and has not */
+    uint32_t first_s;       /* the time of the oldest of these */
+    bool lacks_route;       /* For one of these, the backend has not replied to the route probes either. */
+};
+
 /*
  * The statistics of one backend on this node. The counters start when the BPF maps are created, and so
  * survive a restart of the daemon.
@@ -324,10 +338,12 @@ struct balance_count
     uint16_t service;
     struct endpoint at;
     uint64_t seed;
-    bool drains;         /* Set by the caller: the backend drains, so its idle clients are probed sooner. */
+    bool drains;        /* Set by the caller: the backend drains, so its idle clients are probed sooner. */
+    uint16_t main_port; /* Set by the caller: the VIP's port at which every backend must answer, or 0 */
+    uint32_t excused_until_s; /* Set by the caller: older connections do not count in `silence`. */
+    struct balance_silence silence;
     uint32_t open;       /* TCP connections that are not closed, and UDP flows seen in the last two minutes */
     uint32_t unanswered; /* open TCP connections whose client has waited for seconds without any reply */
-    uint32_t awaiting;   /* open TCP connections without a reply, including those that have just sent a SYN */
     bool lacks_route;    /* In mode dnat, the backend's packets for some client do not come to this node. */
     uint64_t total;      /* number of flows that were ever started */
     uint64_t packets, bytes; /* traffic from clients to the backend through this node */

@@ -255,6 +255,9 @@ static __always_inline int create_flow(struct work *work, const struct backend_v
     work->flow.ifindex = work->from;
     work->flow.seen_s = work->now_s;
     work->flow.flags = flow_get_initial_flags(backend);
+    if (is_plain_syn(work)) {
+        work->flow.flags |= FLOW_BEGAN_WITH_SYN;
+    }
     work->flow.answer_flags = 0;
     work->flow.sequence = work->flow.acknowledged = work->flow.stamp = work->flow.echo = 0;
     work->flow.kind = choose_flow_kind(work, backend);
@@ -594,7 +597,11 @@ static __always_inline struct backend_value *choose_backend(struct __sk_buff *sk
         work->flow.backend = work->sticky_backend;
         return bpf_map_lookup_elem(&backends, &work->flow.backend);
     }
-    struct backend_value *backend = choose_backend_by_slot(work, service);
+    struct backend_value *backend = take_trial_backend(work, service);
+    if (backend) {
+        return backend;
+    }
+    backend = choose_backend_by_slot(work, service);
     if (!backend) {
         return NULL;
     }
@@ -617,6 +624,10 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
     struct flow_value *flow = bpf_map_lookup_elem(&flows, &work->packet);
     work->needs_reply_refresh = false;
     if (flow) {
+        if (is_challenge_reply(work, flow)) {
+            flow->flags |= FLOW_CLIENT_EXISTS;
+            return TC_ACT_SHOT;
+        }
         work->flow = *flow;
         begins = begins || (work->packet.protocol == IPPROTO_UDP &&
                             work->now_s >= work->flow.seen_s + BALANCE_IDLE_UDP_S);
@@ -648,6 +659,9 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             work->from = client_ifindex ? client_ifindex : work->from;
             work->needs_reply_refresh = flow->ifindex != work->from || flow->seen_s != work->now_s;
             forget_ended_drain(flow, backend);
+            if (flow_is_connecting(flow)) {
+                record_handshake_step(work, flow);
+            }
             update_flow_for_client_packet(flow, work);
             if (work->tcp_flags & TCP_ACK &&
                 (flow->kind == FLOW_LINK || work->needs_reply_refresh || !flow->acknowledged)) {

@@ -19,8 +19,6 @@
 /* time for a removed UDP backend to reply to the datagrams that it has received */
 #define UDP_REPLY_GRACE_S 5
 
-/* A healthy backend replies to a SYN sooner than this. */
-#define TCP_REPLY_TIMEOUT_S 2
 #define NAT_PORTS_N (65536 - 1024) /* source ports that distinguish a VIP's clients at one backend */
 #define SCARCITY_THRESHOLD(capacity) ((capacity) / 4 * 3)
 
@@ -31,6 +29,7 @@ struct counted_backend
     struct backend_value value; /* zero if the maps do not have the backend */
     bool keeps_flows;
     unsigned n_route_probes;
+    struct silence_pass silence;
 };
 
 struct lookup_batch
@@ -176,16 +175,6 @@ static struct counted_backend *find_backend_by_id(const struct flow_tally *tally
     return bsearch(&key, tally->backends, tally->n, sizeof key, compare_backend_ids);
 }
 
-static bool awaits_backend_reply(const struct tuple *key, const struct flow_value *flow)
-{
-    return key->protocol == IPPROTO_TCP && !(flow_get_flags(flow) & FLOW_ANSWERED);
-}
-
-static bool is_backend_reply_overdue(const struct tuple *key, const struct flow_value *flow, uint32_t now_s)
-{
-    return awaits_backend_reply(key, flow) && now_s >= flow->seen_s + TCP_REPLY_TIMEOUT_S;
-}
-
 /* Returns whether a flow cannot continue. The eBPF program makes the same decision in flow_must_end() when
  * the client sends a packet. */
 static bool flow_must_end(const struct balance *balance, const struct tuple *key,
@@ -300,12 +289,7 @@ static void count_and_probe_open_flow(void *ud, const struct tuple *key, const s
     }
     test_route_to_client(tally, key, flow, backend);
     backend->count->open++;
-    if (is_backend_reply_overdue(key, flow, now_s)) {
-        backend->count->unanswered++;
-    }
-    if (awaits_backend_reply(key, flow)) {
-        backend->count->awaiting++;
-    }
+    silence_count_flow(&tally->keepalive, key, flow, &backend->silence);
 }
 
 /* The number of flows that a client has at a backend, or in the whole flow map if `backend` is 0. */
@@ -487,8 +471,7 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
     }
     count->total = 0;
     count->open = 0;
-    count->unanswered = 0;
-    count->awaiting = 0;
+    silence_begin_pass(balance, id, count, &ret->silence);
     count->lacks_route = false;
     /* A backend without an entry has had no flows. */
     (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &id, &count->total);

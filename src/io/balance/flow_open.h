@@ -5,6 +5,7 @@
  * the ports of closed ones. */
 
 #include "io/balance/map.h"
+#include "placement/slot_hash.h"
 
 /* TCP sends its first keepalive after two hours, and a flow must outlast that (RFC 5382, REQ-5). */
 #define IDLE_TCP_S 10800
@@ -52,6 +53,19 @@ static inline __attribute__((always_inline)) int flow_is_open(__u16 protocol, co
     }
     return !(flags & FLOW_RESET) && (flags & ends) != ends &&
            idle_s < (flags & FLOW_ANSWERED ? IDLE_TCP_S : IDLE_HANDSHAKE_S);
+}
+
+/* Returns whether the flow's client has sent a SYN, and has not acknowledged a reply. */
+static inline __attribute__((always_inline)) int flow_is_connecting(const struct flow_value *flow)
+{
+    return (flow->flags & (FLOW_BEGAN_WITH_SYN | FLOW_ANSWERED)) == FLOW_BEGAN_WITH_SYN;
+}
+
+/* Returns the number that inject_client_challenge() acknowledges. Only the flow's client can learn it. */
+static inline __attribute__((always_inline)) __u32 flow_compute_challenge(const struct tuple *key,
+                                                                          const struct flow_value *flow)
+{
+    return (__u32)slot_mix_bits(flow->backend ^ key->source[0] ^ key->source[1] ^ key->source_port);
 }
 
 /* Returns whether it is time to report to the other nodes that a flow is still in use. The client's port

@@ -38,6 +38,7 @@
 #include <sys/socket.h>
 
 #include "base/big_endian.h"
+#include "io/balance/flow_open.h"
 #include "wire/checksum.h"
 
 #define DRAINING_IDLE_S 15 /* idle time before a client of a draining backend is probed */
@@ -241,6 +242,17 @@ static void send_keepalive_probe(const struct balance *balance, const struct tup
         .stamp = {htonl(TCP_STAMP_OPTION), htonl(ntohl(flow->echo) + TIMESTAMP_ADVANCE_TICKS), flow->stamp},
     };
     send_segment_to_client(balance, key, flow, &probe);
+}
+
+void inject_client_challenge(const struct balance *balance, const struct tuple *key,
+                             const struct flow_value *flow)
+{
+    struct tcp_segment challenge = {
+        .tcp = {.ack_seq = flow_compute_challenge(key, flow), .ack = 1, .doff = sizeof challenge.tcp / 4}};
+
+    if (balance->inject_fd >= 0) {
+        send_segment_to_client(balance, key, flow, &challenge);
+    }
 }
 
 void inject_tcp_resets(const struct balance *balance, const struct tuple *key, const struct flow_value *flow)

@@ -130,6 +130,7 @@ enum backend_flag
     BACKEND_DNAT = 32,       /* The backend routes its replies to clients through the VIP's owner. */
     BACKEND_WORKING = 64,    /* The backend keeps its flows, and is not known to have failed. */
     BACKEND_STICKY = 128,    /* The backend's service has SERVICE_STICKY. */
+    BACKEND_ON_TRIAL = 256, /* The backend is avoided because it is silent, but may get a trial connection. */
 };
 
 /* The value of the map `backends`. The key is slots_compute_backend_id(), which is the same on every node. */
@@ -271,6 +272,11 @@ enum flow_flag
     /* In answer_flags, the bits from this one up count the keepalive probes that were sent since the client's
      * last packet. */
     FLOW_PROBE_UNIT = 256,
+    /* These four are only in `flags`; see handshake.bpf.h. */
+    FLOW_BEGAN_WITH_SYN = 0x800, /* This host has seen the SYN with which the connection began. */
+    FLOW_SYN_REPEATED = 0x1000,
+    FLOW_SYN_ACKED = 0x2000,     /* The backend's SYN-ACK has passed this host. */
+    FLOW_CLIENT_EXISTS = 0x4000, /* The client has replied to inject_client_challenge(). */
     /* This bit is only in `flags`. The flow got a backend that accepted no new clients (sticky.bpf.h). */
     FLOW_BEGAN_IN_DRAIN = 0x8000,
 };
@@ -280,6 +286,14 @@ struct traffic
 {
     __u64 packets;
     __u64 bytes; /* sum of the sizes of the received Ethernet frames */
+};
+
+/* The value of the map `handshakes`: the last TCP connection that a backend has established. */
+struct handshake
+{
+    __u32 at_s; /* CLOCK_BOOTTIME, or 0 if there has been none */
+    __u16 port; /* the VIP's port, in network order */
+    __u16 unused;
 };
 
 /* The value of the map `flows`. The key is the tuple of the client's packets. */

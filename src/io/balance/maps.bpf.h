@@ -311,6 +311,25 @@ struct
     __type(value, __u64);
 } totals SEC(".maps");
 
+/* The key is the backend's id. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_POOL_MAX);
+    __type(key, __u64);
+    __type(value, struct handshake);
+} handshakes SEC(".maps");
+
+/* For each slot table, the id of the BACKEND_ON_TRIAL that gets the next connection, or 0. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_ARRAY);
+    __uint(max_entries, BALANCE_TABLES_MAX);
+    __type(key, __u32);
+    __type(value, __u64);
+} trials SEC(".maps");
+
 struct
 {
     __uint(type, BPF_MAP_TYPE_PERCPU_HASH);

@@ -31,7 +31,7 @@ struct shadow_map
     int fd;
     /* Other maps with the same keys, such as counters; 0 if unused. A key that is deleted from this map is
      * deleted from them too. */
-    int dependent_fds[2];
+    int dependent_fds[3];
     uint32_t key_size, value_size;
     struct map_entry *desired, *written;
     uint32_t n_desired, n_written;
@@ -265,6 +265,30 @@ void inject_keepalive_if_due(struct keepalive_pass *pass, const struct tuple *ke
  * request from the client's address. If the echo reply comes here, the flow gets FLOW_ROUTED_BACK.
  */
 void inject_route_probe(const struct balance *balance, const struct tuple *key);
+
+/*
+ * Tests whether the client of a flow that is connecting would receive a reply. This sends it an ACK that
+ * fits no connection. The client replies with a RST, and goes on connecting (RFC 9293, 3.10.7.3). The flow
+ * then gets FLOW_CLIENT_EXISTS.
+ */
+void inject_client_challenge(const struct balance *balance, const struct tuple *key,
+                             const struct flow_value *flow);
+
+/* The search for one backend's unanswered connections during one pass over the flow map. */
+struct silence_pass
+{
+    struct balance_count *count;
+    struct handshake last_handshake;
+    unsigned n_challenges;
+};
+
+/* Begins that search for the backend with this id, and clears its results in `count`. */
+void silence_begin_pass(const struct balance *balance, uint64_t id, struct balance_count *count,
+                        struct silence_pass *ret);
+
+/* Counts an open flow if its backend has left it unanswered. */
+void silence_count_flow(const struct keepalive_pass *scan, const struct tuple *key,
+                        const struct flow_value *flow, struct silence_pass *pass);
 
 /* Sends an ICMP "packet too big" error to the sender of a packet. */
 void inject_packet_too_big(const struct balance *balance, const struct too_big *packet);

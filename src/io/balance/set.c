@@ -98,6 +98,9 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
     if (backend->keeps && backend->is_working) {
         flags |= BACKEND_WORKING;
     }
+    if (backend->is_on_trial) {
+        flags |= BACKEND_ON_TRIAL;
+    }
     if (service->sticky) {
         flags |= BACKEND_STICKY;
     }
@@ -433,11 +436,15 @@ static int add_service_entries(struct balance *balance, const struct balance_ser
     return add_backend_pool_entries(balance, service);
 }
 
-/* Creates the flow counter of each new backend, before a flow can reach that backend. */
+/* Creates the counters of each new backend, before a flow can reach that backend. */
 static int create_flow_counters(struct balance *balance)
 {
     FOR_FIRST(backend, balance->backends.desired, balance->backends.n_desired) {
         int err = bpf_map_update_elem(MAP_FD(balance, totals), backend->key, &(uint64_t){0}, BPF_NOEXIST);
+        if (err == 0 || err == -EEXIST) {
+            err = bpf_map_update_elem(MAP_FD(balance, handshakes), backend->key, &(struct handshake){0},
+                                      BPF_NOEXIST);
+        }
         if (err != 0 && err != -EEXIST) {
             return fence_set_error_if_failed(err, "cannot count a backend's flows");
         }

@@ -56,6 +56,47 @@ static void add_unreachable_vips(const struct core *core, uint64_t faulty[VIPS_M
     }
 }
 
+const struct service_silence *core_get_service_silence(const struct core *core, int service)
+{
+    return &core->service_silences[service];
+}
+
+/* Returns the Unix time since which no backend of one of the VIP's services has answered, or 0. */
+static int64_t find_silence_start_ms(const struct core *core, int slot)
+{
+    for (int i = 0; i < core->table->services_end; i++) {
+        const struct service *service = &core->table->services[i];
+        const struct service_silence *silence = &core->service_silences[i];
+
+        FOR_BITS(member, silence->changed == service->changed ? silence->silent : 0) {
+            if (service->vips[member] == slot) {
+                return silence->since_ms;
+            }
+        }
+    }
+    return 0;
+}
+
+/* A recorded outage ends only on evidence, so it lasts while the owner's report is missing. */
+static void add_vips_with_silent_backends(const struct core *core, uint64_t faulty[VIPS_MAX / 64])
+{
+    for (int i = 0; i < core->table->services_end; i++) {
+        const struct service *service = &core->table->services[i];
+        const struct service_silence *silence = &core->service_silences[i];
+
+        for (int member = 0; member < service->n_vips; member++) {
+            int slot = service->vips[member];
+            bool is_current = silence->changed == service->changed;
+            bool is_unreported =
+                has_bit(silence->unreported, member) && core->table->vips[slot].unserved_since_ms != 0;
+
+            if (is_current && (has_bit(silence->silent, member) || is_unreported)) {
+                bitset_assign(faulty, slot, true);
+            }
+        }
+    }
+}
+
 /* The faults of its owner do not concern the clients of such a VIP. */
 static bool is_ceded(const struct core *core, int slot, time_ns now)
 {
@@ -71,6 +112,7 @@ static void update_fault_times(struct core *core, time_ns now)
     core->serving.term = core->lead.term;
     serving_find_faulty_vips(core->table, core->serving.faulty);
     add_unreachable_vips(core, core->serving.faulty);
+    add_vips_with_silent_backends(core, core->serving.faulty);
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         const struct vip *vip = &core->table->vips[slot];
         time_ns *since = &core->serving.faulty_since[slot];
@@ -211,6 +253,10 @@ static bool propose_change(struct core *core, enum serving_change change, time_n
     if (change == SERVING_OUTAGE_BEGINS) {
         time_ns since = core->serving.faulty_since[serving.vips[0].vip];
         serving.since_ms = core->wall_ms - (int64_t)((now - since) / MS);
+        int64_t silent_ms = find_silence_start_ms(core, serving.vips[0].vip);
+        if (silent_ms > 0) {
+            serving.since_ms = MIN(serving.since_ms, silent_ms);
+        }
     }
     leader_command(core, COMMAND_SERVING)->serving = serving;
     leader_propose(core, actions);

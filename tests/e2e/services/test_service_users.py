@@ -2,10 +2,8 @@
 
 import contextlib
 import itertools
-import pathlib
 import socket
 import subprocess
-import time
 
 import kernel
 import pytest
@@ -323,24 +321,11 @@ def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_clus
             assert get_first_backend()["cause"] == "unanswered" and "10.77.1.1" in get_first_backend()["why"]
             assert "10.77.0.201" in list_findings(node, "backend-unresponsive")[0]["text"]
             assert node.vipctl("explain", "service", "shop")["backends"][0]["cause"] == "unanswered"
-            repeated = count_syn_retransmits(running_cluster.watcher)
-            wait_until(lambda: count_syn_retransmits(running_cluster.watcher) >= repeated + 3, "the clients send their SYNs again")
-            # For two seconds after its SYN, a new connection does not yet count as unanswered. A
-            # retransmitted SYN must not restart that period, so the count must not drop.
-            until = time.monotonic() + 2
-            while time.monotonic() < until:
-                assert get_first_backend().get("unanswered") == 3
     finally:
         kernel.inside(running_cluster.client, lambda: subprocess.run(["nft", "delete", "table", "inet", "own"], check=True))
 
 
 CLIENT = ["explain", "service", "shop", "--client"]
-
-
-def count_syn_retransmits(netns):
-    """Returns how many SYNs the namespace has retransmitted."""
-    names, values = kernel.inside(netns, pathlib.Path("/proc/thread-self/net/netstat").read_text).splitlines()[:2]
-    return int(dict(zip(names.split(), values.split()))["TCPSynRetrans"])
 
 
 def start_connecting(port):

@@ -1,0 +1,69 @@
+/* Decides whether a backend is silent. See backend_silence.h. */
+
+#include "daemon/services/backend_silence.h"
+
+#define SILENT_CONNECTIONS_MIN 3 /* A backend is silent after this many unanswered connections in a row. */
+#define SILENT_MIN_S 3           /* It must also have answered nobody for this long. */
+
+/* A trial delays its client by a retransmission. So a service has one for each TRIAL_FLOWS_MIN connections,
+ * but the pause between two trials has these bounds. */
+#define TRIAL_FLOWS_MIN 50
+#define TRIAL_PAUSE_MIN_S 2
+#define TRIAL_PAUSE_MAX_S 10
+
+static bool proves_silence(const struct balance_silence *evidence, uint32_t now_s)
+{
+    if (now_s < evidence->answered_s + SILENT_MIN_S) {
+        return false;
+    }
+    return evidence->n_connections >= SILENT_CONNECTIONS_MIN || evidence->lacks_route;
+}
+
+void backend_silence_update(struct backend_silence *silence, const struct balance_count *count, bool is_udp,
+                            uint32_t now_s)
+{
+    const struct balance_silence *evidence = &count->silence;
+
+    if (is_udp) {
+        /* A UDP server need not reply, so only the route probes are evidence. */
+        silence->since_s = silence->is_silent ? silence->since_s : now_s;
+        silence->is_silent = count->lacks_route;
+        return;
+    }
+    if (evidence->answered_s != silence->answered_s) {
+        silence->answered_s = evidence->answered_s;
+        silence->is_silent = false;
+    }
+    if (!silence->is_silent && proves_silence(evidence, now_s)) {
+        silence->is_silent = true;
+        silence->since_s = evidence->first_s;
+    }
+}
+
+void backend_silence_excuse(struct backend_silence *silence, uint32_t now_s)
+{
+    silence->is_silent = false;
+    silence->excused_until_s = now_s;
+}
+
+static bool is_trial_due(const struct silence_trial *trial, uint64_t n_flows, uint32_t now_s)
+{
+    if (now_s >= trial->offered_s + TRIAL_PAUSE_MAX_S) {
+        return true;
+    }
+    return now_s >= trial->offered_s + TRIAL_PAUSE_MIN_S && n_flows >= trial->n_flows + TRIAL_FLOWS_MIN;
+}
+
+int backend_silence_choose_trial(struct silence_trial *trial, uint32_t candidates, uint64_t n_flows,
+                                 uint32_t now_s)
+{
+    if (candidates == 0 || !is_trial_due(trial, n_flows, now_s)) {
+        return -1;
+    }
+    do {
+        trial->position = (trial->position + 1) % BALANCE_BACKENDS_MAX;
+    } while ((candidates >> trial->position & 1) == 0);
+    trial->offered_s = now_s;
+    trial->n_flows = n_flows;
+    return trial->position;
+}

@@ -1,0 +1,37 @@
+#ifndef VIPD_DAEMON_SERVICES_BACKEND_SILENCE_H
+#define VIPD_DAEMON_SERVICES_BACKEND_SILENCE_H
+
+/* Decides from the counts of flows whether a backend is silent, which means that it passes its check but
+ * answers no client. The functions do no I/O, and their times are those of CLOCK_BOOTTIME. */
+
+#include "io/balance/balance.h"
+
+struct backend_silence
+{
+    bool is_silent;
+    uint32_t since_s;         /* when the first client of a silent backend got no reply */
+    uint32_t answered_s;      /* when the backend last established a connection, or 0 */
+    uint32_t excused_until_s; /* Clients before this time prove nothing, because the backend was down. */
+};
+
+/* Updates the verdict with the result of a scan. */
+void backend_silence_update(struct backend_silence *silence, const struct balance_count *count, bool is_udp,
+                            uint32_t now_s);
+
+/* Ends the verdict, and discards the evidence until now. */
+void backend_silence_excuse(struct backend_silence *silence, uint32_t now_s);
+
+/* The last trial connection that a service has offered to one of its silent backends. */
+struct silence_trial
+{
+    uint32_t offered_s;
+    uint64_t n_flows; /* the service's total of flows at that time */
+    int position;     /* that of the backend */
+};
+
+/* Returns the position of the backend in `candidates` whose turn it is to get a trial connection, or -1 if no
+ * trial is due. `n_flows` is the service's total of flows. */
+int backend_silence_choose_trial(struct silence_trial *trial, uint32_t candidates, uint64_t n_flows,
+                                 uint32_t now_s);
+
+#endif

@@ -1,0 +1,49 @@
+/* Part of balance.bpf.c: records how far the TCP handshakes of clients get, so that the daemon can find the
+ * backends that answer nobody (silence.c). */
+
+static __always_inline bool is_plain_syn(const struct work *work)
+{
+    return (work->tcp_flags & (TCP_SYN | TCP_ACK | TCP_FIN | TCP_RST)) == TCP_SYN;
+}
+
+/* Returns whether the packet is the RST with which a client replies to inject_client_challenge(). */
+static __always_inline bool is_challenge_reply(const struct work *work, const struct flow_value *flow)
+{
+    return work->tcp_flags & TCP_RST && flow->flags & FLOW_BEGAN_WITH_SYN &&
+           work->head.sequence == flow_compute_challenge(&work->packet, flow);
+}
+
+/* Records what a client's packet shows about the handshake of a flow that is connecting. */
+static __noinline void record_handshake_step(struct work *work, struct flow_value *flow)
+{
+    if (is_plain_syn(work) && flow->seen_s != work->now_s) {
+        flow->flags |= FLOW_SYN_REPEATED;
+    }
+    if ((work->tcp_flags & (TCP_ACK | TCP_RST)) != TCP_ACK) {
+        return;
+    }
+    struct handshake *last = bpf_map_lookup_elem(&handshakes, &flow->backend);
+    /* All CPUs share the entry, so it is written only once a second. */
+    if (last && last->at_s != work->now_s) {
+        last->port = work->packet.target_port;
+        last->at_s = work->now_s;
+    }
+}
+
+/* Returns the silent backend that gets this new flow as its trial, or NULL. Stores its id in work->flow. */
+static __always_inline struct backend_value *take_trial_backend(struct work *work,
+                                                                const struct service_value *service)
+{
+    __u64 *trial = bpf_map_lookup_elem(&trials, &service->table);
+    if (!trial || !*trial || !is_plain_syn(work)) {
+        return NULL;
+    }
+    work->flow.backend = *trial;
+    *trial = 0;
+    struct backend_value *backend = bpf_map_lookup_elem(&backends, &work->flow.backend);
+    if (!backend) {
+        return NULL;
+    }
+    COMPILER_BARRIER();
+    return backend->flags & BACKEND_ON_TRIAL ? backend : NULL;
+}
