@@ -33,7 +33,8 @@
  * can go elsewhere (plan_room.c). Then the loads are evened out (plan_spread.c), among VIPs that move anyway or,
  * when that is asked for, all. A unit that needs a place and finds none
  * keeps its owner: it is held again as soon as that one is able again, and a move to nobody would help no one. Only where a
- * failing check says so (`all-failed: release`) it goes to nobody. */
+ * failing check says so (`all-failed: release`) it goes to nobody. A stateless VIP goes to a drained or failing node instead
+ * (plan_last_resort.c). */
 
 #include "placement/plan.h"
 
@@ -433,4 +434,5 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     for_undecided(ret, several, put_anew);
     for_undecided(ret, any, put_anew);
     plan_spread(ret);
+    plan_place_on_last_resorts(ret);
 }

@@ -3,6 +3,7 @@
 #include "placement/plan_private.h"
 #include "table/blocked.h"
 #include "table/fallback.h"
+#include "table/last_resort.h"
 #include "table/managed.h"
 #include "table/refusal.h"
 #include "table/role.h"
@@ -160,6 +161,20 @@ static bool units_would_be_lost(const struct plan_input *input, const struct mov
     return plan_in(input->excluded, vip->owner) && plan_in(failing, move->to);
 }
 
+/* A last resort replaces a failed owner only if it is healthy, and is never a reason to permit a drain. */
+static bool is_poor_last_resort(const struct plan_input *input, const struct move *move)
+{
+    const struct table *table = input->table;
+    const struct vip *vip = &table->vips[move->vip];
+
+    if (!vip->settings.stateless) {
+        return false;
+    }
+    bool can_serve = table_passing(table, vip, 1ull << move->to) != 0;
+    enum link_fitness fitness = last_resort_get_fitness(table, vip, move->to, input->drained, can_serve);
+    return fitness > (plan_in(input->drained, vip->owner) ? LINK_FIT : LINK_DRAINED);
+}
+
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64])
 {
     uint64_t gone = input->excluded | input->drained;
@@ -183,7 +198,7 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
     }
     FOR_FIRST(move, moves, n) {
         bool has_place = move->to != SLOT_NONE && !would_be_lost(input, &input->table->vips[move->vip], move->to) &&
-                         !services_would_be_lost(input, move) && !units_would_be_lost(input, move);
+                         !services_would_be_lost(input, move) && !units_would_be_lost(input, move) && !is_poor_last_resort(input, move);
 
         ret[move->vip / 64] &= ~((uint64_t)has_place << move->vip % 64);
     }

@@ -97,7 +97,7 @@ bool plan_outside(const struct plan *plan, int vip, int node);
 /* CONDITION_NONE, or that nobody in its subnet answers the node, while others are answered. */
 enum condition_kind plan_heard(const struct plan *plan, int vip, int node);
 
-/* Returns the open nodes that serve the stateless VIP by the link's decision. */
+/* Returns the usable nodes that serve the stateless VIP by the link's decision. */
 uint64_t plan_find_link_holders(const struct plan *plan, int vip);
 
 /* plan_health.c */
@@ -136,6 +136,9 @@ int plan_best(const struct plan *plan, int unit, uint64_t nodes); /* steps 5 to 
 bool plan_has_attach_failed(const struct vip *vip);
 /* Returns the node to which the unit must return, or on which it must stay, after a move has failed; or SLOT_NONE. */
 int plan_find_fallback_node(const struct plan *plan, int unit);
+
+/* plan_last_resort.c: gives each stateless VIP that no fit node can hold to the best of the other nodes. */
+void plan_place_on_last_resorts(struct plan *plan);
 
 /* plan_room.c: puts a unit that finds no place where those that are in the way can make room for it; false: nowhere. */
 bool plan_make_room(struct plan *plan, int unit);

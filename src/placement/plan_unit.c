@@ -238,7 +238,7 @@ uint64_t plan_find_link_holders(const struct plan *plan, int vip)
     if (plan->input->link_holdings == NULL || !plan->table->vips[vip].settings.stateless) {
         return 0;
     }
-    FOR_BITS(node, plan->open) {
+    FOR_BITS(node, plan->input->usable) {
         if (stateless_is_in_holdings(plan->input->link_holdings[node], (unsigned)vip)) {
             holders |= 1ull << node;
         }

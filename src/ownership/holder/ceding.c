@@ -111,6 +111,10 @@ bool core_heeds_probes(const struct core *core, int vip)
     if (vip < 0) {
         return false;
     }
+    if (bit_get(core->link.governed, (unsigned)vip) &&
+        (bit_get(core->agent.present, (unsigned)vip) || core_watches_link(core, vip))) {
+        return true;
+    }
     return core_probing(core, vip) || is_own_governed_vip(core, (unsigned)vip) ||
            rival_is_vip_being_taken(core, (unsigned)vip);
 }

@@ -4,7 +4,6 @@
 #include "ownership/holder/link_candidates.h"
 
 #include "ownership/holder/holder_private.h"
-#include "table/managed.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
 
@@ -59,19 +58,6 @@ bool link_is_vip_unattended(const struct core *core, const struct vip *vip, time
     return !link_is_node_leased(core, vip->prev, now);
 }
 
-static bool does_table_allow_node(const struct table *table, const struct vip *vip, int slot)
-{
-    const struct node *node = &table->nodes[slot];
-
-    if (!node->used || node->witness || node->removing) {
-        return false;
-    }
-    if (node->draining) {
-        return managed_is_vip_exempt_from_drain(table, vip, slot);
-    }
-    return vip->settings.nodes == 0 || in_set(vip->settings.nodes, slot);
-}
-
 bool link_is_candidate(const struct core *core, const struct vip *vip)
 {
     if (core->slot == SLOT_NONE || core->shutdown.has_begun || core->pair.yield_at != 0) {
@@ -81,7 +67,11 @@ bool link_is_candidate(const struct core *core, const struct vip *vip)
     if (vip->first_probe == FIRST_PROBE_MET_HOST) {
         return false;
     }
-    return does_table_allow_node(core->table, vip, core->slot);
+    /* The drain of the last node leaves the VIP there, but no node takes it any more. */
+    if (bit_get(core->agent.present, (unsigned)(vip - core->table->vips)) && vip->owner == core->slot) {
+        return last_resort_allows_node(core->table, vip, core->slot);
+    }
+    return in_set(last_resort_find_nodes(core->table, vip, 0), core->slot);
 }
 
 static bool is_tracked_link_up(const struct report *report, const char *name)
@@ -107,28 +97,30 @@ static bool are_tracked_links_up(const struct core *core, const struct vip *vip)
     return true;
 }
 
-bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding)
+static bool has_link_and_passes(const struct core *core, const struct vip *vip, uint64_t checks,
+                                bool is_holding)
 {
     const struct link *link = core_link_for(core, (int)(vip - core->table->vips));
-    uint64_t required = table_checks_of(core->table, vip) & core->table->required;
-    uint64_t missing = required & (is_holding ? core->health.failing : ~core->health.passing);
+    uint64_t missing = checks & (is_holding ? core->health.failing : ~core->health.passing);
 
-    return link != NULL && link->up && missing == 0 && are_tracked_links_up(core, vip);
+    return link != NULL && link->up && missing == 0;
+}
+
+bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding)
+{
+    uint64_t required = table_checks_of(core->table, vip) & core->table->required;
+
+    return has_link_and_passes(core, vip, required, is_holding) && are_tracked_links_up(core, vip);
 }
 
 bool link_may_hold_vip(const struct core *core, const struct vip *vip, bool is_holding)
 {
-    return link_can_serve_vip(core, vip, is_holding);
+    return has_link_and_passes(core, vip, last_resort_get_excluding_checks(core->table, vip), is_holding);
 }
 
 enum link_fitness link_get_fitness(const struct table *table, const struct vip *vip, int node, bool can_serve)
 {
-    bool is_drained = table->nodes[node].draining && !managed_is_vip_exempt_from_drain(table, vip, node);
-
-    if (can_serve) {
-        return is_drained ? LINK_DRAINED : LINK_FIT;
-    }
-    return is_drained ? LINK_DRAINED_AND_FAILING : LINK_FAILING;
+    return last_resort_get_fitness(table, vip, node, 0, can_serve);
 }
 
 static bool can_serve_slot(const struct core *core, unsigned slot)
@@ -214,6 +206,25 @@ static uint32_t get_preference(const struct table *table, const struct vip *vip,
     return find_weight(vip->settings.prefers, vip->settings.n_prefers, node);
 }
 
+/* Returns the node's place among the nodes other than the owner, in an order that is rotated by the VIP's
+ * slot. */
+static unsigned get_rotated_place(const struct table *table, const struct vip *vip, int node)
+{
+    unsigned n_nodes = 0;
+    unsigned place = 0;
+
+    FOR_EACH_NODE(slot, member, table) {
+        if (slot == node || (slot != vip->owner && !member->witness)) {
+            n_nodes++;
+            place += slot < node;
+        }
+    }
+    if (n_nodes == 0) {
+        return 0;
+    }
+    return (place + n_nodes - (unsigned)(vip - table->vips) % n_nodes) % n_nodes;
+}
+
 bool link_goes_before(const struct table *table, const struct vip *vip, int node, int other)
 {
     if (node == vip->owner || other == vip->owner) {
@@ -221,7 +232,10 @@ bool link_goes_before(const struct table *table, const struct vip *vip, int node
     }
     uint32_t weight = get_preference(table, vip, node);
     uint32_t other_weight = get_preference(table, vip, other);
-    return weight != other_weight ? weight > other_weight : node < other;
+    if (weight != other_weight) {
+        return weight > other_weight;
+    }
+    return get_rotated_place(table, vip, node) < get_rotated_place(table, vip, other);
 }
 
 unsigned link_get_rank(const struct core *core, const struct vip *vip)
@@ -229,7 +243,7 @@ unsigned link_get_rank(const struct core *core, const struct vip *vip)
     unsigned rank = 0;
 
     FOR_MEMBERS_OF(slot, member, core) {
-        if (does_table_allow_node(core->table, vip, slot) &&
+        if (last_resort_allows_node(core->table, vip, slot) && !member->draining &&
             link_goes_before(core->table, vip, slot, core->slot)) {
             rank++;
         }

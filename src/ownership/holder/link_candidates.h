@@ -5,16 +5,7 @@
  * holder, whether this node could serve it, and which node should go first. These functions have no state. */
 
 #include "ownership/core.h"
-
-/* How well a node suits a VIP, the best first. The planner has the same order (placement/plan_last_resort.c).
- */
-enum link_fitness
-{
-    LINK_FIT,
-    LINK_DRAINED,
-    LINK_FAILING, /* A required check fails, or a tracked interface is down. */
-    LINK_DRAINED_AND_FAILING,
-};
+#include "table/last_resort.h"
 
 /* Returns whether this node has a lease that a majority is still renewing. A lease that it continues alone,
  * as in a pair or under a long promise, does not count. */
@@ -33,7 +24,8 @@ bool link_is_candidate(const struct core *core, const struct vip *vip);
  * `is_holding` the VIP, a check without a result counts as passed. */
 bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding);
 
-/* Returns whether this node may hold the VIP if no better node does. */
+/* Returns whether this node may hold the VIP if no better node does: the VIP's interface is up, and its
+ * checks with `all-failed: release` pass. `is_holding` is as above. */
 bool link_may_hold_vip(const struct core *core, const struct vip *vip, bool is_holding);
 
 /* Returns the fitness of `node`, for which link_can_serve_vip() returns `can_serve`. */
@@ -48,10 +40,11 @@ unsigned link_get_handicap(const struct core *core, const struct vip *vip);
  * SLOT_NONE. */
 bool link_yields_to_prober(const struct core *core, const struct vip *vip, int member);
 
-/* Returns whether `node` goes before `other`: the owner first, then by preference, then by slot. */
+/* Returns whether `node` goes before `other` if they are equally fit: the owner first, then by preference.
+ * Other ties are broken differently for each VIP, so that the VIPs of a failed node spread out. */
 bool link_goes_before(const struct table *table, const struct vip *vip, int node, int other);
 
-/* Returns how many candidates go before this node. */
+/* Returns how many candidates that are not drained go before this node. */
 unsigned link_get_rank(const struct core *core, const struct vip *vip);
 
 #endif

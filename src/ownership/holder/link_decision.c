@@ -90,8 +90,9 @@ static const struct vip *get_ranking_vip(const struct core *core, unsigned vip)
 static void wait_for_turn(struct core *core, unsigned vip, time_ns now)
 {
     unsigned rank = link_get_rank(core, get_ranking_vip(core, vip));
+    unsigned handicap = link_get_handicap(core, &core->table->vips[vip]);
 
-    enter_stage(core, vip, LINK_WAITING, now + MIN(rank, RANK_MAX) * RANK_STEP_NS);
+    enter_stage(core, vip, LINK_WAITING, now + (MIN(rank, RANK_MAX) + handicap) * RANK_STEP_NS);
 }
 
 /* ---------------------------------------------------------------- Which VIPs take part */
@@ -349,6 +350,13 @@ bool link_decision_handle_claim(struct core *core, unsigned vip, const struct ev
     struct link_watch *watch = get_watch(core, vip);
     int member = conflict_watch_find_member(core, event->foreign.mac);
 
+    if (event->foreign.cannot_serve) {
+        return true;
+    }
+    if (event->foreign.probes && watch->stage >= LINK_WATCHING && link_yields_to_prober(core, row, member)) {
+        yield_with_group(core, vip, event, actions);
+        return true;
+    }
     if (!event->foreign.probes) {
         silent_owner_record_answer(core, vip, event->now);
     }
@@ -396,8 +404,7 @@ static void survey_groups(const struct core *core, time_ns now, struct group_sur
         }
         bool is_free = core->link.watches[slot].stage >= LINK_FREE || is_abandoned(core, slot);
         survey->lacks_candidate[vip->group] |= !link_is_candidate(core, vip);
-        survey->cannot_serve[vip->group] |=
-            !link_can_serve_vip(core, vip, bit_get(core->agent.present, slot));
+        survey->cannot_serve[vip->group] |= !link_may_hold_vip(core, vip, bit_get(core->agent.present, slot));
         survey->is_unprobed[vip->group] |= !is_free && is_unattended(core, slot, now);
     }
 }
@@ -526,7 +533,7 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
     bool lacks_holder = is_unattended(core, slot, now);
     bool is_due = watch->stage > LINK_SILENT || (watch->stage == LINK_SILENT && now >= watch->due);
     bool can_serve = has_group ? !survey->cannot_serve[vip->group]
-                               : link_can_serve_vip(core, vip, bit_get(core->agent.present, slot));
+                               : link_may_hold_vip(core, vip, bit_get(core->agent.present, slot));
     if (is_due && !can_serve) {
         enter_stage(core, slot, lacks_holder ? LINK_UNFIT : LINK_IDLE, 0);
     } else if (lacks_holder) {
@@ -574,7 +581,9 @@ static void give_up_after_missed_deadline(struct core *core, time_ns now)
         return;
     }
     FOR_VIP_BITS(vip, core, core->link.granted[w]) {
-        enter_stage(core, vip, LINK_WAITING, now);
+        if (!core_outlasts_hang(core, (int)vip)) {
+            enter_stage(core, vip, LINK_WAITING, now);
+        }
     }
 }
 

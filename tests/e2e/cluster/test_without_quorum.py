@@ -115,6 +115,7 @@ PAIR_ROWS = {
     "aged-blackout": "age; cut_power ab; boot b; expect_served b; boot a; expect_leased",
     "owner-returns-alone": "cut_power ab; boot a; expect_served a; expect_exclusive_down; boot b; expect_leased",
     "ups-in-turn": "shut_down b; shut_down a; boot b; expect_served b; boot a; expect_leased",
+    "drained-rebooted": "vipctl drain b --wait; wait_until_stored; reboot b; cut_power a; expect_served b; boot a; expect_served a",
     "daemon-gone": "kill a; expect_served b; start a; expect_leased",
     "other-dies": "cut_power b; expect_by_link a; expect_served a; restart a; expect_served a; reboot a; expect_served a",
     "cable-pulled": "unplug a; expect_served b; plug a; expect_leased",
@@ -126,9 +127,15 @@ THREE_ROWS_IN_CI = {
     "holder-dies-too": "partition a; partition b; cut_power a; expect_served bc; cut_power b; expect_served c; pause c; expect_silence",
     "two-die": "cut_power ab; expect_served c; boot b; expect_served bc; boot a; expect_leased",
     "blackout-one-boots": "cut_power abc; boot c; expect_served c; boot ab; expect_leased",
-    "drained-stays-out": "vipctl drain b --wait; wait_until_stored; cut_power ac; expect_lasting_silence",
+    "drained-serves": "vipctl drain b --wait; wait_until_stored; cut_power ac; expect_served b; expect_exclusive_down",
 }
 THREE_ROWS = {
+    "all-drained": (
+        "vipctl drain b --wait; vipctl drain c --wait; vipctl drain a --force; wait_until_stored; cut_power ac; expect_lasting_silence"
+    ),
+    "drained-serves-with-a-quorum": (
+        "vipctl drain b --wait; vipctl drain c --wait; cut_power a; expect_served bc; expect_exclusive_down; boot a; expect_served a"
+    ),
     "owner-cut-off": "port a off; expect_served bc; wait; port a on; expect_leased",
     "owner-behind-firewall": "partition a; expect_served bc; wait; expect_served bc; heal; expect_leased",
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",
@@ -230,7 +237,7 @@ def leave_c_alone(cluster, *addresses):
         yield lambda: [address for address in addresses if witness.answering(address)]
 
 
-def test_a_router_serves_the_gateways_address_only_while_it_has_its_uplink():
+def test_the_last_router_serves_the_gateways_address_without_its_uplink():
     gateway = "10.77.1.2"
     with Cluster(3) as cluster:
         add_uplinks(cluster)
@@ -238,13 +245,60 @@ def test_a_router_serves_the_gateways_address_only_while_it_has_its_uplink():
         cluster.add_vip(f"{gateway}/16", "--stateless", "yes", "--track", UPLINK)
         cluster.move(gateway, cluster["a"])
         set_uplink_carrier(cluster["c"], False)
-        with leave_c_alone(cluster, gateway) as list_served:
-            stays(list_served, [], until=after(LAST_TURN_S), every=0.1)
-            set_uplink_carrier(cluster["c"], True)
+        with leave_c_alone(cluster, gateway):
             wait_until(lambda: client_can_ping(cluster, gateway), "the client reaches its gateway")
-            set_uplink_carrier(cluster["c"], False)
-            eventually(list_served, [])
-            eventually(lambda: cluster["c"].has(gateway), False)
+
+
+def set_server(node, is_running):
+    ip("-n", node.netns, "address", "add" if is_running else "delete", f"{SERVER}/32", "dev", "lo")
+
+
+@contextlib.contextmanager
+def fail_check_everywhere(cluster, *check_options):
+    """Yields an observed stage whose stateless VIPs require a check that has begun to fail on all nodes."""
+    stage = Outage(cluster.start().wait_formed())
+    for node in cluster:
+        set_server(node, True)
+    cluster["a"].vipctl("check", "add", "ready", "--ping", SERVER, "--every", "100ms", *check_options)
+    stage.add_vips("--require", "ready")
+    with stage.observe():
+        for node in reversed(list(cluster)):
+            set_server(node, False)
+        eventually(lambda: len(cluster["a"].vipctl("check", "show", "ready")["failing"]), len(list(cluster)))
+        stage.wait_until_stored()
+        yield stage
+
+
+@pytest.mark.parametrize(
+    "story",
+    [
+        "cut_power a; expect_served bc; expect_leased",
+        pytest.param("cut_power abc; boot c; expect_served c", marks=pytest.mark.release),
+    ],
+    ids=["quorum", "alone"],
+)
+def test_a_check_that_fails_everywhere_does_not_take_the_vips_down(story):
+    with Cluster(3, CALM) as cluster, fail_check_everywhere(cluster) as stage:
+        stage.play(story)
+
+
+@pytest.mark.release
+def test_a_releasing_check_keeps_a_survivor_from_serving():
+    with Cluster(3, CALM) as cluster, fail_check_everywhere(cluster, "--all-failed", "release") as stage:
+        stage.play("expect_silence; cut_power ab; expect_lasting_silence")
+        set_server(cluster["c"], True)
+        stage.expect_served("c")
+
+
+@pytest.mark.release  # A stall of a second moves the VIPs.
+def test_nodes_that_share_only_the_link_leave_the_vips_to_the_better_one():
+    with Cluster(2, CALM) as cluster, fail_check_everywhere(cluster) as stage:
+        stage.play("partition a; expect_by_link a; expect_served a")
+        stays(stage.list_answering_nodes, [["a"], ["a"]], until=after(DECISION_S), every=0.1)
+        set_server(cluster["b"], True)
+        stage.expect_served("b")
+        set_server(cluster["b"], False)
+        stays(stage.list_answering_nodes, [["b"], ["b"]], until=after(DECISION_S), every=0.1)
 
 
 def test_a_survivor_does_not_take_the_address_of_a_host_that_is_rebooting():

@@ -25,7 +25,9 @@ enum verdict
 {
     NO_CANDIDATE,
     UNFIT,
-    KEEPS_ONLY, /* The node would not take the VIP, but goes on serving it. */
+    LAST_RESORT, /* The node cannot serve the VIP, and holds it only if no better node does. */
+    KEEPS_ONLY,  /* The node would not take the VIP, but goes on serving it. */
+    SERVES_DRAINED,
     SERVES,
 };
 
@@ -45,6 +47,9 @@ struct situation
     bool is_witness;
     bool is_being_removed;
     bool is_drained;
+    bool are_others_drained;
+    bool is_holding_owner;
+    bool does_check_release;
     bool is_shutting_down;
     bool is_yielding;
     bool has_met_host;
@@ -75,6 +80,9 @@ static void arrange_node(struct bed *bed, const struct situation *situation)
     node->witness = situation->is_witness;
     node->removing = situation->is_being_removed;
     node->draining = situation->is_drained;
+    bed->table->nodes[NODE_B].draining = situation->are_others_drained;
+    bed->table->nodes[NODE_C].draining = situation->are_others_drained;
+    bit_put(bed->core->agent.present, 0, situation->is_holding_owner);
     bed->core->slot = situation->is_no_member ? SLOT_NONE : NODE_A;
     bed->core->shutdown.has_begun = situation->is_shutting_down;
     bed->core->pair.yield_at = situation->is_yielding ? bed->now : 0;
@@ -118,6 +126,8 @@ static void arrange_vip(struct table *table, struct vip *vip, const struct situa
     (void)table_set_vip_strings(table, (int)(vip - table->vips), &texts, VIP_SET_TRACK | VIP_SET_MANAGED_BY);
     vip->first_probe = situation->has_met_host ? FIRST_PROBE_MET_HOST : FIRST_PROBE_UNGUARDED;
     vip->settings.nodes = situation->allowed_nodes;
+    vip->owner = situation->is_holding_owner ? NODE_A : NODE_B;
+    table->checks[0].spec.release = situation->does_check_release;
     arrange_check(table, vip, situation->check);
 }
 
@@ -128,7 +138,10 @@ static enum verdict get_verdict(const struct core *core, const struct vip *vip)
     }
     if (!link_can_serve_vip(core, vip, true)) {
         assert_false(link_can_serve_vip(core, vip, false));
-        return UNFIT;
+        return link_may_hold_vip(core, vip, true) ? LAST_RESORT : UNFIT;
+    }
+    if (link_get_fitness(core->table, vip, core->slot, true) == LINK_DRAINED) {
+        return SERVES_DRAINED;
     }
     return link_can_serve_vip(core, vip, false) ? SERVES : KEEPS_ONLY;
 }
@@ -150,9 +163,13 @@ static void test_each_reason_keeps_a_node_from_serving(void **state)
         {"first probe met a host", NO_CANDIDATE, {.has_met_host = true}},
         {"not among the VIP's nodes", NO_CANDIDATE, {.allowed_nodes = ONLY_B | ONLY_C}},
         {"among the VIP's nodes", SERVES, {.allowed_nodes = ONLY_A | ONLY_C}},
-        {"drained", NO_CANDIDATE, {.is_drained = true}},
+        {"drained", SERVES_DRAINED, {.is_drained = true}},
+        {"all drained", NO_CANDIDATE, {.is_drained = true, .are_others_drained = true}},
+        {"all drained, and holding",
+         SERVES_DRAINED,
+         {.is_drained = true, .are_others_drained = true, .is_holding_owner = true}},
         {"drained, the VIP's only node", NO_CANDIDATE, {.is_drained = true, .allowed_nodes = ONLY_A}},
-        {"drained, managed VIP", NO_CANDIDATE, {.is_drained = true, .is_managed = true}},
+        {"drained, managed VIP", SERVES_DRAINED, {.is_drained = true, .is_managed = true}},
         {"drained, VIP bound here",
          SERVES,
          {.is_drained = true, .is_managed = true, .allowed_nodes = ONLY_A}},
@@ -162,13 +179,16 @@ static void test_each_reason_keeps_a_node_from_serving(void **state)
         {"no interface in the subnet", UNFIT, {.lacks_link = true}},
         {"interface down", UNFIT, {.is_link_down = true}},
         {"tracked interfaces up", SERVES, {.track = "up0,up1"}},
-        {"tracked interface down", UNFIT, {.track = "down0"}},
-        {"second tracked interface down", UNFIT, {.track = "up0,down0"}},
-        {"tracked interface unreported", UNFIT, {.track = "missing0"}},
+        {"tracked interface down", LAST_RESORT, {.track = "down0"}},
+        {"second tracked interface down", LAST_RESORT, {.track = "up0,down0"}},
+        {"tracked interface unreported", LAST_RESORT, {.track = "missing0"}},
         {"required check passes", SERVES, {.check = CHECK_REQUIRED, .does_check_pass = true}},
-        {"required check fails", UNFIT, {.check = CHECK_REQUIRED, .does_check_fail = true}},
+        {"required check fails", LAST_RESORT, {.check = CHECK_REQUIRED, .does_check_fail = true}},
+        {"releasing check fails",
+         UNFIT,
+         {.check = CHECK_REQUIRED, .does_check_fail = true, .does_check_release = true}},
         {"required check without a result", KEEPS_ONLY, {.check = CHECK_REQUIRED}},
-        {"group's check fails", UNFIT, {.check = CHECK_REQUIRED_BY_GROUP, .does_check_fail = true}},
+        {"group's check fails", LAST_RESORT, {.check = CHECK_REQUIRED_BY_GROUP, .does_check_fail = true}},
         {"other VIP's check fails", SERVES, {.check = CHECK_REQUIRED_BY_OTHER_VIP, .does_check_fail = true}},
         {"weighted check fails", SERVES, {.check = CHECK_WEIGHTED, .does_check_fail = true}},
     };
@@ -253,11 +273,55 @@ static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
     }
 }
 
+static void test_the_vips_of_one_owner_have_different_successors(void **state)
+{
+    struct bed *bed = bed_open_up(NODES_N);
+    struct vip *first = add_vip(bed);
+    struct vip *second = &bed->table->vips[bed_vip(bed, 1)];
+
+    first->owner = NODE_B;
+    second->owner = NODE_B;
+    assert_true(link_goes_before(bed->table, first, NODE_A, NODE_C));
+    assert_true(link_goes_before(bed->table, second, NODE_C, NODE_A));
+    bed_close(bed);
+}
+
+static void test_a_node_yields_only_to_a_better_one(void **state)
+{
+    static const struct
+    {
+        const char *name;
+        bool yields;
+        struct situation situation;
+    } ROWS[] = {
+        {"both fit", false, {0}},
+        {"drained", true, {.is_drained = true}},
+        {"both drained", false, {.is_drained = true, .are_others_drained = true}},
+        {"failing", true, {.track = "down0"}},
+        {"failing, and the other is drained", true, {.track = "down0", .are_others_drained = true}},
+    };
+
+    FOR_ALL(row, ROWS) {
+        struct bed *bed = bed_open_up(NODES_N);
+        struct vip *vip = add_vip(bed);
+
+        arrange_node(bed, &row->situation);
+        arrange_vip(bed->table, vip, &row->situation);
+        bool yields = link_yields_to_prober(bed->core, vip, NODE_C);
+        bed_close(bed);
+        if (yields != row->yields) {
+            fail_msg("%s: the result is %d", row->name, yields);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_reason_keeps_a_node_from_serving),
         cmocka_unit_test(test_the_owner_goes_first_and_then_the_preferred_nodes),
+        cmocka_unit_test(test_the_vips_of_one_owner_have_different_successors),
+        cmocka_unit_test(test_a_node_yields_only_to_a_better_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
