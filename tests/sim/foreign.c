@@ -133,6 +133,16 @@ bool foreign_probe_due(struct sim_node *node, uint64_t own)
 
 /* ------------------------------------------------------------------ what a node hears (io/net/watch.c, daemon/vip/conflict.c) */
 
+/* The simulated frames have no content, so the mark is derived from the sender's state when the frame arrives. */
+static bool does_probe_as_last_resort(int host, const struct addr *addr)
+{
+    if (host < 0 || !world.nodes[host].alive) {
+        return false;
+    }
+    const struct sim_node *sender = &world.nodes[host];
+    return core_probes_as_last_resort(sender->core, table_vip_by_addr(stateless_get_vip_table(sender), addr));
+}
+
 void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
 {
     struct event event = {.type = EV_FOREIGN, .foreign = {.addr = address_of(address), .probes = is_probe}};
@@ -146,6 +156,7 @@ void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
         !core_watches_link(node->core, vip)) {
         return;
     }
+    event.foreign.cannot_serve = is_probe && does_probe_as_last_resort(from, &event.foreign.addr);
     foreign_mac(from, address, event.foreign.mac);
     node_event(node, &event);
 }

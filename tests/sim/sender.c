@@ -195,6 +195,13 @@ static bool is_probe_wanted(void *ud, uint16_t vip)
     return foreign_is_probe_wanted(ud, vip);
 }
 
+static bool is_last_resort_probe(void *ud, uint16_t vip)
+{
+    const struct sim_node *node = ud;
+
+    return core_probes_as_last_resort(node->core, vip);
+}
+
 static void on_probe_over(void *ud, uint16_t vip, uint64_t moved, bool failed)
 {
     foreign_end_probe(ud, vip, moved, failed);
@@ -204,7 +211,8 @@ void sender_open(struct sim_node *node)
 {
     static const struct announce_ops ANNOUNCE_OPS = {
         .may = may_announce, .doubt = probe_held_vip, .users = list_no_users};
-    static const struct probe_ops PROBE_OPS = {.wanted = is_probe_wanted, .over = on_probe_over};
+    static const struct probe_ops PROBE_OPS = {
+        .wanted = is_probe_wanted, .is_last_resort = is_last_resort_probe, .over = on_probe_over};
     struct sender *sender = &senders[node->slot];
 
     sender_close(node); /* An abort of the product leaves the objects of the previous seed. */

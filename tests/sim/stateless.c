@@ -3,6 +3,7 @@
  * requires that every stateless VIP gets exactly one holder. */
 
 #include "sim.h"
+#include "table/last_resort.h"
 #include "table/stateless.h"
 #include "table/timing.h"
 
@@ -88,11 +89,10 @@ static bool is_allowed(int host, const struct vip *vip)
 {
     int slot = members_slot(&state.table, host);
 
-    if (slot < 0 || state.table.nodes[slot].witness || state.table.nodes[slot].draining) {
+    if (slot < 0 || !has_bit(last_resort_find_nodes(&state.table, vip, 0), slot)) {
         return false;
     }
-    return stateless_applies_to_vip(&state.table, vip) && vip->first_probe != FIRST_PROBE_MET_HOST &&
-           (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, slot));
+    return stateless_applies_to_vip(&state.table, vip) && vip->first_probe != FIRST_PROBE_MET_HOST;
 }
 
 static bool can_serve(int host, const struct vip *wanted)

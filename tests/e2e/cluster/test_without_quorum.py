@@ -264,7 +264,7 @@ def fail_check_everywhere(cluster, *check_options):
     with stage.observe():
         for node in reversed(list(cluster)):
             set_server(node, False)
-        eventually(lambda: len(cluster["a"].vipctl("check", "show", "ready")["failing"]), len(list(cluster)))
+        eventually(lambda: set(cluster["a"].vipctl("check", "show", "ready")["nodes"].values()), {"fails"})
         stage.wait_until_stored()
         yield stage
 
@@ -381,7 +381,7 @@ def test_a_survivor_runs_checks_hooks_routes_and_services_from_its_stored_log():
         ready = cluster.folder / "ready"
         ready.touch()
         serve_folder(survivor.netns, "8080", cluster.folder / "site")
-        survivor.vipctl("check", "add", "ready", "--file", ready, "--every", "100ms")
+        survivor.vipctl("check", "add", "ready", "--file", ready, "--every", "100ms", "--all-failed", "release")
         stage.add_vips("--require", "ready", "--hook", "after-take=note,after-release=note")
         survivor.vipctl("vip", "set", STATELESS[0], "--route", "10.99.0.0/24 via 10.77.0.254")
         backends = ",".join(f"{node.ip4}:8080" for node in cluster)
