@@ -11,7 +11,6 @@
 
 #include <string.h>
 
-#include "ownership/holder/ceding.h"
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_decision.h"
@@ -153,7 +152,7 @@ static void close_fence_until_acked(struct core *core, time_ns now)
  * the case only if both hosts are about to take the address (RFC 5227, 2.1.1). */
 static bool handle_probe(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
 {
-    (void)ceding_record_bid(core, vip, conflict_watch_find_member(core, event->foreign.mac), event->now);
+    link_decision_handle_probe(core, vip, event, actions);
     if (!rival_must_answer_probe(core, vip, event)) {
         return rival_is_vip_being_taken(core, vip);
     }

@@ -340,6 +340,21 @@ static bool reclaim_vip(struct core *core, unsigned vip, int member, time_ns now
     return true;
 }
 
+void link_decision_handle_probe(struct core *core, unsigned vip, const struct event *event,
+                                struct actions *actions)
+{
+    if (!bit_get(core->link.governed, vip) || event->foreign.cannot_serve) {
+        return;
+    }
+    int member = conflict_watch_find_member(core, event->foreign.mac);
+
+    if (get_watch(core, vip)->stage < LINK_WATCHING) {
+        (void)ceding_record_bid(core, vip, member, event->now); /* The result concerns only claims. */
+    } else if (link_yields_to_prober(core, &core->table->vips[vip], member)) {
+        yield_with_group(core, vip, event, actions);
+    }
+}
+
 bool link_decision_handle_claim(struct core *core, unsigned vip, const struct event *event,
                                 struct actions *actions)
 {
@@ -350,18 +365,11 @@ bool link_decision_handle_claim(struct core *core, unsigned vip, const struct ev
     struct link_watch *watch = get_watch(core, vip);
     int member = conflict_watch_find_member(core, event->foreign.mac);
 
-    if (event->foreign.cannot_serve) {
-        return true;
-    }
-    if (event->foreign.probes && watch->stage >= LINK_WATCHING && link_yields_to_prober(core, row, member)) {
-        yield_with_group(core, vip, event, actions);
-        return true;
-    }
     if (!event->foreign.probes) {
         silent_owner_record_answer(core, vip, event->now);
     }
     if (watch->stage <= LINK_SILENT) {
-        if (ceding_record_bid(core, vip, member, event->now)) {
+        if (!event->foreign.cannot_serve && ceding_record_bid(core, vip, member, event->now)) {
             return true;
         }
         return !event->foreign.probes && reclaim_vip(core, vip, member, event->now, actions);

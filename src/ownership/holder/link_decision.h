@@ -16,6 +16,10 @@ void link_decision_table_changed(struct core *core);
 /* Probes, takes and gives up VIPs, and renews the deadline of those that this node holds. */
 void link_decision_step(struct core *core, time_ns now, struct actions *actions);
 
+/* Handles an EV_FOREIGN that is a probe. This node makes way for a better one. */
+void link_decision_handle_probe(struct core *core, unsigned vip, const struct event *event,
+                                struct actions *actions);
+
 /* Handles EV_FOREIGN. Returns whether the claim is settled, so that it is no address conflict. */
 bool link_decision_handle_claim(struct core *core, unsigned vip, const struct event *event,
                                 struct actions *actions);

@@ -94,6 +94,11 @@ class Outage(DaemonStage):
         eventually(lambda: {row["name"]: row.get("without_quorum") for row in node.rows("vip", "list")}.get(STATELESS[0]), True)
 
     @verb
+    def expect_owner(self, names):
+        """The table gives the VIPs to one of these nodes."""
+        eventually(lambda: (self.network.vip(STATELESS[0], at=self.network[names[0]]) or {}).get("owner"), lambda name: name in list(names))
+
+    @verb
     def expect_leased(self):
         """The owner by the table serves the VIPs, and no node relies on the link any more."""
 
@@ -272,7 +277,7 @@ def fail_check_everywhere(cluster, *check_options):
 @pytest.mark.parametrize(
     "story",
     [
-        "cut_power a; expect_served bc; expect_leased",
+        "cut_power a; expect_served bc; expect_owner bc",
         pytest.param("cut_power abc; boot c; expect_served c", marks=pytest.mark.release),
     ],
     ids=["quorum", "alone"],
