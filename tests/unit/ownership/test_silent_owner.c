@@ -159,7 +159,7 @@ static void test_when_a_vip_is_taken_early(void **state)
         {"This node could not forward kept connections.", lose_ebpf, false, false},
         {"The VIP is exclusive.", make_vip_exclusive, false, false},
         {"This node has never found the VIP on the link.", keep_arp_apart, false, false},
-        {"This node is drained.", drain_this_node, false, false},
+        {"This node is drained, which is better than no holder.", drain_this_node, false, true},
         {"The rest of the group cannot move early.", group_with_vip_of_this_node, false, false},
     };
 
