@@ -9,6 +9,7 @@
 #include "daemon/connections/keep_rules.h"
 #include "daemon/connections/kept_entries.h"
 #include "daemon/connections/nat_exemptions.h"
+#include "daemon/connections/withheld_resets.h"
 #include "daemon/timer.h"
 #include "io/net/bypass_route.h"
 #include "io/net/interim_route.h"
@@ -64,6 +65,7 @@ struct keeper
     struct keeper_deps deps;
     struct kept_entries *entries;
     struct nat_exemptions *exemptions;
+    struct withheld_resets *withheld_resets;
     struct timer timer;
     bool has_started;
     bool has_stateless_vips;
@@ -79,7 +81,8 @@ struct keeper
     uint64_t draining_since_ms; /* 0 unless the node is drained or shutting down */
     uint64_t lost_nodes;        /* the nodes that have been absent for longer than the grace */
     uint64_t absent_since_ms[NODES_MAX];
-    int n_route_requests; /* in the running update */
+    uint64_t returned_ms[NODES_MAX]; /* when each node's last absence ended */
+    int n_route_requests;            /* in the running update */
     struct kept_count count;
     uint64_t surveyed_change; /* the table's `changed` as of the next three members */
     struct keeping_survey survey;
@@ -314,6 +317,14 @@ static enum socket_tracking choose_tracking(const struct keeper *keeper, int slo
     return TRACKING_ORDINARY;
 }
 
+static void end_grace(struct keeper *keeper, struct kept_vip *kept)
+{
+    if (kept->grace_end_ms != 0) {
+        kept->grace_end_ms = 0;
+        withheld_resets_schedule(keeper->withheld_resets);
+    }
+}
+
 static void enter_state(struct keeper *keeper, int slot, enum keeper_state state)
 {
     struct kept_vip *kept = &keeper->vips[slot];
@@ -330,7 +341,7 @@ static void enter_state(struct keeper *keeper, int slot, enum keeper_state state
     }
     kept->state = state;
     kept->since_ms = daemon_now_ms();
-    kept->grace_end_ms = 0;
+    end_grace(keeper, kept);
     kept->unable_since_ms = 0;
     kept->has_logged = false;
     socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(keeper, slot));
@@ -445,7 +456,7 @@ static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
     }
     socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(keeper, slot));
     if (kept->grace_end_ms != 0 && now_ms >= kept->grace_end_ms) {
-        kept->grace_end_ms = 0;
+        end_grace(keeper, kept);
         tickles_schedule_acks(keeper->deps.tickles);
     }
     remove_bypass(keeper, kept);
@@ -592,6 +603,9 @@ static void update_lost_nodes(struct keeper *keeper, uint64_t now_ms)
     for (int node = 0; node < NODES_MAX; node++) {
         const struct node *member = &context->table->nodes[node];
         bool is_absent = !has_lease || !member->used || member->status != NODE_ADMITTED;
+        if (!is_absent && keeper->absent_since_ms[node] != 0) {
+            keeper->returned_ms[node] = now_ms;
+        }
         if (measure_duration_ms(&keeper->absent_since_ms[node], is_absent, now_ms) >= KEEP_GRACE_MS) {
             lost_nodes |= UINT64_C(1) << node;
         }
@@ -848,6 +862,24 @@ static bool defers_tickle(void *ud, int node, int slot, bool is_kept)
     return keeper->vips[slot].grace_end_ms != 0 || (is_kept && find_path(ud, node, slot, &path));
 }
 
+/* The former owner's own time without a lease begins later than the grace, if the failover was early. */
+static bool may_learn_of_connections(void *ud, int slot)
+{
+    const struct keeper *keeper = ud;
+    int node = keeper->context->table->vips[slot].prev;
+
+    if (keeper->vips[slot].grace_end_ms != 0) {
+        return true;
+    }
+    if (node == SLOT_NONE) {
+        return false;
+    }
+    if (keeper->absent_since_ms[node] != 0) {
+        return daemon_now_ms() < keeper->absent_since_ms[node] + KEEP_GRACE_MS;
+    }
+    return daemon_now_ms() < keeper->returned_ms[node] + GRACE_AFTER_UPDATE_MS;
+}
+
 static void on_remote_entry_changed(void *ud, const struct connection *kept)
 {
     struct keeper *keeper = ud;
@@ -898,6 +930,7 @@ struct keeper *keeper_new(const struct context *context, const struct keeper_dep
     keeper->deps = *deps;
     keeper->entries = kept_entries_new(context, deps->fence, &ENTRIES_OPS, keeper);
     keeper->exemptions = nat_exemptions_new(context, on_kernel_changed, keeper);
+    keeper->withheld_resets = withheld_resets_new(context, deps->fence, may_learn_of_connections, keeper);
     timer_init(&keeper->timer, context, keeper);
     tickles_set_listener(deps->tickles, &TICKLES_LISTENER, keeper);
     socket_table_set_listener(deps->sockets, on_sockets_scanned, keeper);
@@ -911,6 +944,7 @@ void keeper_close(struct keeper *keeper)
 
 void keeper_free(struct keeper *keeper)
 {
+    withheld_resets_free(keeper->withheld_resets);
     nat_exemptions_free(keeper->exemptions);
     kept_entries_free(keeper->entries);
     free(keeper);

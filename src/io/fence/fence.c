@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "io/fence/kept_map.h"
 #include "io/fence/private.h"
 
 #include <linux/capability.h>
@@ -120,6 +121,7 @@ static int note_programs(struct fence *fence)
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
     fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
     fence->kept_fd = bpf_map__fd(skeleton->maps.kept);
+    fence->withheld_fd = bpf_map__fd(skeleton->maps.withheld);
     fence->ports_fd = bpf_map__fd(skeleton->maps.ports);
     fence->watched_fd = bpf_map__fd(skeleton->maps.watched);
     fence->alerts_fd = bpf_map__fd(skeleton->maps.alerts);
@@ -160,6 +162,7 @@ static void shrink_tries_if_charged(const struct fence_bpf *skeleton)
         uint32_t n_entries = trie_choose_charged_entries(bpf_map__max_entries(*trie), entry_size, limit.rlim_cur);
         (void)bpf_map__set_max_entries(*trie, n_entries); /* It fails only for a map that exists already. */
     }
+    (void)bpf_map__set_max_entries(skeleton->maps.withheld, FENCE_WITHHELD_CHARGED_MAX);
 }
 
 /* NULL: errno */

@@ -10,6 +10,7 @@
 #define ICMP_UNREACHABLE 3
 #define ICMP_TIME_IS_EXCEEDED 11
 #define ICMP_PARAMETER_PROBLEM 12
+#define TCP_SEQUENCE_OFFSET 4
 #define TCP_FLAGS_OFFSET 13
 #define TCP_SYN 0x02
 #define TCP_RST 0x04
@@ -23,6 +24,16 @@ struct
     __uint(key_size, sizeof(struct fence_kept_key));
     __uint(value_size, sizeof(struct fence_kept));
 } kept SEC(".maps");
+
+/* The last reset that was dropped for each connection during a grace. The daemon empties this map. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_LPM_TRIE);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, FENCE_WITHHELD_MAX);
+    __uint(key_size, sizeof(struct fence_kept_key));
+    __uint(value_size, sizeof(__u64));
+} withheld SEC(".maps");
 
 enum fragment_position
 {
@@ -61,6 +72,7 @@ struct kept_work
     } fragment_header;
     __u64 ifindex; /* the key of the map `interfaces` */
     __u64 mac;
+    __u64 sequence;
     __u32 ports;
     __u8 byte;
     __u8 padding[3];
@@ -372,6 +384,21 @@ static __always_inline int kept_filter_outgoing_arp(struct __sk_buff *skb, struc
     return err == 0 ? KEPT_NOT_HANDLED : TC_ACT_SHOT;
 }
 
+/* Records the reset whose IP header and VIP have been read. If that fails, its client must send again. */
+static __always_inline void kept_record_reset(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->ports, sizeof(work->ports)) != 0 ||
+        bpf_skb_load_bytes(skb, work->payload_offset + TCP_SEQUENCE_OFFSET, &work->sequence,
+                           sizeof(__be32)) != 0) {
+        return;
+    }
+    work->key.head = FRONT(FENCE_KEPT_CONNECTION_BITS) | BACK((__u32)work->family);
+    work->key.client[0] = work->destination[0];
+    work->key.client[1] = work->destination[1];
+    work->key.ports = FRONT(work->ports << 16 | work->ports >> 16);
+    bpf_map_update_elem(&withheld, &work->key, &work->sequence, BPF_ANY);
+}
+
 /* Returns the tc action for an outgoing frame, or KEPT_NOT_HANDLED. */
 static __always_inline int kept_filter_outgoing(struct __sk_buff *skb)
 {
@@ -389,6 +416,7 @@ static __always_inline int kept_filter_outgoing(struct __sk_buff *skb)
     work.key.vip[1] = work.source[1];
     const struct fence_kept *entry = kept_lookup_vip(&work);
     if (entry && bpf_ktime_get_boot_ns() < entry->vip.grace_end_ns) {
+        kept_record_reset(skb, &work);
         return TC_ACT_SHOT;
     }
     return KEPT_NOT_HANDLED;

@@ -1,4 +1,4 @@
-/* Writes the packet fence's map `kept`; see kept.h. */
+/* Writes the packet fence's map `kept`, and reads its map `withheld`; see kept.h. */
 
 #include "io/fence/kept.h"
 
@@ -100,4 +100,52 @@ void fence_delete_kept_connection(struct fence *fence, const struct connection *
     if (lookup_entry(fence, &key, false, &entry) && entry.connection.tag == tag) {
         delete_entry(fence, &key);
     }
+}
+
+bool fence_has_kept_connection(const struct fence *fence, const struct connection *connection)
+{
+    const struct fence_kept_key key = make_connection_key(connection);
+    struct fence_kept entry;
+
+    return lookup_entry(fence, &key, false, &entry);
+}
+
+static struct connection convert_connection_key(const struct fence_kept_key *key)
+{
+    uint32_t head[2];
+    uint16_t ports[2];
+
+    memcpy(head, &key->head, sizeof head);
+    memcpy(ports, &key->ports, sizeof ports);
+    struct connection connection = {.local = {.addr.family = (uint8_t)head[1], .port = ntohs(ports[1])},
+                                    .remote = {.addr.family = (uint8_t)head[1], .port = ntohs(ports[0])}};
+    memcpy(connection.local.addr.bytes, key->vip, sizeof key->vip);
+    memcpy(connection.remote.addr.bytes, key->client, sizeof key->client);
+    return connection;
+}
+
+bool fence_find_withheld_reset(const struct fence *fence, const struct connection *previous,
+                               struct fence_withheld_reset *ret)
+{
+    struct fence_kept_key previous_key;
+    struct fence_kept_key key;
+    uint32_t value[2];
+
+    if (previous != NULL) {
+        previous_key = make_connection_key(previous);
+    }
+    if (bpf_map_get_next_key(fence->withheld_fd, previous != NULL ? &previous_key : NULL, &key) != 0 ||
+        bpf_map_lookup_elem(fence->withheld_fd, &key, value) != 0) {
+        return false;
+    }
+    *ret = (struct fence_withheld_reset){.connection = convert_connection_key(&key),
+                                         .sequence = ntohl(value[0])};
+    return true;
+}
+
+void fence_delete_withheld_reset(struct fence *fence, const struct connection *connection)
+{
+    const struct fence_kept_key key = make_connection_key(connection);
+
+    (void)bpf_map_delete_elem(fence->withheld_fd, &key); /* It fails only if there is no such entry. */
 }

@@ -37,4 +37,21 @@ NODISCARD int fence_set_kept_connection(struct fence *fence, const struct connec
 /* Deletes the entry of a connection, unless it has been replaced by one with another tag. */
 void fence_delete_kept_connection(struct fence *fence, const struct connection *connection, uint64_t tag);
 
+/* Returns whether this host serves or forwards the connection as a kept one. */
+bool fence_has_kept_connection(const struct fence *fence, const struct connection *connection);
+
+/* A reset that the fence has dropped during a grace. */
+struct fence_withheld_reset
+{
+    struct connection connection;
+    uint32_t sequence;
+};
+
+/* Finds the withheld reset that follows the one of `previous`, or the first one if that is NULL. Returns
+ * whether there is one. */
+NODISCARD bool fence_find_withheld_reset(const struct fence *fence, const struct connection *previous,
+                                         struct fence_withheld_reset *ret);
+
+void fence_delete_withheld_reset(struct fence *fence, const struct connection *connection);
+
 #endif

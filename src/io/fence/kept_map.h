@@ -7,6 +7,10 @@
 #include <linux/types.h>
 
 #define FENCE_KEPT_MAX (1 << 18)
+/* The map `withheld` has the keys of connections too. A value has a sequence number in its first four bytes.
+ */
+#define FENCE_WITHHELD_MAX (1 << 16)
+#define FENCE_WITHHELD_CHARGED_MAX 512 /* the limit where the kernel charges a trie in full (trie_size.h) */
 
 /* The map is a trie. A VIP's key is a prefix of the keys of its connections. */
 #define FENCE_KEPT_VIP_BITS (32 + 128)

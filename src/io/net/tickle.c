@@ -60,22 +60,17 @@ static void fill_pktinfo_control_message(const struct addr *source, unsigned ifi
     memcpy(ret->bytes + CMSG_LEN(0), &info, sizeof info);
 }
 
-int tickle_send(int fd, const struct connection *connection, unsigned ifindex, unsigned variant)
+/* Adds the ports, the length and the checksum to `segment`, and sends it. */
+static int send_segment(int fd, const struct connection *connection, unsigned ifindex, struct tcphdr segment)
 {
     const struct addr source = addr_without_zone(&connection->local.addr);
     const struct endpoint target = {.addr = connection->remote.addr}; /* A raw socket takes no port. */
-    struct tcphdr segment = {
-        .source = htons(connection->local.port),
-        .dest = htons(connection->remote.port),
-        .seq = htonl(variant % 2 * HALF_NUMBER_SPACE),
-        .ack_seq = htonl(variant / 2 * HALF_NUMBER_SPACE),
-        .doff = sizeof segment / 4,
-        .ack = 1,
-        .window = htons(WINDOW_BYTES),
-    };
     struct sockaddr_storage to;
     union source_message control;
 
+    segment.source = htons(connection->local.port);
+    segment.dest = htons(connection->remote.port);
+    segment.doff = sizeof segment / 4;
     segment.check = htons(checksum_with_addresses(source.bytes, target.addr.bytes, IPPROTO_TCP,
                                                   (const uint8_t *)&segment, sizeof segment));
     fill_pktinfo_control_message(&source, ifindex, &control);
@@ -92,4 +87,21 @@ int tickle_send(int fd, const struct connection *connection, unsigned ifindex, u
         return -errno;
     }
     return 0;
+}
+
+int tickle_send(int fd, const struct connection *connection, unsigned ifindex, unsigned variant)
+{
+    const struct tcphdr segment = {
+        .seq = htonl(variant % 2 * HALF_NUMBER_SPACE),
+        .ack_seq = htonl(variant / 2 * HALF_NUMBER_SPACE),
+        .ack = 1,
+        .window = htons(WINDOW_BYTES),
+    };
+
+    return send_segment(fd, connection, ifindex, segment);
+}
+
+int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence)
+{
+    return send_segment(fd, connection, 0, (struct tcphdr){.seq = htonl(sequence), .rst = 1});
 }

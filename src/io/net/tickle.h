@@ -25,4 +25,7 @@ NODISCARD int tickle_open_socket(uint8_t family);
  */
 NODISCARD int tickle_send(int fd, const struct connection *connection, unsigned ifindex, unsigned variant);
 
+/* Sends a reset with that sequence number in the same way, between addresses that are not link-local. */
+NODISCARD int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence);
+
 #endif
