@@ -32,7 +32,7 @@ def measure_lag_s(outages, reference_outages, since):
 class Comparison:
     """Compares the two addresses, step by step. vipd is right not to serve from these nodes, on which keepalived does:
 
-    - a node that is drained, or that was drained and has not learnt of its undrain;
+    - any node while all are drained, or have not learnt of their undrain;
     - a host that is no member of the cluster;
     - a node whose daemon the step has paused or stopped.
 
@@ -50,8 +50,9 @@ class Comparison:
         self.boots = {}  # It has the boot of each node that could serve when the step began.
 
     def _list_candidates(self):
-        unfit = {*self.drained, self.state.with_killed_server}
-        return [name for name in self.state.list_able_nodes(self.vip.follows) if name not in unfit]
+        if set(self.state.members) - {WITNESS} <= self.drained:
+            return []
+        return [name for name in self.state.list_able_nodes(self.vip.follows) if name != self.state.with_killed_server]
 
     def _is_undrained(self, name):
         if name not in self.state.running:
@@ -77,7 +78,7 @@ class Comparison:
     def _has_rule_applied_throughout(self, step):
         """Returns whether it is certain that keepalived was never left with only the nodes from which vipd is right not to serve."""
         state = self.state
-        if not (self.drained or state.removed or state.unjoined or step.silenced_node):
+        if not (state.removed or state.unjoined or step.silenced_node):
             return bool(self.boots)
         return any(self.site.hosts[name].process is self.boots.get(name, False) for name in self._list_candidates())
 
