@@ -261,6 +261,10 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
         value_fill(call->arena, row, "role_wanted %s", node_wish_text(node->wish));
     }
     value_fill(call->arena, row, "removing %d?", node->removing);
+    bool is_silent = node->id != call->daemon->id && has_bit(call->daemon->unconnected | ~(call->daemon->heard | call->daemon->connected), slot);
+    if (is_silent || !known) {
+        value_fill(call->arena, row, "silent %d", is_silent);
+    }
     struct node_diagnosis trouble;
     api_diagnose_node(call, slot, &trouble);
     if (!known) {
