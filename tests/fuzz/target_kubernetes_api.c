@@ -60,15 +60,17 @@ static void make_plans(const struct cache *service_cache, const struct cache *sl
         FUZZ_CHECK(!addr_equal(&vip->address.addr, &CLUSTER.members[0].endpoint.addr));
     }
     membership_plan(
-        &(struct membership_input){
-            .pods = pods, .n_pods = n_pods, .cluster = &CLUSTER, .founder = "", .has_quorum = true},
+        &(struct membership_input){.pods = pods, .n_pods = n_pods, .cluster = &CLUSTER, .founder = ""},
         &membership);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct cache caches[] = {
-        {.kind = &KUBE_SERVICE}, {.kind = &KUBE_SLICE}, {.kind = &KUBE_POD}, {.kind = &KUBE_SETTINGS}};
+    struct cache caches[] = {{.kind = &KUBE_SERVICE},
+                             {.kind = &KUBE_SLICE},
+                             {.kind = &KUBE_POD},
+                             {.kind = &KUBE_SETTINGS},
+                             {.kind = &KUBE_NODE}};
     AUTO_JSON json_t *json = json_loadb((const char *)data, size, 0, NULL);
     struct cluster_secret secret;
 

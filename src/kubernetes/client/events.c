@@ -52,14 +52,14 @@ bool events_post_normal(struct events *events, const struct object *object, cons
     return post_event(events, object, "Normal", reason, message);
 }
 
-bool events_post_warning(struct events *events, const struct object *object, const char *reason,
-                         uint64_t digest, const char *message)
+static bool post_unless_recent(struct events *events, const struct object *object, const char *type,
+                               const char *reason, uint64_t digest, const char *message)
 {
     AUTO_FREE char *key = must_format("%s %s %" PRIx64, object->uid, reason, digest);
     struct posted_warning *posted = map_get(&events->warnings, key);
 
     if (posted == NULL || clock_now_ms() >= posted->posted_ms + REPEAT_AFTER_MS) {
-        if (!post_event(events, object, "Warning", reason, message)) {
+        if (!post_event(events, object, type, reason, message)) {
             return false;
         }
         size_t key_size = strlen(key) + 1;
@@ -70,6 +70,18 @@ bool events_post_warning(struct events *events, const struct object *object, con
     }
     posted->pass = events->pass;
     return true;
+}
+
+bool events_post_state(struct events *events, const struct object *object, const char *reason,
+                       uint64_t digest, const char *message)
+{
+    return post_unless_recent(events, object, "Normal", reason, digest, message);
+}
+
+bool events_post_warning(struct events *events, const struct object *object, const char *reason,
+                         uint64_t digest, const char *message)
+{
+    return post_unless_recent(events, object, "Warning", reason, digest, message);
 }
 
 void events_end_pass(struct events *events)

@@ -17,6 +17,9 @@ struct events
 /* Each returns false if the API server has failed. */
 bool events_post_normal(struct events *events, const struct object *object, const char *reason,
                         const char *message);
+/* This Normal event reports a lasting state, and is repeated as rarely as a Warning. */
+bool events_post_state(struct events *events, const struct object *object, const char *reason,
+                       uint64_t digest, const char *message);
 bool events_post_warning(struct events *events, const struct object *object, const char *reason,
                          uint64_t digest, const char *message);
 

@@ -18,7 +18,7 @@ static bool is_own(const struct lease *lease)
     return streq(get_spec_text(lease->object, "holderIdentity"), lease->identity);
 }
 
-static bool is_free(const struct lease *lease)
+bool lease_is_free(const struct lease *lease)
 {
     const json_t *spec = json_object_get(lease->object, "spec");
     json_int_t duration_s = json_integer_value(json_object_get(spec, "leaseDurationSeconds"));
@@ -34,7 +34,7 @@ static bool is_free(const struct lease *lease)
 
 bool lease_is_renewed_by_other(const struct lease *lease)
 {
-    return lease->has_seen_renewal && !is_own(lease) && !is_free(lease);
+    return lease->has_seen_renewal && !is_own(lease) && !lease_is_free(lease);
 }
 
 const char *lease_get_annotation(const struct lease *lease, const char *name)
@@ -117,7 +117,7 @@ enum lease_outcome lease_update(struct lease *lease, json_t *annotations)
         }
     }
     /* The holder of a deleted Lease acts until its next renewal, so the others let its time run out. */
-    if (annotations == NULL || (!is_own(lease) && !is_free(lease))) {
+    if (annotations == NULL || (!is_own(lease) && !lease_is_free(lease))) {
         return LEASE_NOT_HELD;
     }
     if (is_absent) {

@@ -16,6 +16,8 @@
 #define LEASE_ANNOTATION_FOUNDER "vipd/founder"
 #define LEASE_ANNOTATION_MEMBERS "vipd/members"
 #define LEASE_ANNOTATION_DOCUMENT "vipd/applied-cluster"
+#define LEASE_ANNOTATION_ONLY_STATELESS "vipd/only-stateless"
+#define LEASE_ANNOTATION_TAKEOVER "vipd/unconfirmed-takeover"
 
 /* The caller zeroes the struct, and sets `api` and `identity`. */
 struct lease
@@ -43,6 +45,9 @@ void lease_release(struct lease *lease);
 
 /* Returns an annotation of the Lease, or "". */
 const char *lease_get_annotation(const struct lease *lease, const char *name);
+
+/* Returns whether the Lease has no holder, or has expired. */
+bool lease_is_free(const struct lease *lease);
 
 /* Returns whether another pod has been seen to renew the Lease, and that renewal still counts. */
 bool lease_is_renewed_by_other(const struct lease *lease);

@@ -9,7 +9,7 @@
 #include "kubernetes/control/controller.h"
 #include "kubernetes/control/enrolment.h"
 #include "kubernetes/control/inspect.h"
-#include "kubernetes/control/members.h"
+#include "kubernetes/control/metrics_server.h"
 #include "kubernetes/control/report.h"
 #include "kubernetes/control/roster.h"
 #include "kubernetes/pod/files.h"
@@ -22,6 +22,9 @@
 #define NEWCOMER_HURRY_MS 60000 /* After this time, a node without a cluster asks less often. */
 #define SECRET_INTERVAL_MS 5000
 #define QUORUM_GRACE_MS 6000 /* A restart of the daemon or an election does not cost the Lease. */
+/* A pod without a quorum stands in only after the pods with one have had this long to take the Lease. */
+#define VACANCY_MIN_MS (3 * LEASE_RENEWAL_MS)
+#define STAND_IN_MS 20000
 #define PASS_END_TIMEOUT_MS 1500
 /* An allocation of this size gives its memory back when it is freed. */
 #define OWN_PAGES_BYTES (128 * 1024)
@@ -34,14 +37,16 @@ struct agent
     struct lease lease;
     struct reporter reporter;
     struct enroller enroller;
-    struct map refusals;
 
     enum role role;
     struct identity identity;
-    struct cluster cluster; /* Only its members are used. */
-    char *roster;           /* as of the last quorum */
-    uint64_t quorum_ms;     /* when the daemon was last seen to have a quorum, or 0 */
-    uint64_t enrolled_ms;   /* when the node was last seen to be enrolled, or the agent's start */
+    struct cluster cluster;   /* Only its members are used. */
+    char *roster;             /* as of the last quorum */
+    uint64_t quorum_ms;       /* when the daemon was last seen to have a quorum, or 0 */
+    uint64_t enrolled_ms;     /* when the node was last seen to be enrolled, or the agent's start */
+    bool lacks_quorum;        /* The daemon answers, and has no quorum. */
+    uint64_t vacant_since_ms; /* since when this pod has seen the Lease free without a break, or 0 */
+    uint64_t stand_in_until_ms;
     bool is_holder;
     uint64_t next_lease_ms;
     uint64_t next_secret_ms;
@@ -54,52 +59,21 @@ static void on_signal(int number)
     is_stopping = 1;
 }
 
-static bool has_quorum(void)
-{
-    AUTO_REPLY struct vipd_reply *reply = daemon_read("daemon", NULL);
-    const struct vipd_value *state = reply != NULL ? vipd_reply_result(reply) : NULL;
-
-    return vipd_bool(vipd_get(state, "quorum"), false) && vipd_bool(vipd_get(state, "caught_up"), false);
-}
-
-/* Only the survivor of a pair has a daemon with data, so it needs no Lease to be the only one that acts. */
-static void take_over_from_reinstalled_peer(struct agent *agent)
-{
-    CLEANUP(cache_clear) struct cache cache = {.kind = &KUBE_POD};
-    AUTO_FREE char *path = controller_make_pods_path();
-    struct membership_plan plan;
-    bool is_confirmed = false;
-
-    if (!inspect_members(&agent->cluster, &is_confirmed) || is_confirmed || agent->cluster.n_members != 2) {
-        return;
-    }
-    if (!api_list(agent->api, path, &cache)) {
-        return;
-    }
-    AUTO_FREE const struct kube_pod **pods = map_list_values(&cache.objects);
-    membership_plan(&(struct membership_input){.pods = pods,
-                                               .n_pods = cache.objects.n_entries,
-                                               .cluster = &agent->cluster,
-                                               .founder = agent->identity.enrolment.cluster.founder},
-                    &plan);
-    FOR_FIRST(change, plan.changes, plan.n_changes) {
-        if (!streq(change->name, agent->environment.member)) {
-            (void)members_change(change, &agent->refusals); /* The next round repeats it. */
-        }
-    }
-}
-
 static void observe_daemon(struct agent *agent)
 {
     bool is_confirmed = false;
 
+    agent->lacks_quorum = false;
     if (agent->role != ROLE_RUNNING && agent->role != ROLE_CONTROLLER) {
         return;
     }
-    if (!has_quorum()) {
-        if (agent->role == ROLE_RUNNING && agent->enroller.is_in_named_cluster) {
-            take_over_from_reinstalled_peer(agent);
-        }
+    AUTO_REPLY struct vipd_reply *reply = daemon_read("daemon", NULL);
+    if (reply == NULL) {
+        return;
+    }
+    const struct vipd_value *state = vipd_reply_result(reply);
+    if (!vipd_bool(vipd_get(state, "quorum"), false) || !vipd_bool(vipd_get(state, "caught_up"), false)) {
+        agent->lacks_quorum = true;
         return;
     }
     agent->quorum_ms = clock_now_ms();
@@ -109,12 +83,72 @@ static void observe_daemon(struct agent *agent)
     }
 }
 
+static bool has_recent_quorum(const struct agent *agent)
+{
+    return agent->roster != NULL && clock_now_ms() <= agent->quorum_ms + QUORUM_GRACE_MS;
+}
+
+/* A node that was removed while it was off must not take over. */
+static bool is_member_in_lease(const struct agent *agent)
+{
+    struct roster roster;
+
+    roster_parse(lease_get_annotation(&agent->lease, LEASE_ANNOTATION_MEMBERS), agent->identity.public_key,
+                 &roster);
+    return agent->role == ROLE_CONTROLLER || roster.n_members == 0 || roster.has_own_key;
+}
+
+/* Decides whether this pod holds the Lease without a quorum. It does so only for a while, because a pod with
+ * a quorum may appear. */
+static void update_stand_in(struct agent *agent)
+{
+    uint64_t now_ms = clock_now_ms();
+
+    if (has_recent_quorum(agent) || !agent->lacks_quorum) {
+        agent->vacant_since_ms = 0;
+        agent->stand_in_until_ms = 0;
+    } else if (agent->vacant_since_ms != 0 && now_ms >= agent->vacant_since_ms + VACANCY_MIN_MS &&
+               is_member_in_lease(agent)) {
+        agent->stand_in_until_ms = now_ms + STAND_IN_MS;
+    }
+    agent->leadership.is_standing_in = now_ms < agent->stand_in_until_ms;
+}
+
+static void record_vacancy(struct agent *agent, enum lease_outcome outcome)
+{
+    if (outcome == LEASE_NOT_HELD) {
+        agent->stand_in_until_ms = 0;
+    }
+    if (outcome != LEASE_NOT_HELD || !lease_is_free(&agent->lease)) {
+        agent->vacant_since_ms = 0;
+    } else if (agent->vacant_since_ms == 0) {
+        agent->vacant_since_ms = clock_now_ms();
+    }
+}
+
 static bool may_hold_lease(const struct agent *agent)
 {
-    if (agent->roster == NULL || clock_now_ms() > agent->quorum_ms + QUORUM_GRACE_MS) {
+    if (!has_recent_quorum(agent) && !agent->leadership.is_standing_in) {
         return false;
     }
     return agent->role == ROLE_CONTROLLER || agent->enroller.is_in_named_cluster;
+}
+
+static void put_fact(json_t *annotations, const char *name, enum fact_wish wish)
+{
+    if (wish != FACT_AS_RECORDED) {
+        json_object_set_new(annotations, name, json_string(wish == FACT_TRUE ? "true" : "false"));
+    }
+}
+
+static void read_facts(struct agent *agent)
+{
+    const struct lease *lease = &agent->lease;
+
+    agent->leadership.only_stateless.is_recorded =
+        streq(lease_get_annotation(lease, LEASE_ANNOTATION_ONLY_STATELESS), "true");
+    agent->leadership.unconfirmed_takeover.is_recorded =
+        streq(lease_get_annotation(lease, LEASE_ANNOTATION_TAKEOVER), "true");
 }
 
 static json_t *make_annotations(struct agent *agent)
@@ -125,9 +159,15 @@ static json_t *make_annotations(struct agent *agent)
 
     leadership_read(leadership, leadership->founder, founder, sizeof founder);
     leadership_read(leadership, leadership->applied_document, document, sizeof document);
-    return must_exist(json_pack("{s:s, s:s, s:s*}", LEASE_ANNOTATION_FOUNDER, founder,
-                                LEASE_ANNOTATION_MEMBERS, agent->roster, LEASE_ANNOTATION_DOCUMENT,
-                                document[0] != '\0' ? document : NULL));
+    json_t *annotations =
+        must_exist(json_pack("{s:s, s:s*, s:s*}", LEASE_ANNOTATION_FOUNDER, founder, LEASE_ANNOTATION_MEMBERS,
+                             has_recent_quorum(agent) ? agent->roster : NULL, LEASE_ANNOTATION_DOCUMENT,
+                             document[0] != '\0' ? document : NULL));
+    if (agent->is_holder) {
+        put_fact(annotations, LEASE_ANNOTATION_ONLY_STATELESS, leadership->only_stateless.wish);
+        put_fact(annotations, LEASE_ANNOTATION_TAKEOVER, leadership->unconfirmed_takeover.wish);
+    }
+    return annotations;
 }
 
 static void release_lease(struct agent *agent)
@@ -157,6 +197,7 @@ static void update_lease(struct agent *agent)
 
     leadership->is_renewal_due = false;
     observe_daemon(agent);
+    update_stand_in(agent);
     if (!may_hold_lease(agent)) {
         release_lease(agent);
     }
@@ -166,6 +207,8 @@ static void update_lease(struct agent *agent)
 
     leadership_write(leadership, leadership->recorded_document, DOCUMENT_DIGEST_SIZE,
                      lease_get_annotation(&agent->lease, LEASE_ANNOTATION_DOCUMENT));
+    read_facts(agent);
+    record_vacancy(agent, outcome);
     leadership_record_renewal(leadership, outcome, begun_ms);
     if (outcome == LEASE_HELD && !agent->is_holder) {
         say("this pod runs the controller");
@@ -233,6 +276,10 @@ int agent_run(void)
         (struct enroller){.api = agent.api, .environment = &agent.environment, .lease = &agent.lease};
     agent.enrolled_ms = clock_now_ms();
     if (!controller_start(&agent.environment, &agent.leadership)) {
+        return EXIT_FAILURE;
+    }
+    const struct endpoint metrics = {agent.environment.address, agent.environment.metrics_port};
+    if (metrics.port != 0 && !metrics_server_start(&metrics, &agent.leadership)) {
         return EXIT_FAILURE;
     }
     while (!is_stopping) {

@@ -145,7 +145,7 @@ bool configuration_update(struct configuration *configuration, const struct kube
                                   error);
     }
     for (size_t i = 0; i < configuration->pools.n_errors; i++) {
-        const char *error = configuration->pools.errors[i];
+        const char *error = configuration->pools.errors[i].message;
 
         if (!events_post_warning(events, &settings->object, "InvalidPool", cluster_digest_text(error),
                                  error)) {

@@ -7,7 +7,10 @@
 #include "kubernetes/control/configuration.h"
 #include "kubernetes/control/executor.h"
 #include "kubernetes/control/inspect.h"
+#include "kubernetes/control/lost_quorum.h"
 #include "kubernetes/control/members.h"
+#include "kubernetes/control/proxy_port.h"
+#include "kubernetes/decide/usage.h"
 #include "kubernetes/support/clock.h"
 #include "kubernetes/support/memory.h"
 #include "kubernetes/support/say.h"
@@ -20,6 +23,8 @@
 #define NETWORKS_INTERVAL_MS 10000
 #define NETWORKS_AGE_FOR_NEW_VIPS_MS 500
 #define LIST_GAP_MIN_MS 500
+#define PROXY_CHECK_WAIT_MS 5000 /* A member with kube-proxy passes its check within this time. */
+#define MEMBERS_WAIT_MS 30000    /* A new term waits this long for pods that are about to join. */
 
 /* Reading and planning take time in proportion to the number of Services. So a pass makes changes for some
  * multiple of that time, and the whole work grows only in proportion too. Likewise for lists. */
@@ -31,6 +36,7 @@ enum source_index
 {
     SOURCE_SETTINGS,
     SOURCE_PODS,
+    SOURCE_NODES,
     SOURCE_SLICES,
     SOURCE_SERVICES,
     SOURCES_N,
@@ -49,6 +55,8 @@ struct controller
     /* The following members are valid for one term, in which this pod holds the Lease without a break. */
     struct source sources[SOURCES_N];
     struct map podless_since;
+    uint64_t term_begun_ms;
+    uint64_t unpassed_since_ms; /* since when kube-proxy's check has passed nowhere, or 0 */
     uint64_t n_seen_changes;
     uint64_t n_seen_lists;
     uint64_t earliest_pass_ms;
@@ -90,7 +98,6 @@ static bool update_members(struct controller *controller, const struct kube_sett
                                      .n_pods = n_pods,
                                      .cluster = &controller->cluster,
                                      .founder = founder,
-                                     .has_quorum = true,
                                      .document_sets_voters = settings->document_sets_voters};
     struct membership_plan plan;
     bool has_changed = false;
@@ -130,12 +137,32 @@ static bool update_networks(struct controller *controller, uint64_t max_age_ms)
     return true;
 }
 
-/* Returns false if the daemon fails. */
-static bool make_current_plan(struct controller *controller, const struct plan_input *input, struct plan *ret)
+static bool wants_proxy_check(struct controller *controller)
+{
+    enum proxy_check check = controller->cluster.proxy_check;
+
+    if (check != PROXY_CHECK_UNPASSED) {
+        controller->unpassed_since_ms = 0;
+    } else if (controller->unpassed_since_ms == 0) {
+        controller->unpassed_since_ms = clock_now_ms();
+    }
+    if (check == PROXY_CHECK_PRESENT ||
+        (check == PROXY_CHECK_UNPASSED &&
+         clock_now_ms() < controller->unpassed_since_ms + PROXY_CHECK_WAIT_MS)) {
+        return true;
+    }
+    return cluster_wants_proxy_check(&controller->cluster, proxy_port_is_open());
+}
+
+/* Completes `input` with what depends on the daemon's state. Returns false if the daemon fails. */
+static bool make_current_plan(struct controller *controller, struct plan_input *input, struct plan *ret)
 {
     if (!update_networks(controller, NETWORKS_INTERVAL_MS) || !inspect_objects(&controller->cluster)) {
         return false;
     }
+    lost_quorum_record_facts(controller->leadership, &controller->cluster, input->pools);
+    input->may_have_other_branch = leadership_may_be_true(&controller->leadership->unconfirmed_takeover);
+    input->has_kube_proxy = input->has_kube_proxy && wants_proxy_check(controller);
     executor_recall_pools(&controller->executor, &controller->cluster);
     plan_make(input, ret);
     if (ret->n_new_vips == 0) {
@@ -150,6 +177,14 @@ static bool make_current_plan(struct controller *controller, const struct plan_i
     return true;
 }
 
+static bool awaits_members(const struct controller *controller, const struct kube_pod *const *pods,
+                           size_t n_pods)
+{
+    return !controller->environment->uses_host_daemon &&
+           clock_now_ms() < controller->term_begun_ms + MEMBERS_WAIT_MS &&
+           membership_awaits_pods(pods, n_pods, &controller->cluster);
+}
+
 static enum execution update_vips(struct controller *controller, const struct kube_settings *settings,
                                   const struct kube_pod *const *pods, size_t n_pods, bool is_list_fresh)
 {
@@ -157,23 +192,28 @@ static enum execution update_vips(struct controller *controller, const struct ku
     AUTO_FREE const struct kube_service **services =
         map_list_values(get_objects(controller, SOURCE_SERVICES));
     AUTO_FREE const struct kube_slice **slices = map_list_values(get_objects(controller, SOURCE_SLICES));
-    const struct plan_input input = {.services = services,
-                                     .n_services = get_objects(controller, SOURCE_SERVICES)->n_entries,
-                                     .slices = slices,
-                                     .n_slices = get_objects(controller, SOURCE_SLICES)->n_entries,
-                                     .pods = pods,
-                                     .n_pods = n_pods,
-                                     .pools = &controller->configuration.pools,
-                                     .cluster = &controller->cluster,
-                                     .is_class_only = settings->is_class_only,
-                                     .has_kube_proxy = settings->has_kube_proxy,
-                                     .is_list_fresh = is_list_fresh};
+    AUTO_FREE const struct kube_node **nodes = map_list_values(get_objects(controller, SOURCE_NODES));
+    struct plan_input input = {.services = services,
+                               .n_services = get_objects(controller, SOURCE_SERVICES)->n_entries,
+                               .slices = slices,
+                               .n_slices = get_objects(controller, SOURCE_SLICES)->n_entries,
+                               .pods = pods,
+                               .n_pods = n_pods,
+                               .nodes = nodes,
+                               .n_nodes = get_objects(controller, SOURCE_NODES)->n_entries,
+                               .pools = &controller->configuration.pools,
+                               .cluster = &controller->cluster,
+                               .is_class_only = settings->is_class_only,
+                               .has_kube_proxy = settings->has_kube_proxy,
+                               .awaits_members = awaits_members(controller, pods, n_pods),
+                               .is_list_fresh = is_list_fresh};
     struct plan plan;
 
     if (!make_current_plan(controller, &input, &plan)) {
         return EXECUTION_INTERRUPTED;
     }
     controller->needs_fresh_list = plan.needs_fresh_list;
+    leadership_set_metrics(controller->leadership, usage_format_metrics(input.pools, &plan));
 
     uint64_t planning_ms = clock_now_ms() - begun_ms;
     uint64_t deadline_ms = clock_now_ms() + MAX(EXECUTION_MIN_MS, EXECUTION_FACTOR * planning_ms);
@@ -181,6 +221,24 @@ static enum execution update_vips(struct controller *controller, const struct ku
     controller->earliest_pass_ms = clock_now_ms() + MIN(REST_FACTOR * planning_ms, PASS_INTERVAL_MS);
     plan_clear(&plan);
     return execution;
+}
+
+static void handle_lost_quorum(struct controller *controller, const struct kube_settings *settings,
+                               const struct kube_pod *const *pods, size_t n_pods)
+{
+    AUTO_FREE const struct kube_service **services =
+        map_list_values(get_objects(controller, SOURCE_SERVICES));
+    const struct plan_input input = {.services = services,
+                                     .n_services = get_objects(controller, SOURCE_SERVICES)->n_entries,
+                                     .pods = pods,
+                                     .n_pods = n_pods,
+                                     .cluster = &controller->cluster,
+                                     .is_class_only = settings->is_class_only};
+
+    if (controller->leadership->is_standing_in && inspect_local_vips(&controller->cluster)) {
+        lost_quorum_handle(controller->leadership, &controller->events, &input,
+                           controller->environment->uses_host_daemon);
+    }
 }
 
 static enum execution run_pass(struct controller *controller, bool is_list_fresh)
@@ -195,7 +253,11 @@ static enum execution run_pass(struct controller *controller, bool is_list_fresh
         say("the ConfigMap %s is missing, so nothing is changed", CHART_OBJECT_NAME);
         return EXECUTION_INTERRUPTED;
     }
-    if (!inspect_members(&controller->cluster, &has_quorum) || !has_quorum) {
+    if (!inspect_members(&controller->cluster, &has_quorum)) {
+        return EXECUTION_INTERRUPTED;
+    }
+    if (!has_quorum) {
+        handle_lost_quorum(controller, settings[0], pods, pod_map->n_entries);
         return EXECUTION_INTERRUPTED;
     }
     if (!controller->environment->uses_host_daemon &&
@@ -279,7 +341,7 @@ static bool advance_sources(struct controller *controller)
     request_list_if_needed(controller);
     FOR_ALL(source, controller->sources) {
         source_advance(source);
-        are_current = are_current && source->is_current;
+        are_current = are_current && (source->is_current || source->is_optional);
     }
     if (!controller->sources[SOURCE_PODS].is_current) {
         map_clear(&controller->podless_since, free);
@@ -301,6 +363,11 @@ static void begin_term(struct controller *controller)
         &sources[SOURCE_SLICES], controller->api, &KUBE_SLICE,
         "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&");
     source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE, "/api/v1/services?");
+    /* The rights of an older chart do not include the Nodes. */
+    source_init(&sources[SOURCE_NODES], controller->api, &KUBE_NODE, "/api/v1/nodes?");
+    sources[SOURCE_NODES].is_optional = true;
+    controller->term_begun_ms = clock_now_ms();
+    controller->unpassed_since_ms = 0;
     controller->n_seen_changes = 0;
     controller->n_seen_lists = 0;
     controller->needs_fresh_list = false;
@@ -312,6 +379,9 @@ static void end_term(struct controller *controller)
         source_clear(source);
     }
     executor_clear(&controller->executor);
+    leadership_set_metrics(controller->leadership, NULL);
+    controller->leadership->only_stateless.wish = FACT_AS_RECORDED;
+    controller->leadership->unconfirmed_takeover.wish = FACT_AS_RECORDED;
     map_clear(&controller->podless_since, free);
     cluster_clear_objects(&controller->cluster);
     malloc_trim(0);

@@ -157,7 +157,7 @@ static void record_pool(struct run *run, const struct vip_change *change)
 {
     uint64_t *digest = MUST_NEW(uint64_t, 1);
 
-    *digest = change->pool->digest;
+    *digest = change->pool_digest;
     free(map_put(&run->executor->pool_digests, ADDR_TEXT(&change->address.addr), digest));
     map_put(&run->present, ADDR_TEXT(&change->address.addr), change);
 }
@@ -245,6 +245,18 @@ static void change_vips(struct run *run)
                                           .is_forced = true,
                                           .service = vip->service,
                                           .reason = REASON_ADDRESS_NOT_HELD});
+    }
+}
+
+/* These changes are not forced, so the daemon refuses one that would leave the VIP without a node. */
+static void evacuate_vips(struct run *run)
+{
+    for (size_t i = 0; i < run->plan->n_evacuated_vips && may_continue(run); i++) {
+        const struct vip_change *vip = &run->plan->evacuated_vips[i];
+        AUTO_JSON json_t *args = requests_change_vip(run->input, vip);
+        AUTO_FREE char *subject = must_format("the nodes of %s", ADDR_TEXT(&vip->address.addr));
+
+        make_change(run, &(struct change){.op = "vip.set", .subject = subject, .args = args});
     }
 }
 
@@ -441,6 +453,20 @@ static void post_warnings(struct run *run)
     }
 }
 
+static void announce_holders(struct run *run)
+{
+    for (size_t i = 0; i < run->plan->n_holdings && !run->have_events_failed && may_continue(run); i++) {
+        const struct holding *holding = &run->plan->holdings[i];
+        const struct member *owner = &run->input->cluster->members[__builtin_ctzll(holding->vip->owner)];
+        AUTO_FREE char *message =
+            must_format("%s is held by the node %s", ADDR_TEXT(&holding->vip->addr), owner->name);
+
+        run->have_events_failed =
+            !events_post_state(run->executor->events, &holding->service->object, REASON_ADDRESS_HELD,
+                               cluster_digest_text(message) + holding->vip->moved, message);
+    }
+}
+
 /* ---------------------------------------------------------------- The whole plan */
 
 enum execution executor_run(struct executor *executor, const struct plan_input *input,
@@ -457,6 +483,7 @@ enum execution executor_run(struct executor *executor, const struct plan_input *
     add_vips(&run);
     define_balancers(&run);
     change_vips(&run);
+    evacuate_vips(&run);
     delete_balancers(&run);
     delete_vips(&run);
     patch_statuses(&run);
@@ -466,6 +493,7 @@ enum execution executor_run(struct executor *executor, const struct plan_input *
     if (plan->deletes_proxy_check && may_continue(&run)) {
         delete_by_name(&run, "check.del", PROXY_CHECK_NAME);
     }
+    announce_holders(&run);
     cache_apply_deferred(&executor->services->cache); /* The plan's Services are invalid from here on. */
     announce_assignments(&run);
     if (run.is_cache_stale) {

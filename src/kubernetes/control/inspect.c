@@ -43,6 +43,7 @@ static bool read_member(const struct vipd_value *row, struct member *ret)
 
     *ret = (struct member){
         .is_running = streq(status, "up") || streq(status, "draining") || streq(status, "drained"),
+        .is_silent = vipd_bool(vipd_get(row, "silent"), streq(status, "unknown")),
         .is_removing = vipd_bool(vipd_get(row, "removing"), false),
         .is_witness = vipd_bool(vipd_get(row, "witness"), false),
     };
@@ -69,14 +70,17 @@ bool inspect_members(struct cluster *cluster, bool *ret_has_quorum)
     return cluster->n_members > 0;
 }
 
-static void read_link(const struct vipd_value *link, struct networks *networks)
+/* Returns whether the member has its own address on this link. */
+static bool read_link(const struct vipd_value *link, const struct member *member, struct networks *networks)
 {
     struct prefix prefix;
     struct addr gateway;
+    bool has_own_address = false;
 
     FOR_VALUES(item, vipd_get(link, "addresses")) {
         if (prefix_parse(vipd_text(item, ""), &prefix, NULL) == 0) {
             *MUST_APPEND(networks->prefixes, networks->n_prefixes) = prefix;
+            has_own_address = has_own_address || addr_equal(&prefix.addr, &member->endpoint.addr);
         }
     }
     FOR_VALUES(item, vipd_get(link, "gateways")) {
@@ -84,22 +88,45 @@ static void read_link(const struct vipd_value *link, struct networks *networks)
             *MUST_APPEND(networks->gateways, networks->n_gateways) = gateway;
         }
     }
+    return has_own_address;
+}
+
+static void find_commonest_name(char names[][DEV_SIZE], size_t n_names, char ret[DEV_SIZE])
+{
+    size_t highest_count = 0;
+
+    for (size_t i = 0; i < n_names; i++) {
+        size_t count = 0;
+
+        for (size_t other = 0; other < n_names; other++) {
+            count += streq(names[i], names[other]);
+        }
+        if (names[i][0] != '\0' && count > highest_count) {
+            highest_count = count;
+            text_copy(ret, DEV_SIZE, names[i]);
+        }
+    }
 }
 
 bool inspect_networks(struct cluster *cluster)
 {
+    char interfaces[NODES_MAX][DEV_SIZE] = {{0}};
+
     cluster_clear_networks(cluster);
-    FOR_FIRST(member, cluster->members, cluster->n_members) {
-        AUTO_JSON json_t *args = json_pack("{s:s}", "name", member->name);
+    for (size_t i = 0; i < cluster->n_members; i++) {
+        AUTO_JSON json_t *args = json_pack("{s:s}", "name", cluster->members[i].name);
         AUTO_REPLY struct vipd_reply *reply = read_from_leader("node.show", args);
 
         if (reply == NULL) {
             return false;
         }
         FOR_VALUES(link, vipd_get(vipd_reply_result(reply), "links")) {
-            read_link(link, &cluster->networks);
+            if (read_link(link, &cluster->members[i], &cluster->networks)) {
+                TEXT_COPY(interfaces[i], daemon_get_text(link, "name"));
+            }
         }
     }
+    find_commonest_name(interfaces, cluster->n_members, cluster->networks.interface);
     return true;
 }
 
@@ -167,7 +194,11 @@ static void read_managed_vip(const struct cluster *cluster, const struct vipd_va
         vip->checks_digest += cluster_digest_text(vipd_text(item, ""));
     }
     vip->ports = must_copy(bytes);
-    vip->is_stateless = vipd_bool(vipd_get(row, "stateless"), false);
+    int owner = cluster_find_member(cluster, daemon_get_text(row, "owner"));
+    if (owner >= 0 && streq(daemon_get_text(row, "state"), "held")) {
+        vip->owner = UINT64_C(1) << owner;
+    }
+    vip->moved = vipd_uint(vipd_get(row, "moved"), 0);
     read_trouble(row, vip);
 }
 
@@ -184,13 +215,15 @@ static void read_vip(struct cluster *cluster, const struct attribute_list *attri
     TEXT_COPY(vip->name, daemon_get_text(row, "name"));
     vip->addr = address.addr;
     vip->is_managed = is_managed(row) && address.addr.family != 0;
+    vip->is_stateless = vipd_bool(vipd_get(row, "stateless"), false);
     if (vip->is_managed) {
         read_managed_vip(cluster, row, vip);
         read_attributes(row, attributes, vip);
     }
 }
 
-static bool inspect_vips(struct cluster *cluster)
+static bool inspect_vips(struct cluster *cluster,
+                         struct vipd_reply *(*read_page)(const char *op, const json_t *args))
 {
     struct attribute_list attributes = {0};
     json_int_t after = -1;
@@ -201,7 +234,7 @@ static bool inspect_vips(struct cluster *cluster)
     }
     do {
         AUTO_JSON json_t *args = json_pack("{s:I, s:i}", "after", after, "max", VIPS_PER_PAGE);
-        AUTO_REPLY struct vipd_reply *reply = read_from_leader("vip.list", args);
+        AUTO_REPLY struct vipd_reply *reply = read_page("vip.list", args);
 
         if (reply == NULL) {
             return false;
@@ -266,6 +299,24 @@ static bool inspect_balancers(struct cluster *cluster)
     return true;
 }
 
+static enum proxy_check read_proxy_check(const struct cluster *cluster, const struct vipd_value *row)
+{
+    if (!is_managed(row)) {
+        return PROXY_CHECK_PRESENT;
+    }
+    if (vipd_count(vipd_get(row, "required_by")) == 0) {
+        return PROXY_CHECK_UNUSED;
+    }
+    FOR_FIRST(member, cluster->members, cluster->n_members) {
+        const char *result = daemon_get_text(vipd_get(row, "nodes"), member->name);
+
+        if (streq(result, "passes")) {
+            return PROXY_CHECK_PRESENT;
+        }
+    }
+    return PROXY_CHECK_UNPASSED;
+}
+
 static bool inspect_proxy_check(struct cluster *cluster)
 {
     AUTO_REPLY struct vipd_reply *reply = read_from_leader("check.list", NULL);
@@ -276,8 +327,7 @@ static bool inspect_proxy_check(struct cluster *cluster)
     cluster->proxy_check = PROXY_CHECK_ABSENT;
     FOR_VALUES(row, get_rows(reply)) {
         if (streq(daemon_get_text(row, "name"), PROXY_CHECK_NAME)) {
-            bool is_unused = is_managed(row) && vipd_count(vipd_get(row, "required_by")) == 0;
-            cluster->proxy_check = is_unused ? PROXY_CHECK_UNUSED : PROXY_CHECK_PRESENT;
+            cluster->proxy_check = read_proxy_check(cluster, row);
         }
     }
     return true;
@@ -286,5 +336,12 @@ static bool inspect_proxy_check(struct cluster *cluster)
 bool inspect_objects(struct cluster *cluster)
 {
     cluster_clear_objects(cluster);
-    return inspect_vips(cluster) && inspect_balancers(cluster) && inspect_proxy_check(cluster);
+    return inspect_vips(cluster, read_from_leader) && inspect_balancers(cluster) &&
+           inspect_proxy_check(cluster);
+}
+
+bool inspect_local_vips(struct cluster *cluster)
+{
+    cluster_clear_objects(cluster);
+    return inspect_vips(cluster, daemon_read);
 }

@@ -17,4 +17,7 @@ bool inspect_objects(struct cluster *cluster);
 /* Reads the setting voters.count. */
 bool inspect_voters(unsigned *ret);
 
+/* Reads only the VIPs, as this node knows them. That needs no quorum. */
+bool inspect_local_vips(struct cluster *cluster);
+
 #endif

@@ -3,6 +3,7 @@
 #include "kubernetes/control/leadership.h"
 
 #include "kubernetes/support/clock.h"
+#include "kubernetes/support/memory.h"
 
 bool leadership_is_acting(struct leadership *leadership)
 {
@@ -21,6 +22,35 @@ void leadership_record_renewal(struct leadership *leadership, enum lease_outcome
     }
     leadership->acting_until_ms = 0;
     leadership->n_interruptions++;
+}
+
+void leadership_set_fact(struct leadership *leadership, struct lease_fact *fact, bool value)
+{
+    fact->wish = value ? FACT_TRUE : FACT_FALSE;
+    if (fact->is_recorded != value) {
+        leadership->is_renewal_due = true;
+    }
+}
+
+bool leadership_may_be_true(struct lease_fact *fact)
+{
+    return fact->is_recorded || fact->wish == FACT_TRUE;
+}
+
+void leadership_set_metrics(struct leadership *leadership, char *metrics)
+{
+    pthread_mutex_lock(&leadership->lock);
+    free(leadership->metrics);
+    leadership->metrics = metrics;
+    pthread_mutex_unlock(&leadership->lock);
+}
+
+char *leadership_copy_metrics(struct leadership *leadership)
+{
+    pthread_mutex_lock(&leadership->lock);
+    char *copy = must_copy(leadership->metrics != NULL ? leadership->metrics : "");
+    pthread_mutex_unlock(&leadership->lock);
+    return copy;
 }
 
 void leadership_read(struct leadership *leadership, const char *member, char *ret, size_t size)

@@ -60,9 +60,6 @@ static struct member_request make_request(const struct membership_change *change
     case MEMBERSHIP_SET_ADDRESS:
         return (struct member_request){"node.set", json_pack("{s:s, s:s}", "node", name, "address", address),
                                        true, "its pod has another address"};
-    case MEMBERSHIP_TAKE_OVER:
-        return (struct member_request){"takeover", json_pack("{s:s}", "peer", name), true,
-                                       "its host has been reinstalled"};
     case MEMBERSHIP_RAISE_VOTERS:
         break;
     }

@@ -40,9 +40,19 @@ static json_t *describe_placement(const struct plan_input *input, const struct v
     return attributes;
 }
 
+static json_t *copy_pool_attributes(const struct vip_change *change)
+{
+    json_t *attributes = must_exist(json_copy(change->pool->attributes));
+
+    if (change->interface != NULL) {
+        json_object_set_new(attributes, "dev", json_string(change->interface));
+    }
+    return attributes;
+}
+
 json_t *requests_describe_new_vip(const struct plan_input *input, const struct vip_change *change)
 {
-    json_t *vip = must_exist(json_copy(change->pool->attributes));
+    json_t *vip = copy_pool_attributes(change);
 
     json_object_update_new(vip, describe_placement(input, change));
     json_object_set_new(vip, "address", json_string(PREFIX_TEXT(&change->address)));
@@ -110,7 +120,7 @@ static json_t *make_default(const struct vipd_attribute *attribute, bool is_fals
 
 json_t *requests_update_vip(const struct vip_change *change)
 {
-    json_t *attributes = must_exist(json_copy(change->pool->attributes));
+    json_t *attributes = copy_pool_attributes(change);
     struct vipd_attribute attribute;
 
     FOR_BITS(index, change->vip->set_attributes) {

@@ -2,6 +2,7 @@
 
 #include "kubernetes/decide/addresses.h"
 
+#include "base/buffer.h"
 #include "kubernetes/decide/claims.h"
 #include "kubernetes/decide/names.h"
 #include "kubernetes/decide/picker.h"
@@ -23,8 +24,7 @@ struct assignment
 
 static bool is_served(const struct planner *planner, const struct kube_service *service)
 {
-    return service->class == KUBE_CLASS_VIPD ||
-           (service->class == KUBE_CLASS_NONE && !planner->input->is_class_only);
+    return service_is_for_vipd(service, planner->input->is_class_only);
 }
 
 static int get_rank(const struct kube_service *service)
@@ -55,6 +55,20 @@ static struct addr get_status_address(const struct kube_service *service, int fa
     return (struct addr){0};
 }
 
+/* Warns that a Service gets no address. An invalid pool may be the reason, so its error is quoted. `pool` is
+ * the name of the only pool that matters, or NULL. */
+static void warn_with_pool_error(const struct assignment *work, const char *reason, const char *pool,
+                                 const char *message)
+{
+    const char *error = pools_find_error(work->planner->input->pools, pool);
+
+    if (error == NULL) {
+        planner_warn(work->planner, work->service, reason, "%s", message);
+    } else {
+        planner_warn(work->planner, work->service, reason, "%s. %s", message, error);
+    }
+}
+
 static void warn_of_rival(struct planner *planner, const struct kube_service *service,
                           const struct claim *claim, const struct kube_service *rival)
 {
@@ -75,8 +89,7 @@ static void claim_status_address(struct planner *planner, const struct kube_serv
     if (claim->pool == NULL) {
         planner_warn(planner, service, REASON_ADDRESS_NOT_IN_POOL,
                      "The Service keeps %s, which is in no pool, so a change of its ports has no effect. Add "
-                     "the address "
-                     "to a valid pool, or ask for another with the annotation vipd/addresses",
+                     "the address to a valid pool, or name another pool in the annotation vipd/pool",
                      ADDR_TEXT(&claim->addr));
     } else if (claim->other_use != NULL) {
         planner_warn(planner, service, REASON_ADDRESS_IN_USE, "%s is %s", ADDR_TEXT(&claim->addr),
@@ -168,7 +181,8 @@ static bool validate_pool_of_address(const struct assignment *work, const struct
     const struct kube_service *service = work->service;
 
     if (pool == NULL) {
-        planner_warn(work->planner, service, REASON_ADDRESS_NOT_IN_POOL, "%s is in no pool", ADDR_TEXT(addr));
+        warn_with_pool_error(work, REASON_ADDRESS_NOT_IN_POOL, service->pool,
+                             FORMAT_TEMP("%s is in no pool", ADDR_TEXT(addr)));
         return false;
     }
     if (work->named_pool != NULL && pool != work->named_pool) {
@@ -254,10 +268,33 @@ static const struct pool *get_pool_of_next(const struct assignment *work, int fa
     return pools_find_by_address(work->planner->input->pools, &work->next[family]);
 }
 
+/* Returns whether an address in no pool has no VIP, and is in no member's subnet. While a pool is invalid,
+ * the address may be that pool's. */
+static bool is_useless(const struct planner *planner, const struct addr *addr)
+{
+    const struct claim *claim = planner_find_claim(planner, addr);
+
+    if (planner->input->pools->n_errors > 0 || planner->input->awaits_members) {
+        return false;
+    }
+    return (claim == NULL || claim->vip == NULL) && !claims_is_in_subnet_of_member(planner, addr);
+}
+
+static bool is_outside_pools(const struct assignment *work, int family)
+{
+    return work->next[family].family != 0 && get_pool_of_next(work, family) == NULL;
+}
+
 static bool keeps_address_outside_pools(const struct assignment *work)
 {
     for (int family = 0; family < FAMILIES_N; family++) {
-        if (work->next[family].family != 0 && get_pool_of_next(work, family) == NULL) {
+        if (!is_outside_pools(work, family)) {
+            continue;
+        }
+        if (work->service->asked[family].family != 0) {
+            return true;
+        }
+        if (work->named_pool == NULL && !is_useless(work->planner, &work->next[family])) {
             return true;
         }
     }
@@ -269,7 +306,7 @@ static bool needs_address_from_pool(const struct assignment *work, int family)
     if (!work->service->has_family[family] || work->service->asked[family].family != 0) {
         return false;
     }
-    if (work->next[family].family == 0) {
+    if (work->next[family].family == 0 || is_outside_pools(work, family)) {
         return true;
     }
     return work->named_pool != NULL && get_pool_of_next(work, family) != work->named_pool;
@@ -284,13 +321,13 @@ static void warn_of_shortage(const struct assignment *work, int family)
         return;
     }
     if (work->named_pool != NULL) {
-        planner_warn(work->planner, service, REASON_POOL_EXHAUSTED, "The pool %s has no free IPv%d address",
-                     work->named_pool->name, version);
+        warn_with_pool_error(work, REASON_POOL_EXHAUSTED, service->pool,
+                             FORMAT_TEMP("The pool %s has no free IPv%d address", service->pool, version));
         return;
     }
-    planner_warn(work->planner, service, REASON_POOL_EXHAUSTED,
-                 "No automatic pool for the namespace %s has a free IPv%d address", service->object.namespace,
-                 version);
+    warn_with_pool_error(work, REASON_POOL_EXHAUSTED, NULL,
+                         FORMAT_TEMP("No automatic pool for the namespace %s has a free IPv%d address",
+                                     service->object.namespace, version));
 }
 
 static bool pick_missing_addresses(struct assignment *work)
@@ -325,8 +362,8 @@ static bool resolve_named_pool(struct assignment *work)
     }
     work->named_pool = pools_find_by_name(work->planner->input->pools, service->pool);
     if (work->named_pool == NULL) {
-        planner_warn(work->planner, service, REASON_ADDRESS_NOT_IN_POOL, "There is no valid pool \"%s\"",
-                     service->pool);
+        warn_with_pool_error(work, REASON_ADDRESS_NOT_IN_POOL, service->pool,
+                             FORMAT_TEMP("There is no valid pool \"%s\"", service->pool));
         return false;
     }
     if (!pool_serves_namespace(work->named_pool, service->object.namespace)) {
@@ -425,6 +462,7 @@ void addresses_assign(struct planner *planner)
         if (is_served(planner, services[i]) && !services[i]->object.is_deleting) {
             work.service = services[i];
             assign_to_service(work);
+            planner->plan->n_pending_services += services[i]->n_status == 0;
         }
     }
     picker_free(work.picker);

@@ -47,6 +47,22 @@ void claims_record_cluster(struct planner *planner)
     }
 }
 
+bool claims_is_in_subnet_of_member(const struct planner *planner, const struct addr *addr)
+{
+    const struct networks *networks = &planner->input->cluster->networks;
+
+    FOR_FIRST(prefix, networks->prefixes, networks->n_prefixes) {
+        if (!prefix_is_subnet(prefix) || !prefix_contains(prefix, addr)) {
+            continue;
+        }
+        const struct claim *claim = planner_find_claim(planner, &prefix->addr);
+        if (claim == NULL || claim->vip == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct prefix claims_get_prefix(const struct planner *planner, const struct pool *pool,
                                 const struct addr *addr)
 {

@@ -14,6 +14,9 @@ const char *claims_find_other_use(const struct planner *planner, const struct ad
 /* Returns a holder with which `service` cannot share the address, or NULL. */
 const struct kube_service *claims_find_rival(const struct claim *claim, const struct kube_service *service);
 
+/* Returns whether the subnet of a member's own address contains `addr`. */
+bool claims_is_in_subnet_of_member(const struct planner *planner, const struct addr *addr);
+
 /* Returns the address with the prefix length that its VIP gets. */
 struct prefix claims_get_prefix(const struct planner *planner, const struct pool *pool,
                                 const struct addr *addr);

@@ -19,6 +19,31 @@ int cluster_find_member(const struct cluster *cluster, const char *name)
     return -1;
 }
 
+static bool has_managed_vips(const struct cluster *cluster)
+{
+    FOR_FIRST(vip, cluster->vips, cluster->n_vips) {
+        if (vip->is_managed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool cluster_wants_proxy_check(const struct cluster *cluster, bool is_port_open)
+{
+    switch (cluster->proxy_check) {
+    case PROXY_CHECK_PRESENT:
+        return true;
+    case PROXY_CHECK_UNPASSED:
+        return is_port_open;
+    case PROXY_CHECK_ABSENT:
+    case PROXY_CHECK_UNUSED:
+        break;
+    }
+    /* The first VIP makes all members run the check, which shows whether any has kube-proxy. */
+    return is_port_open || !has_managed_vips(cluster);
+}
+
 void cluster_clear_objects(struct cluster *cluster)
 {
     for (size_t i = 0; i < cluster->n_vips; i++) {

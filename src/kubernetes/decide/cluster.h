@@ -17,6 +17,7 @@ struct member
     struct endpoint endpoint;
     char public_key[PUBLIC_KEY_SIZE]; /* "" if the cluster does not know it */
     bool is_running;
+    bool is_silent; /* The leader does not hear it or, without a quorum, this node does not. */
     bool is_removing;
     bool is_witness;
     uint64_t podless_ms; /* how long the API server has shown no pod on its Node */
@@ -29,6 +30,7 @@ struct networks
     size_t n_prefixes;
     struct addr *gateways;
     size_t n_gateways;
+    char interface[DEV_SIZE]; /* the one on which most members have their own address, or "" */
 };
 
 struct cluster_vip
@@ -37,11 +39,13 @@ struct cluster_vip
     struct addr addr;
     bool is_managed; /* by this controller */
     bool is_stateless;
-    uint64_t nodes;          /* Bit i stands for member i. With no bit, all members are allowed. */
-    char *ports;             /* its open ports, separated by commas; NULL unless it is managed */
-    uint64_t checks_digest;  /* the sum of cluster_digest_text() over its required checks */
-    uint64_t pool_digest;    /* `digest` of the pool whose attributes it has got, or 0 if that is not known */
-    uint64_t set_attributes; /* Bit i is set if vipd_attribute() number i does not have its default. */
+    uint64_t nodes;            /* Bit i stands for member i. With no bit, all members are allowed. */
+    uint64_t owner;            /* the bit of the member that holds it, or 0 */
+    uint64_t moved;            /* It changes with each move. */
+    char *ports;               /* its open ports, separated by commas; NULL unless it is managed */
+    uint64_t checks_digest;    /* the sum of cluster_digest_text() over its required checks */
+    uint64_t pool_digest;      /* `pool_digest` of its last update, or 0 if that is not known */
+    uint64_t set_attributes;   /* Bit i is set if vipd_attribute() number i does not have its default. */
     uint64_t false_attributes; /* those of them that are false */
     char *trouble;             /* why it has not been served for some seconds, or NULL */
     char *trouble_cause;
@@ -68,6 +72,7 @@ enum proxy_check
     PROXY_CHECK_ABSENT,
     PROXY_CHECK_UNUSED, /* The controller manages it, and no VIP requires it. */
     PROXY_CHECK_PRESENT,
+    PROXY_CHECK_UNPASSED, /* It is required, and passes on no member. */
 };
 
 struct cluster
@@ -86,6 +91,10 @@ uint64_t cluster_digest_text(const char *text);
 
 /* Returns the index of the member with that name, or -1. */
 int cluster_find_member(const struct cluster *cluster, const char *name);
+
+/* Returns whether the VIPs should require kube-proxy's check. A check that passes nowhere would only keep
+ * them down. `is_port_open` says whether kube-proxy answers on this node. */
+bool cluster_wants_proxy_check(const struct cluster *cluster, bool is_port_open);
 
 /* Frees the VIPs and the balancers. */
 void cluster_clear_objects(struct cluster *cluster);

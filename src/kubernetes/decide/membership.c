@@ -44,27 +44,24 @@ static void add_change(struct membership_plan *plan, enum membership_verb verb, 
     TEXT_COPY(change->name, name);
 }
 
-static bool is_reinstalled(const struct member *member, const struct kube_pod *pod)
+bool membership_has_other_key(const struct member *member, const struct kube_pod *pod)
 {
-    return !member->is_running && pod != NULL && !is_silent(pod) && member->public_key[0] != '\0' &&
+    return pod != NULL && !is_silent(pod) && member->public_key[0] != '\0' &&
            !streq(member->public_key, pod->public_key);
 }
 
-/* Another key at the same address proves that the member's disk is gone. A deleted Node may still run. */
-static void plan_takeover(const struct membership_input *input, struct membership_plan *plan)
+bool membership_awaits_pods(const struct kube_pod *const *pods, size_t n_pods, const struct cluster *cluster)
 {
-    const struct cluster *cluster = input->cluster;
+    for (size_t i = 0; i < n_pods && cluster->n_members < NODES_MAX; i++) {
+        char name[NAME_SIZE];
 
-    if (cluster->n_members != 2) {
-        return;
-    }
-    FOR_FIRST(member, cluster->members, cluster->n_members) {
-        const struct kube_pod *pod = membership_find_pod(input->pods, input->n_pods, member->name);
-
-        if (is_reinstalled(member, pod) && addr_equal(&pod->address, &member->endpoint.addr)) {
-            add_change(plan, MEMBERSHIP_TAKE_OVER, member->name, pod);
+        names_make_member_name(pods[i]->node, name);
+        int member = cluster_find_member(cluster, name);
+        if (!pods[i]->object.is_deleting && (member < 0 || !cluster->members[member].is_running)) {
+            return true;
         }
     }
+    return false;
 }
 
 static void plan_member(const struct membership_input *input, const struct member *member,
@@ -76,7 +73,7 @@ static void plan_member(const struct membership_input *input, const struct membe
     if (member->is_removing) {
         return;
     }
-    if (is_gone || is_reinstalled(member, pod)) {
+    if (is_gone || (!member->is_running && membership_has_other_key(member, pod))) {
         add_change(plan, MEMBERSHIP_REMOVE, member->name, pod);
         return;
     }
@@ -135,10 +132,6 @@ void membership_plan(const struct membership_input *input, struct membership_pla
     const struct cluster *cluster = input->cluster;
 
     *ret = (struct membership_plan){0};
-    if (!input->has_quorum) {
-        plan_takeover(input, ret);
-        return;
-    }
     FOR_FIRST(member, cluster->members, cluster->n_members) {
         plan_member(input, member, ret);
     }

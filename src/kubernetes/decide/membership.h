@@ -14,8 +14,7 @@ struct membership_input
     size_t n_pods;
     const struct cluster *cluster;
     const char *founder; /* identifies this cluster */
-    bool has_quorum;
-    unsigned n_voters; /* the setting voters.count */
+    unsigned n_voters;   /* the setting voters.count */
     bool document_sets_voters;
 };
 
@@ -24,7 +23,6 @@ enum membership_verb
     MEMBERSHIP_ADD,
     MEMBERSHIP_REMOVE,
     MEMBERSHIP_SET_ADDRESS,
-    MEMBERSHIP_TAKE_OVER,
     MEMBERSHIP_RAISE_VOTERS,
 };
 
@@ -43,6 +41,12 @@ struct membership_plan
 };
 
 void membership_plan(const struct membership_input *input, struct membership_plan *ret);
+
+/* Returns whether the Node of some pod is not yet a running member, although the cluster has room. */
+bool membership_awaits_pods(const struct kube_pod *const *pods, size_t n_pods, const struct cluster *cluster);
+
+/* Returns whether a member's pod, which may be NULL, reports another key than the member has. */
+bool membership_has_other_key(const struct member *member, const struct kube_pod *pod);
 
 /* Returns the pod that speaks for a member's Node, or NULL. A Node has two pods during an update. */
 const struct kube_pod *membership_find_pod(const struct kube_pod *const *pods, size_t n_pods,

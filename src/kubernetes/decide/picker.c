@@ -101,6 +101,46 @@ static const struct claim *find_own_vip(const struct planner *planner, const str
     return NULL;
 }
 
+/* Two `Local` Services with different pods may have no node in common, so they share only if they ask to. */
+static bool can_share(const struct claim *claim, const struct kube_service *service)
+{
+    if (!planner_is_served(claim) || claim->is_foreign || claims_find_rival(claim, service) != NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < claim->n_holders; i++) {
+        const struct kube_service *holder = claim->holders[i];
+
+        if (holder->object.is_unreadable || holder == service) {
+            return false;
+        }
+        if (holder->is_local && service->is_local && holder->selector_digest != service->selector_digest) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns the lowest address of Services with the same sharing key that has room for this one, or NULL. */
+static const struct claim *find_shared_address(const struct planner *planner,
+                                               const struct kube_service *service, int family,
+                                               const struct pool *named)
+{
+    const struct claim *lowest = NULL;
+
+    for (size_t i = 0; i < planner->n_claims && service->share_digest != 0; i++) {
+        const struct claim *claim = planner->claims[i];
+
+        if (family_of(&claim->addr) != family || !can_share(claim, service) ||
+            !may_use_pool(service, named, claim->pool)) {
+            continue;
+        }
+        if (lowest == NULL || addr_compare(&claim->addr, &lowest->addr) < 0) {
+            lowest = claim;
+        }
+    }
+    return lowest;
+}
+
 struct addr picker_pick(struct picker *picker, const struct kube_service *service, int family,
                         const struct pool *pool, const struct pool *preferred)
 {
@@ -110,6 +150,10 @@ struct addr picker_pick(struct picker *picker, const struct kube_service *servic
 
     if (own != NULL) {
         return own->addr;
+    }
+    const struct claim *shared = find_shared_address(picker->planner, service, family, pool);
+    if (shared != NULL) {
+        return shared->addr;
     }
     if (may_use_pool(service, pool, preferred)) {
         addr = find_free_address(picker, preferred, family);

@@ -5,6 +5,8 @@
 #include "kubernetes/decide/addresses.h"
 #include "kubernetes/decide/claims.h"
 #include "kubernetes/decide/endpoints.h"
+#include "kubernetes/decide/nodes.h"
+#include "kubernetes/decide/usage.h"
 #include "kubernetes/decide/vips.h"
 
 static void clear_planner(struct planner *planner)
@@ -14,6 +16,7 @@ static void clear_planner(struct planner *planner)
         free(planner->claims[i]);
     }
     free(planner->claims);
+    free(planner->members_of_pools);
     map_clear(&planner->claims_by_address, NULL);
     map_clear(&planner->vips_by_name, NULL);
     map_clear(&planner->members_by_node, NULL);
@@ -28,9 +31,11 @@ void plan_make(const struct plan_input *input, struct plan *ret)
     *ret = (struct plan){.adds_proxy_check = input->has_kube_proxy && check == PROXY_CHECK_ABSENT,
                          .deletes_proxy_check = !input->has_kube_proxy && check == PROXY_CHECK_UNUSED};
     endpoints_index(&planner);
+    nodes_index(&planner);
     claims_record_cluster(&planner);
     addresses_assign(&planner);
     vips_plan(&planner);
+    usage_count(&planner);
     clear_planner(&planner);
 }
 
@@ -51,6 +56,9 @@ void plan_clear(struct plan *plan)
         free(plan->warnings[i].message);
     }
     free(plan->warnings);
+    free(plan->evacuated_vips);
+    free(plan->holdings);
+    free(plan->pool_usage);
     free(plan->balancers);
     free(plan->deleted_balancers);
     free(plan->deleted_vips);

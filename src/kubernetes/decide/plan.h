@@ -7,11 +7,14 @@
  */
 
 #include "kubernetes/decide/cluster.h"
+#include "kubernetes/read/node.h"
 #include "kubernetes/read/pools.h"
 #include "kubernetes/read/slice.h"
 
 /* The reasons of events on Services. */
 #define REASON_ADDRESS_ASSIGNED "AddressAssigned"
+#define REASON_ADDRESS_HELD "AddressHeld"
+#define REASON_NO_QUORUM "NoQuorum"
 #define REASON_POOL_EXHAUSTED "PoolExhausted"
 #define REASON_ADDRESS_NOT_IN_POOL "AddressNotInPool"
 #define REASON_ADDRESS_IN_USE "AddressInUse"
@@ -31,11 +34,15 @@ struct plan_input
     size_t n_slices;
     const struct kube_pod *const *pods;
     size_t n_pods;
+    const struct kube_node *const *nodes;
+    size_t n_nodes;
     const struct pools *pools;
     const struct cluster *cluster;
     bool is_class_only;
     bool has_kube_proxy;
-    bool is_list_fresh; /* The Services were listed after the controller's last change of a VIP. */
+    bool awaits_members; /* Pods are about to join, so the addresses of a migration should wait for them. */
+    bool may_have_other_branch; /* Members that a takeover has named may still run. */
+    bool is_list_fresh;         /* The Services were listed after the controller's last change of a VIP. */
 };
 
 /* How a managed VIP should be. */
@@ -47,7 +54,9 @@ struct vip_change
     struct prefix address;
     char name[NAME_SIZE];
     uint64_t nodes;
-    char *ports; /* as in "80,443,53/udp", or NULL if the plan does not set them */
+    const char *interface; /* for an address outside the members' subnets, or NULL */
+    uint64_t pool_digest;  /* of the pool's attributes and `interface` */
+    char *ports;           /* as in "80,443,53/udp", or NULL if the plan does not set them */
 };
 
 struct balancer_change
@@ -72,6 +81,18 @@ struct warning
     uint64_t digest; /* It is the same for two warnings that report the same fault. */
 };
 
+/* A Service whose address is held. */
+struct holding
+{
+    const struct kube_service *service;
+    const struct cluster_vip *vip;
+};
+
+struct pool_usage
+{
+    size_t n_used[FAMILIES_N];
+};
+
 /* The members are in the order in which the changes must be made. They point into the input. */
 struct plan
 {
@@ -82,6 +103,8 @@ struct plan
     size_t n_balancers;
     struct vip_change *changed_vips; /* Their names, nodes, ports or checks change. */
     size_t n_changed_vips;
+    struct vip_change *evacuated_vips; /* Their nodes are narrowed, unless no such node could hold them. */
+    size_t n_evacuated_vips;
     const struct balancer **deleted_balancers;
     size_t n_deleted_balancers;
     const struct cluster_vip **deleted_vips;
@@ -94,6 +117,10 @@ struct plan
 
     struct warning *warnings;
     size_t n_warnings;
+    struct holding *holdings;
+    size_t n_holdings;
+    struct pool_usage *pool_usage; /* in the order of the pools */
+    size_t n_pending_services;
     bool needs_fresh_list; /* A VIP seems unused, and will be deleted if a new list confirms that. */
 };
 

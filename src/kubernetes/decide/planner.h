@@ -41,6 +41,10 @@ struct planner
     struct map members_by_node; /* by the name of the Node */
     struct map endpoints;
     struct addr member_addresses[NODES_MAX][FAMILIES_N];
+    uint64_t *members_of_pools; /* in the order of the pools */
+    uint64_t running_members;
+    uint64_t members_without_network;
+    uint64_t excluded_members;
 };
 
 /* Returns the claim on an address, or NULL. */

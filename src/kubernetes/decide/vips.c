@@ -6,10 +6,9 @@
 #include "kubernetes/decide/claims.h"
 #include "kubernetes/decide/endpoints.h"
 #include "kubernetes/decide/names.h"
+#include "kubernetes/decide/nodes.h"
 #include "kubernetes/decide/ports.h"
 #include "kubernetes/support/memory.h"
-
-#define ALL_MEMBERS UINT64_MAX
 
 json_t *vips_list_checks(const struct pool *pool, bool has_kube_proxy)
 {
@@ -70,16 +69,6 @@ static void choose_name(struct planner *planner, const struct claim *claim, char
 }
 
 /* ---------------------------------------------------------------- Nodes */
-
-static uint64_t get_members_of_pool(const struct planner *planner, const struct pool *pool)
-{
-    uint64_t members = 0;
-
-    FOR_JSON(name, pool->nodes) {
-        members |= endpoints_get_member_bit(planner, json_string_value(name));
-    }
-    return json_array_size(pool->nodes) > 0 ? members : ALL_MEMBERS;
-}
 
 /* The members that can hold a VIP, as its `Local` Services narrow them down. */
 struct eligibility
@@ -160,11 +149,11 @@ static uint64_t get_members_with_pods(const struct eligibility *eligible)
 /* Returns the members that may hold the VIP, or ALL_MEMBERS. Returns 0 if the pool permits none. */
 static uint64_t choose_nodes(struct planner *planner, struct balancers *balancers, const struct claim *claim)
 {
-    uint64_t permitted = get_members_of_pool(planner, claim->pool);
+    uint64_t permitted = nodes_get_members_of_pool(planner, claim->pool);
     uint64_t current = claim->vip != NULL ? claim->vip->nodes & permitted : 0;
 
     if (permitted == 0) {
-        warn_holders(planner, claim, "none of its pool's nodes is a member");
+        warn_holders(planner, claim, "no member has the names and labels that its pool demands");
         return 0;
     }
     const struct eligibility eligible = follow_pods(planner, balancers, claim, permitted);
@@ -180,14 +169,15 @@ static uint64_t choose_nodes(struct planner *planner, struct balancers *balancer
 
 /* ---------------------------------------------------------------- Changes */
 
-static bool has_pool_attributes(const struct cluster_vip *vip, const struct pool *pool)
+static bool has_pool_attributes(const struct vip_change *wanted)
 {
-    const json_t *stateless = json_object_get(pool->attributes, "stateless");
+    const struct cluster_vip *vip = wanted->vip;
+    const json_t *stateless = json_object_get(wanted->pool->attributes, "stateless");
 
     if (json_is_boolean(stateless) && json_is_true(stateless) != vip->is_stateless) {
         return false;
     }
-    return vip->pool_digest == pool->digest;
+    return vip->pool_digest == wanted->pool_digest;
 }
 
 static bool is_as_wanted(const struct planner *planner, const struct vip_change *wanted)
@@ -199,10 +189,14 @@ static bool is_as_wanted(const struct planner *planner, const struct vip_change 
            (wanted->ports == NULL || streq(vip->ports, wanted->ports));
 }
 
-static void warn_if_not_held(struct planner *planner, const struct claim *claim)
+static void report_holder_or_trouble(struct planner *planner, const struct claim *claim)
 {
     const struct cluster_vip *vip = claim->vip;
 
+    for (size_t i = 0; i < claim->n_holders && vip->owner != 0; i++) {
+        *MUST_APPEND(planner->plan->holdings, planner->plan->n_holdings) =
+            (struct holding){claim->holders[i], vip};
+    }
     for (size_t i = 0; i < claim->n_holders && vip->trouble != NULL; i++) {
         struct warning *warning =
             planner_warn(planner, claim->holders[i], REASON_ADDRESS_NOT_HELD, "%s is not served: %s (%s)",
@@ -212,25 +206,123 @@ static void warn_if_not_held(struct planner *planner, const struct claim *claim)
     }
 }
 
+/* Returns the interface for an address that would otherwise have none, or NULL. */
+static const char *choose_interface(const struct planner *planner, const struct claim *claim)
+{
+    static const char *const PLACING_KEYS[] = {"dev", "bgp", "attach"};
+    const char *interface = planner->input->cluster->networks.interface;
+
+    FOR_ALL(key, PLACING_KEYS) {
+        const json_t *value = json_object_get(claim->pool->attributes, *key);
+
+        if (!json_is_absent(value) && !json_is_false(value)) {
+            return NULL;
+        }
+    }
+    if (interface[0] == '\0' || claims_is_in_subnet_of_member(planner, &claim->addr)) {
+        return NULL;
+    }
+    return interface;
+}
+
+/* Returns a set of members as the attribute `nodes` has it. */
+static uint64_t convert_to_attribute(const struct planner *planner, uint64_t members)
+{
+    size_t n_members = planner->input->cluster->n_members;
+    uint64_t existing = n_members == NODES_MAX ? ALL_MEMBERS : (UINT64_C(1) << n_members) - 1;
+
+    return members == ALL_MEMBERS ? 0 : members & existing;
+}
+
+/*
+ * A VIP is confined to its preferred members only until one of them holds it. So it leaves an avoided member,
+ * but can fail over to one, also without the controller.
+ */
+static void prefer_fit_members(struct planner *planner, struct vip_change *wanted, uint64_t allowed)
+{
+    uint64_t preferred = nodes_get_preferred_members(planner, allowed);
+    struct vip_change confined = *wanted;
+
+    confined.nodes = convert_to_attribute(planner, preferred);
+    if (wanted->vip == NULL) {
+        wanted->nodes = confined.nodes;
+        return;
+    }
+    if ((wanted->vip->owner & allowed & ~preferred) == 0) {
+        return;
+    }
+    if (wanted->vip->nodes == confined.nodes) {
+        wanted->nodes = confined.nodes;
+        return;
+    }
+    confined.pool = NULL;
+    *MUST_APPEND(planner->plan->evacuated_vips, planner->plan->n_evacuated_vips) = confined;
+}
+
+static bool is_in_status(const struct kube_service *service, const struct addr *addr)
+{
+    FOR_FIRST(listed, service->status, service->n_status) {
+        if (addr_equal(listed, addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether a VIP must not be added or made exclusive now, because another branch could do the same. */
+static bool refuse_exclusive_vip(struct planner *planner, const struct claim *claim)
+{
+    if (!planner->input->may_have_other_branch || pool_is_stateless(claim->pool)) {
+        return false;
+    }
+    if (claim->vip != NULL && !claim->vip->is_stateless) {
+        return false;
+    }
+    planner_warn(
+        planner, claim->holders[0], REASON_ADDRESS_NOT_HELD,
+        "%s cannot become an exclusive VIP until all members of vipd run again, or their Nodes are deleted",
+        ADDR_TEXT(&claim->addr));
+    return true;
+}
+
+static struct vip_change describe_wanted_vip(struct planner *planner, const struct claim *claim,
+                                             uint64_t nodes)
+{
+    struct vip_change wanted = {.vip = claim->vip,
+                                .service = claim->holders[0],
+                                .pool = claim->pool,
+                                .address = claims_get_prefix(planner, claim->pool, &claim->addr),
+                                .interface = choose_interface(planner, claim),
+                                .pool_digest = claim->pool->digest};
+
+    if (wanted.interface != NULL) {
+        wanted.pool_digest += cluster_digest_text(wanted.interface);
+    }
+    choose_name(planner, claim, wanted.name);
+    if (nodes == 0) {
+        wanted.nodes = claim->vip->nodes;
+        return wanted;
+    }
+    wanted.nodes = convert_to_attribute(planner, nodes);
+    prefer_fit_members(planner, &wanted, nodes);
+    return wanted;
+}
+
 static void plan_served_address(struct planner *planner, struct balancers *balancers,
                                 const struct claim *claim)
 {
     struct plan *plan = planner->plan;
     uint64_t nodes = choose_nodes(planner, balancers, claim);
+    bool is_refused = refuse_exclusive_vip(planner, claim);
+    /* The former load balancer serves the address meanwhile. The first member alone would get all addresses.
+     */
+    bool is_postponed = planner->input->awaits_members && is_in_status(claim->holders[0], &claim->addr);
 
-    if (nodes == 0 && claim->vip == NULL) {
+    if (claim->vip == NULL && (nodes == 0 || is_refused || is_postponed)) {
         return;
     }
-    struct vip_change wanted = {.vip = claim->vip,
-                                .service = claim->holders[0],
-                                .pool = claim->pool,
-                                .address = claims_get_prefix(planner, claim->pool, &claim->addr),
-                                .nodes = nodes != 0 ? nodes : claim->vip->nodes};
-    if (wanted.nodes == ALL_MEMBERS) {
-        wanted.nodes = 0;
-    }
-    choose_name(planner, claim, wanted.name);
-    if (claim->vip != NULL && !has_pool_attributes(claim->vip, claim->pool)) {
+    struct vip_change wanted = describe_wanted_vip(planner, claim, nodes);
+    if (claim->vip != NULL && !is_refused && !has_pool_attributes(&wanted)) {
         *MUST_APPEND(plan->outdated_vips, plan->n_outdated_vips) = wanted;
     }
     if (json_is_absent(json_object_get(claim->pool->attributes, "ports"))) {
@@ -244,7 +336,7 @@ static void plan_served_address(struct planner *planner, struct balancers *balan
         *MUST_APPEND(plan->new_vips, plan->n_new_vips) = wanted;
         return;
     }
-    warn_if_not_held(planner, claim);
+    report_holder_or_trouble(planner, claim);
     if (is_as_wanted(planner, &wanted)) {
         free(wanted.ports);
         return;
@@ -264,7 +356,7 @@ static void plan_orphaned_address(struct planner *planner, struct balancers *bal
     uint64_t kept = with_pods & claim->vip->nodes;
     uint64_t nodes = kept != 0 ? kept : with_pods;
 
-    warn_if_not_held(planner, claim);
+    report_holder_or_trouble(planner, claim);
     if (nodes == 0 || nodes == claim->vip->nodes) {
         return;
     }

@@ -18,6 +18,7 @@ bool environment_read(struct environment *ret)
         .pod = get_variable("VIPD_POD_NAME"),
         .node = get_variable("VIPD_NODE_NAME"),
         .node_keys = get_variable("VIPD_NODE_KEYS"),
+        .metrics_port = (uint16_t)strtoul(get_variable("VIPD_METRICS_PORT"), NULL, 10),
         .uses_host_daemon = streq(get_variable("VIPD_DAEMON"), "host"),
     };
 

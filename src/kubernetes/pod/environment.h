@@ -12,6 +12,7 @@ struct environment
     char member[NAME_SIZE]; /* the Node's name in vipd */
     struct addr address;    /* the Node's address when the container started */
     const char *node_keys;  /* further keys of the node configuration file, as YAML */
+    uint16_t metrics_port;  /* 0 if the pod serves no metrics */
     bool uses_host_daemon;
 };
 

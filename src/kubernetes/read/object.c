@@ -2,6 +2,7 @@
 
 #include "kubernetes/read/object.h"
 
+#include "base/fnv.h"
 #include "kubernetes/support/memory.h"
 
 #define OBJECT_NAME_MAX_LEN 253
@@ -52,7 +53,7 @@ static struct object *read_metadata(const struct object_kind *kind, const json_t
     if (!object_is_identifier(uid) || !object_is_identifier(version)) {
         return NULL;
     }
-    if (!object_is_name(namespace) || !object_is_name(name)) {
+    if ((!kind->has_no_namespace && !object_is_name(namespace)) || !object_is_name(name)) {
         return NULL;
     }
     struct object *object = must_exist(calloc(1, kind->size));
@@ -122,4 +123,11 @@ int object_compare_age(const struct object *a, const struct object *b)
 const char *object_get_annotation(const json_t *json, const char *name)
 {
     return json_get_text(json_object_get(json_object_get(json, "metadata"), "annotations"), name);
+}
+
+uint64_t object_digest_label(const char *key, const json_t *value)
+{
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+
+    return fnv64_update(fnv64_update(FNV64_OFFSET_BASIS, key, strlen(key) + 1), text, strlen(text));
 }

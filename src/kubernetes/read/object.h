@@ -38,6 +38,7 @@ struct object_kind
     const char *name; /* as in the API, such as "Service" */
     size_t size;      /* of the struct */
     size_t n_max;     /* A list with more objects is rejected. */
+    bool has_no_namespace;
     /* Fills in the kind's own members. Returns false if the API server cannot have accepted the object. */
     bool (*read)(struct object *object, const json_t *json);
     /*
@@ -66,6 +67,9 @@ int object_compare_age(const struct object *a, const struct object *b);
 
 /* Returns the annotation of that name, or "". */
 const char *object_get_annotation(const json_t *json, const char *name);
+
+/* Returns a digest of one label, or of one member of a selector. */
+uint64_t object_digest_label(const char *key, const json_t *value);
 
 /* Returns whether `text` can be the name of a namespace, a Node or another object. */
 bool object_is_name(const char *text);

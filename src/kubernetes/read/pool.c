@@ -121,6 +121,24 @@ static char *read_prefix_len(struct pool *pool, const json_t *given)
     return NULL;
 }
 
+static char *read_node_selector(struct pool *pool, json_t *given)
+{
+    static const char ERROR[] = "nodeSelector must be a map of labels, whose values are strings";
+    const char *key;
+    const json_t *value;
+
+    if (!json_is_absent(given) && !json_is_object(given)) {
+        return must_copy(ERROR);
+    }
+    json_object_foreach(given, key, value) {
+        if (!json_is_string(value)) {
+            return must_copy(ERROR);
+        }
+    }
+    pool->node_selector = given;
+    return NULL;
+}
+
 /* Takes a list of names out of the attributes. In a cluster document, the word `nothing` is an empty list. */
 static json_t *extract_names(json_t *attributes, const char *key, const char *nothing)
 {
@@ -160,7 +178,8 @@ static char *read_attributes(struct pool *pool, json_t *given)
 
 static bool is_known_key(const char *key)
 {
-    static const char *const KEYS[] = {"addresses", "auto", "balance", "namespaces", "prefix-length", "vip"};
+    static const char *const KEYS[] = {"addresses",    "auto",          "balance", "namespaces",
+                                       "nodeSelector", "prefix-length", "vip"};
 
     FOR_ALL(known, KEYS) {
         if (streq(*known, key)) {
@@ -182,7 +201,7 @@ static char *validate_keys(json_t *definition)
         if (!is_known_key(key)) {
             return must_format(
                 "the key \"%.100s\" is unknown; a pool has addresses, auto, balance, namespaces, "
-                "prefix-length and vip",
+                "nodeSelector, prefix-length and vip",
                 key);
         }
     }
@@ -211,6 +230,10 @@ char *pool_read(const char *name, json_t *definition, struct pool *ret)
         return error;
     }
     error = read_prefix_len(ret, json_object_get(definition, "prefix-length"));
+    if (error != NULL) {
+        return error;
+    }
+    error = read_node_selector(ret, json_object_get(definition, "nodeSelector"));
     if (error != NULL) {
         return error;
     }

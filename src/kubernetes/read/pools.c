@@ -7,8 +7,9 @@
 
 static void report_invalid_pool(struct pools *pools, const char *name, const char *why)
 {
-    *MUST_APPEND(pools->errors, pools->n_errors) =
-        must_format("The pool %.100s is invalid, so it is not changed: %s", name, why);
+    *MUST_APPEND(pools->errors, pools->n_errors) = (struct pool_error){
+        .pool = must_copy(name),
+        .message = must_format("The pool %.100s is invalid, so it is not changed: %s", name, why)};
 }
 
 /* Appends the former definition of a pool, if it has one. */
@@ -132,7 +133,7 @@ void pools_update(struct pools *pools, const char *text, pool_test_fn *test, voi
     if (json_is_object(definitions) && json_object_size(definitions) <= POOLS_MAX) {
         read_each_pool(pools, &former, definitions, test, ud);
     } else {
-        *MUST_APPEND(pools->errors, pools->n_errors) =
+        MUST_APPEND(pools->errors, pools->n_errors)->message =
             must_format("No pool is changed, because pools is not a JSON map of at most %d pools", POOLS_MAX);
         FOR_FIRST(pool, former.items, former.n_items) {
             keep_former_pool(pools, &former, pool->name);
@@ -153,7 +154,8 @@ void pools_clear(struct pools *pools)
         pool_clear(&pools->items[i]);
     }
     for (size_t i = 0; i < pools->n_errors; i++) {
-        free(pools->errors[i]);
+        free(pools->errors[i].pool);
+        free(pools->errors[i].message);
     }
     free(pools->items);
     free(pools->errors);
@@ -180,6 +182,23 @@ const struct pool *pools_find_by_address(const struct pools *pools, const struct
         }
     }
     return NULL;
+}
+
+const char *pools_find_error(const struct pools *pools, const char *name)
+{
+    FOR_FIRST(error, pools->errors, pools->n_errors) {
+        if (name == NULL || error->pool == NULL || streq(error->pool, name)) {
+            return error->message;
+        }
+    }
+    return NULL;
+}
+
+bool pool_is_stateless(const struct pool *pool)
+{
+    const json_t *value = json_object_get(pool->attributes, "stateless");
+
+    return json_is_true(value) || streq(json_get_text(pool->attributes, "stateless"), "yes");
 }
 
 bool pool_serves_namespace(const struct pool *pool, const char *namespace)

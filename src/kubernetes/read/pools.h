@@ -22,19 +22,26 @@ struct pool
     size_t n_ranges;
     bool is_automatic;
     bool is_balanced;
-    uint8_t prefix_len; /* 0 unless it is given */
-    json_t *namespaces; /* an array of names; with none, the pool serves all namespaces */
-    json_t *nodes;      /* an array of names; with none, every member may hold the VIPs */
-    json_t *checks;     /* an array of the names of required checks */
-    json_t *attributes; /* the other attributes of its VIPs, in the words of the cluster document */
-    uint64_t digest;    /* of `attributes`; it is never 0 */
+    uint8_t prefix_len;          /* 0 unless it is given */
+    json_t *namespaces;          /* an array of names; with none, the pool serves all namespaces */
+    json_t *nodes;               /* an array of names; with none, every member may hold the VIPs */
+    const json_t *node_selector; /* the labels that the Nodes must have, as a part of `definition`, or NULL */
+    json_t *checks;              /* an array of the names of required checks */
+    json_t *attributes;          /* the other attributes of its VIPs, in the words of the cluster document */
+    uint64_t digest;             /* of `attributes`; it is never 0 */
+};
+
+struct pool_error
+{
+    char *pool; /* its name, or NULL if the error concerns all pools */
+    char *message;
 };
 
 struct pools
 {
     struct pool *items; /* Those for certain namespaces come first. Each part is sorted by name. */
     size_t n_items;
-    char **errors; /* a sentence for each pool that is invalid */
+    struct pool_error *errors;
     size_t n_errors;
 };
 
@@ -53,6 +60,11 @@ void pools_clear(struct pools *pools);
 const struct pool *pools_find_by_name(const struct pools *pools, const char *name);
 const struct pool *pools_find_by_address(const struct pools *pools, const struct addr *addr);
 
+/* Returns the message of an error that concerns the pool `name`, or any pool if that is NULL. Returns NULL if
+ * there is none. */
+const char *pools_find_error(const struct pools *pools, const char *name);
+
+bool pool_is_stateless(const struct pool *pool);
 bool pool_serves_namespace(const struct pool *pool, const char *namespace);
 
 #endif

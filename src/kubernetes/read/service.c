@@ -274,6 +274,18 @@ static enum kube_class read_class(const json_t *spec)
     return streq(class, SERVICE_CLASS) ? KUBE_CLASS_VIPD : KUBE_CLASS_OTHER;
 }
 
+static uint64_t digest_selector(json_t *selector)
+{
+    uint64_t digest = 0;
+    const char *key;
+    const json_t *value;
+
+    json_object_foreach(selector, key, value) {
+        digest += object_digest_label(key, value);
+    }
+    return digest;
+}
+
 static bool read_service(struct object *object, const json_t *json)
 {
     struct kube_service *service = (struct kube_service *)object;
@@ -293,6 +305,7 @@ static bool read_service(struct object *object, const json_t *json)
     read_preferred_addresses(service, json);
     read_sources(service, json, spec);
     service->annotation_error = find_unknown_annotation(json);
+    service->selector_digest = digest_selector(json_object_get(spec, "selector"));
     service->proxy_label = find_proxy_label(json);
     service->is_local = streq(json_get_text(spec, "externalTrafficPolicy"), "Local");
     service->is_sticky = streq(json_get_text(spec, "sessionAffinity"), "ClientIP");
@@ -334,3 +347,8 @@ const struct object_kind KUBE_SERVICE = {
     .is_irrelevant = has_other_type,
     .clear = clear_service,
 };
+
+bool service_is_for_vipd(const struct kube_service *service, bool is_class_only)
+{
+    return service->class == KUBE_CLASS_VIPD || (service->class == KUBE_CLASS_NONE && !is_class_only);
+}

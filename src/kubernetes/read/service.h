@@ -58,6 +58,7 @@ struct kube_service
     char *pool;                /* NULL unless it names one */
     char *annotation_error;    /* a sentence about an unknown annotation that begins with vipd/, or NULL */
     uint64_t share_digest;     /* 0 unless it may share its address */
+    uint64_t selector_digest;  /* It is the same for Services that select the same pods. */
 
     bool is_local; /* externalTrafficPolicy */
     bool is_sticky;
@@ -72,6 +73,9 @@ struct kube_service
 };
 
 extern const struct object_kind KUBE_SERVICE;
+
+/* Returns whether this controller gives the Service its addresses. */
+bool service_is_for_vipd(const struct kube_service *service, bool is_class_only);
 
 /* Orders two ports by their protocols, and then by their numbers. */
 int kube_port_compare(const void *a, const void *b);

@@ -13,7 +13,7 @@ import threading
 from cluster import run
 
 KINDS = {"services": "Service", "pods": "Pod", "configmaps": "ConfigMap", "leases": "Lease", "events": "Event",
-         "endpointslices": "EndpointSlice"}
+         "endpointslices": "EndpointSlice", "nodes": "Node"}
 PATH = re.compile(rf"(?:/namespaces/([^/]+))?/({'|'.join(KINDS)})\b(?:/([^/?]+))?")
 FAILURE = {"kind": "Status"}
 

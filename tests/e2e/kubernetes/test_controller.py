@@ -1,22 +1,28 @@
 """Runs the chart's controller as with `daemon: host`, between a real daemon and a mock of the API server."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
+import socket
 import subprocess
+import time
 
 import pytest
 
+import control
 import kernel
-from cluster import BIN, Cluster
+from cluster import BIN, PATIENCE_S, Cluster, run
 from mock_api import MockApi
-from waits import eventually
+from waits import after, eventually, stays
 from witness import spawn
 
 CONTROLLER = BIN / "vipd-kubernetes"
 POOLS = {"lan": {"addresses": ["10.77.16.0/20"], "vip": {"probe": False}}}
 SLOW_S = 240
+METRICS_PORT = 7401
+EXCLUDED = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
 pytestmark = pytest.mark.skipif(not CONTROLLER.exists(), reason="the build lacks vipd-kubernetes, which needs libcurl and Jansson")
 
 # The pod's files, in a mount namespace of its own. The arguments are the service account, the daemon's socket and the program.
@@ -26,8 +32,28 @@ echo controller >/run/vipd-pod/role && exec "$3" control"""
 
 
 class Bed:
-    def __init__(self, node, api, process):
-        self.node, self.api, self.process = node, api, process
+    """Only the node a has a controller."""
+
+    def __init__(self, cluster, api, process):
+        self.cluster, self.node, self.api, self.process = cluster, cluster["a"], api, process
+
+    def configure(self, pools=POOLS, has_kube_proxy=False):
+        self.api.put("ConfigMap", "lb", "vipd", {"data": {"pools": json.dumps(pools), "kubeProxy": json.dumps(has_kube_proxy)}})
+
+    def list_messages(self, name, reason):
+        return [each["message"] for each in self.api.list("Event") if (each["involvedObject"]["name"], each["reason"]) == (name, reason)]
+
+    def read_lease(self, annotation):
+        return self.api.objects["Lease", "lb", "vipd"]["metadata"]["annotations"].get(annotation)
+
+    def fetch(self, path):
+        def exchange():
+            with contextlib.closing(http.client.HTTPConnection(self.node.ip4, METRICS_PORT, timeout=PATIENCE_S)) as connection:
+                connection.request("GET", path)
+                response = connection.getresponse()
+                return response.status, response.read().decode()
+
+        return kernel.inside(self.cluster.client, exchange)
 
     def expose(self, name, ports=(80,)):
         """Each port has the managedFields that the API server adds. The Service keeps its status."""
@@ -48,27 +74,35 @@ class Bed:
         return {(each["involvedObject"]["name"], each["reason"]) for each in self.api.list("Event") if each["type"] == "Warning"}
 
 
-@pytest.fixture
-def bed():
-    with Cluster(1) as cluster:
+@contextlib.contextmanager
+def open_bed(n_nodes):
+    with Cluster(n_nodes) as cluster:
         cluster.start().wait_formed()
         node, account = cluster["a"], cluster.folder / "account"
         account.mkdir()
         (account / "namespace").write_text("lb")
         with contextlib.closing(kernel.inside(node.netns, lambda: MockApi(account))) as api:
-            api.put("ConfigMap", "lb", "vipd", {"data": {"pools": json.dumps(POOLS), "kubeProxy": "false"}})
-            api.put("Pod", "lb", "vipd-a", {"spec": {"nodeName": "a"}, "status": {"hostIP": node.ip4}})
+            for each in cluster:
+                api.put("Pod", "lb", f"vipd-{each.name}", {"spec": {"nodeName": each.name}, "status": {"hostIP": each.ip4}})
             environment = os.environ | {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(api.server_address[1]),
                                         "VIPD_POD_NAME": "vipd-a", "VIPD_NODE_NAME": "a", "VIPD_NODE_ADDRESS": node.ip4,
-                                        "VIPD_DAEMON": "host"}
+                                        "VIPD_DAEMON": "host", "VIPD_METRICS_PORT": str(METRICS_PORT), "PATH": f"{BIN}:{os.environ['PATH']}"}
             process = spawn(["ip", "netns", "exec", node.netns, "unshare", "--mount", "sh", "-c", POD, "sh", account, node.control,
                              CONTROLLER], env=environment, stdin=subprocess.DEVNULL)
             try:
-                yield Bed(node, api, process)
+                bed = Bed(cluster, api, process)
+                bed.configure()
+                yield bed
                 assert process.poll() is None
             finally:
                 process.kill()
                 process.wait()
+
+
+@pytest.fixture
+def bed():
+    with open_bed(1) as opened:
+        yield opened
 
 
 def test_the_controller_trusts_a_new_certificate_authority(bed):
@@ -105,3 +139,77 @@ def test_a_huge_service_stops_no_other_and_needs_little_memory(bed, say):
     peak_mb = int(pathlib.Path(f"/proc/{bed.process.pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
     say(f"the controller's peak was {peak_mb:.0f} MB")
     assert peak_mb < 50
+
+
+def test_the_holder_and_the_usage_of_the_pools_are_reported(bed):
+    address = bed.serve("web")["loadBalancer"]["ingress"][0]["ip"]
+    eventually(lambda: bed.list_messages("web", "AddressHeld"), lambda messages: f"{address} is held by the node a" in messages)
+    wanted = ['vipd_pool_addresses_used{pool="lan",family="ipv4"} 1\n', 'vipd_vip_held{vip="ns.web"']
+    _, text = eventually(lambda: bed.fetch("/metrics"), lambda answer: all(line in answer[1] for line in wanted), every=0.3)
+    assert bed.fetch("/api/status")[0] == 404
+    run("promtool", "check", "metrics", input=text)
+
+
+@pytest.mark.release
+def test_an_address_is_served_without_kube_proxy_and_outside_the_subnet(bed):
+    bed.configure({"far": {"addresses": ["192.0.2.1"]}}, has_kube_proxy=True)
+    eventually(lambda: [row["name"] for row in bed.node.rows("check", "list")], ["kube-proxy"], every=0.3)
+    bed.serve("web")
+    eventually(lambda: bed.node.has("192.0.2.1"), every=0.1)
+    eventually(lambda: bed.node.rows("check", "list"), [], every=0.3)
+
+
+@pytest.mark.release
+def test_an_address_leaves_an_excluded_node_only_for_one_that_can_hold_it():
+    with open_bed(3) as bed:
+        bed.node.vipctl("check", "add", "own", "--tcp", "127.0.0.1:99", "--every", "200ms")
+        bed.configure({"lan": {"addresses": ["10.77.16.1"], "vip": {"require": ["own"]}}})
+        eventually(lambda: bed.read_lease("vipd/only-stateless") if bed.api.list("Lease") else None)
+        with listen_for_check(bed.node):
+            bed.serve("web")
+            eventually(lambda: bed.node.has("10.77.16.1"), every=0.1)
+            bed.api.put("Node", "", "a", {"metadata": {"labels": EXCLUDED}})
+            stays(lambda: bed.node.has("10.77.16.1"), True, until=after(6))
+            with listen_for_check(bed.cluster["c"]):
+                eventually(lambda: bed.cluster["c"].has("10.77.16.1"), timeout=SLOW_S, every=0.1)
+                eventually(lambda: bed.cluster.vip("ns.web").get("nodes"), None, every=0.1)
+            eventually(lambda: bed.node.has("10.77.16.1"), every=0.1)
+
+
+def listen_for_check(node):
+    return kernel.inside(node.netns, lambda: socket.create_server(("127.0.0.1", 99), backlog=4096))
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("n_nodes, restarts", [(2, False), (3, False), (3, True)])
+def test_services_are_served_after_the_other_members_are_lost(n_nodes, restarts, say):
+    with open_bed(n_nodes) as bed:
+        others = [node for node in bed.cluster if node.name != "a"]
+        bed.serve("before")
+        eventually(lambda: bed.read_lease("vipd/only-stateless"), "true")
+        for node in others:
+            node.kill()
+        begun = time.monotonic()
+        if restarts:
+            bed.node.restart("kill")
+        bed.expose("after")
+        status = eventually(lambda: bed.read_status("after"), timeout=SLOW_S, every=0.1)
+        eventually(lambda: bed.node.has(status["loadBalancer"]["ingress"][0]["ip"]), every=0.1)
+        say(f"the new Service was served after {time.monotonic() - begun:.0f} s")
+        stays(lambda: bed.read_lease("vipd/unconfirmed-takeover"), "true", until=after(5))
+        for node in others:
+            node.start()
+        eventually(lambda: bed.read_lease("vipd/unconfirmed-takeover"), "false", timeout=SLOW_S, every=0.3)
+
+
+@pytest.mark.release
+def test_an_exclusive_pool_prevents_the_takeover():
+    with open_bed(3) as bed:
+        bed.serve("web")
+        bed.configure({"lan": {**POOLS["lan"], "vip": {"stateless": False}}})
+        eventually(lambda: bed.read_lease("vipd/only-stateless"), "false")
+        bed.cluster["b"].kill()
+        bed.cluster["c"].kill()
+        [message] = eventually(lambda: bed.list_messages("web", "NoQuorum"), timeout=SLOW_S, every=0.3)
+        assert "exclusive" in message
+        stays(lambda: control.ask(bed.node.control, "daemon")["quorum"], False, until=after(5), every=0.3)

@@ -3,6 +3,7 @@
 #include "kubernetes/decide/founding.h"
 #include "kubernetes/decide/membership.h"
 #include "kubernetes/decide/names.h"
+#include "kubernetes/decide/takeover.h"
 #include "kubernetes_bed.h"
 
 #define PODS_MAX 80
@@ -40,13 +41,14 @@ static void make_cluster(const char *members, uint64_t podless_ms, struct cluste
         add_member(ret, name);
         TEXT_COPY(member->public_key, name);
         member->is_running = *members == name[0];
+        member->is_silent = !member->is_running;
         member->podless_ms = podless_ms;
     }
 }
 
 static const char *describe_plan(const struct membership_input *input)
 {
-    static const char *const VERBS[] = {"add", "remove", "set", "takeover", "voters"};
+    static const char *const VERBS[] = {"add", "remove", "set", "voters"};
     static char bytes[2048];
     struct buffer text = buffer_from_array(bytes, sizeof bytes);
     struct membership_plan plan;
@@ -68,28 +70,22 @@ static void test_each_observation_has_its_action(void **state)
     {
         const char *members, *pods;
         uint64_t podless_ms;
-        bool has_quorum;
         const char *plan;
     } ROWS[] = {
-        {"a", "aa1", 0, true, ""},
-        {"a", "aa1 cc3 bb2 d-4", 0, true, "add c, add b"},
-        {"abC", "aa1 bb2 cx3", 0, true, "remove c"},
-        {"abc", "aa1 bb2 cx3", 0, true, ""},
-        {"abC", "aa1 bb2 c-3", 99000, true, ""},
-        {"abC", "aa1 bb2 cc3 c-3", 0, true, ""},
-        {"abC", "aa1 bb2 cx3 cc3", 0, true, ""},
-        {"abC", "aa1 bb2", 59999, true, ""},
-        {"abC", "aa1 bb2", 60000, true, "remove c"},
-        {"abc", "aa1 bb2", 60000, true, ""},
-        {"abC", "aa1 bb2 cc9", 0, true, "set c"},
-        {"aB", "aa1 bx2", 0, false, "takeover b"},
-        {"aB", "aa1 bx2", 0, true, "remove b"},
-        {"aB", "aa1 bx9", 0, false, ""},
-        {"aB", "aa1 bb2", 0, false, ""},
-        {"aB", "aa1", 99000, false, ""},
-        {"aBC", "aa1 bx2 cy3", 0, false, ""},
-        {"abcd", "", 0, true, ""},
-        {"abcde", "", 0, true, "voters "},
+        {"a", "aa1", 0, ""},
+        {"a", "aa1 cc3 bb2 d-4", 0, "add c, add b"},
+        {"abC", "aa1 bb2 cx3", 0, "remove c"},
+        {"abc", "aa1 bb2 cx3", 0, ""},
+        {"abC", "aa1 bb2 c-3", 99000, ""},
+        {"abC", "aa1 bb2 cc3 c-3", 0, ""},
+        {"abC", "aa1 bb2 cx3 cc3", 0, ""},
+        {"abC", "aa1 bb2", 59999, ""},
+        {"abC", "aa1 bb2", 60000, "remove c"},
+        {"abc", "aa1 bb2", 60000, ""},
+        {"abC", "aa1 bb2 cc9", 0, "set c"},
+        {"aB", "aa1 bx2", 0, "remove b"},
+        {"abcd", "", 0, ""},
+        {"abcde", "", 0, "voters "},
     };
 
     FOR_ALL(row, ROWS) {
@@ -102,10 +98,52 @@ static void test_each_observation_has_its_action(void **state)
             add_pod(&pods, FORMAT_TEMP("%c", pod[0]), FORMAT_TEMP("%.*s", pod[1] != '-', pod + 1),
                     (unsigned)(pod[2] - '0'));
         }
-        struct membership_input input = {pods.list, pods.n, &cluster, "a", row->has_quorum, .n_voters = 3};
+        struct membership_input input = {pods.list, pods.n, &cluster, "a", .n_voters = 3};
         assert_string_equal(describe_plan(&input), row->plan);
         input.document_sets_voters = true;
         assert_null(strstr(describe_plan(&input), "voters"));
+    }
+}
+
+static void test_when_a_takeover_is_safe(void **state)
+{
+    /* A VIP is stateless (s), exclusive (x), or an administrator's stateless one (o). */
+    static const struct
+    {
+        const char *members, *key_of_b, *vips;
+        unsigned host_of_b;
+        bool is_recorded, uses_host_daemon;
+        enum takeover_verdict verdict;
+    } ROWS[] = {
+        {"ab", "b", "s", 2, true, false, TAKEOVER_NEEDLESS},
+        {"aB", "b", "s", 2, true, false, TAKEOVER_UNCONFIRMED},
+        {"aBC", "b", "", 2, true, false, TAKEOVER_UNCONFIRMED},
+        {"aBC", "b", "so", 2, true, false, TAKEOVER_UNCONFIRMED},
+        {"aBC", "", "s", 2, true, true, TAKEOVER_UNCONFIRMED},
+        {"aBC", "", "so", 2, true, true, TAKEOVER_UNSAFE},
+        {"aB", "b", "s", 2, false, false, TAKEOVER_UNSAFE},
+        {"aB", "b", "sx", 2, true, false, TAKEOVER_UNSAFE},
+        {"aB", "new", "x", 2, false, false, TAKEOVER_CONFIRMED},
+        {"aB", "new", "x", 9, false, false, TAKEOVER_UNSAFE},
+        {"aB", "", "x", 2, false, false, TAKEOVER_UNSAFE},
+        {"aBC", "new", "x", 2, false, false, TAKEOVER_UNSAFE},
+    };
+
+    FOR_ALL(row, ROWS) {
+        struct cluster_vip vips[2];
+        struct cluster cluster;
+        struct pods pods = {0};
+
+        make_cluster(row->members, 0, &cluster);
+        cluster.vips = vips;
+        for (const char *vip = row->vips; *vip != '\0'; vip++) {
+            vips[cluster.n_vips++] =
+                (struct cluster_vip){.is_stateless = *vip != 'x', .is_managed = *vip != 'o'};
+        }
+        add_pod(&pods, "b", row->key_of_b, row->host_of_b);
+        const struct takeover_input input = {&cluster, pods.list, pods.n, row->uses_host_daemon,
+                                             row->is_recorded};
+        assert_int_equal(takeover_decide(&input), row->verdict);
     }
 }
 
@@ -121,9 +159,8 @@ static void test_pods_beyond_the_limit_or_of_another_cluster_are_not_added(void 
         }
     }
     TEXT_COPY(pods.items[NODES_MAX - 1].founder, "other");
-    assert_string_equal(
-        describe_plan(&(struct membership_input){pods.list, pods.n, &cluster, "a", true, 5, false}),
-        "add n65, 2 idle");
+    assert_string_equal(describe_plan(&(struct membership_input){pods.list, pods.n, &cluster, "a", 5, false}),
+                        "add n65, 2 idle");
 }
 
 static void test_any_node_gets_a_valid_name(void **state)
@@ -292,6 +329,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_observation_has_its_action),
+        cmocka_unit_test(test_when_a_takeover_is_safe),
         cmocka_unit_test(test_pods_beyond_the_limit_or_of_another_cluster_are_not_added),
         cmocka_unit_test(test_any_node_gets_a_valid_name),
         cmocka_unit_test(test_what_a_node_without_a_cluster_does),

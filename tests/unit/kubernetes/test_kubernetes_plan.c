@@ -1,5 +1,6 @@
 /* Tests each rule of the controller's plan with an example. */
 
+#include "kubernetes/decide/usage.h"
 #include "kubernetes_bed.h"
 #include "table/open_ports.h"
 
@@ -134,7 +135,7 @@ static void test_a_service_is_renumbered_only_if_it_asks_and_can_be(void **state
     settle(world);
     put_service(world, "web", "'vipd/addresses': '10.0.1.2'", "");
     assert_string_equal(describe(world, "web"), "10.0.1.1 AddressInUse");
-    put_service(world, "web", "'vipd/pool': 'lan'", "");
+    put_service(world, "web", "", "");
     set_pools(world, "{'lan': {'addresses': ['10.0.5.1']}}");
     assert_string_equal(describe(world, "web"), "10.0.1.1 AddressNotInPool");
     assert_int_equal(world->cluster.n_vips, 2);
@@ -475,6 +476,203 @@ static void test_an_invalid_or_overlapping_pool_keeps_its_former_definition(void
     }
 }
 
+static void test_what_becomes_of_an_address_in_no_pool(void **state)
+{
+    /* The columns are the pools, the annotations, the former address and the result. */
+    static const char *const ROWS[][4] = {
+        {LAN, "", "10.0.9.9", "10.0.9.9 AddressNotInPool"},
+        {LAN, "'vipd/pool': 'lan'", "10.0.9.9", "10.0.1.1"},
+        {LAN, "'vipd/pool': 'gone'", "192.0.2.1", "192.0.2.1 AddressNotInPool AddressNotInPool"},
+        {LAN, "", "192.0.2.1", "10.0.1.1"},
+        {LAN, "'vipd/addresses': '192.0.2.1'", "192.0.2.1", "192.0.2.1 AddressNotInPool"},
+        {"{'lan': {'addresses': ['10.0.1.1']}, 'far': {}}", "", "192.0.2.1", "192.0.2.1 AddressNotInPool"},
+        {"{}", "", "192.0.2.1", "192.0.2.1 AddressNotInPool PoolExhausted"},
+    };
+
+    FOR_ALL(row, ROWS) {
+        AUTO_WORLD struct world *world = make_world((*row)[0]);
+
+        give_status(put_service(world, "web", (*row)[1], ""), (*row)[2]);
+        assert_string_equal(describe(world, "web"), (*row)[3]);
+    }
+}
+
+static void test_a_sharing_key_needs_no_address(void **state)
+{
+    /* The columns are the second Service's key and spec, and its address. The first one is Local. */
+    static const char *const ROWS[][3] = {
+        {"k", "'ports': [{'port': 81}]", "10.0.1.1"},
+        {"k", "'ports': [{'port': 80}]", "10.0.1.2"},
+        {"other", "'ports': [{'port': 81}]", "10.0.1.2"},
+        {"k", LOCAL ", 'ports': [{'port': 81}], 'selector': {'app': 'dns'}", "10.0.1.1"},
+        {"k", LOCAL ", 'ports': [{'port': 81}], 'selector': {'app': 'web'}", "10.0.1.2"},
+    };
+
+    FOR_ALL(row, ROWS) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+
+        put_service(world, "first", "'vipd/share': 'k'", LOCAL ", 'selector': {'app': 'dns'}");
+        put_service(world, "second", FORMAT_TEMP("'metallb.io/allow-shared-ip': '%s'", (*row)[0]), (*row)[1]);
+        assert_string_equal(describe(world, "second"), (*row)[2]);
+    }
+}
+
+static void test_the_warning_quotes_the_error_of_a_pool(void **state)
+{
+    static const char *const ANNOTATIONS[] = {"", "'vipd/pool': 'lan'", "'vipd/addresses': '10.0.1.1'"};
+
+    FOR_ALL(annotations, ANNOTATIONS) {
+        AUTO_WORLD struct world *world = make_world("{'lan': {'adresses': ['10.0.1.1']}}");
+        CLEANUP(plan_clear) struct plan plan;
+
+        put_service(world, "web", *annotations, "");
+        make_plan(world, true, &plan);
+        assert_int_equal(plan.n_warnings, 1);
+        assert_non_null(strstr(plan.warnings[0].message, "\"adresses\" is unknown"));
+    }
+}
+
+static void test_an_address_leaves_a_marked_node_if_a_better_one_runs(void **state)
+{
+    /* The VIP is on a. The last column has the members to which it is confined, or 0 if it stays. */
+    static const struct
+    {
+        const char *marks, *pods;
+        bool is_b_down;
+        uint64_t confined;
+    } ROWS[] = {
+        {"---", "abc", false, 0}, {"-xn", "abc", false, 0}, {"x--", "abc", false, 6},
+        {"c-x", "abc", false, 2}, {"nxn", "abc", false, 2}, {"xxn", "abc", false, 0},
+        {"nnn", "abc", false, 0}, {"x--", "a", false, 0},   {"x--", "ac", false, 4},
+        {"x-x", "abc", true, 0},
+    };
+
+    FOR_ALL(row, ROWS) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+        CLEANUP(plan_clear) struct plan plan;
+
+        put_service(world, "web", "", LOCAL);
+        set_pods(world, "web", row->pods);
+        struct cluster_vip *vip = (struct cluster_vip *)find_vip(world, "ns.web");
+        uint64_t allowed = vip->nodes;
+        vip->owner = 1;
+        set_nodes(world, row->marks);
+        world->cluster.members[1].is_running = !row->is_b_down;
+        make_plan(world, true, &plan);
+        assert_int_equal(plan.n_evacuated_vips > 0 ? plan.evacuated_vips[0].nodes : 0, row->confined);
+        assert_int_equal(count_changes(&plan), 0);
+        if (row->confined != 0) {
+            vip->nodes = row->confined;
+            assert_int_equal(find_vip(world, "ns.web")->nodes, row->confined);
+            vip->owner = row->confined & -row->confined;
+            assert_int_equal(find_vip(world, "ns.web")->nodes, allowed);
+        }
+    }
+}
+
+static void test_a_pool_chooses_its_nodes_by_labels(void **state)
+{
+    AUTO_WORLD struct world *world =
+        make_world("{'lan': {'addresses': ['10.0.1.1'], 'nodeSelector': {'edge': 'yes'}}}");
+
+    put_service(world, "web", "", "");
+    assert_null(find_vip(world, "ns.web"));
+    set_nodes(world, "e-e");
+    assert_int_equal(find_vip(world, "ns.web")->nodes, 5);
+    set_nodes(world, "-e-");
+    assert_int_equal(find_vip(world, "ns.web")->nodes, 2);
+    set_nodes(world, "---");
+    assert_string_equal(describe(world, "web"), "10.0.1.1 NoEligibleNode");
+    assert_int_equal(find_vip(world, "ns.web")->nodes, 2);
+}
+
+static void test_an_address_outside_the_subnets_gets_the_nodes_interface(void **state)
+{
+    static const char *const ROWS[][2] = {
+        {"'addresses': '10.0.1.1'", ""},
+        {"'addresses': '192.0.2.1'", "eth0"},
+        {"'addresses': '192.0.2.1', 'vip': {'bgp': true}", ""},
+        {"'addresses': '192.0.2.1', 'vip': {'dev': 'eth1'}", ""},
+    };
+
+    FOR_ALL(row, ROWS) {
+        AUTO_WORLD struct world *world = make_world(FORMAT_TEMP("{'lan': {%s}}", (*row)[0]));
+        CLEANUP(plan_clear) struct plan plan;
+
+        put_service(world, "web", "", "");
+        make_plan(world, true, &plan);
+        assert_string_equal(plan.new_vips[0].interface != NULL ? plan.new_vips[0].interface : "", (*row)[1]);
+    }
+}
+
+static void test_only_the_addresses_of_a_migration_wait_for_members(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    world->awaits_members = true;
+    give_status(put_service(world, "old", "", ""), "10.0.1.1");
+    put_service(world, "new", "", "");
+    assert_string_equal(describe(world, "new"), "10.0.1.2");
+    assert_null(find_vip(world, "ns.old"));
+    world->awaits_members = false;
+    assert_non_null(find_vip(world, "ns.old"));
+}
+
+static void test_no_vip_becomes_exclusive_while_another_branch_may_run(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    world->may_have_other_branch = true;
+    put_service(world, "old", "", "");
+    settle(world);
+    set_pools(world, "{'lan': {'addresses': ['10.0.1.1-10.0.1.3'], 'vip': {'stateless': false}}}");
+    put_service(world, "new", "", "");
+    run_pass(world, true, false);
+    assert_int_equal(world->cluster.n_vips, 1);
+    assert_true(world->cluster.vips[0].is_stateless);
+    world->may_have_other_branch = false;
+    assert_false(find_vip(world, "ns.new")->is_stateless || find_vip(world, "ns.old")->is_stateless);
+}
+
+static void test_when_the_check_of_kube_proxy_is_required(void **state)
+{
+    static const struct
+    {
+        enum proxy_check check;
+        bool has_vip, is_port_open, is_wanted;
+    } ROWS[] = {
+        {PROXY_CHECK_ABSENT, false, false, true},   {PROXY_CHECK_PRESENT, true, false, true},
+        {PROXY_CHECK_UNPASSED, true, false, false}, {PROXY_CHECK_UNPASSED, true, true, true},
+        {PROXY_CHECK_UNUSED, true, false, false},   {PROXY_CHECK_ABSENT, true, false, false},
+        {PROXY_CHECK_ABSENT, true, true, true},
+    };
+
+    FOR_ALL(row, ROWS) {
+        struct cluster_vip vip = {.is_managed = true};
+        const struct cluster cluster = {.vips = &vip, .n_vips = row->has_vip, .proxy_check = row->check};
+
+        assert_int_equal(cluster_wants_proxy_check(&cluster, row->is_port_open), row->is_wanted);
+    }
+}
+
+static void test_the_metrics_count_each_used_address_once(void **state)
+{
+    AUTO_WORLD struct world *world =
+        make_world("{'lan': {'addresses': ['10.0.0.3', '10.0.1.255-10.0.2.1', 'fd00::1:0/112']}}");
+    CLEANUP(plan_clear) struct plan plan;
+
+    put_service(world, "tcp", "'vipd/share': 'k'", "");
+    put_service(world, "udp", "'vipd/share': 'k'", "'ports': [{'port': 81}]");
+    put_service(world, "pending", "'vipd/pool': 'none'", "");
+    settle(world);
+    make_plan(world, true, &plan);
+    AUTO_FREE char *text = usage_format_metrics(&world->pools, &plan);
+    assert_non_null(strstr(text, "\nvipd_pool_addresses{pool=\"lan\",family=\"ipv4\"} 4\n"));
+    assert_non_null(strstr(text, "\nvipd_pool_addresses{pool=\"lan\",family=\"ipv6\"} 65536\n"));
+    assert_non_null(strstr(text, "\nvipd_pool_addresses_used{pool=\"lan\",family=\"ipv4\"} 2\n"));
+    assert_non_null(strstr(text, "\nvipd_pending_services 1\n"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -496,6 +694,16 @@ int main(void)
         cmocka_unit_test(test_an_unreadable_slice_leaves_its_service_where_it_is),
         cmocka_unit_test(test_balancers_follow_the_pods_and_respect_the_limit),
         cmocka_unit_test(test_an_invalid_or_overlapping_pool_keeps_its_former_definition),
+        cmocka_unit_test(test_what_becomes_of_an_address_in_no_pool),
+        cmocka_unit_test(test_a_sharing_key_needs_no_address),
+        cmocka_unit_test(test_the_warning_quotes_the_error_of_a_pool),
+        cmocka_unit_test(test_an_address_leaves_a_marked_node_if_a_better_one_runs),
+        cmocka_unit_test(test_a_pool_chooses_its_nodes_by_labels),
+        cmocka_unit_test(test_an_address_outside_the_subnets_gets_the_nodes_interface),
+        cmocka_unit_test(test_only_the_addresses_of_a_migration_wait_for_members),
+        cmocka_unit_test(test_no_vip_becomes_exclusive_while_another_branch_may_run),
+        cmocka_unit_test(test_when_the_check_of_kube_proxy_is_required),
+        cmocka_unit_test(test_the_metrics_count_each_used_address_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,10 +22,14 @@ struct world
     size_t n_services;
     struct kube_slice **slices;
     size_t n_slices;
+    struct kube_node *nodes[3];
+    size_t n_nodes;
     struct pools pools;
     struct cluster cluster;
     bool is_class_only;
     bool lacks_kube_proxy;
+    bool awaits_members;
+    bool may_have_other_branch;
     const char *label; /* If it is set, the next Services have it, with an empty value. */
     unsigned n_created;
 };
@@ -82,6 +86,7 @@ static inline struct world *make_world(const char *pools)
     *MUST_APPEND(networks->prefixes, networks->n_prefixes) = (struct prefix){parse_addr("10.0.0.1"), 16};
     *MUST_APPEND(networks->prefixes, networks->n_prefixes) = (struct prefix){parse_addr("fd00::1"), 64};
     *MUST_APPEND(networks->gateways, networks->n_gateways) = parse_addr("10.0.0.254");
+    TEXT_COPY(networks->interface, "eth0");
     world->cluster.proxy_check = PROXY_CHECK_PRESENT;
     set_pools(world, pools);
     return world;
@@ -96,6 +101,9 @@ static inline void free_world(struct world **pointer)
     }
     for (size_t i = 0; i < world->n_slices; i++) {
         object_free(world->slices[i]);
+    }
+    for (size_t i = 0; i < world->n_nodes; i++) {
+        object_free(world->nodes[i]);
     }
     free(world->services);
     free(world->slices);
@@ -201,12 +209,36 @@ static inline void set_pods(struct world *world, const char *service, const char
     *MUST_APPEND(world->slices, world->n_slices) = object_read(&KUBE_SLICE, json);
 }
 
+/* Each letter describes the Node a, b or c: plain (-), excluded (x), cordoned (c), without a network (n), or
+ * labelled edge=yes (e). */
+static inline void set_nodes(struct world *world, const char *marks)
+{
+    for (size_t i = 0; i < LENGTH(world->nodes); i++) {
+        const char *label =
+            marks[i] == 'x' ? "node.kubernetes.io/exclude-from-external-load-balancers" : "edge";
+        AUTO_JSON json_t *json = parse_json(
+            FORMAT_TEMP("{'metadata': {'uid': 'n', 'resourceVersion': '1', 'name': '%c', 'labels': {'%s': "
+                        "'%s'}}, 'spec': {'unschedulable': %s}, "
+                        "'status': {'conditions': [{'type': 'NetworkUnavailable', 'status': '%s'}]}}",
+                        (int)('a' + i), label, marks[i] == 'e' ? "yes" : "",
+                        marks[i] == 'c' ? "true" : "false", marks[i] == 'n' ? "True" : "False"));
+
+        object_free(world->nodes[i]);
+        world->nodes[i] = object_read(&KUBE_NODE, json);
+    }
+    world->n_nodes = LENGTH(world->nodes);
+}
+
 static inline void make_plan(const struct world *world, bool is_list_fresh, struct plan *ret)
 {
     plan_make(&(struct plan_input){.services = (const struct kube_service *const *)world->services,
                                    .n_services = world->n_services,
                                    .slices = (const struct kube_slice *const *)world->slices,
                                    .n_slices = world->n_slices,
+                                   .nodes = (const struct kube_node *const *)world->nodes,
+                                   .n_nodes = world->n_nodes,
+                                   .awaits_members = world->awaits_members,
+                                   .may_have_other_branch = world->may_have_other_branch,
                                    .pools = &world->pools,
                                    .cluster = &world->cluster,
                                    .is_class_only = world->is_class_only,
@@ -240,10 +272,10 @@ static inline void apply_vip_change(struct cluster_vip *vip, const struct vip_ch
     }
 }
 
-static inline void apply_pool(struct cluster_vip *vip, const struct pool *pool)
+static inline void apply_pool(struct cluster_vip *vip, const struct vip_change *change)
 {
-    vip->pool_digest = pool->digest;
-    vip->is_stateless = json_is_true(json_object_get(pool->attributes, "stateless"));
+    vip->pool_digest = change->pool_digest;
+    vip->is_stateless = pool_is_stateless(change->pool);
 }
 
 static inline void apply_to_vips(struct cluster *cluster, const struct plan *plan, bool has_kube_proxy)
@@ -252,7 +284,7 @@ static inline void apply_to_vips(struct cluster *cluster, const struct plan *pla
         apply_vip_change((struct cluster_vip *)change->vip, change, has_kube_proxy);
     }
     FOR_FIRST(change, plan->outdated_vips, plan->n_outdated_vips) {
-        apply_pool((struct cluster_vip *)change->vip, change->pool);
+        apply_pool((struct cluster_vip *)change->vip, change);
     }
     for (size_t i = 0; i < plan->n_deleted_vips; i++) {
         ((struct cluster_vip *)plan->deleted_vips[i])->name[0] = '\0';
@@ -268,7 +300,7 @@ static inline void apply_to_vips(struct cluster *cluster, const struct plan *pla
 
         *vip = (struct cluster_vip){.addr = change->address.addr, .is_managed = true, .ports = must_copy("")};
         apply_vip_change(vip, change, has_kube_proxy);
-        apply_pool(vip, change->pool);
+        apply_pool(vip, change);
     }
 }
 
