@@ -94,6 +94,7 @@ find_program(VIPD_DEBHELPER dh_installsysusers)
 find_program(VIPD_SCANPACKAGES dpkg-scanpackages)
 if(VIPD_DEBHELPER AND VIPD_SCANPACKAGES)
   add_custom_target(package COMMAND ${PROJECT_SOURCE_DIR}/src/packages/build ${CMAKE_CURRENT_BINARY_DIR} ${PROJECT_VERSION}
+    COMMAND ${PROJECT_SOURCE_DIR}/src/packages/chart-archive ${CMAKE_CURRENT_BINARY_DIR}/packages
     DEPENDS vipd vipctl manual libvipd libvipd_archive USES_TERMINAL VERBATIM)
 else()
   message(WARNING "no packages can be made yet: debhelper or dpkg-dev is missing. ${prepare}")

@@ -209,6 +209,16 @@ def make_page(page):
     return MARKED_TABLE.sub(lambda match: "\n".join([f"<!-- table: {match[1]} -->", *tables[match[1]], "<!-- end -->"]), text)
 
 
+# Helm reads only files inside the chart.
+CHART_RULES = TOP / "src/packages/chart/rules/vipd.yml"
+
+
+def make_chart_rules():
+    source = "cluster-examples/monitoring/vipd.rules.yml"
+    return f"# tests/layers/reference_tables.py copies this file from {source}.\n" + (TOP / source).read_text()
+
+
 if __name__ == "__main__":
+    CHART_RULES.write_text(make_chart_rules())
     for path in PAGES:
         path.write_text(make_page(path))

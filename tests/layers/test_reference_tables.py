@@ -5,7 +5,7 @@ import re
 import pytest
 
 from c_source import TOP, read_source
-from reference_tables import CODE, MARKED_CONSTANT, PAGES, make_page
+from reference_tables import CHART_RULES, CODE, MARKED_CONSTANT, PAGES, make_chart_rules, make_page
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
@@ -27,3 +27,7 @@ def test_every_limit_and_wait_names_its_constant(name):
     rows = [row for table in re.findall(r"^\|-.*\n((?:\|.*\n)+)", text, re.MULTILINE) for row in table.splitlines()]
     assert len(rows) > 25
     assert [row for row in rows if not MARKED_CONSTANT.search(row) and "The setting" not in row] == []
+
+
+def test_the_chart_has_the_current_alert_rules():
+    assert CHART_RULES.read_text() == make_chart_rules(), "run tests/layers/reference_tables.py"

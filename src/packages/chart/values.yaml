@@ -3,6 +3,7 @@
 # The addresses for Services. A change restarts nothing.
 #   lan: {addresses: [10.0.0.200-10.0.0.250, "2001:db8::200/120"]}
 #   public: {addresses: [192.0.2.0/28], auto: false, namespaces: [ingress], vip: {bgp: true}}
+#   edge: {addresses: [10.0.1.0/28], nodeSelector: {role: edge}}
 pools: {}
 
 # src/packages/image builds the image. The default tag is the chart's version.
@@ -29,6 +30,17 @@ cluster: {}
 
 # Further keys of the node configuration file, such as bgp (docs/reference/configuration.md).
 node: {}
+
+metrics:
+  # With true, each pod serves Prometheus metrics at its node's address, without TLS or a password.
+  enabled: false
+  port: 7401
+  # These add a PodMonitor and a PrometheusRule, which need the Prometheus Operator. Both get the labels.
+  podMonitor: false
+  rules: false
+  labels: {}
+  # The PodMonitor gives the metrics this value of the label cluster.
+  cluster: kubernetes
 
 nodeSelector: {}
 affinity: {}

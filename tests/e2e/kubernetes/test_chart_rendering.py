@@ -6,7 +6,7 @@ import re
 import pytest
 import yaml
 
-from cluster import VIPD, run
+from cluster import TOP, VIPD, run
 from pods import CHART, HELM
 
 pytestmark = pytest.mark.skipif(not HELM.exists(), reason="conda-forge's kubernetes-helm is missing: tests/install helm")
@@ -52,6 +52,7 @@ def test_the_daemon_may_be_allowed_to_raise_its_limits():
 def test_the_rights():
     objects = render()
     assert list_rights(objects["ClusterRole"]) == {
+        ("nodes", "list"), ("nodes", "watch"),
         ("services", "list"), ("services", "watch"), ("services/status", "patch"), ("endpointslices", "list"),
         ("endpointslices", "watch"), ("events", "create")}
     assert {right for right in list_rights(objects["Role"])
@@ -108,3 +109,34 @@ def test_unknown_values_are_accepted_and_named_in_the_notes():
 def test_the_schema_describes_each_value():
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(schema["properties"]) == set(yaml.safe_load((CHART / "values.yaml").read_text()))
+
+
+def get_metrics_port(**values):
+    [container] = get_pod(render(metrics={"enabled": True}, **values))["containers"]
+    [port] = container["ports"]
+    assert {"name": "VIPD_METRICS_PORT", "value": str(port["containerPort"])} in container["env"]
+    return port
+
+
+def test_the_port_of_the_metrics_lets_a_new_pod_start_beside_the_old_one():
+    port = get_metrics_port()
+    assert (port["name"], port["containerPort"]) == ("metrics", 7401)
+    assert get_metrics_port(pools={"lan": {"addresses": ["10.0.0.9"]}}) == port
+    assert get_metrics_port(image={"tag": "2"})["hostIP"] != port["hostIP"]
+
+
+def test_the_objects_of_the_prometheus_operator():
+    assert not {"PodMonitor", "PrometheusRule"} & set(render(metrics={"enabled": True}))
+    objects = render(metrics={"enabled": True, "podMonitor": True, "rules": True, "labels": {"release": "x"}})
+    assert objects["PodMonitor"]["spec"]["podMetricsEndpoints"][0]["port"] == "metrics"
+    assert objects["PodMonitor"]["metadata"]["labels"]["release"] == objects["PrometheusRule"]["metadata"]["labels"]["release"] == "x"
+    general, pools = objects["PrometheusRule"]["spec"]["groups"]
+    assert [general] == yaml.safe_load((TOP / "cluster-examples/monitoring/vipd.rules.yml").read_text())["groups"]
+    assert pools["name"] == "vipd-pools"
+
+
+def test_the_archive_renders_like_the_folder(tmp_path):
+    run(CHART.with_name("chart-archive"), tmp_path)
+    [archive] = tmp_path.iterdir()
+    values = ["--set", "metrics.enabled=true,metrics.rules=true"]
+    assert run(HELM, "template", "vipd", archive, *values).stdout == run(HELM, "template", "vipd", CHART, *values).stdout

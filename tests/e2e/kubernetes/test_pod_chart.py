@@ -11,7 +11,7 @@ import pod_fixtures
 import tcx_programs
 from cluster import BIN
 from faulty_api import faulty_api
-from pods import CLIENT, NAMESPACE, SLOW_S, talk
+from pods import CHART, CLIENT, NAMESPACE, SLOW_S, talk
 from waits import after, eventually, stays
 from witness import spawn
 
@@ -127,6 +127,56 @@ def test_addresses_fail_over_without_the_api_server_and_without_a_quorum(lab):
         [holder] = eventually(lambda: lab.list_holders(address), lambda holders: len(holders) == 1)
         lab.power_off(holder)
         lab.wait_answer(address)
+
+
+def test_an_address_follows_its_pod_after_the_loss_of_two_nodes(lab, say):
+    lab.deploy("solo", "b")
+    address = lab.serve("solo", app="solo", externalTrafficPolicy="Local")
+    eventually(lambda: lab.get("leases", "vipd", NAMESPACE)["metadata"]["annotations"].get("vipd/only-stateless"), "true")
+    lab.power_off("b")
+    lab.power_off("c")
+    begun = time.monotonic()
+    lab.deploy("solo", "a")
+    eventually(lambda: lab.ask(address), lambda answer: answer and answer[0] == "a", timeout=SLOW_S)
+    say(f"the address followed after {time.monotonic() - begun:.0f} s")
+    lab.serve("new", app="solo")
+    lab.power_on("b")
+    lab.power_on("c")
+    lab.wait_members("abc")
+
+
+@pytest.mark.skipif(shutil.which("prometheus") is None, reason="Prometheus is not installed")
+def test_prometheus_scrapes_the_pods_through_an_update_and_a_lost_address_fires_a_rule(lab, tmp_path):
+    address = lab.serve("web")
+    moves = read_moves(lab)
+    for round_number in "12":
+        lab.helm_upgrade(metrics={"enabled": True}, podAnnotations={"round": round_number})
+        lab.wait_rolled_out()
+    assert read_moves(lab) == moves
+    targets = [f"{pod['status']['podIP']}:{pod['spec']['containers'][0]['ports'][0]['containerPort']}"
+               for pod in lab.list("pods", NAMESPACE)]
+    config = {"global": {"scrape_interval": "2s", "evaluation_interval": "2s"}, "rule_files": [str(CHART / "rules/*.yml")],
+              "scrape_configs": [{"job_name": "vipd", "static_configs": [{"targets": targets, "labels": {"cluster": "lab"}}]}]}
+    (tmp_path / "prometheus.yml").write_text(json.dumps(config))
+
+    def query(expression):
+        done = lab.on("client", "curl", "-s", "127.0.0.1:9090/api/v1/query", "--data-urlencode", f"query={expression}", check=False)
+        return [row["value"][1] for row in json.loads(done.stdout)["data"]["result"]] if done.stdout.startswith("{") else None
+
+    server = spawn(["ip", "netns", "exec", lab.client, "prometheus", f"--config.file={tmp_path}/prometheus.yml",
+                    f"--storage.tsdb.path={tmp_path}/data", "--web.listen-address=127.0.0.1:9090", "--log.level=warn"])
+    try:
+        eventually(lambda: query("vipd_up"), ["1"] * 3, every=1)
+        eventually(lambda: query('vipd_pool_addresses_used{family="ipv4"}'), ["1"], every=1)
+        assert query('ALERTS{severity="page",alertstate="firing"}') == []
+        lab.deploy("solo", "c")
+        lab.serve("solo", app="solo", externalTrafficPolicy="Local")
+        lab.power_off("c")
+        eventually(lambda: query('ALERTS{alertname="VipOutage",vip="default.solo"}'), ["1"], every=1)
+        lab.wait_answer(address)
+    finally:
+        server.terminate()
+        server.wait()
 
 
 def test_a_lost_secret_makes_no_second_cluster(lab):

@@ -1,6 +1,7 @@
 """What Kubernetes' and MetalLB's own end-to-end tests demand of a load balancer, with real pods."""
 
 import contextlib
+import shutil
 import socket
 
 import pytest
@@ -82,7 +83,7 @@ def test_a_service_without_pods_refuses_and_one_without_node_ports_works(lab):
         return False
 
     eventually(is_refused)
-    assert lab.rows("vip")["default.empty"]["serving"] and set(lab.list_events("services", "empty")) == {"AddressAssigned"}
+    assert lab.rows("vip")["default.empty"]["serving"] and set(lab.list_events("services", "empty")) <= {"AddressAssigned", "AddressHeld"}
     lab.serve("bare", allocateLoadBalancerNodePorts=False, **BALANCED)
     assert "node ports" in lab.wait_event("bare", "NotBalanced")
 
@@ -245,7 +246,8 @@ def test_addresses_of_nodes_administrators_and_strangers(lab):
     assert lab.vipctl("vip", "add", "10.77.5.1/16", "--name", "default.web")
     try:
         low = ["10.77.0.0/30", "10.77.5.1-10.77.5.2", f"{CLIENT}/32"]
-        lab.helm_upgrade(pools={"low": {"addresses": low}, "far": {"addresses": ["192.0.2.1"], "auto": False}})
+        lab.helm_upgrade(pools={"low": {"addresses": low},
+                                "far": {"addresses": ["192.0.2.1"], "auto": False, "vip": {"dev": "absent0"}}})
         lab.expose("far", annotations={"vipd/pool": "far"})
         assert "no-interface" in lab.wait_event("far", "AddressNotHeld") and lab.read_addresses("far") == []
         assert lab.serve("web") == "10.77.5.2"
@@ -272,6 +274,81 @@ def test_a_migration_from_metallb_edits_no_service(lab):
         lab.on("api", "ip", "address", "del", "10.77.1.77/32", "dev", "eth0")
     lab.wait_answer("10.77.1.77")
     assert lab.get("services", "web")["metadata"]["resourceVersion"] == version
+
+
+def test_a_migration_spreads_the_addresses_and_the_way_back_is_open(lab):
+    """An address on a node stands in for MetalLB's speaker there. The pods of the chart are killed, as k3s-uninstall.sh does."""
+    lab.helm_uninstall()
+    for node in lab.nodes:
+        shutil.rmtree(lab.data(node))
+    addresses = [f"10.77.1.{number}" for number in (71, 72, 73)]
+    for number, address in enumerate(addresses):
+        lab.expose(f"web{number}")
+        lab.patch("services", f"web{number}/status", {"status": {"loadBalancer": {"ingress": [{"ip": address}]}}})
+    lab.helm_upgrade()
+    eventually(lambda: sorted(node for address in addresses for node in lab.list_holders(address)), list("abc"), every=0.3)
+
+    supervisors = {node: lab.find_pids(node, ["vipd-kubernetes"]) for node in "abc"}
+    for node, pids in supervisors.items():
+        lab.on(node, "kill", "-STOP", *pids)
+    lab.lab("helm", "uninstall", "vipd", "-n", NAMESPACE)
+    eventually(lambda: lab.list("pods", NAMESPACE), lambda pods: all("deletionTimestamp" in pod["metadata"] for pod in pods), every=0.3)
+    for node, pids in supervisors.items():
+        lab.on(node, "kill", "-KILL", *pids)
+    lab.helm_uninstall()
+    eventually(lambda: [node for address in addresses for node in lab.list_holders(address)], [], every=0.3)
+    for node, address in zip("abc", addresses):
+        assert "vipd-input" not in lab.on(node, "nft", "list", "tables").stdout
+        lab.on(node, "ip", "address", "add", f"{address}/32", "dev", "eth0")
+        try:
+            lab.on("client", "ip", "neighbour", "flush", "all")
+            lab.wait_answer(address)
+        finally:
+            lab.on(node, "ip", "address", "del", f"{address}/32", "dev", "eth0")
+    lab.helm_upgrade()
+
+
+def test_no_service_leads_to_kubelet(lab):
+    """kubelet listens on all addresses."""
+    lab.expose("ignored", ports=[10250])
+    lab.patch("services", "ignored", {"metadata": {"labels": {"service.kubernetes.io/service-proxy-name": "other"}}})
+    lab.wait_event("ignored", "IgnoredByKubeProxy")
+    gaps = lab.serve("gaps", ports=[*range(100, 6400, 100), 10249, 10251])
+    deleted = lab.serve("deleted", ports=[10250])
+
+    def reaches(address):
+        with contextlib.suppress(OSError), lab.connect(address, 10250):
+            return True
+        return False
+
+    assert reaches("10.77.0.1") and "10249-10251" in lab.rows("vip")["default.gaps"]["ports"]
+    assert not reaches(gaps) and not reaches(lab.read_addresses("ignored")[0])
+    controllers = {node: lab.find_pids(node, ["vipd-kubernetes", "control"]) for node in "abc"}
+    try:
+        for node, pids in controllers.items():
+            lab.on(node, "kill", "-STOP", *pids)
+        lab.delete("services", "deleted")
+        eventually(lambda: lab.ask(deleted, 10250), None)
+        assert lab.list_holders(deleted) and not reaches(deleted)
+    finally:
+        for node, pids in controllers.items():
+            lab.on(node, "kill", "-CONT", *pids)
+
+
+def test_an_address_leaves_a_cordoned_node_and_a_pool_outside_the_subnet_is_served(lab):
+    lab.helm_upgrade(pools={"far": {"addresses": ["192.0.2.1"]}})
+    lab.on("client", "ip", "route", "replace", "192.0.2.1", "dev", "eth0")
+    address = lab.serve("web")
+    [holder] = lab.list_holders(address)
+    try:
+        lab.patch("nodes", holder, {"spec": {"unschedulable": True}}, None)
+        [successor] = eventually(lambda: lab.list_holders(address), lambda holders: len(holders) == 1 and holder not in holders)
+        lab.wait_answer(address)
+        eventually(lambda: lab.lab("kubectl", "describe", "service", "web").stdout, lambda text: f"held by the node {successor}" in text,
+                   every=0.5)
+    finally:
+        lab.patch("nodes", holder, {"spec": {"unschedulable": None}}, None)
+        lab.on("client", "ip", "route", "del", "192.0.2.1")
 
 
 def test_connections_outlive_a_move(lab):

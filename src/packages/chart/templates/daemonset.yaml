@@ -1,5 +1,6 @@
 {{- include "vipd.validate" . -}}
 {{- $runsDaemon := eq .Values.daemon "pod" -}}
+{{- $metrics := include "vipd.metrics" . | fromYaml -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -49,6 +50,11 @@ spec:
             - {name: VIPD_DAEMON, value: {{ .Values.daemon | quote }}}
             {{- with include "vipd.yaml" .Values.node }}
             - {name: VIPD_NODE_KEYS, value: {{ replace "$" "$$" . | toJson }}}
+            {{- end }}
+            {{- if $metrics.enabled }}
+            - {name: VIPD_METRICS_PORT, value: {{ int $metrics.port | quote }}}
+          ports:
+            - {name: metrics, containerPort: {{ int $metrics.port }}, hostPort: {{ int $metrics.port }}, hostIP: {{ include "vipd.hostIP" . }}}
             {{- end }}
           # There is no liveness probe, because the supervisor restarts a daemon that hangs.
           readinessProbe:

@@ -13,7 +13,7 @@ metadata:
   labels:
     {{- include "vipd.labels" . | nindent 4 }}
 rules:
-  - {apiGroups: [""], resources: [services], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [services, nodes], verbs: [list, watch]}
   - {apiGroups: [""], resources: [services/status], verbs: [patch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [""], resources: [events], verbs: [create]}
