@@ -86,7 +86,8 @@ def open_bed(n_nodes):
                 api.put("Pod", "lb", f"vipd-{each.name}", {"spec": {"nodeName": each.name}, "status": {"hostIP": each.ip4}})
             environment = os.environ | {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(api.server_address[1]),
                                         "VIPD_POD_NAME": "vipd-a", "VIPD_NODE_NAME": "a", "VIPD_NODE_ADDRESS": node.ip4,
-                                        "VIPD_DAEMON": "host", "VIPD_METRICS_PORT": str(METRICS_PORT), "PATH": f"{BIN}:{os.environ['PATH']}"}
+                                        "VIPD_DAEMON": "host", "VIPD_METRICS_PORT": str(METRICS_PORT),
+                                        "PATH": f"{BIN}:{os.environ['PATH']}"}
             process = spawn(["ip", "netns", "exec", node.netns, "unshare", "--mount", "sh", "-c", POD, "sh", account, node.control,
                              CONTROLLER], env=environment, stdin=subprocess.DEVNULL)
             try:
