@@ -175,6 +175,17 @@ tests:
         eval_time: 10m
         exp_samples: *silent
 
+  - name: a page stays open while the quorum is lost, the last node fails, and one node returns alone
+    interval: 15s
+    input_series:
+      - {series: 'vipd_up{cluster="p", instance="a"}', values: '1x7 stale _x7 1x8'}
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1 0x6 stale _x7 0x4 1x3'}
+    promql_expr_test:
+      - expr: count_over_time(count(ALERTS{alertstate="firing", severity="page"})[4m:15s])
+        eval_time: 290s
+        exp_samples: [{labels: '{}', value: 16}]
+      - {expr: 'ALERTS{severity="page"}', eval_time: 6m, exp_samples: []}
+
   - name: everything else that may be wrong
     interval: 15s
     input_series:

@@ -1,0 +1,179 @@
+/* Makes one page of a lost quorum and of the outage that follows it. See page_handover.h. */
+
+#include "daemon/notify/page_handover.h"
+
+#include <stdlib.h>
+
+#include "daemon/cluster/forward.h"
+
+#define REPORT_INTERVAL_MS 1000u
+/* A report and its reply are valid for this long. A leader of version 0.8 does not reply. */
+#define REPORT_LIFETIME_MS 5000u
+#define REPORT_ARENA_BYTES 4096
+
+/* The last report of one node. */
+struct page_report
+{
+    uint64_t node_id;
+    uint16_t receivers;
+    uint64_t expires_ms;
+};
+
+struct page_handover
+{
+    const struct context *context;
+    const struct members *members;
+
+    /* This node's own pages */
+    bool is_reporting;
+    uint64_t open_until_ms;
+    uint64_t next_report_ms;
+
+    /* The leader's state */
+    bool is_outage_over;
+    uint16_t new_receivers;
+    struct page_report reports[NODES_MAX]; /* by slot */
+};
+
+struct page_handover *page_handover_new(const struct context *context, const struct members *members)
+{
+    struct page_handover *handover = daemon_alloc(sizeof *handover);
+
+    handover->context = context;
+    handover->members = members;
+    return handover;
+}
+
+void page_handover_free(struct page_handover *handover)
+{
+    free(handover);
+}
+
+static void store_report(struct page_handover *handover, uint64_t from, uint16_t receivers)
+{
+    int slot = table_node_by_id(handover->context->table, from);
+    uint64_t now_ms = daemon_now_ms();
+
+    if (slot == SLOT_NONE) {
+        return;
+    }
+    struct page_report *report = &handover->reports[slot];
+    if (report->node_id != from || now_ms >= report->expires_ms || report->receivers != receivers) {
+        handover->new_receivers |= receivers;
+    }
+    *report = (struct page_report){
+        .node_id = from, .receivers = receivers, .expires_ms = now_ms + REPORT_LIFETIME_MS};
+}
+
+/* Pages that have been released stay so, because their resolution may be under way. */
+static void handle_reply(struct page_handover *handover, bool keeps_pages)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    if (now_ms < handover->open_until_ms) {
+        handover->open_until_ms = keeps_pages ? now_ms + REPORT_LIFETIME_MS : 0;
+    }
+}
+
+bool page_handover_receive_report(struct page_handover *handover, uint64_t from, const struct value *args)
+{
+    if (value_get(args, "keeps_pages") != NULL) {
+        if (from == core_leader(handover->context->core)) {
+            handle_reply(handover, value_get_bool(args, "keeps_pages", false));
+        }
+        return true;
+    }
+    if (value_get(args, "open_pages") == NULL) {
+        return false;
+    }
+    if (core_is_leader(handover->context->core)) {
+        AUTO_ARENA(arena, REPORT_ARENA_BYTES);
+        const struct value *reply = value_row(&arena, "keeps_pages %d", !handover->is_outage_over);
+
+        store_report(handover, from, (uint16_t)value_get_uint(args, "open_pages", 0));
+        /* The node repeats its report if the reply is lost. */
+        (void)forward_notify_node(handover->members, from, "notify.report", reply, &arena);
+    }
+    return true;
+}
+
+static void send_report(struct page_handover *handover, uint16_t receivers)
+{
+    const struct context *context = handover->context;
+
+    if (core_is_leader(context->core)) {
+        store_report(handover, context->self, receivers);
+        handle_reply(handover, !handover->is_outage_over);
+        return;
+    }
+    AUTO_ARENA(arena, REPORT_ARENA_BYTES);
+    const struct value *args = value_row(&arena, "open_pages %ju", (uint64_t)receivers);
+    if (!forward_notify_leader(context, handover->members, "notify.report", args, &arena)) {
+        handover->next_report_ms = 0;
+    }
+}
+
+bool page_handover_report_pages(struct page_handover *handover, uint16_t receivers)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    if (receivers == 0) {
+        return false;
+    }
+    if (!handover->is_reporting) {
+        handover->is_reporting = true;
+        handover->open_until_ms = now_ms + REPORT_LIFETIME_MS;
+        handover->next_report_ms = 0;
+    }
+    if (now_ms < handover->open_until_ms && now_ms >= handover->next_report_ms) {
+        handover->next_report_ms = now_ms + REPORT_INTERVAL_MS;
+        send_report(handover, receivers);
+    }
+    return now_ms < handover->open_until_ms;
+}
+
+void page_handover_reset(struct page_handover *handover)
+{
+    handover->is_reporting = false;
+}
+
+void page_handover_set_outage_over(struct page_handover *handover, bool is_over)
+{
+    handover->is_outage_over = is_over;
+}
+
+uint16_t page_handover_get_paged_receivers(const struct page_handover *handover)
+{
+    uint64_t now_ms = daemon_now_ms();
+    uint16_t receivers = 0;
+
+    FOR_ALL(report, handover->reports) {
+        if (now_ms < report->expires_ms) {
+            receivers |= report->receivers;
+        }
+    }
+    return receivers;
+}
+
+uint16_t page_handover_take_new_receivers(struct page_handover *handover)
+{
+    uint16_t receivers = handover->new_receivers;
+
+    handover->new_receivers = 0;
+    return receivers;
+}
+
+uint64_t page_handover_get_reporters(const struct page_handover *handover)
+{
+    uint64_t nodes = 0;
+
+    FOR_EACH_NODE(slot, node, handover->context->table) {
+        bool is_running = node->id == handover->context->self ||
+                          peers_is_connected(members_peers(handover->members), node->id);
+
+        if (is_running && handover->reports[slot].node_id == node->id) {
+            nodes |= 1ull << slot;
+        }
+    }
+    return nodes;
+}
