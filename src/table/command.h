@@ -452,6 +452,7 @@ struct command
             struct delivery_item items[RECEIVERS_MAX];
             uint32_t n_alerts; /* since format 8 */
             const struct alert *alerts; /* those that have begun or ended */
+            uint16_t paged; /* since format 9: the receivers, by slot, that a node has paged while it had no quorum */
         } delivery;
     };
 };

@@ -30,12 +30,14 @@
  *   name the servers that have stopped listening.
  * - The datagrams of flows have a flag for a flow that began in a drain (services.md).
  * - A node's report says whether it lacks the eBPF packet fence.
+ * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).
  */
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */
 #define DRAIN_FLOWS_FORMAT 9 /* Nodes reject a datagram with the flag for `began_in_drain`. */
 #define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
+#define QUORUM_PAGES_FORMAT 9 /* The table does not know whether a node has paged without a quorum. */
 
 /* ------------------------------------------------------------------ format 8 */
 

@@ -237,7 +237,8 @@ static FIELDS(DELIVERY_ITEM,
 static FIELDS(DELIVERY,
     UINT(command, delivery.sender),
     LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM),
-    POINTER(command, delivery.alerts, delivery.n_alerts, ALERTS_MAX, ALERT_FIELDS, .since = 8));
+    POINTER(command, delivery.alerts, delivery.n_alerts, ALERTS_MAX, ALERT_FIELDS, .since = 8),
+    UINT(command, delivery.paged, .since = 9));
 /* clang-format on */
 
 /*

@@ -13,6 +13,9 @@
 #define KIND_SET_SIZE 64
 #define KIND_BIT(kind) (1ull << (kind))
 
+/* A running node would not have paged for a shorter loss of the quorum either. */
+#define UNREPORTED_OUTAGE_MIN_MS 10000
+
 /*
  * Searches the history backwards from the entry before `number`, for an entry about `node` whose kind is in
  * the bit set `kinds`. Returns the entry and stores its number in `*ret_number`, or returns NULL.
@@ -40,6 +43,16 @@ static bool was_node_leaving(const struct table *table, uint64_t number, int nod
     const struct history *last = find_previous_node_event(table, number, node, kinds, &number);
 
     return last != NULL && (last->kind == HISTORY_LEAVE || last->kind == HISTORY_NODE_REMOVE);
+}
+
+bool notice_was_last_fence_planned(const struct table *table, int node)
+{
+    uint64_t number;
+
+    if (find_previous_node_event(table, table->n_history, node, KIND_BIT(HISTORY_FENCE), &number) == NULL) {
+        return false;
+    }
+    return was_node_leaving(table, number, node);
 }
 
 /* Lowers the severity of a HISTORY_FENCE or HISTORY_ADMIT event to info if no failure caused the event. */
@@ -119,28 +132,46 @@ static bool is_alert_of_outage(const struct alert *alert, const struct history *
     return streq(alert->subject, outage->subject) && (alert->ended_ms == 0 || alert->ended_ms >= start_ms);
 }
 
-/*
- * Returns the severity of the event that records a past outage. The outage is over, so nobody needs to be
- * woken. But with basic alarms, a receiver relies on a page for every outage. The table does not know whether
- * a node without a quorum has sent one, and after a power cut none has.
- */
+static bool has_alert_announced_outage(const struct table *table, int receiver, const struct history *outage)
+{
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        if (alert->announced[receiver] != 0 && is_alert_of_outage(alert, outage)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the receiver would otherwise never learn of the outage. After a power cut, no node has
+ * paged, and the receiver may get no warnings. */
+static bool would_miss_outage(const struct table *table, const struct receiver *receiver,
+                              const struct history *outage)
+{
+    if (table->format < QUORUM_PAGES_FORMAT || receiver->severity != SEVERITY_CRITICAL) {
+        return false;
+    }
+    return outage->no_majority && outage->took_ms >= UNREPORTED_OUTAGE_MIN_MS &&
+           receiver->sent_ms < outage->at_ms - outage->took_ms;
+}
+
+/* Returns the severity of the event that records a past outage. The outage is over, so nobody needs to be
+ * woken. But with basic alarms, a receiver relies on a page for every outage. */
 static enum severity get_severity_of_past_outage(const struct table *table, const struct receiver *receiver,
                                                  const struct history *outage)
 {
     const int slot = table_receiver_by_name(table, receiver->name);
+    bool is_basic = table->settings.has_basic_alarms;
 
-    if (!table->settings.has_basic_alarms || slot == SLOT_NONE) {
+    if (slot == SLOT_NONE) {
         return SEVERITY_WARNING;
     }
-    if (outage->no_majority) {
+    if (is_basic && outage->no_majority) {
         return SEVERITY_CRITICAL;
     }
-    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
-        if (alert->announced[slot] != 0 && is_alert_of_outage(alert, outage)) {
-            return SEVERITY_WARNING;
-        }
+    if (!is_basic && !would_miss_outage(table, receiver, outage)) {
+        return SEVERITY_WARNING;
     }
-    return SEVERITY_CRITICAL;
+    return has_alert_announced_outage(table, slot, outage) ? SEVERITY_WARNING : SEVERITY_CRITICAL;
 }
 
 /* Adapts an event to a table that stores alerts. Returns false if an alert reports the same. */

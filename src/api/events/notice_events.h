@@ -88,4 +88,7 @@ void notice_check_if_message_is_due(const struct api_view *view, const struct re
 bool notice_has_test_event(const struct table *table, const struct receiver *receiver, uint64_t from,
                            uint64_t end);
 
+/* Returns whether the node in the slot `node` was last fenced because it shut down or was removed. */
+bool notice_was_last_fence_planned(const struct table *table, int node);
+
 #endif

@@ -235,7 +235,9 @@ static struct present_alert *add_alert_with_severity(struct collector *collector
     }
     struct present_alert *item = &collector->list->items[collector->list->n];
     collector->list->n++;
-    *item = (struct present_alert){.alert = alert, .delay_ms = rule->delay_s * 1000};
+    *item = (struct present_alert){.alert = alert,
+                                   .delay_ms = rule->delay_s * 1000,
+                                   .vip = topic->kind == ALERT_SUBJECT_VIP ? topic->subject : SLOT_NONE};
     return item;
 }
 
@@ -333,6 +335,10 @@ static void collect_outages(struct collector *collector)
             continue;
         }
         bool is_announced = is_open(table, make_outage_key(table, slot));
+        if (collector->list != NULL) {
+            bitset_assign(collector->list->unserved, slot, true);
+            bitset_assign(collector->list->announced, slot, is_announced);
+        }
         if (!is_announced && !served.is_outage) {
             collector->is_outage_undecided = true;
             continue;
@@ -495,10 +501,13 @@ static void collect_objects(struct collector *collector)
 
 /* ---------------------------------------------------------------- Findings */
 
-/* A restart of the daemon is over before the leader fences the node. */
-static bool has_node_failed(const struct node *node)
+/* A restart of the daemon is over before the leader fences the node. A node that starts after a clean
+ * shutdown is still fenced for a moment, and has not failed either. */
+static bool has_node_failed(const struct table *table, int slot)
 {
-    return node->status != NODE_ADMITTED && node->gen != 0;
+    const struct node *node = &table->nodes[slot];
+
+    return node->status != NODE_ADMITTED && node->gen != 0 && !notice_was_last_fence_planned(table, slot);
 }
 
 static void collect_finding(struct collector *collector, const struct listed_finding *problem)
@@ -526,7 +535,7 @@ static void collect_finding(struct collector *collector, const struct listed_fin
         return;
     }
     item->alert.since_ms = finding->since_ms;
-    if (is_node_down && !has_node_failed(&table->nodes[topic.node])) {
+    if (is_node_down && !has_node_failed(table, topic.node)) {
         item->delay_ms = UNFENCED_NODE_DELAY_MS;
     }
 }
@@ -563,6 +572,8 @@ void alert_list_collect(const struct api_call *call, struct alert_list *ret)
     };
 
     ret->n = 0;
+    memset(ret->unserved, 0, sizeof ret->unserved);
+    memset(ret->announced, 0, sizeof ret->announced);
     collect_problems(&collector);
     ret->is_outage_undecided = collector.is_outage_undecided;
 }

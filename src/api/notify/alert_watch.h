@@ -21,9 +21,16 @@ struct alert_watch
     uint32_t n_watched;
     struct watched_alert watched[2 * ALERTS_MAX];
     struct alert_list present;
+    uint64_t
+        inherited[VIPS_MAX / 64]; /* the VIPs that have been down, without an alert, since the first scan */
+
+    /* The caller sets this to the receivers that have an open page about a lost quorum. They get no second
+     * one about an inherited outage. */
+    uint16_t paged_receivers;
 
     /* These members are the result of the last scan. */
-    bool is_outage_undecided; /* A VIP is not served, and may soon get an alert. */
+    bool is_outage_undecided;  /* A VIP is not served, and may soon get an alert. */
+    bool has_inherited_outage; /* The open pages about a lost quorum must stay open. */
     uint32_t n_changes;
     struct alert changes[ALERTS_MAX]; /* for a COMMAND_DELIVERY */
 };

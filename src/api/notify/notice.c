@@ -614,6 +614,7 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     }
     count_vips_by_state(notice);
     notice->is_about_quorum = true;
+    notice->quorum_lost_ms = message->since_ms;
     notice->severity = message->severity;
     notice->over = message->is_over;
     notice->has_warned = message->has_warned;
@@ -657,7 +658,8 @@ static void collect_older_problems(struct notice *notice)
     }
 }
 
-struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver,
+                                         uint64_t reporters)
 {
     struct notice *notice = allocate_notice(view, receiver);
 
@@ -667,7 +669,7 @@ struct notice *notice_compose_repetition(const struct api_view *view, const stru
     if (view->table->format < ALERTS_FORMAT) {
         collect_older_problems(notice);
     } else {
-        notice_collect_open_alerts(notice);
+        notice_collect_open_alerts(notice, reporters);
     }
     if (notice->n_items == 0 && notice->down == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0 &&
         notice->n_quorum_nodes == 0) {

@@ -221,8 +221,20 @@ static const char *make_fingerprint(const struct api_call *call, const struct va
     return api_format(call, "%016jx", (uintmax_t)hash);
 }
 
+/* Returns one alert in Alertmanager's format. */
+static struct value *make_alert_with_times(const struct api_call *call, struct value *labels,
+                                           struct value *annotations, int64_t start_ms, int64_t end_ms,
+                                           bool over)
+{
+    return value_row(call->arena,
+                     "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s, "
+                     "fingerprint %s",
+                     get_alert_status(over), labels, annotations, format_rfc3339_time(call, start_ms),
+                     format_rfc3339_time(call, end_ms), "", make_fingerprint(call, labels));
+}
+
 /*
- * Returns one alert in Alertmanager's format.
+ * Returns an alert of which only one time is known.
  *
  * A resolved alert ends at `at_ms`. Alertmanager ignores an end time that is in the future by its own clock,
  * so the caller may pass an earlier time. A firing alert expires after an hour, or after a day if a later
@@ -234,11 +246,35 @@ static struct value *make_alert(const struct api_call *call, struct value *label
     int64_t lifetime_ms = has_end_event ? 24 * HOUR_MS : HOUR_MS;
     int64_t end_ms = over ? at_ms : call->view->wall_ms + lifetime_ms;
 
-    return value_row(call->arena,
-                     "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s, "
-                     "fingerprint %s",
-                     get_alert_status(over), labels, annotations, format_rfc3339_time(call, at_ms),
-                     format_rfc3339_time(call, end_ms), "", make_fingerprint(call, labels));
+    return make_alert_with_times(call, labels, annotations, at_ms, end_ms, over);
+}
+
+/* When a problem began and ended, as Unix times. */
+struct period
+{
+    int64_t start_ms;
+    int64_t end_ms;
+};
+
+/* Returns the times of a problem in their order, and not in the future, whichever node's clock gave them. */
+static struct period make_period(const struct api_call *call, int64_t since_ms, int64_t ended_ms)
+{
+    int64_t now_ms = call->view->wall_ms;
+    int64_t start_ms = MIN(since_ms, now_ms);
+
+    return (struct period){start_ms, ended_ms != 0 ? MAX(MIN(ended_ms, now_ms), start_ms) : now_ms};
+}
+
+/*
+ * An Alertmanager whose clock is behind ignores an end in its future, if that end falls into the firing
+ * alert's period. It accepts an end in its past, and one at the alert's very start. So the true resolution
+ * follows one of those, which it then replaces. This function returns the period of that first resolution.
+ */
+static struct period make_period_for_slow_clock(const struct api_call *call, struct period period,
+                                                int64_t skew_ms)
+{
+    return (struct period){period.start_ms,
+                           MAX(period.start_ms, MIN(period.end_ms, call->view->wall_ms - skew_ms))};
 }
 
 static struct value *make_quorum_labels(const struct api_call *call, const char *node, enum severity severity)
@@ -248,14 +284,29 @@ static struct value *make_quorum_labels(const struct api_call *call, const char 
 }
 
 static struct value *make_quorum_alert(const struct api_call *call, const struct notice *notice,
-                                       enum severity severity, int64_t skew_ms)
+                                       enum severity severity, struct period period)
 {
     struct value *labels = make_quorum_labels(call, call->daemon->node, severity);
     struct value *annotations = value_row(call->arena, "summary %s, description %s, vips %s?", notice->title,
                                           notice->text.bytes, notice->doubted_vips);
-    int64_t at_ms = call->view->wall_ms - (notice->over ? skew_ms : 0);
 
-    return make_alert(call, labels, annotations, at_ms, notice->over, true);
+    if (notice->over) {
+        return make_alert_with_times(call, labels, annotations, period.start_ms, period.end_ms, true);
+    }
+    return make_alert(call, labels, annotations, period.start_ms, false, true);
+}
+
+static void append_quorum_alert(const struct api_call *call, const struct notice *notice,
+                                enum severity severity, int64_t skew_ms, struct value *alerts)
+{
+    const struct period period = make_period(call, notice->quorum_lost_ms, 0);
+
+    if (notice->over && skew_ms > 0) {
+        value_push(
+            call->arena, alerts,
+            make_quorum_alert(call, notice, severity, make_period_for_slow_clock(call, period, skew_ms)));
+    }
+    value_push(call->arena, alerts, make_quorum_alert(call, notice, severity, period));
 }
 
 static const char *get_subject_label(enum alert_subject kind)
@@ -289,12 +340,11 @@ static struct value *make_labels_of_stored_alert(const struct api_call *call, co
 }
 
 static struct value *make_stored_alert(const struct api_call *call, const struct notice *notice,
-                                       const struct alert *alert, int64_t skew_ms)
+                                       const struct alert *alert, struct period period)
 {
     char text[NOTICE_ITEM_TEXT_SIZE];
     struct buffer summary = buffer_from_array(text, sizeof text);
-    int64_t now_ms = call->view->wall_ms;
-    int64_t at_ms = notice->resolves ? now_ms - skew_ms : MIN(alert->since_ms, now_ms);
+    struct value *labels = make_labels_of_stored_alert(call, alert);
 
     notice_describe_alert(call->table, alert, notice->resolves, &summary);
     struct value *annotations = value_row(call->arena, "summary %s", text);
@@ -302,8 +352,22 @@ static struct value *make_stored_alert(const struct api_call *call, const struct
     if (alert == notice->alerts[0] && alert->severity == SEVERITY_CRITICAL) {
         value_fill(call->arena, annotations, "description %s", notice->text.bytes);
     }
-    return make_alert(call, make_labels_of_stored_alert(call, alert), annotations, at_ms, notice->resolves,
-                      true);
+    if (notice->resolves) {
+        return make_alert_with_times(call, labels, annotations, period.start_ms, period.end_ms, true);
+    }
+    return make_alert(call, labels, annotations, period.start_ms, false, true);
+}
+
+static void append_stored_alert(const struct api_call *call, const struct notice *notice,
+                                const struct alert *alert, int64_t skew_ms, struct value *alerts)
+{
+    const struct period period = make_period(call, alert->since_ms, alert->ended_ms);
+
+    if (notice->resolves && skew_ms > 0) {
+        value_push(call->arena, alerts,
+                   make_stored_alert(call, notice, alert, make_period_for_slow_clock(call, period, skew_ms)));
+    }
+    value_push(call->arena, alerts, make_stored_alert(call, notice, alert, period));
 }
 
 static struct value *make_end_of_node_failure(const struct api_call *call, int node, int64_t skew_ms)
@@ -344,8 +408,8 @@ static bool is_problem_ended_by_later_item(const struct notice *notice, unsigned
 }
 
 /*
- * Returns the notification as an array of Alertmanager alerts. Resolved alerts are dated `skew_ms` before
- * their event, in case Alertmanager's clock is behind.
+ * Returns the notification as an array of Alertmanager alerts. The receiver's clock may be
+ * `skew_ms` behind.
  */
 static struct value *make_alert_list(const struct api_call *call, const struct notice *notice,
                                      int64_t skew_ms)
@@ -354,9 +418,9 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     bool all_held = notice->down == 0;
 
     if (notice->is_about_quorum) {
-        value_push(call->arena, alerts, make_quorum_alert(call, notice, notice->severity, skew_ms));
+        append_quorum_alert(call, notice, notice->severity, skew_ms, alerts);
         if (notice->over && notice->has_warned) {
-            value_push(call->arena, alerts, make_quorum_alert(call, notice, SEVERITY_WARNING, skew_ms));
+            append_quorum_alert(call, notice, SEVERITY_WARNING, skew_ms, alerts);
         }
         return alerts;
     }
@@ -368,7 +432,7 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
         value_push(call->arena, alerts, make_end_of_lost_quorum(call, *node, SEVERITY_WARNING, skew_ms));
     }
     for (unsigned i = 0; i < notice->n_alerts; i++) {
-        value_push(call->arena, alerts, make_stored_alert(call, notice, notice->alerts[i], skew_ms));
+        append_stored_alert(call, notice, notice->alerts[i], skew_ms, alerts);
     }
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];

@@ -49,10 +49,11 @@ struct notice
     char incident[NOTICE_ID_SIZE]; /* the same for a message and its resolution, or "" */
     char title[NOTICE_TITLE_SIZE];
     enum severity severity;
-    bool over;            /* true if all problems that the message reports have ended */
-    bool test;            /* true if the message contains a test event */
-    bool is_about_quorum; /* true if the message only reports the sender's own quorum */
-    bool has_warned;      /* The lost quorum has also been reported with the lower severity. */
+    bool over;              /* true if all problems that the message reports have ended */
+    bool test;              /* true if the message contains a test event */
+    bool is_about_quorum;   /* true if the message only reports the sender's own quorum */
+    int64_t quorum_lost_ms; /* the Unix time at which the sender lost it */
+    bool has_warned;        /* The lost quorum has also been reported with the lower severity. */
     char doubted_vips[NOTICE_ITEM_TEXT_SIZE]; /* the names of the VIPs that may be down for that reason */
     bool resolves;                            /* The message ends its alerts. Otherwise it announces them. */
     uint64_t cleared_nodes; /* A repetition resolves the failures of these nodes, in case any is firing. */
@@ -92,8 +93,10 @@ struct notice *notice_compose_message(const struct api_view *view, const struct 
 void notice_collect_open_problems(struct notice *notice);
 
 /* Composes a message for Alertmanager that repeats the firing alerts. Returns NULL if there is none, or if
- * memory ran out. The caller frees the message. */
-struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
+ * memory ran out. The caller frees the message. The nodes in the set `reporters` resolve their own lost
+ * quorum. */
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver,
+                                         uint64_t reporters);
 
 /* Composes the resolution of one incident whose alerts are no longer in the table. The result is as for
  * notice_compose_message(), and also points to the alerts. */

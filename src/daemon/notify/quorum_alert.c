@@ -34,8 +34,9 @@ struct alert_delivery
     /* These messages may have arrived, and have not been resolved. */
     bool has_warned;
     bool has_paged;
-    enum severity delivered;       /* that of the last message about this loss, or SEVERITY_INFO */
-    uint32_t n_doubted;            /* the value of the alert's `n_doubted` at the last critical message */
+    bool is_page_doubtful;   /* The only page was abandoned, so it must not replace a page of the leader. */
+    enum severity delivered; /* that of the last message about this loss, or SEVERITY_INFO */
+    uint32_t n_doubted;      /* the value of the alert's `n_doubted` at the last critical message */
     uint32_t n_doubted_in_message; /* the same for `message` */
     uint32_t n_pages;              /* the critical messages about this loss */
     struct quorum_message message; /* the one that `child` is delivering */
@@ -59,15 +60,17 @@ struct quorum_alert
     struct storage *storage;
     struct view_source *view;
     struct holder_survey *survey;
+    struct page_handover *handover;
     const char *notify_path;
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
-    uint32_t n_connected;                 /* members */
-    uint64_t returned_ms;                 /* when a member's return last postponed the message, or 0 */
-    bool has_loaded;                      /* The store has been read. */
-    uint64_t stored;                      /* the value of STORE_KEY */
-    uint64_t doubted[VIPS_MAX / 64];      /* the VIPs that may be down now */
+    uint32_t n_connected;            /* members */
+    uint64_t returned_ms;            /* when a member's return last postponed the message, or 0 */
+    bool has_lacked_link;            /* The interface with this node's address was down at the last poll. */
+    bool has_loaded;                 /* The store has been read. */
+    uint64_t stored;                 /* the value of STORE_KEY */
+    uint64_t doubted[VIPS_MAX / 64]; /* the VIPs that may be down now */
     uint64_t ever_doubted[VIPS_MAX / 64]; /* those that have been in `doubted` during this loss */
     uint32_t n_doubted;                   /* the size of `ever_doubted` */
     struct alert_delivery deliveries[RECEIVERS_MAX];
@@ -84,6 +87,7 @@ struct quorum_alert *quorum_alert_new(const struct context *context, const struc
     alert->storage = deps->storage;
     alert->view = deps->view;
     alert->survey = deps->survey;
+    alert->handover = deps->handover;
     alert->notify_path = notify_path;
     return alert;
 }
@@ -147,6 +151,8 @@ static void abandon_announcements(struct quorum_alert *alert)
         if (delivery->child != NULL && !delivery->message.is_over) {
             child_abandon(delivery->child);
             delivery->child = NULL;
+            delivery->is_page_doubtful |=
+                !delivery->has_paged && delivery->message.severity == SEVERITY_CRITICAL;
             note_possible_arrival(delivery);
         }
     }
@@ -174,6 +180,7 @@ static void on_program_ended(void *ud, const struct child_result *result)
     if (delivery->message.is_over) {
         delivery->has_warned = false;
         delivery->has_paged = false;
+        delivery->is_page_doubtful = false;
         delivery->delivered = SEVERITY_INFO;
         delivery->n_pages = 0;
     } else {
@@ -181,6 +188,7 @@ static void on_program_ended(void *ud, const struct child_result *result)
         delivery->delivered = delivery->message.severity;
         delivery->n_doubted = delivery->n_doubted_in_message;
         if (delivery->delivered == SEVERITY_CRITICAL) {
+            delivery->is_page_doubtful = false;
             delivery->n_pages++;
             delivery->next_attempt_ms = daemon_now_ms() + UPDATE_INTERVAL_MS;
         }
@@ -327,12 +335,27 @@ static struct alert_delivery *find_idle_delivery(struct quorum_alert *alert, con
     return receiver->name[0] != '\0' ? delivery : NULL;
 }
 
+static uint16_t find_paged_receivers(const struct quorum_alert *alert)
+{
+    uint16_t receivers = 0;
+
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        if (alert->deliveries[slot].has_paged && !alert->deliveries[slot].is_page_doubtful) {
+            receivers |= (uint16_t)(1u << slot);
+        }
+    }
+    return receivers;
+}
+
 static void send_next_resolution(struct quorum_alert *alert)
 {
+    uint16_t paged = find_paged_receivers(alert);
+    uint16_t kept_open = page_handover_report_pages(alert->handover, paged) ? paged : 0;
+
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
         struct alert_delivery *delivery = find_idle_delivery(alert, alert->context->table, slot);
 
-        if (delivery == NULL) {
+        if (delivery == NULL || has_bit(kept_open, slot)) {
             continue;
         }
         if (!delivery->message.is_over || !awaits_resolution(delivery)) {
@@ -379,6 +402,13 @@ static void send_next_announcement(struct quorum_alert *alert, const struct tabl
     }
 }
 
+static bool is_cluster_link_up(const struct context *context)
+{
+    const char *dev = context_find_interface_with_address(context, &context->config->listen.addr);
+
+    return dev[0] == '\0' || netlink_is_up(context->netlink, dev);
+}
+
 static uint32_t count_connected_members(const struct quorum_alert *alert, const struct table *table)
 {
     uint32_t n_connected = 0;
@@ -391,13 +421,17 @@ static uint32_t count_connected_members(const struct quorum_alert *alert, const 
     return n_connected;
 }
 
-/* Returns whether a member has just connected again, so that the quorum may be about to return. */
+/* Returns whether a member has just connected again, or the link to the members is up again, so that the
+ * quorum may be about to return. */
 static bool awaits_returning_member(struct quorum_alert *alert, const struct table *table, uint64_t now_ms)
 {
     uint32_t n_connected = count_connected_members(alert, table);
     bool may_wait = alert->returned_ms == 0 || now_ms >= alert->returned_ms + RETURN_INTERVAL_MS;
+    bool has_link = is_cluster_link_up(alert->context);
+    bool has_link_returned = has_link && alert->has_lacked_link;
 
-    if (n_connected > alert->n_connected && may_wait) {
+    alert->has_lacked_link = !has_link;
+    if ((n_connected > alert->n_connected || has_link_returned) && may_wait) {
         alert->returned_ms = now_ms;
         abandon_announcements(alert);
     }
@@ -454,6 +488,38 @@ void quorum_alert_resolve_before_leaving(struct quorum_alert *alert)
     store_open_alerts(alert);
 }
 
+static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
+{
+    alert->lost_ms = now_ms;
+    alert->n_connected = UINT32_MAX;
+    alert->has_lacked_link = false;
+    page_handover_reset(alert->handover);
+    if (find_paged_receivers(alert) != 0) {
+        return; /* The page about the previous loss is still open, and covers this one. */
+    }
+    alert->lost_wall_ms = daemon_wall_ms();
+    memset(alert->ever_doubted, 0, sizeof alert->ever_doubted);
+    alert->n_doubted = 0;
+}
+
+/* Returns whether no interface with an address has a carrier. A message would then wait for the cable. */
+static bool is_host_unplugged(const struct context *context)
+{
+    const struct mirror *mirror = netlink_mirror(context->netlink);
+
+    if (is_cluster_link_up(context)) {
+        return false;
+    }
+    FOR_ADDRESSES(address, mirror) {
+        const struct mirror_link *link = mirror_link(mirror, address->ifindex);
+
+        if (address->global_scope && !address->marked && link != NULL && link->up) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void quorum_alert_poll(struct quorum_alert *alert)
 {
     const struct context *context = alert->context;
@@ -475,11 +541,11 @@ void quorum_alert_poll(struct quorum_alert *alert)
     } else if (core_leader(context->core) != 0) {
         alert->lost_ms = 0; /* The leader reports what is wrong with this node. */
     } else if (alert->lost_ms == 0) {
+        begin_loss(alert, now_ms);
+    } else if (is_host_unplugged(context)) {
+        /* The node learns nothing of the VIPs now, so it asks for them again before it sends anything. */
         alert->lost_ms = now_ms;
-        alert->lost_wall_ms = daemon_wall_ms();
-        alert->n_connected = UINT32_MAX;
-        memset(alert->ever_doubted, 0, sizeof alert->ever_doubted);
-        alert->n_doubted = 0;
+        abandon_announcements(alert);
     } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
         announce_loss(alert, now_ms);
     }

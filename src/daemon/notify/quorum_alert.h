@@ -5,6 +5,7 @@
  * the first one, and no log can record it, so the node's own store notes which receivers await the second. */
 
 #include "daemon/notify/holder_survey.h"
+#include "daemon/notify/page_handover.h"
 #include "daemon/view/view.h"
 
 struct quorum_alert;
@@ -15,6 +16,7 @@ struct quorum_alert_deps
     struct storage *storage;
     struct view_source *view;
     struct holder_survey *survey;
+    struct page_handover *handover;
 };
 
 /* `notify_path` is the path of vipd-notify, and must outlive the module. */

@@ -177,6 +177,11 @@ void apply_delivery_progress(const struct apply *apply)
         alerts_update(&apply->table->alerts, alert);
         apply->table->alerts.changed = apply->index;
     }
+    FOR_BITS(slot, apply->command->delivery.paged) {
+        if (slot < RECEIVERS_MAX && apply->table->receivers[slot].name[0] != '\0') {
+            apply->table->receivers[slot].sent_ms = apply->command->at_ms;
+        }
+    }
     FOR_FIRST(item, apply->command->delivery.items, apply->command->delivery.n_items) {
         int slot = table_receiver_by_name(apply->table, item->name);
 

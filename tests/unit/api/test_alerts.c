@@ -285,6 +285,77 @@ static void test_unannounced_outage_pages_only_if_alarms_are_basic(void **state)
     }
 }
 
+static void test_power_cut_reaches_a_receiver_of_only_critical_messages(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    record_past_outage(story, true);
+    assert_matches(receive_after(story, "", &first),
+                   "critical firing: no quorum from *VIP web was not held*");
+    assert_matches(receive_after(story, "", &first), "critical resolved: *");
+
+    story_tell(story, "wait 30s");
+    story_commit(story, &(struct command){.type = COMMAND_DELIVERY, .delivery.paged = 1});
+    record_past_outage(story, true);
+    assert_string_equal(receive_after(story, "", &first), ""); /* A node has paged during this one. */
+}
+
+static void test_open_page_about_the_quorum_covers_the_rest_of_the_outage(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    story->watch->paged_receivers = 1;
+    assert_string_equal(receive_after(story, "limit c web; kill bc; wait 5s; start b; wait 60s", &first), "");
+    assert_true(story->watch->has_inherited_outage);
+    assert_matches(receive_after(story, "wait 40s", &first), "critical firing: DOWN: *");
+    assert_false(story->watch->has_inherited_outage);
+}
+
+static void test_open_page_about_the_quorum_hides_no_later_outage(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    story->watch->paged_receivers = 1;
+    assert_string_equal(receive_after(story, "kill bc; wait 5s; start bc; wait 10s", &first), "");
+    assert_false(story->watch->has_inherited_outage);
+    assert_matches(receive_after(story, "limit c web; kill c; wait 10s", &first), "critical firing: DOWN: *");
+}
+
+static void test_node_that_starts_after_a_clean_stop_has_not_failed(void **state)
+{
+    struct story *story = *state;
+
+    story_tell(story, "stop c; wait 10s");
+    /* The node has reported its return, but its heartbeats do not arrive yet. */
+    story->cluster->table->nodes[2].leaving = false;
+    assert_string_equal(receive_after(story, "drop_udp_from c; wait 5s", &first), "");
+    assert_matches(receive_after(story, "wait 120s", &first), "warning firing: node c failed*");
+}
+
+static void test_alertmanager_gets_the_true_times_of_a_short_outage(void **state)
+{
+    struct story *story = *state;
+    const struct table *table = story->cluster->table;
+    struct buffer json = buffer_from_array(second.json, sizeof second.json);
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    assert_matches(receive_after(story, "limit c web; kill c; wait 10s", &first), "critical firing: *");
+    story_tell(story, "limit abc web; wait 3s");
+    assert_true(story_begin_message(story));
+    const struct api_view view = cluster_view(story->cluster);
+    AUTO_FREE struct notice *notice = notice_compose_message(&view, &table->receivers[0]);
+    notice_write_json(notice, true, &json);
+
+    const char *start = FORMAT_TEMP("*:%s.???Z", CLOCK_TEXT(notice->alerts[0]->since_ms, "%S"));
+    const char *end = FORMAT_TEMP("*:%s.???Z", CLOCK_TEXT(notice->alerts[0]->ended_ms, "%S"));
+    assert_string_not_equal(start, end);
+    assert_matches(second.json, FORMAT_TEMP("*startsAt%s\", \"endsAt%s*startsAt%s\", \"endsAt%s*", start,
+                                            start, start, end));
+}
+
 static void test_announced_outage_pages_once_if_alarms_are_basic(void **state)
 {
     struct story *story = *state;
@@ -436,6 +507,11 @@ int main(void)
         STORY_TEST(test_weighted_check_that_fails_everywhere_is_an_outage),
         STORY_TEST(test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic),
         STORY_TEST(test_unannounced_outage_pages_only_if_alarms_are_basic),
+        STORY_TEST(test_power_cut_reaches_a_receiver_of_only_critical_messages),
+        STORY_TEST(test_open_page_about_the_quorum_covers_the_rest_of_the_outage),
+        STORY_TEST(test_open_page_about_the_quorum_hides_no_later_outage),
+        STORY_TEST(test_node_that_starts_after_a_clean_stop_has_not_failed),
+        STORY_TEST(test_alertmanager_gets_the_true_times_of_a_short_outage),
         STORY_TEST(test_announced_outage_pages_once_if_alarms_are_basic),
         STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
         STORY_TEST(test_alerts_of_a_removed_node_do_not_end_as_a_repair),

@@ -714,7 +714,7 @@ static unsigned count_alerts_after(struct table *table, enum history_kind kind, 
     table->history[(table->n_history - 1) % HISTORY_MAX].number = table->n_events++;
     const struct receiver receiver = {.name = "ops", .severity = SEVERITY_WARNING, .told = table->n_history};
     const struct api_view view = {.table = table};
-    AUTO_FREE struct notice *notice = notice_compose_repetition(&view, &receiver);
+    AUTO_FREE struct notice *notice = notice_compose_repetition(&view, &receiver, 0);
 
     return notice != NULL ? notice->n_items : 0;
 }

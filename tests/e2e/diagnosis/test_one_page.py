@@ -1,0 +1,65 @@
+"""Tests that an outage without a quorum pages once, and that a pulled cable alone pages nobody."""
+
+import json
+
+import pytest
+
+import control
+from cluster import CALM, Cluster, wait_until
+from pairs import Pair
+from receivers import WEB, run_inbox
+from stories import DaemonStage
+from waits import after, eventually, stays
+
+
+def add_pager(cluster):
+    cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+    index = cluster["a"].vipctl("status")["index"]
+    wait_until(lambda: all(control.ask(node.control, "daemon")["index"] >= index for node in cluster), "all have stored the receiver")
+
+
+def list_messages(received):
+    messages = [json.loads(row["body"]) for row in received("http", "/pager")]
+    return [f"{message['status']} {message['alerts'][0]['labels']['alertname']}" for message in messages]
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("leader", ["a", "b"])
+def test_the_page_about_a_lost_quorum_stays_open_until_the_vip_is_served(leader):
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        a, b, c = cluster
+        cluster.add_vip(cluster.vip4(0), "--name", "db", "--nodes", "c")
+        add_pager(cluster)
+        b.kill()
+        c.kill()
+        eventually(lambda: list_messages(received), ["firing VipdNoQuorum"])
+        b.start()
+        wait_until(lambda: a.vipctl_raw("leader", "transfer", leader, "--wait").returncode == 0, "the quorum is back")
+        stays(lambda: list_messages(received), ["firing VipdNoQuorum"], until=after(15))
+        c.start()
+        eventually(lambda: list_messages(received), ["firing VipdNoQuorum", "resolved VipdNoQuorum"])
+        stays(lambda: list_messages(received), ["firing VipdNoQuorum", "resolved VipdNoQuorum"], until=after(8))
+
+
+@pytest.mark.release
+def test_a_power_cut_is_reported_to_a_receiver_of_only_critical_messages():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        cluster.add_vip(cluster.vip4(0), "--name", "db")
+        add_pager(cluster)
+        DaemonStage(cluster).play("cut_power abc; wait 15; boot abc")
+        eventually(lambda: list_messages(received), ["firing VipdOutage", "resolved VipdVipDown"])
+
+
+@pytest.mark.release
+def test_a_node_whose_cable_was_out_sends_nothing():
+    with Pair("none") as pair:
+        _, b = pair.form()
+        pair.add_vip(pair.vip4(0), "--nodes", "a")
+        with run_inbox(pair) as received:
+            add_pager(pair)
+            stage = DaemonStage(pair)
+            stage.play("unplug b")
+            stays(lambda: list_messages(received), [], until=after(16))
+            stage.play("plug b")
+            stays(lambda: list_messages(received), [], until=after(12))
+            stays(lambda: "notify" in b.log_text(), False, until=after(1))
