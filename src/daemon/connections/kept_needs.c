@@ -9,6 +9,7 @@
 #include "base/heap.h"
 #include "io/net/conntrack.h"
 #include "io/net/listeners.h"
+#include "io/net/own_sockets.h"
 
 struct departed_vip
 {
@@ -29,6 +30,13 @@ struct node_address
     int8_t node;
 };
 
+/* A connection of one of this host's programs, to which SNAT has given a VIP as its source. */
+struct translated_connection
+{
+    struct connection connection; /* It comes first, so that it is the key of a search. */
+    const struct departed_vip *vip;
+};
+
 struct kept_needs
 {
     struct topology topology;
@@ -45,6 +53,9 @@ struct kept_needs
     struct host_rules host_rules;
     uint32_t n_borrowed;
     struct addr *borrowed; /* the addresses of other hosts from which a transparent proxy connects */
+    uint32_t n_translated;
+    struct translated_connection *translated;
+    struct own_ports own_ports; /* They are read only if a connection is translated. */
     struct connection_list doomed;
 
     /* These are the results of a pass. */
@@ -247,6 +258,20 @@ static void examine_socket_of_vip(struct kept_needs *needs, const struct departe
     }
 }
 
+/* An entry outlives its socket, and no server needs the daemon's own connections, such as a check's. So an
+ * entry counts only once the socket of another program has been found for it. */
+static void examine_translated_socket(struct kept_needs *needs, const struct connection *connection)
+{
+    if (needs->n_translated == 0 || bitset_test(needs->own_ports.is_used, connection->local.port)) {
+        return;
+    }
+    const struct translated_connection *found =
+        bsearch(connection, needs->translated, needs->n_translated, sizeof *found, connections_compare);
+    if (found != NULL) {
+        record_source(needs, found->vip);
+    }
+}
+
 static void examine_socket(void *ud, const struct connection *connection, bool is_connecting)
 {
     struct kept_needs *needs = ud;
@@ -256,6 +281,7 @@ static void examine_socket(void *ud, const struct connection *connection, bool i
         examine_socket_of_vip(needs, vip, connection, is_connecting);
         return;
     }
+    examine_translated_socket(needs, connection);
     if (route_finder_look_up(needs->finder, NULL, &connection->local.addr).is_local ||
         topology_is_behind_this_host(&needs->topology, needs->finder, &connection->remote.addr)) {
         return;
@@ -278,9 +304,33 @@ static void examine_translation(void *ud, const struct conntrack_connection *ent
     if (leads_to_daemon(needs, &entry->original.destination)) {
         return;
     }
-    if (topology_is_behind_this_host(&needs->topology, needs->finder, source)) {
-        record_source(needs, vip);
+    if (!topology_is_behind_this_host(&needs->topology, needs->finder, source)) {
+        return;
     }
+    bool has_socket_here = route_finder_look_up(needs->finder, NULL, source).is_local;
+    if (!has_socket_here || needs->n_translated == CONNECTIONS_MAX ||
+        !HEAP_GROW(needs->translated, needs->n_translated)) {
+        record_source(needs, vip);
+        return;
+    }
+    needs->translated[needs->n_translated++] = (struct translated_connection){
+        .connection = {.local = entry->original.source, .remote = entry->original.destination}, .vip = vip};
+}
+
+/* The daemon's ports are read after the entries and before the sockets. A socket of the daemon that has an
+ * entry and is listed later is then sure to be among them. */
+static int examine_translations(struct kept_needs *needs)
+{
+    if (conntrack_is_empty()) {
+        return 0;
+    }
+    int err = conntrack_for_each_open_connection(examine_translation, needs);
+    if (err < 0 || needs->n_translated == 0) {
+        return err;
+    }
+    qsort(needs->translated, needs->n_translated, sizeof *needs->translated, connections_compare);
+    own_sockets_read_ports(&needs->own_ports);
+    return 0;
 }
 
 static int examine_host(struct kept_needs *needs)
@@ -294,11 +344,11 @@ static int examine_host(struct kept_needs *needs)
         return err;
     }
     needs->ephemeral_ports = connections_read_ephemeral_ports();
-    err = connections_for_each_open(examine_socket, needs);
+    err = examine_translations(needs);
     if (err < 0) {
         return err;
     }
-    return conntrack_is_empty() ? 0 : conntrack_for_each_open_connection(examine_translation, needs);
+    return connections_for_each_open(examine_socket, needs);
 }
 
 static void free_pass(struct kept_needs *needs)
@@ -307,6 +357,9 @@ static void free_pass(struct kept_needs *needs)
     free(needs->borrowed);
     needs->borrowed = NULL;
     needs->n_borrowed = 0;
+    free(needs->translated);
+    needs->translated = NULL;
+    needs->n_translated = 0;
     free(needs->doomed.items);
     needs->doomed = (struct connection_list){0};
 }
