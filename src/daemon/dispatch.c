@@ -507,6 +507,19 @@ static void poll_arbiter_trials(struct dispatcher *dispatcher)
     core_set_rejected_gateway(dispatcher->core, gateway_trial_get_rejected(modules->gateway_trial));
 }
 
+/* A stop also waits until the new owners know the port forwards, to whose clients they send tickle ACKs. */
+static void update_kept_count(struct dispatcher *dispatcher)
+{
+    const struct modules *modules = dispatcher->modules;
+    struct kept_count count = keeper_get_count(modules->keeper);
+
+    if (dispatcher->context->phase == PHASE_SHUTTING_DOWN) {
+        count.is_incomplete |= move_cleanup_will_list_forwards(modules->move_cleanup);
+        count.is_incomplete |= socket_sync_owes_entries(modules->socket_sync);
+    }
+    core_set_kept_count(dispatcher->core, count);
+}
+
 static void poll_modules(struct dispatcher *dispatcher)
 {
     const struct modules *modules = dispatcher->modules;
@@ -521,8 +534,8 @@ static void poll_modules(struct dispatcher *dispatcher)
         gateway_group_poll(modules->gateway_group);
         poll_arbiter_trials(dispatcher);
         keeper_poll(modules->keeper);
-        core_set_kept_count(dispatcher->core, keeper_get_count(modules->keeper));
         move_cleanup_poll(modules->move_cleanup);
+        update_kept_count(dispatcher);
         health_poll(modules->health);
         refused_clients_poll(modules->refused_clients);
         blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);

@@ -63,6 +63,24 @@ static void assume_vips_of_earlier_process(struct move_cleanup *cleanup)
     }
 }
 
+static bool has_listed_forwards(const struct table *table, const struct vip *vip)
+{
+    return stateless_applies_to_vip(table, vip) && !vip_is_everywhere(vip) && !vip->settings.no_reset;
+}
+
+bool move_cleanup_will_list_forwards(const struct move_cleanup *cleanup)
+{
+    const struct table *table = cleanup->context->table;
+
+    FOR_USED_VIPS(slot, vip, table) {
+        if (bitset_test(cleanup->was_here, slot) && vip->owner != SLOT_NONE &&
+            has_listed_forwards(table, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void reset_clients(struct move_cleanup *cleanup, int slot)
 {
     const struct table *table = cleanup->context->table;
@@ -71,7 +89,7 @@ static void reset_clients(struct move_cleanup *cleanup, int slot)
     if (!keeper_is_in_charge(cleanup->keeper, slot)) {
         resets_queue_departed(cleanup->resets, slot);
     }
-    if (stateless_applies_to_vip(table, vip) && !vip_is_everywhere(vip)) {
+    if (has_listed_forwards(table, vip)) {
         socket_table_add_port_forwards(cleanup->sockets, slot);
     }
 }

@@ -22,4 +22,7 @@ void move_cleanup_record_arrival(struct move_cleanup *cleanup, int slot);
 /* Finds the VIPs that have gone to other nodes, and starts the cleanup for them and for the arrivals. */
 void move_cleanup_poll(struct move_cleanup *cleanup);
 
+/* Returns whether the port forwards of a VIP will be listed once this module has seen it leave. */
+bool move_cleanup_will_list_forwards(const struct move_cleanup *cleanup);
+
 #endif

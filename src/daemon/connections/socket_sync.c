@@ -108,6 +108,21 @@ static void send_updates(struct socket_sync *sync, int node)
     sync_sessions_send(sync->sessions, node, bytes, len);
 }
 
+static bool has_unsent_entries(const struct socket_sync *sync)
+{
+    FOR_BITS(node, sync->receivers) {
+        if (sync->sending[node].n_unsent > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool socket_sync_owes_entries(const struct socket_sync *sync)
+{
+    return socket_table_owes_scan(sync->table) || has_unsent_entries(sync);
+}
+
 static void run_send_tick(void *ud)
 {
     struct socket_sync *sync = ud;
@@ -128,11 +143,8 @@ static void run_send_tick(void *ud)
             sync_sessions_query(sync->sessions, node);
         }
     }
-    FOR_BITS(node, sync->receivers) {
-        if (sync->sending[node].n_unsent > 0) {
-            timer_start(&sync->timer, run_send_tick, TICK_MS);
-            return;
-        }
+    if (has_unsent_entries(sync)) {
+        timer_start(&sync->timer, run_send_tick, TICK_MS);
     }
 }
 

@@ -27,6 +27,9 @@ void socket_sync_close(struct socket_sync *sync);
 /* Starts the scans if this node has got a VIP. Call it in each iteration of the loop. */
 void socket_sync_poll(struct socket_sync *sync);
 
+/* Returns whether this node has yet to list or send connections that another node waits for. */
+bool socket_sync_owes_entries(const struct socket_sync *sync);
+
 /* Sends the whole table again to a node that has connected, because it may have restarted. */
 void socket_sync_on_peer_connected(struct socket_sync *sync, uint64_t id);
 

@@ -702,6 +702,11 @@ void socket_table_add_port_forwards(struct socket_table *table, int slot)
     }
 }
 
+bool socket_table_owes_scan(const struct socket_table *table)
+{
+    return table->is_scan_urgent || (job_is_pending(&table->scan.job) && table->scan.n_unkept_addrs > 0);
+}
+
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking)
 {
     if (table->tracking[slot] == tracking) {

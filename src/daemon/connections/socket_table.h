@@ -62,6 +62,9 @@ bool socket_table_is_source(const struct socket_table *table, int slot);
  * kept. They have no socket to reset, so their clients depend on the holder's tickle ACKs. */
 void socket_table_add_port_forwards(struct socket_table *table, int slot);
 
+/* Returns whether a scan that another node waits for is due or running. */
+bool socket_table_owes_scan(const struct socket_table *table);
+
 /* These functions set and return how the connections of the VIP in that slot are listed. */
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking);
 enum socket_tracking socket_table_get_tracking(const struct socket_table *table, int slot);

@@ -4,6 +4,7 @@ test_drawn_moves.py combines such setups at random."""
 
 import contextlib
 import errno
+import signal
 import socket
 import time
 
@@ -167,6 +168,22 @@ def test_the_clients_of_a_container_are_reset_if_the_vip_keeps_nothing(site, lim
     expect_reset(pairs)
 
 
+@pytest.mark.parametrize("limit", ["route", pytest.param("drain-timeout", marks=pytest.mark.release)])
+def test_a_clean_stop_resets_all_clients_if_the_vip_keeps_nothing(site, limit):
+    a = site.cluster["a"]
+    container = publish_container(site, a)
+    if limit == "drain-timeout":
+        a.vipctl("settings", "set", "drain-timeout=0s")
+    site.add_vips()
+    if limit == "route":
+        add_routes_to_vips(site)
+    pairs = site.connect(a) + site.connect(container, [VIP4], count=3, port=FORWARDED_PORT)
+    exchange(pairs)
+    a.signal(signal.SIGTERM)
+    assert a.process.wait(PATIENCE_S) == 0
+    expect_reset(pairs)
+
+
 @pytest.mark.parametrize("has_firewall", [pytest.param(False, marks=pytest.mark.release), True])
 def test_a_client_on_the_new_owner_is_reset_if_its_server_is_a_container(site, has_firewall):
     a, b, _ = site.cluster
@@ -315,6 +332,29 @@ def test_a_probe_that_snat_gives_the_vip_as_its_source_does_not_end_the_keeping(
     close(ending)
     site.wait_until_kept(a, len(pairs))  # A scan has seen the probe by now.
     exchange(pairs)
+
+
+def test_snat_to_the_vip_ends_the_keeping_for_a_proxy_but_not_for_a_check(site):
+    a, b, _ = site.cluster
+    listen(site, site.cluster.watcher)
+    site.add_vips()
+    pairs, ending = site.connect(a, [VIP4]), site.connect(a, [VIP4])
+    site.move(b)
+    site.wait_until_kept(a, len(pairs + ending))
+    load_rules(a, "postrouting", f"ip daddr {LAN_HOST4} snat ip to {VIP4}")
+    b.vipctl("check", "add", "uplink", "--tcp", f"{LAN_HOST4}:{PORT}", "--every", "1s", "--weight", "1")
+    site.set_vips("--require", "uplink")
+
+    def count_translated_checks():
+        return len(a.exec("conntrack", "-L", "-p", "tcp", "-d", LAN_HOST4, "--reply-dst", VIP4).stdout.splitlines())
+
+    wait_until(lambda: count_translated_checks() >= 2, "one check has ended, and another has begun", every=0.1)
+    close(ending)
+    wait_until(lambda: site.count_kept(a) != len(pairs + ending), "a scan has seen the checks", every=0.1)
+    exchange(pairs)
+
+    connect_to_backend(site, a, a.ip4)
+    expect_reset(pairs)
 
 
 @pytest.mark.release
