@@ -95,7 +95,7 @@ struct keeper
 
 static void update_vips(void *ud);
 
-static void schedule_update(struct keeper *keeper)
+static void keeper_schedule_update(struct keeper *keeper)
 {
     uint64_t now_ms = daemon_now_ms();
 
@@ -104,7 +104,7 @@ static void schedule_update(struct keeper *keeper)
 }
 
 /* Records when a condition began, and returns for how long it has been true. */
-static uint64_t measure_duration_ms(uint64_t *since_ms, bool is_true, uint64_t now_ms)
+static uint64_t keeper_measure_duration_ms(uint64_t *since_ms, bool is_true, uint64_t now_ms)
 {
     if (!is_true) {
         *since_ms = 0;
@@ -142,7 +142,7 @@ static bool shares_link_with_owner(const struct context *context, const struct v
 }
 
 /* Finds out which routes this node may lose with a group, and whether it has just lost some. */
-static void survey_table(struct keeper *keeper)
+static void keeper_survey_table(struct keeper *keeper)
 {
     const struct context *context = keeper->context;
     int self = context_own_slot(context);
@@ -162,7 +162,7 @@ static void survey_table(struct keeper *keeper)
     }
 }
 
-static bool has_limit(const struct keeper *keeper, int slot)
+static bool keeper_has_limit(const struct keeper *keeper, int slot)
 {
     const struct table *table = keeper->context->table;
 
@@ -188,7 +188,7 @@ bool keeper_will_keep(struct keeper *keeper, int slot)
     if (!keeper_is_in_charge(keeper, slot) || !shares_link_with_owner(context, &context->table->vips[slot])) {
         return false;
     }
-    survey_table(keeper);
+    keeper_survey_table(keeper);
     const struct departure_facts facts = collect_departure_facts(keeper, slot);
     return keep_find_reason_to_end(&facts) == NULL;
 }
@@ -196,7 +196,7 @@ bool keeper_will_keep(struct keeper *keeper, int slot)
 /* ---------------------------------------------------------------- A VIP's entry in the fence, and its route
  */
 
-static void update_fence_entry(struct keeper *keeper, int slot)
+static void keeper_update_fence_entry(struct keeper *keeper, int slot)
 {
     struct fence *fence = packet_fence_get_ebpf(keeper->deps.fence);
     struct kept_vip *kept = &keeper->vips[slot];
@@ -268,7 +268,7 @@ static int run_request(struct keeper *keeper, const struct kept_vip *kept, int (
 }
 
 /* Adds the VIP's local route with its bypass, or deletes the local route. Returns what run_request() does. */
-static int request_route(struct keeper *keeper, struct kept_vip *kept, bool is_wanted)
+static int keeper_request_route(struct keeper *keeper, struct kept_vip *kept, bool is_wanted)
 {
     int err = run_request(keeper, kept, is_wanted ? run_route_addition : run_route_deletion);
 
@@ -281,7 +281,7 @@ static int request_route(struct keeper *keeper, struct kept_vip *kept, bool is_w
     return err;
 }
 
-static void remove_route(struct keeper *keeper, struct kept_vip *kept)
+static void keeper_remove_route(struct keeper *keeper, struct kept_vip *kept)
 {
     if (kept->route == ROUTE_ABSENT) {
         return;
@@ -290,11 +290,11 @@ static void remove_route(struct keeper *keeper, struct kept_vip *kept)
         kept->route = ROUTE_ABSENT; /* An interim route has replaced it. */
         return;
     }
-    (void)request_route(keeper, kept, false); /* After a failure, the next update tries again. */
+    (void)keeper_request_route(keeper, kept, false); /* After a failure, the next update tries again. */
 }
 
 /* After a failure, the next update tries again. */
-static void remove_bypass(struct keeper *keeper, struct kept_vip *kept)
+static void keeper_remove_bypass(struct keeper *keeper, struct kept_vip *kept)
 {
     if (kept->bypass_ifindex != 0 && run_request(keeper, kept, run_bypass_deletion) == 0) {
         kept->bypass_ifindex = 0;
@@ -307,7 +307,7 @@ static enum socket_tracking choose_tracking(const struct keeper *keeper, int slo
 {
     switch (keeper->vips[slot].state) {
     case STATE_HOLDING:
-        return has_limit(keeper, slot) ? TRACKING_ORDINARY : TRACKING_HELD;
+        return keeper_has_limit(keeper, slot) ? TRACKING_ORDINARY : TRACKING_HELD;
     case STATE_KEEPING:
         return TRACKING_DEPARTED;
     case STATE_IDLE:
@@ -349,13 +349,13 @@ static void enter_state(struct keeper *keeper, int slot, enum keeper_state state
     tickles_schedule_acks(keeper->deps.tickles);
 }
 
-static void extend_grace(struct keeper *keeper, int slot, uint64_t duration_ms)
+static void keeper_extend_grace(struct keeper *keeper, int slot, uint64_t duration_ms)
 {
     struct kept_vip *kept = &keeper->vips[slot];
 
     kept->grace_end_ms = MAX(daemon_now_ms() + duration_ms, kept->grace_end_ms);
-    update_fence_entry(keeper, slot);
-    schedule_update(keeper);
+    keeper_update_fence_entry(keeper, slot);
+    keeper_schedule_update(keeper);
 }
 
 void keeper_prepare_vip(struct keeper *keeper, int slot)
@@ -367,7 +367,7 @@ void keeper_prepare_vip(struct keeper *keeper, int slot)
     if (!keeper_is_in_charge(keeper, slot) || is_slot_reused) {
         return;
     }
-    survey_table(keeper);
+    keeper_survey_table(keeper);
     if (kept->state != STATE_HOLDING) {
         enter_state(keeper, slot, STATE_HOLDING);
     }
@@ -378,15 +378,15 @@ void keeper_prepare_vip(struct keeper *keeper, int slot)
         .is_owner = context_owns_vip(keeper->context, vip),
         .has_moved_for_fault = keeping_has_moved_for_fault(keeper->context->table, vip),
         .was_owner_running = reason_is_planned(vip->reason) || vip->reason == REASON_HEALTH,
-        .has_limit = has_limit(keeper, slot),
+        .has_limit = keeper_has_limit(keeper, slot),
     };
     uint64_t grace_ms = keep_choose_grace_ms(&facts);
     if (grace_ms > 0) {
-        extend_grace(keeper, slot, grace_ms);
+        keeper_extend_grace(keeper, slot, grace_ms);
         return;
     }
-    update_fence_entry(keeper, slot);
-    schedule_update(keeper);
+    keeper_update_fence_entry(keeper, slot);
+    keeper_schedule_update(keeper);
 }
 
 static void begin_resetting(struct keeper *keeper, int slot, const char *why)
@@ -422,7 +422,7 @@ static void update_idle_vip(struct keeper *keeper, int slot)
         enter_state(keeper, slot, STATE_HOLDING);
         keeper->vips[slot].may_have_sockets = true;
         if (!keeper->has_started) {
-            extend_grace(keeper, slot, KEEP_GRACE_MS); /* The keepers have yet to send their tables. */
+            keeper_extend_grace(keeper, slot, KEEP_GRACE_MS); /* The keepers have yet to send their tables. */
         }
         return;
     }
@@ -459,9 +459,9 @@ static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         end_grace(keeper, kept);
         tickles_schedule_acks(keeper->deps.tickles);
     }
-    remove_bypass(keeper, kept);
+    keeper_remove_bypass(keeper, kept);
     if (now_ms >= kept->since_ms + ROUTE_OVERLAP_MS) {
-        remove_route(keeper, kept);
+        keeper_remove_route(keeper, kept);
     }
 }
 
@@ -487,7 +487,7 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     facts.lacks_owner_at_shutdown = vip->owner == SLOT_NONE && context->phase == PHASE_SHUTTING_DOWN;
     facts.has_lease = core_is_leased(context->core, daemon_now());
     bool is_unable = !facts.has_lease || !shares_link_with_owner(context, vip);
-    facts.unable_ms = measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms);
+    facts.unable_ms = keeper_measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms);
     facts.has_drain_timed_out = has_drain_timed_out(keeper, kept, now_ms);
     facts.is_source = socket_table_is_source(keeper->deps.sockets, slot);
     facts.is_empty = socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED &&
@@ -506,7 +506,7 @@ static void add_route(struct keeper *keeper, int slot)
     if (kept->bypass_ifindex == 0) {
         return; /* The node gives up unless the interface returns within the grace. */
     }
-    int err = request_route(keeper, kept, true);
+    int err = keeper_request_route(keeper, kept, true);
     if (err < 0 && !requester_is_overdue_or_busy(err)) {
         log_write(LOG_KEEPING_FAILED, "what=route vip=%s error=\"%s\"",
                   keeper->context->table->vips[slot].name, strerror(-err));
@@ -558,11 +558,11 @@ static void update_resetting_vip(struct keeper *keeper, int slot)
     if (kept->may_have_sockets && !resets_are_done(keeper->deps.resets)) {
         return;
     }
-    remove_route(keeper, kept);
+    keeper_remove_route(keeper, kept);
     if (kept->route != ROUTE_ABSENT) {
         return;
     }
-    remove_bypass(keeper, kept);
+    keeper_remove_bypass(keeper, kept);
     if (kept->bypass_ifindex == 0) {
         kept->may_have_sockets = false;
         enter_state(keeper, slot, STATE_IDLE);
@@ -570,7 +570,7 @@ static void update_resetting_vip(struct keeper *keeper, int slot)
 }
 
 /* Returns whether the VIP's state has changed. */
-static bool advance_vip(struct keeper *keeper, int slot, uint64_t now_ms)
+static bool keeper_advance_vip(struct keeper *keeper, int slot, uint64_t now_ms)
 {
     enum keeper_state state = keeper->vips[slot].state;
 
@@ -606,7 +606,7 @@ static void update_lost_nodes(struct keeper *keeper, uint64_t now_ms)
         if (!is_absent && keeper->absent_since_ms[node] != 0) {
             keeper->returned_ms[node] = now_ms;
         }
-        if (measure_duration_ms(&keeper->absent_since_ms[node], is_absent, now_ms) >= KEEP_GRACE_MS) {
+        if (keeper_measure_duration_ms(&keeper->absent_since_ms[node], is_absent, now_ms) >= KEEP_GRACE_MS) {
             lost_nodes |= UINT64_C(1) << node;
         }
     }
@@ -685,19 +685,20 @@ static void update_vips(void *ud)
     }
     bool is_draining =
         context->phase == PHASE_SHUTTING_DOWN || (self != SLOT_NONE && context->table->nodes[self].draining);
-    (void)measure_duration_ms(&keeper->draining_since_ms, is_draining, now_ms); /* Its start is needed. */
+    (void)keeper_measure_duration_ms(&keeper->draining_since_ms, is_draining,
+                                     now_ms); /* Its start is needed. */
     update_lost_nodes(keeper, now_ms);
-    survey_table(keeper);
+    keeper_survey_table(keeper);
     keeper->n_route_requests = 0;
     keeper->count = (struct kept_count){.n_timed_out = is_draining ? keeper->count.n_timed_out : 0};
     keeper->holds_any = false;
     keeper->keeps_any = false;
     keeper->awaits_removal = false;
     for (int slot = 0; slot < MAX(context->table->vips_end, keeper->vips_end); slot++) {
-        if (advance_vip(keeper, slot, now_ms)) {
-            (void)advance_vip(keeper, slot, now_ms); /* A further change waits for the next update. */
+        if (keeper_advance_vip(keeper, slot, now_ms)) {
+            (void)keeper_advance_vip(keeper, slot, now_ms); /* A further change waits for the next update. */
         }
-        update_fence_entry(keeper, slot);
+        keeper_update_fence_entry(keeper, slot);
         needs_tick |= add_to_summary(keeper, slot);
     }
     keeper->has_started = true;
@@ -739,13 +740,13 @@ static void begin_grace_for_second_holder(struct keeper *keeper)
         return;
     }
     keeper->second_holder_time = suspected_at;
-    survey_table(keeper);
+    keeper_survey_table(keeper);
     for (int slot = 0; slot < keeper->vips_end; slot++) {
         const struct vip *vip = &context->table->vips[slot];
 
         if (keeper->vips[slot].state == STATE_HOLDING && context_owns_vip(context, vip) &&
-            !has_limit(keeper, slot)) {
-            extend_grace(keeper, slot, KEEP_PLANNED_GRACE_MS);
+            !keeper_has_limit(keeper, slot)) {
+            keeper_extend_grace(keeper, slot, KEEP_PLANNED_GRACE_MS);
         }
     }
 }
@@ -780,7 +781,7 @@ void keeper_poll(struct keeper *keeper)
         kept_entries_schedule_update(keeper->entries); /* A node's MAC address may have changed. */
     }
     if (daemon_now_ms() < keeper->paused_until_ms) {
-        schedule_update(keeper);
+        keeper_schedule_update(keeper);
         return;
     }
     update_vips(keeper);
@@ -841,7 +842,7 @@ static bool find_path(void *ud, int node, int slot, struct fence_kept_path *ret_
 
 static void on_kernel_changed(void *ud)
 {
-    schedule_update(ud);
+    keeper_schedule_update(ud);
 }
 
 static void on_sockets_scanned(void *ud)
@@ -850,7 +851,7 @@ static void on_sockets_scanned(void *ud)
 
     if (keeper->keeps_any) {
         kept_entries_schedule_update(keeper->entries);
-        schedule_update(keeper);
+        keeper_schedule_update(keeper);
     }
 }
 
@@ -893,7 +894,7 @@ static void on_remote_entry_changed(void *ud, const struct connection *kept)
         return;
     }
     if (keeper->vips[slot].grace_end_ms < daemon_now_ms() + GRACE_AFTER_UPDATE_MS) {
-        extend_grace(keeper, slot, 2 * (uint64_t)GRACE_AFTER_UPDATE_MS);
+        keeper_extend_grace(keeper, slot, 2 * (uint64_t)GRACE_AFTER_UPDATE_MS);
     }
 }
 
@@ -907,7 +908,7 @@ static void on_remote_table_cleared(void *ud, int node)
     }
     for (int slot = 0; slot < keeper->vips_end; slot++) {
         if (keeper->vips[slot].state == STATE_HOLDING && kept_entries_include_vip(keeper->entries, slot)) {
-            extend_grace(keeper, slot, KEEP_GRACE_MS);
+            keeper_extend_grace(keeper, slot, KEEP_GRACE_MS);
         }
     }
     kept_entries_schedule_update(keeper->entries);

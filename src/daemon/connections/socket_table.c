@@ -263,7 +263,7 @@ static void reset_omitted_connections(struct scan_job *scan)
     connections_reset_except(scan->kept_addrs, scan->n_kept_addrs, &scan->added, &result);
 }
 
-static void run_scan_job(void *data)
+static void socket_scan_run(void *data)
 {
     struct scan_job *scan = data;
     uint64_t begin_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
@@ -559,7 +559,7 @@ static void log_abandoned_connections(const struct kept_needs *needs)
     }
 }
 
-static void apply_scan_results(struct socket_table *table)
+static void socket_table_apply_scan(struct socket_table *table)
 {
     struct scan_job *scan = &table->scan;
 
@@ -633,7 +633,7 @@ static void finish_socket_scan(void *ud)
     struct scan_job *scan = &table->scan;
 
     if (scan->has_listed) {
-        apply_scan_results(table);
+        socket_table_apply_scan(table);
     }
     free(scan->added.items);
     scan->added = (struct connection_list){0};
@@ -754,7 +754,7 @@ struct socket_table *socket_table_new(const struct context *context, const struc
     table->ops = ops;
     table->ud = ud;
     table->scan.job =
-        (struct job){.work = run_scan_job, .data = &table->scan, .done = finish_socket_scan, .ud = table};
+        (struct job){.work = socket_scan_run, .data = &table->scan, .done = finish_socket_scan, .ud = table};
     table->scan.entries = table->entries;
     table->scan.needs = kept_needs_new();
     timer_init(&table->timer, context, table);
