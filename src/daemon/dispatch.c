@@ -149,6 +149,9 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
     case ACT_LEASE:
         kernel_set_lease(modules->kernel, action->lease_end);
         break;
+    case ACT_SUCCESSORS:
+        kernel_update_vips_without_successor(modules->kernel);
+        break;
     case ACT_LINK_DEADLINE:
         kernel_set_link_deadline(modules->kernel, action->link.deadline, action->link.have_vips_changed);
         break;

@@ -34,6 +34,7 @@ enum action_type
     ACT_YIELD,         /* another branch wins, which is in the epoch `number`: save the configuration, cut the log, and end */
     ACT_LOG,           /* tell people */
     ACT_LINK_DEADLINE, /* let the kernel pass the VIPs of core_holds_by_link(), and no others, until link.deadline */
+    ACT_SUCCESSORS, /* the result of core_outlasts_hang() has changed for some VIP */
     ACT_EXIT,          /* orderly shutdown is complete */
 };
 

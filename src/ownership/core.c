@@ -4,6 +4,7 @@
 #include "ownership/holder/link_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
+#include "ownership/holder/successor.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
 #include "ownership/lease/long_lease.h"
@@ -284,6 +285,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         request_change(core, event, actions);
         return;
     case EV_FOREIGN:
+        successor_record_frame(core, event);
         address_conflict_handle_claim(core, event, actions);
         return;
     case EV_PROBE:
@@ -396,6 +398,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     } else {
         step_all_parts(core, event, now, actions);
     }
+    successor_step(core, now, actions);
     core->deadline = actions->deadline;
     core->latest = actions->latest;
     core->more = actions->more;

@@ -505,6 +505,9 @@ struct core
     struct /* successor.c */
     {
         uint64_t lacking[BIT_WORDS]; /* the held stateless VIPs that no other node could take over */
+        time_ns seen_until[NODES_MAX]; /* until when a member's frame on a VIP's link shows that it runs */
+        time_ns scan_at;
+        uint32_t n_present; /* the agent's value at the last scan */
     } successor;
 
     struct /* hook.c */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/probe_mark.h"
 #include "wire/checksum.h"
 
 #define ETH_HEADER 14u
@@ -32,11 +33,6 @@
 #define ND_OVERRIDE 0x20u
 #define ND_HOP_LIMIT 255u
 
-/* Other hosts ignore the target hardware address of an ARP request, and the flow label of a solicitation. */
-#define ARP_TARGET_MAC_OFFSET 18u
-#define LAST_RESORT_FLOW_LABEL 1u
-
-static const uint8_t last_resort_mac[ARP_ND_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 static const uint8_t all_nodes[16] = {0xff, 0x02, [15] = 0x01};
 static const uint8_t solicited_node[13] = {0xff, 0x02, [11] = 0x01, [12] = 0xff};
 static const uint8_t unspecified[16];
@@ -44,6 +40,11 @@ static const uint8_t unspecified[16];
 static unsigned get16(const uint8_t *at)
 {
     return (unsigned)at[0] << 8 | at[1];
+}
+
+static uint32_t get32(const uint8_t *at)
+{
+    return (uint32_t)get16(at) << 16 | get16(at + 2);
 }
 
 static void put16(uint8_t *at, unsigned value)
@@ -80,8 +81,9 @@ static int parse_arp(const uint8_t *arp, size_t size, struct arp_nd *message)
     memcpy(message->mac, arp + 8, ARP_ND_MAC_SIZE);
     message->sender = address_of(4, arp + 14);
     message->target = address_of(4, arp + 24);
-    message->is_last_resort = operation == ARP_REQUEST && message->sender.family == 0 &&
-                              memcmp(arp + ARP_TARGET_MAC_OFFSET, last_resort_mac, ARP_ND_MAC_SIZE) == 0;
+    if (operation == ARP_REQUEST && message->sender.family == 0 && size >= ARP_SIZE + 4) {
+        message->is_last_resort = get32(arp + ARP_SIZE) == PROBE_MARK_PADDING_OF_LAST_RESORT;
+    }
     return 0;
 }
 
@@ -136,7 +138,7 @@ static int parse_nd_body(const uint8_t *ip, const uint8_t *nd, size_t size, stru
     if (solicitation) {
         bool duplicate_detection = message->sender.family == 0;
         bool to_group = memcmp(destination, solicited_node, sizeof(solicited_node)) == 0;
-        message->is_last_resort = duplicate_detection && get16(ip + 2) == LAST_RESORT_FLOW_LABEL;
+        message->is_last_resort = duplicate_detection && (get32(ip) & PROBE_MARK_LABEL_MASK) == PROBE_MARK_LABEL_OF_LAST_RESORT;
         return duplicate_detection && (option || !to_group) ? -EBADMSG : 0;
     }
     message->router = (nd[4] & ND_ROUTER) != 0;
@@ -299,11 +301,13 @@ size_t arp_nd_build_question(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[AR
     return size;
 }
 
-void arp_nd_mark_as_last_resort(uint8_t frame[ARP_ND_FRAME_MAX])
+void arp_nd_mark_probe(uint8_t frame[ARP_ND_FRAME_MAX], bool is_last_resort)
 {
-    if (get16(frame + 12) == ETHERTYPE_ARP) {
-        memcpy(frame + ETH_HEADER + ARP_TARGET_MAC_OFFSET, last_resort_mac, ARP_ND_MAC_SIZE);
-    } else {
-        put16(frame + ETH_HEADER + 2, LAST_RESORT_FLOW_LABEL);
+    if (get16(frame + 12) != ETHERTYPE_ARP) {
+        put16(frame + ETH_HEADER + 2, is_last_resort ? PROBE_MARK_LABEL_OF_LAST_RESORT : PROBE_MARK_LABEL);
+        return;
     }
+    uint32_t mark = is_last_resort ? PROBE_MARK_PADDING_OF_LAST_RESORT : PROBE_MARK_PADDING;
+    put16(frame + ETH_HEADER + ARP_SIZE, mark >> 16);
+    put16(frame + ETH_HEADER + ARP_SIZE + 2, mark & UINT16_MAX);
 }

@@ -28,7 +28,7 @@ struct arp_nd
     struct addr sender; /* ARP sender protocol address, IPv6 source; family 0 where unspecified (a probe, DAD) */
     struct addr target; /* ARP target protocol address, ND target */
     bool router, solicited, override; /* of an NA */
-    bool is_last_resort; /* It is a probe with the mark of arp_nd_mark_as_last_resort(). */
+    bool is_last_resort; /* It is a probe that arp_nd_mark_probe() has marked in that way. */
 };
 
 /* Positive outcome of arp_nd_parse: a frame of another kind. */
@@ -57,9 +57,9 @@ size_t arp_nd_build_arp(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_
  * whoever answers learns; or, where from->family is 0, from nobody: an ARP probe (RFC 5227 1.1), duplicate address detection (RFC 4862 5.4.2). */
 size_t arp_nd_build_question(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *from, const struct addr *of);
 
-/* Marks a frame of arp_nd_build_question() as coming from a node that cannot serve the address, and would take it only if no
- * other node does. The mark does not change how a kernel answers. */
-void arp_nd_mark_as_last_resort(uint8_t frame[ARP_ND_FRAME_MAX]);
+/* Marks a frame of arp_nd_build_question() as a node's probe of a VIP (base/probe_mark.h). `is_last_resort` says that the node cannot serve the VIP,
+ * and would take it only if no other node does. */
+void arp_nd_mark_probe(uint8_t frame[ARP_ND_FRAME_MAX], bool is_last_resort);
 
 /* Unsolicited neighbour advertisement to all nodes (RFC 4861 7.2.6): override set, target link-layer option, sent from
  * the address itself. addr must be IPv6. router: whether the host forwards IPv6 on that link (a host that says no would

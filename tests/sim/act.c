@@ -260,6 +260,8 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
     case ACT_LEASE:
         lease(node, action);
         break;
+    case ACT_SUCCESSORS: /* The simulated kernel silences every holder that hangs. */
+        break;
     case ACT_LINK_DEADLINE:
         kernel_set_link_deadline(node, action->link.deadline);
         break;

@@ -282,7 +282,8 @@ static const struct command table[] = {
         "up        The node is running and is not drained.\n"
         "draining  Its VIPs are moving to other nodes.\n"
         "drained   It holds no VIPs. Until vipctl undrain, it gets one only if a planned\n"
-        "          move away from it is undone.\n"
+        "          move away from it is undone, or if no other node can serve a\n"
+        "          stateless VIP.\n"
         "fenced    Its heartbeats stopped, so its lease is not renewed and its VIPs fail\n"
         "          over. The host is not powered off: this is not STONITH.\n"
         "down      It is unreachable, or the cluster has not readmitted it yet.\n"
@@ -409,7 +410,8 @@ static const struct command table[] = {
     {
         "drain", "NODE", NODES, "Move all VIPs off a node for maintenance",
         "The node's VIPs move to other nodes, and if it is the leader, another node becomes the leader.\n"
-        "No VIP is placed there until you run undrain, but a move that fails is undone. The command is\n"
+        "No VIP is placed there until you run undrain, but a move that fails is undone, and a stateless VIP\n"
+        "returns if no other node can serve it. The command is\n"
         "refused (exit code 3) if one of the VIPs has no other node on which it works. With --force, that VIP\n"
         "stays on the node, or moves to a node where it may not work; --dry-run shows which.\n"
         "With --wait, it also waits for the open connections of stateless VIPs, for at most drain-timeout.",

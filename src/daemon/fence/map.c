@@ -102,6 +102,11 @@ static void give_back_told(struct fence_map *map, size_t n)
     pages_give_back(map->told, n * sizeof map->told[0]);
 }
 
+static bool is_alone(const struct fence_map *map, int slot)
+{
+    return map->stored == NULL && packet_fence_get_ebpf(map->fence) != NULL && core_outlasts_hang(map->context->core, slot);
+}
+
 /* Under its lease the host speaks as those VIPs that the table gives to this node, and as what it has yet to let go of; not as others,
  * whoever may have put their addresses there. Nor as those whose interface is down: Linux would answer for them by another one. */
 static enum fence_here may_speak(const struct fence_map *map, int self, int slot, bool any_down)
@@ -116,7 +121,8 @@ static enum fence_here may_speak(const struct fence_map *map, int self, int slot
     if (!may) {
         return FENCE_HERE_NOT;
     }
-    return (vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE) | (is_by_link ? FENCE_HERE_BY_LINK : 0);
+    return (vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE) | (is_by_link ? FENCE_HERE_BY_LINK : 0) |
+           (is_alone(map, slot) ? FENCE_HERE_ALONE : 0);
 }
 
 static bool needs_vip_links(const struct fence_map *map)
@@ -148,8 +154,12 @@ void fence_map_update_senders(struct fence_map *map)
     FOR_FIRST(link, report->links, report->n_links) {
         any_down |= !link->up;
     }
-    int last = core_holds_any_by_link(map->context->core) ? FENCE_HERE_VMAC | FENCE_HERE_BY_LINK : FENCE_HERE_VMAC;
-    for (int here = FENCE_HERE_NOT; here <= last; here++) {
+    uint64_t values = 0; /* the set of values that must be written */
+    FOR_USED_VIPS(slot, vip, get_table(map)) {
+        enum fence_here here = may_speak(map, self, slot, any_down);
+        values |= (uint64_t)(map->here[slot] != (int)here) << here;
+    }
+    FOR_BITS(here, values) {
         size_t n = 0;
         FOR_USED_VIPS(slot, vip, get_table(map)) {
             if (map->here[slot] != here && (int)may_speak(map, self, slot, any_down) == here) {

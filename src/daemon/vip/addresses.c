@@ -16,6 +16,9 @@
 #define RENEWALS_PER_LIFETIME 3
 #define LIFETIME_MIN_S 3
 #define LIFETIME_MARGIN_S 2
+/** A stateless VIP that no other node could take over stays up this long while vipd hangs. */
+#define ALONE_LIFETIME_S 300
+#define ALONE_ROUNDS 3         /* A whole round of renewals ends before the third one begins. */
 #define VIPS_PER_LIFETIME_S 80 /* The lifetime grows by one second for this many VIPs in the table. */
 
 /*
@@ -43,6 +46,8 @@ struct addresses
     int next_renewed_slot; /* The next batch of renewals begins at this VIP. */
     /* The addresses that were added or renewed in the current round need their next renewal this soon. */
     uint64_t shortest_interval_ms;
+    /* No address has ALONE_LIFETIME_S any more when this many rounds of renewals have begun. */
+    int alone_rounds_left;
     struct netlink_item batch[BATCH_MAX];
     /* The core may start another batch while it gets the results of this one. */
     struct netlink_item background_batch[INTERIM_BATCH_MAX];
@@ -328,6 +333,36 @@ static uint32_t grant_lifetime_s(struct addresses *addresses)
     return lifetime_s;
 }
 
+/* Does the same for addresses that must outlast a hang of the daemon, and keeps the fence open for them. */
+static uint32_t grant_alone_lifetime_s(struct addresses *addresses)
+{
+    struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
+    uint32_t lifetime_s = MAX(grant_lifetime_s(addresses), ALONE_LIFETIME_S);
+    time_ns now = daemon_now();
+
+    addresses->alone_rounds_left = ALONE_ROUNDS;
+    fence_set_lifetime(fence, now + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
+    fence_set_alone_deadline(fence, now + (uint64_t)ALONE_LIFETIME_S * 1000 * MS);
+    return lifetime_s;
+}
+
+/* Tells the fence when the long lifetimes have been replaced, because it treats an address as local until it
+ * has expired. */
+static void count_round_of_renewals(struct addresses *addresses)
+{
+    struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
+
+    if (addresses->alone_rounds_left == 0 || fence == NULL) {
+        return;
+    }
+    addresses->alone_rounds_left--;
+    if (addresses->alone_rounds_left == 0) {
+        uint64_t lifetime_s = (uint64_t)compute_lifetime_s(addresses) + LIFETIME_MARGIN_S;
+        fence_set_alone_deadline(fence, 0);
+        fence_replace_lifetime(fence, daemon_now() + lifetime_s * 1000 * MS);
+    }
+}
+
 static void renew_next_batch(void *ud);
 
 static void on_batch_renewed(void *ud)
@@ -349,6 +384,7 @@ static int collect_renewals(struct addresses *addresses)
 {
     const struct context *context = addresses->context;
     time_ns now = daemon_now();
+    bool has_ebpf = packet_fence_get_ebpf(addresses->deps.fence) != NULL;
     int slot = addresses->next_renewed_slot;
     int n = 0;
 
@@ -360,7 +396,10 @@ static int collect_renewals(struct addresses *addresses)
         const struct vip *vip = &context->table->vips[slot];
         if (vip->used && core_link_for(context->core, slot) && core_may_hold(context->core, slot, now) &&
             context_host_has_vip(context, vip)) {
-            addresses->batch[n++].address = vip->address;
+            bool is_alone = has_ebpf && core_outlasts_hang(context->core, slot);
+            addresses->batch[n].address = vip->address;
+            addresses->batch[n].renewal_s = is_alone ? grant_alone_lifetime_s(addresses) : 0;
+            n++;
         }
     }
     addresses->next_renewed_slot = slot < context->table->vips_end ? slot : 0;
@@ -377,6 +416,7 @@ static void renew_next_batch(void *ud)
 
     if (addresses->next_renewed_slot == 0) {
         addresses->shortest_interval_ms = UINT64_MAX;
+        count_round_of_renewals(addresses);
         addresses->ops->renewal_begins(addresses->ud);
     }
     int n = collect_renewals(addresses);

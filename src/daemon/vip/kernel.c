@@ -143,6 +143,15 @@ void kernel_set_lease(struct kernel *kernel, time_ns end)
     kernel_replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
 
+void kernel_update_vips_without_successor(struct kernel *kernel)
+{
+    if (context_is_stopping(kernel->context)) {
+        return;
+    }
+    fence_map_update_senders(kernel->deps.map);
+    addresses_renew_soon(kernel->deps.addresses);
+}
+
 void kernel_set_link_deadline(struct kernel *kernel, time_ns deadline, bool have_vips_changed)
 {
     packet_fence_set_link_deadline(kernel->deps.fence, deadline);

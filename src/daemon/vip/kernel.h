@@ -85,6 +85,9 @@ void kernel_close(struct kernel *kernel);
 /* Executes ACT_LEASE: stores the end of the lease for the packet fence. */
 void kernel_set_lease(struct kernel *kernel, time_ns end);
 
+/* Executes ACT_SUCCESSORS. */
+void kernel_update_vips_without_successor(struct kernel *kernel);
+
 /* Executes ACT_LINK_DEADLINE: tells the packet fence which stateless VIPs pass without a lease, and until
  * when. */
 void kernel_set_link_deadline(struct kernel *kernel, time_ns deadline, bool have_vips_changed);

@@ -10,6 +10,7 @@
  *   out   ARP of any kind whose sender is a VIP, neighbour advertisements of a VIP, and packets from a VIP, but for what came in as such
  *
  * A stateless VIP that the host holds by the link's decision has a deadline of its own, and passes until then (rule S2).
+ * One that no other node could take over has a much later deadline (alone.bpf.h).
  *
  * Once the daemon is gone and the address of a stateless VIP has expired, that VIP is not filtered at all (is_abandoned()).
  *
@@ -334,6 +335,8 @@ static __always_inline int unreadable(const struct work *work)
     return drop(FENCE_DROP_UNREADABLE);
 }
 
+#include "io/fence/alone.bpf.h"
+
 static __always_inline int arp(struct __sk_buff *skb, struct work *work, __u32 offset, enum direction direction)
 {
     __be32 sender, target;
@@ -352,6 +355,7 @@ static __always_inline int arp(struct __sk_buff *skb, struct work *work, __u32 o
         }
         return TC_ACT_UNSPEC;
     }
+    alone_watch_arp(skb, work, offset, sender, target);
     /* Sender and target alike: another host's announcement in the request form (RFC 5227, 3). */
     if (work->arp.op != bpf_htons(ARP_REQUEST) || sender == target) {
         return TC_ACT_UNSPEC;
@@ -396,6 +400,9 @@ static __always_inline int icmpv6(struct __sk_buff *skb, struct work *work, __u3
 {
     if (bpf_skb_load_bytes(skb, offset, &work->type, sizeof(work->type)) != 0) {
         return TC_ACT_UNSPEC; /* nothing behind the header: not a message */
+    }
+    if (direction == IN) {
+        alone_watch_icmpv6(skb, work, offset);
     }
     if (work->type != (direction == IN ? ND_SOLICITATION : ND_ADVERTISEMENT)) {
         return TC_ACT_UNSPEC;

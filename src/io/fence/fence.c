@@ -330,6 +330,11 @@ void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns)
     __atomic_store_n(&fence->lease[FENCE_LEASE_LINK_END], fence->sealed ? 0 : end_boottime_ns, __ATOMIC_RELEASE);
 }
 
+void fence_set_alone_deadline(struct fence *fence, uint64_t end_boottime_ns)
+{
+    __atomic_store_n(&fence->lease[FENCE_LEASE_ALONE_END], fence->sealed ? 0 : end_boottime_ns, __ATOMIC_RELEASE);
+}
+
 void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns)
 {
     __atomic_store_n(&fence->lease[FENCE_LEASE_DAEMON_END], end_boottime_ns, __ATOMIC_RELEASE);
@@ -348,11 +353,16 @@ void fence_allow_downgrade(struct fence *fence, bool allows)
     store_yield_time(fence);
 }
 
+void fence_replace_lifetime(struct fence *fence, uint64_t end_boottime_ns)
+{
+    __atomic_store_n(fence->lifetime, end_boottime_ns, __ATOMIC_RELEASE);
+    store_yield_time(fence);
+}
+
 void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns)
 {
     if (end_boottime_ns > __atomic_load_n(fence->lifetime, __ATOMIC_ACQUIRE)) {
-        __atomic_store_n(fence->lifetime, end_boottime_ns, __ATOMIC_RELEASE);
-        store_yield_time(fence);
+        fence_replace_lifetime(fence, end_boottime_ns);
     }
 }
 
@@ -378,6 +388,7 @@ void fence_seal(struct fence *fence)
 {
     fence->sealed = true;
     fence_set_link_deadline(fence, 0);
+    fence_set_alone_deadline(fence, 0);
     fence_set_lease(fence, 0);
 }
 

@@ -137,6 +137,8 @@ uint64_t fence_digest_address(const struct addr *addr);
 
 /* When those that expire are gone; it only grows. */
 void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns);
+/* Does the same, but may set an earlier time than before. All addresses must have been renewed with a shorter lifetime. */
+void fence_replace_lifetime(struct fence *fence, uint64_t end_boottime_ns);
 
 /* The end of the lease, nanoseconds of CLOCK_BOOTTIME; 0 closes the gate. One store to memory: no system call, no
  * failure. It may go back. */
@@ -145,6 +147,8 @@ uint64_t fence_lease(const struct fence *fence);
 
 /* Sets until when the VIPs with FENCE_HERE_BY_LINK pass without a lease, in the same way. */
 void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns);
+/* Does the same for the VIPs with FENCE_HERE_ALONE. */
+void fence_set_alone_deadline(struct fence *fence, uint64_t end_boottime_ns);
 
 /* Replaces the set of stateless VIPs. After the daemon's deadline, the fence ignores those whose addresses have expired. Returns 0 or -errno. */
 NODISCARD int fence_replace_stateless_vips(struct fence *fence, const struct addr *vips, size_t n);

@@ -22,19 +22,27 @@ struct
     __type(value, __u64);
 } lease SEC(".maps");
 
-/* Returns whether the host holds a VIP by the link's decision, and the deadline for such VIPs has not passed.
- * `here` is the VIP's value in the set, or NULL. The deadline is read before the clock. */
-static __always_inline bool is_open_by_link(const __u8 *here)
+/* The deadline is read before the clock. */
+static __always_inline bool is_before_deadline(__u32 key)
 {
-    const __u32 key = FENCE_LEASE_LINK_END;
-
-    if (!here || !(*here & FENCE_HERE_BY_LINK)) {
-        return false;
-    }
     volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
     if (!end) {
         return false;
     }
     __u64 until = *end;
     return bpf_ktime_get_boot_ns() < until;
+}
+
+/* Returns whether a stateless VIP passes without a lease, because the host holds it by the link's decision or
+ * without a successor, and the deadline for such VIPs has not passed. `here` is the VIP's value in the set,
+ * or NULL. */
+static __always_inline bool is_open_by_link(const __u8 *here)
+{
+    if (!here) {
+        return false;
+    }
+    if ((*here & FENCE_HERE_BY_LINK) && is_before_deadline(FENCE_LEASE_LINK_END)) {
+        return true;
+    }
+    return (*here & FENCE_HERE_ALONE) && is_before_deadline(FENCE_LEASE_ALONE_END);
 }

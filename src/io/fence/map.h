@@ -25,6 +25,7 @@ enum fence_here
     FENCE_HERE,
     FENCE_HERE_VMAC, /* and answers ARP with a virtual MAC address alone */
     FENCE_HERE_BY_LINK = 4, /* This flag is added to the two values above. The VIP then also passes until FENCE_LEASE_LINK_END. */
+    FENCE_HERE_ALONE = 8,   /* With this flag, it also passes until FENCE_LEASE_ALONE_END. */
 };
 
 /* What the daemon stores without a system call: keys of the map `lease`. */
@@ -41,6 +42,7 @@ enum fence_lease
     FENCE_LEASE_HAS_PORT_RULES, /* 1 if the map `ports` has entries (ports_map.h) */
     FENCE_LEASE_N_WATCHED, /* the number of entries in the map `watched` (watched_map.h) */
     FENCE_LEASE_DAEMON_END, /* CLOCK_BOOTTIME in ns: from then on, the daemon counts as gone */
+    FENCE_LEASE_ALONE_END, /* CLOCK_BOOTTIME in ns: the deadline of the stateless VIPs without a successor (alone.bpf.h) */
     FENCE_LEASE_N
 };
 

@@ -251,8 +251,8 @@ bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, 
     FOR_FIRST(item, items, MIN(n, NETLINK_RENEW_MAX)) {
         const struct mirror_address *entry = mirror_find(&nl->mirror, &item->address.addr);
         if (entry && entry->marked) {
-            nl->renewal.requests[nl->renewal.n] =
-                (struct rtsock_request){.act = RTSOCK_RENEW, .address = *entry, .valid_s = valid_s};
+            nl->renewal.requests[nl->renewal.n] = (struct rtsock_request){
+                .act = RTSOCK_RENEW, .address = *entry, .valid_s = MAX(valid_s, item->renewal_s)};
             nl->renewal.n++;
         }
     }

@@ -20,6 +20,13 @@
 #define PROBES_PER_TURN 256
 #define PROBES_BEFORE_GIVING_BACK 256 /* Fewer probes touch too little memory to be worth a system call. */
 
+enum mark
+{
+    MARK_NONE,
+    MARK_CAN_SERVE,
+    MARK_LAST_RESORT,
+};
+
 struct item
 {
     bool active, queued;
@@ -56,7 +63,7 @@ static void append(struct probe *probe, uint16_t key)
     probe->items[key].queued = true;
 }
 
-static bool send_question(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from, bool is_last_resort)
+static bool send_question(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from, enum mark mark)
 {
     struct device_address device;
     uint8_t frame[ARP_ND_FRAME_MAX];
@@ -68,8 +75,8 @@ static bool send_question(const struct probe *probe, const char *dev, const stru
         return true;
     }
     size_t size = arp_nd_build_question(frame, device.mac, from, addr);
-    if (is_last_resort) {
-        arp_nd_mark_as_last_resort(frame);
+    if (mark != MARK_NONE) {
+        arp_nd_mark_probe(frame, mark == MARK_LAST_RESORT);
     }
     (void)arp_budget_charge(probe->budget, uv_now(probe->handles.loop));
     return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
@@ -82,7 +89,8 @@ static void go_on(struct probe *probe, uint16_t key)
         item->active = false;
     } else if (item->left > 0) {
         item->left--;
-        if (send_question(probe, item->dev, &item->addr, &item->from, probe->ops.is_last_resort(probe->ud, key))) {
+        enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
+        if (send_question(probe, item->dev, &item->addr, &item->from, mark)) {
             item->sent = true;
         }
         item->due_ms = uv_now(probe->handles.loop) + item->interval_ms;
@@ -144,7 +152,7 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
 
 bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from)
 {
-    return send_question(probe, dev, addr, from, false);
+    return send_question(probe, dev, addr, from, MARK_NONE);
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud)

@@ -17,7 +17,7 @@ struct probe_ops
     /* Asked before each question: whether the answer still matters. A no ends the probe without a word. Must not call
      * probe_ functions. */
     bool (*wanted)(void *ud, uint16_t key);
-    /* Returns whether the next question gets the mark of arp_nd_mark_as_last_resort(). It must not call probe_ functions. */
+    /* Returns whether the next question is marked as that of a last resort (arp_nd_mark_probe()). It must not call probe_ functions. */
     bool (*is_last_resort)(void *ud, uint16_t key);
     /* The last interval is over. failed: not one frame went out. May call probe_ functions. */
     void (*over)(void *ud, uint16_t key, uint64_t token, bool failed);

@@ -2,6 +2,7 @@
 without any command, and the exclusive VIP beside them must never have two holders. Node a owns all VIPs at first."""
 
 import contextlib
+import json
 
 import pytest
 
@@ -20,6 +21,7 @@ STATELESS = ("10.77.1.1", "fd77::1:1")
 EXCLUSIVE = "10.77.1.9"
 SERVER = "10.99.9.9"  # A check passes on the nodes that have this address.
 DECISION_S = 8  # A lease of the timing CALM ends within this time, and the last candidate has had its turn.
+ALONE_LIFETIME_MIN_S = 200
 LAST_TURN_S = 3  # The last candidate has its turn within this time after the first one.
 
 
@@ -85,6 +87,21 @@ class Outage(DaemonStage):
         stays(self.list_answering_nodes, [[], []], until=after(DECISION_S), every=0.1)
 
     @verb
+    def expect_alone(self, name):
+        """The node has found that it has no successor, and has given its addresses the long lifetime."""
+
+        def list_lifetimes():
+            links = json.loads(ip("-n", self.network[name].netns, "-json", "address").stdout)
+            return [row["valid_life_time"] for link in links for row in link["addr_info"] if row["local"] in STATELESS]
+
+        eventually(list_lifetimes, lambda lifetimes: len(lifetimes) == len(STATELESS) and min(lifetimes) > ALONE_LIFETIME_MIN_S)
+
+    @verb
+    def expect_lasting_service(self, name):
+        stays(lambda: [self.network[name].has(address) for address in STATELESS], [True, True], until=after(DECISION_S), every=0.1)
+        self.expect_served(name)
+
+    @verb
     def expect_exclusive_down(self):
         eventually(lambda: self.witness.answering(EXCLUSIVE), [])
 
@@ -114,6 +131,7 @@ class Outage(DaemonStage):
 PAIR_ROWS_IN_CI = {
     "owner-dies": "cut_power a; expect_served b; expect_by_link b; expect_exclusive_down; boot a; expect_leased",
     "owner-hangs": "pause a; expect_served b; resume a; expect_leased",
+    "last-host-hangs": "cut_power a; expect_served b; expect_alone b; pause b; expect_lasting_service b; boot a; expect_served a",
     "blackout": "cut_power ab; boot b; expect_served b; expect_by_link b; boot a; expect_leased",
 }
 PAIR_ROWS = {
@@ -121,6 +139,11 @@ PAIR_ROWS = {
     "owner-returns-alone": "cut_power ab; boot a; expect_served a; expect_exclusive_down; boot b; expect_leased",
     "ups-in-turn": "shut_down b; shut_down a; boot b; expect_served b; boot a; expect_leased",
     "drained-rebooted": "vipctl drain b --wait; wait_until_stored; reboot b; cut_power a; expect_served b; boot a; expect_served a",
+    "only-voter-hangs": (
+        "shut_down b; expect_alone a; pause a; expect_exclusive_down; expect_lasting_service a; resume a; expect_served a"
+    ),
+    "last-host-resumes": "cut_power a; expect_alone b; pause b; expect_lasting_service b; resume b; expect_lasting_service b",
+    "last-daemon-is-killed": "cut_power a; expect_alone b; kill b; expect_lasting_service b; start b; wait 6; expect_served b",
     "daemon-gone": "kill a; expect_served b; start a; expect_leased",
     "other-dies": "cut_power b; expect_by_link a; expect_served a; restart a; expect_served a; reboot a; expect_served a",
     "cable-pulled": "unplug a; expect_served b; plug a; expect_leased",
@@ -129,7 +152,7 @@ PAIR_ROWS = {
     "holder-hangs": "partition a; pause a; expect_served b; resume a; wait; expect_served ab",
 }
 THREE_ROWS_IN_CI = {
-    "holder-dies-too": "partition a; partition b; cut_power a; expect_served bc; cut_power b; expect_served c; pause c; expect_silence",
+    "holder-dies-too": "partition a; partition b; cut_power a; expect_served bc; cut_power b; expect_served c",
     "two-die": "cut_power ab; expect_served c; boot b; expect_served bc; boot a; expect_leased",
     "blackout-one-boots": "cut_power abc; boot c; expect_served c; boot ab; expect_leased",
     "drained-serves": "vipctl drain b --wait; wait_until_stored; cut_power ac; expect_served b; expect_exclusive_down",
@@ -141,6 +164,7 @@ THREE_ROWS = {
     "drained-serves-with-a-quorum": (
         "vipctl drain b --wait; vipctl drain c --wait; cut_power a; expect_served bc; expect_exclusive_down; boot a; expect_served a"
     ),
+    "quorum-returns-during-hang": "cut_power ab; expect_alone c; pause c; expect_lasting_service c; boot ab; expect_served ab; resume c; expect_leased",
     "owner-cut-off": "port a off; expect_served bc; wait; port a on; expect_leased",
     "owner-behind-firewall": "partition a; expect_served bc; wait; expect_served bc; heal; expect_leased",
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",

@@ -214,9 +214,10 @@ static void test_a_marked_probe_is_still_a_probe(void **state)
         struct arp_nd got;
         struct addr probed;
 
+        arp_nd_mark_probe(frame, false);
         assert_int_equal(parse_exact(frame, size, &got), 0);
         assert_false(got.is_last_resort);
-        arp_nd_mark_as_last_resort(frame);
+        arp_nd_mark_probe(frame, true);
         assert_int_equal(parse_exact(frame, size, &got), 0);
         assert_true(got.is_last_resort);
         assert_true(arp_nd_probes(&got, &probed) && addr_equal(&probed, vip));
