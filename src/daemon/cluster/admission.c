@@ -245,7 +245,9 @@ static void stop_after_exclusion(struct admission *admission, enum exclusion exc
         log_write(LOG_FATAL,
                   "what=\"the data directory of node %s was restored from an older copy\" advice=\"a backup "
                   "or disk snapshot lacks the node's later votes and promises, so the node must not return "
-                  "with it. Put the newer directory back, or remove the node and add it again\"",
+                  "with it. Put the newer directory back, or remove the node and add it again (vipctl join "
+                  "--replace). If all other nodes are down, start vipd here again: it then serves the VIPs "
+                  "that are stateless in its copy. Do not do that if one has become exclusive since\"",
                   context->name);
         context_stop(context, DAEMON_UNWANTED);
         break;
