@@ -16,7 +16,7 @@
 #define RENEWALS_PER_LIFETIME 3
 #define LIFETIME_MIN_S 3
 #define LIFETIME_MARGIN_S 2
-/** A stateless VIP that no other node could take over stays up this long while vipd hangs. */
+/* A stateless VIP that no other node could take over stays up this long while vipd hangs. */
 #define ALONE_LIFETIME_S 300
 #define ALONE_ROUNDS 3         /* A whole round of renewals ends before the third one begins. */
 #define VIPS_PER_LIFETIME_S 80 /* The lifetime grows by one second for this many VIPs in the table. */

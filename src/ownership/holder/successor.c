@@ -6,8 +6,8 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_candidates.h"
 #include "table/last_resort.h"
-#include "table/managed.h"
 #include "table/stateless.h"
+#include "table/vip_texts.h"
 
 #define SCAN_INTERVAL_NS (100 * MS)
 #define SCAN_NS_PER_VIP 200000u    /* With thousands of VIPs, the scans are further apart. */
@@ -15,8 +15,8 @@
 
 bool successor_exists(const struct table *table, const struct vip *vip, uint64_t running)
 {
-    /* The manager of a bound VIP chooses the successor, by changing the VIP's nodes. */
-    if (managed_is_vip_bound(table, vip)) {
+    /* A manager may give the address to a host that this node knows nothing of. */
+    if (table_get_vip_string(table, vip, VIP_SET_MANAGED_BY)[0] != '\0') {
         return true;
     }
     FOR_BITS(node, running) {

@@ -164,7 +164,9 @@ THREE_ROWS = {
     "drained-serves-with-a-quorum": (
         "vipctl drain b --wait; vipctl drain c --wait; cut_power a; expect_served bc; expect_exclusive_down; boot a; expect_served a"
     ),
-    "quorum-returns-during-hang": "cut_power ab; expect_alone c; pause c; expect_lasting_service c; boot ab; expect_served ab; resume c; expect_leased",
+    "quorum-returns-during-hang": (
+        "cut_power ab; expect_alone c; pause c; expect_lasting_service c; boot ab; expect_served ab; resume c; expect_leased"
+    ),
     "owner-cut-off": "port a off; expect_served bc; wait; port a on; expect_leased",
     "owner-behind-firewall": "partition a; expect_served bc; wait; expect_served bc; heal; expect_leased",
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",

@@ -345,9 +345,9 @@ def test_the_fence_of_a_killed_daemon_gives_up_only_stateless_vips():
         cluster.start().wait_formed()
         site, a = Site(cluster, stack), cluster["a"]
         for prefix in (f"{VIP4}/16", f"{VIP6}/64", f"{once_stateless}/16"):
-            cluster.add_vip(prefix, "--stateless", "yes", "--ports", PORTS)
+            cluster.add_vip(prefix, "--stateless", "yes", "--ports", PORTS, "--managed-by", "robot")
         cluster.add_vip(f"{OTHER_VIP}/16")
-        a.vipctl("vip", "set", once_stateless, "--stateless", "no", "--wait")
+        a.vipctl("vip", "set", once_stateless, "--stateless", "no", "--managed-by", "robot", "--wait")
         a.kill()
         for vip in (*VIPS, OTHER_VIP, once_stateless):
             wait_until(lambda: not a.has(vip), f"{vip} has expired", every=0.1)
