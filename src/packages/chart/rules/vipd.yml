@@ -46,8 +46,11 @@ groups:
           summary: "VIP {{ $labels.vip }} is held, but its systemd unit is not running"
           action: "vipctl doctor; journalctl -u vipd on the VIP's node"
 
+      # The second part keeps the alert firing if the last node fails too, so that the page stays open.
       - alert: VipdNoMajority
-        expr: max by (cluster) (vipd_quorum) == 0 unless max by (cluster) (vipd_served_without_quorum) == 1
+        expr: |
+          (max by (cluster) (vipd_quorum) == 0 unless max by (cluster) (vipd_served_without_quorum) == 1)
+          or (count by (cluster) (ALERTS{alertname="VipdNoMajority", alertstate="firing"}) unless on (cluster) vipd_quorum)
         for: 5s
         labels: {severity: page}
         annotations:
@@ -55,8 +58,11 @@ groups:
           action: "vipctl doctor on any node; start the nodes that are down, or repair the network between them"
 
       # Every other page needs a running vipd. A cluster is known from its targets, or from its metrics of the last day.
+      # The second part keeps the alert firing until the other rules can take over, so that one outage is one page.
       - alert: VipdClusterSilent
-        expr: count by (cluster) (up{job="vipd"} or last_over_time(vipd_up[1d])) unless on (cluster) vipd_up == 1
+        expr: |
+          (count by (cluster) (up{job="vipd"} or last_over_time(vipd_up[1d])) unless on (cluster) vipd_up == 1)
+          or (count by (cluster) (ALERTS{alertname="VipdClusterSilent", alertstate="firing"}) unless on (cluster) vipd_up offset 20s == 1)
         for: 15s
         labels: {severity: page}
         annotations:
