@@ -23,6 +23,14 @@ static void start_tenure(struct core *core, unsigned vip, time_ns now)
     tenure_set_watched(core, vip, obstacles_exist(&known) || attach_is_running(core, vip));
 }
 
+static bool needs_report(const struct core *core, unsigned vip)
+{
+    struct obstacles own = tenure_get_obstacles(core, vip);
+
+    return tenure_is_current(core, vip) &&
+           obstacles_differ_from_table(core->table, &core->table->vips[vip], &own);
+}
+
 void tenure_handle_table_change(struct core *core, time_ns now)
 {
     FOR_USED_VIPS(slot, row, core->table) {
@@ -35,6 +43,10 @@ void tenure_handle_table_change(struct core *core, time_ns now)
             address_conflict_handle_table_change(core, vip);
             refusal_handle_table_change(core, vip);
             attach_handle_table_change(core, vip, now);
+        }
+        /* An obstacle may have ended while its report was on the way into the table. */
+        if (core->caught_up && obstacles_exist(&row->obstacles) && needs_report(core, vip)) {
+            tenure_mark_changed(core, vip);
         }
     }
 }
@@ -85,14 +97,6 @@ bool tenure_is_excused(const struct core *core, unsigned vip)
 
     return obstacles_prevent_service(&own) && tenure_is_current(core, vip) &&
            obstacles_prevent_service(&core->table->vips[vip].obstacles);
-}
-
-static bool needs_report(const struct core *core, unsigned vip)
-{
-    struct obstacles own = tenure_get_obstacles(core, vip);
-
-    return tenure_is_current(core, vip) &&
-           obstacles_differ_from_table(core->table, &core->table->vips[vip], &own);
 }
 
 static void step_vip(struct core *core, unsigned vip, time_ns now, struct actions *actions)

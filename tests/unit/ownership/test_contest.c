@@ -146,6 +146,23 @@ static void test_somebody_has_it(void **state)
     assert_int_equal(bed->core->agent.tenures[0].conflict.is_free, true);
 }
 
+static void test_a_conflict_that_ends_before_the_table_has_it_is_withdrawn(void **state)
+{
+    struct bed *bed = *state;
+    struct report report = {0};
+
+    bed_acked(bed, 1);
+    probed(bed, 0, bed->table->vips[0].moved, false);
+    bed_kernel(bed, 0, true);
+    live(bed, 3000);
+    bed->table->vips[0].obstacles.conflict.kind = CONFLICT_TAKEN;
+    table_skip(bed->table, bed->table->applied + 1);
+    bed->table->changed = bed->table->applied;
+    bed_applied(bed);
+    assert_true(tenure_report_obstacles(bed->core, &report));
+    assert_int_equal(report.conflicts[0].obstacles.conflict.kind, CONFLICT_NONE);
+}
+
 static void asked_for(struct bed *bed, int vip, const uint8_t mac[MAC_SIZE])
 {
     struct event event = {.type = EV_FOREIGN, .foreign = {.addr = bed->table->vips[vip].address.addr, .probes = true}};
@@ -407,6 +424,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_probe_that_fails_is_tried_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_probe_whose_answer_never_comes, setup, teardown),
         cmocka_unit_test_setup_teardown(test_somebody_has_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_conflict_that_ends_before_the_table_has_it_is_withdrawn, setup, teardown),
         cmocka_unit_test_setup_teardown(test_somebody_asks_at_the_same_time, setup, teardown),
         cmocka_unit_test_setup_teardown(test_told_to_take_it_nevertheless, setup, teardown),
         cmocka_unit_test(test_intervals_of_probes),
