@@ -11,6 +11,7 @@
 #include "daemon/cluster/admission_rules.h"
 #include "io/net/neighbours.h"
 #include "io/process/host.h"
+#include "table/stateless.h"
 
 /* A member's address, as this node's disk has it. */
 struct kept_member
@@ -343,6 +344,7 @@ void members_begin(struct members *members)
 #define SILENT_INTERVALS 2u
 #define SELDOM 8 /* of the time that a member has been silent */
 #define GIVEN_UP_MS 60000
+#define STATELESS_SPACING_MS 200
 
 static void ask(void *data)
 {
@@ -359,6 +361,10 @@ void members_heartbeat_sent(struct members *members, uint64_t id, bool rests)
     }
     /* The gateway arbiter probes the other node itself. Further requests could exceed a switch's limit for ARP, and displace its probes. */
     if (pair_get_arbiter_kind(&members->context->table->pair) == ARBITER_GATEWAY && core_is_leased(members->context->core, daemon_now())) {
+        return;
+    }
+    /* The probes and announcements of an early failover need the frames that a switch passes in that first second. */
+    if (now - members->asked_ms < STATELESS_SPACING_MS && stateless_is_used(members->context->table)) {
         return;
     }
     members->asked_ms = now;
