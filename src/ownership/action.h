@@ -70,7 +70,8 @@ struct action
         {
             uint16_t vip;
             uint64_t moved;
-            uint32_t interval_ms; /* between PROBES_N probes, and after the last one: then nobody answered */
+            uint32_t interval_ms; /* between the frames, and after the last one: then nobody answered */
+            uint8_t n_frames;
         } probe;
         struct
         {

@@ -2,6 +2,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/holder/link_decision.h"
+#include "ownership/holder/link_probes.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/holder/successor.h"
@@ -290,7 +291,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_PROBE:
         address_conflict_handle_probe_end(core, event, actions);
-        link_decision_handle_probe_end(core, event);
+        link_probes_handle_result(core, event);
         return;
     case EV_HEALTH:
         health_result(core, event, actions);

@@ -254,6 +254,8 @@ int core_get_link_holder(const struct core *core, const struct addr *addr);
 int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *addr, time_ns now);
 /* Returns for how long the member that holds a VIP by the link's decision is known to have served the VIP. */
 uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now);
+/* Returns how long the early failover of all stateless VIPs of `node` would take, or 0 if some would wait for its lease. */
+uint32_t core_get_early_failover_ms(const struct core *core, int node);
 /* Returns when another node was last suspected of holding this node's stateless VIPs too, or 0. */
 time_ns core_get_second_holder_time(const struct core *core);
 /* Returns whether the link's decision needs the claims of other hosts for the VIP, and whether its probe is running. */

@@ -7,6 +7,7 @@
 #include "ownership/core.h"
 #include "ownership/lease/unit_starts.h"
 #include "placement/plan.h"
+#include "table/stateless.h"
 #include "table/timing.h"
 
 #define NEVER UINT64_MAX
@@ -142,17 +143,64 @@ enum link_stage
     LINK_HOLDING,
 };
 
+/* A host on the link. */
+struct link_host
+{
+    uint8_t node;          /* one more than the slot of a member, or 0 */
+    uint8_t mac[MAC_SIZE]; /* of a host that is not recognised as a member, or zero */
+};
+
+/* What this node knows about the holder of a stateless VIP (link_stages.c). */
 struct link_watch
 {
     struct addr addr; /* the address that the other members are about, because slots are reused */
-    uint8_t holder;   /* one more than the slot of the member that answered last, or 0 */
+    uint8_t holder;   /* one more than the slot of the member that is known to hold the VIP, or 0 */
+    struct link_host presumed; /* the host whose probes stand for this VIP */
+    bool is_confirmed;         /* That host has claimed this very VIP. */
+    bool needs_check;          /* The held VIP is probed at `due`, because another host has claimed it. */
+    uint8_t n_misses;          /* how far it is proven that the holder has given up only this VIP */
+    uint8_t n_reclaims;        /* the claims that a leased owner has answered before `announce_at` */
     enum link_stage stage;
+    uint64_t found_on; /* the nodes on which this node has found the VIP as their clients do */
     time_ns holder_since;
-    time_ns due;         /* when the stage ends, or when a watched or held VIP is next probed */
-    time_ns probe_until; /* when the running probe counts as unanswered, or 0 */
+    time_ns due; /* the end of SILENT and WAITING, the start of PROBING and FREE, or else the next probe */
+    time_ns answered_at; /* when another host last claimed the VIP, or 0 */
     time_ns attended_at; /* since when a held VIP has had a leased owner, or 0 */
-    time_ns defended_at; /* when the VIP was last defended against a worse node, or 0 */
-    time_ns recheck_at;  /* when the VIP is announced again after a conflict, or 0 */
+    time_ns defended_at; /* when the VIP was last defended against another host, or 0 */
+    time_ns announce_at; /* when the VIP is announced again after a conflict, or 0 */
+};
+
+enum round_purpose
+{
+    ROUND_EARLY, /* Has an owner failed whose heartbeats are missing? */
+    ROUND_WATCH, /* Does a holder that is not heard still answer? */
+    ROUND_TURN,  /* Are the VIPs free that this node is about to take? */
+    ROUND_OWN,   /* Does another host have a VIP that this node holds? */
+    ROUND_CHECK, /* Has another host given up a VIP that it has claimed? */
+};
+
+#define ROUNDS_MAX 32
+
+/* A series of probes for some VIPs of one holder (link_probes.c). */
+struct probe_round
+{
+    enum round_purpose purpose;
+    int owner;                  /* with ROUND_EARLY, the node that is probed */
+    uint16_t samples[PROBES_N]; /* the VIP slots, which take turns */
+    uint8_t n_samples;
+    uint8_t n_sent;
+    bool has_failed;  /* A frame could not be sent. */
+    bool is_extended; /* The wait for an answer has been extended, because the event loop was late. */
+    time_ns started_at;
+    time_ns due; /* when the next frame is sent, or when the round counts as unanswered */
+};
+
+/* The probes of one owner whose heartbeats are missing (early_failover.c). */
+struct early_watch
+{
+    unsigned n_rounds;    /* those that are running */
+    time_ns next_at;      /* the earliest time for the next ones */
+    time_ns failed_after; /* the time of the heartbeat after which the probes were unanswered, or 0 */
 };
 
 /* What was heard of a VIP where its last move put it (reach.c). */
@@ -462,45 +510,62 @@ struct core
         uint64_t holdings;  /* `granted`, as in struct heartbeat */
         uint64_t nodes;     /* the owners and previous owners of the governed VIPs */
         bool has_vip_without_owner;
-        bool has_rechecks;
+        uint64_t ceded[BIT_WORDS]; /* the VIP slots that this node owns, but leaves to a fitter node */
+        uint64_t cessions;         /* `ceded`, as in struct heartbeat */
+        uint8_t ceded_to;          /* likewise */
+        bool has_announcements;    /* Some VIP has an `announce_at`. */
         bool have_grants_changed; /* The daemon has yet to learn of a change of `granted`. */
         time_ns deadline;         /* the end of the kernel's permission for the granted VIPs, or 0 */
         time_ns leased_since;     /* since when a majority has renewed this node's lease, or 0 */
         time_ns scan_at;          /* the earliest time for the next scan of the governed VIPs */
-        time_ns watch_at;         /* the earliest time for the next probe of a watched or held VIP */
         uint16_t first_of_group[GROUPS_MAX];
         struct link_watch watches[VIPS_MAX];
     } link;
 
+    struct /* link_reports.c */
+    {
+        uint64_t unfit[BIT_WORDS]; /* as in struct stateless_report */
+        bool is_unrecorded;        /* likewise */
+        bool is_outdated;          /* These two may have changed. */
+        uint64_t passing, failing; /* the checks that they rest on */
+        time_ns survey_at;         /* the earliest time for their next update */
+        time_ns believed_since[NODES_MAX];
+    } link_reports;
+
+    struct /* link_probes.c */
+    {
+        struct probe_round rounds[ROUNDS_MAX];
+        unsigned n_rounds;
+        time_ns full_at; /* The probes' share of the ARP budget is unused from this time on. */
+    } probes;
+
+    struct /* holder_watch.c */
+    {
+        time_ns watch_at, own_at;         /* the earliest times for the next ROUND_WATCH and ROUND_OWN */
+        time_ns probed_at[NODES_MAX + 1]; /* by link_host.node: when its last such round started */
+    } holder_watch;
+
     struct /* second_holders.c */
     {
-        uint64_t holdings;       /* what the other nodes' heartbeats have listed last, together */
-        uint64_t due[BIT_WORDS]; /* the VIPs that have yet to be announced */
+        uint64_t holdings[BIT_WORDS]; /* what the other nodes' heartbeats have listed last, together */
+        uint64_t holders;             /* the nodes that have listed any */
+        uint64_t due[BIT_WORDS];      /* the VIPs that have yet to be announced */
         bool has_due;
         time_ns suspected_at; /* when another node was last suspected of holding this node's VIPs, or 0 */
+        time_ns swept_at;     /* when a claim last had all VIPs announced, or 0 */
     } second_holders;
 
-    struct /* silent_owner.c */
+    struct /* early_failover.c */
     {
-        bool applies;              /* Two nodes can hold VIPs, and the timing allows an early failover. */
-        int node;                  /* the other one of them */
-        uint64_t early[BIT_WORDS]; /* its VIPs that may fail over before its lease has ended */
-        bool has_early_vips;
-        uint8_t n_samples; /* It is 0 unless the probes are running. */
-        uint16_t samples[4];
-        time_ns next_at;      /* when the running probes count as unanswered, or when the next ones may start */
-        time_ns failed_after; /* the time of the heartbeat after which the probes were unanswered, or 0 */
-    } silent_owner;
-
-    struct /* ceding.c */
-    {
-        uint64_t ceded[BIT_WORDS];   /* the VIP slots that this node owns, but leaves to another node */
-        time_ns bid_until[VIPS_MAX]; /* until when another node's last probe or claim counts */
-        time_ns scan_at;
-        bool has_bids;
-        uint64_t summary; /* `ceded`, as in struct heartbeat */
-        uint8_t bidder;   /* one more than the slot of the node that has bid last */
-    } ceding;
+        uint64_t vips[BIT_WORDS];      /* the VIP slots that may fail over before their owner's lease ends */
+        uint64_t inherited[BIT_WORDS]; /* those of which this node is the successor */
+        uint64_t owners;               /* the owners of `vips` */
+        uint64_t missing;              /* those that are being probed, or have failed */
+        uint64_t covered_owners;       /* as in struct stateless_report */
+        bool is_covered;               /* Every stateless VIP of this node has a successor that is ready. */
+        time_ns survey_at;             /* when these two are next updated */
+        struct early_watch of[NODES_MAX];
+    } early;
 
     struct /* successor.c */
     {
@@ -680,7 +745,7 @@ struct core
         time_ns timing_learned_at; /* ... since then */
         uint64_t doubts[NODES_MAX]; /* the set of checks that each node doubts */
         struct stopped_servers stopped[NODES_MAX]; /* as each node reports them */
-        uint64_t link_holdings[NODES_MAX]; /* the VIPs that each node serves without a quorum, as in struct heartbeat */
+        struct link_holdings link_holdings;
         uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
     } lead;
 

@@ -85,6 +85,27 @@ struct kept_count
     bool is_incomplete;   /* The node has a stateless VIP, or has released one and not yet counted its connections. */
 };
 
+#define SLOT_SET_BYTES 128
+
+/* A set of VIP slots of the sender's own table, with one bit for each. Zero bytes at the end are left out. */
+struct slot_set
+{
+    uint8_t n_bytes;
+    uint8_t bytes[SLOT_SET_BYTES];
+};
+
+/* What a node says about the stateless VIPs (holder/link_reports.c). */
+struct stateless_report
+{
+    struct slot_set held;    /* the VIPs that it holds, by its lease or by the link's decision */
+    struct slot_set unfit;   /* the VIPs that it cannot serve, with the rest of their groups */
+    uint64_t covered_owners; /* the owners from which it could take over early (holder/early_failover.c) */
+    bool is_covered;         /* Each of its stateless VIPs has a successor that could take over early. */
+    bool is_complete;        /* The node knows its table, and all slots fit. Otherwise the report is empty. */
+    bool is_unrecorded;      /* Its table lacks the present state of its interfaces or required checks. */
+    bool is_drained;         /* by its own table */
+};
+
 /* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
  * also to the node that waits for it. */
 struct heartbeat
@@ -147,12 +168,13 @@ struct heartbeat
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
     int64_t revised_ms; /* With `takeover_number`, the time of the configuration's last change; or 0 (DATED_BRANCH_FORMAT) */
     uint64_t link_holdings; /* the stateless VIPs that it holds by the link's decision (stateless_is_in_holdings()) */
-    uint64_t ceded_vips;    /* the stateless VIPs that it owns but cedes (ceding.c), in the same form */
-    uint8_t ceded_to;       /* one more than the slot of the node that has bid for them last, or 0 */
+    uint64_t ceded_vips;    /* the stateless VIPs that it owns but cedes (link_claims.c), in the same form */
+    uint8_t ceded_to;       /* one more than the slot of the node to which it has ceded one last, or 0 */
     uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
     /* Since format 9: */
     bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
     struct stopped_servers stopped;
+    struct stateless_report stateless;
 };
 
 #define ANSWER_REPORTS_MAX 64

@@ -281,12 +281,7 @@ static uint64_t find_serving_candidates(const struct plan *plan, int unit)
 
 static bool has_link_holdings(const struct plan_input *input)
 {
-    for (int node = 0; input->link_holdings != NULL && node < NODES_MAX; node++) {
-        if (input->link_holdings[node] != 0) {
-            return true;
-        }
-    }
-    return false;
+    return input->link_holdings != NULL && input->link_holdings->nodes != 0;
 }
 
 static bool is_served_by_link(const struct plan *plan, int unit)

@@ -12,6 +12,7 @@
 #include "table/condition.h"
 #include "table/early_move.h"
 #include "table/limits.h"
+#include "table/stateless.h"
 #include "table/table.h"
 
 /* Since when a node could have held a VIP without a break, by the leader's clock, and how often in a row it could not. */
@@ -35,7 +36,7 @@ struct plan_input
     const struct stopped_servers *stopped; /* by node; NULL = none */
     const int8_t *homes; /* by VIP slot: the node that it was on before the whole cluster was started and shall go back to, or
                           * SLOT_NONE; NULL = none has one */
-    const uint64_t *link_holdings; /* by node: the stateless VIPs that it serves without a quorum (table/stateless.h); NULL = none */
+    const struct link_holdings *link_holdings; /* the stateless VIPs that nodes serve without a quorum (table/stateless.h); NULL = none */
     bool rebalance; /* VIPs that are well where they are may be moved for the sake of even loads */
     bool patient; /* A VIP that is new or on a drained node may wait for a better node whose first results are still missing. */
     const uint64_t *unsettled; /* bit set over VIP slots whose last move is not settled and that may not be moved now

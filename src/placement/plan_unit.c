@@ -238,8 +238,10 @@ uint64_t plan_find_link_holders(const struct plan *plan, int vip)
     if (plan->input->link_holdings == NULL || !plan->table->vips[vip].settings.stateless) {
         return 0;
     }
-    FOR_BITS(node, plan->input->usable) {
-        if (stateless_is_in_holdings(plan->input->link_holdings[node], (unsigned)vip)) {
+    FOR_BITS(node, plan->input->usable & plan->input->link_holdings->nodes) {
+        const uint64_t *words = plan->input->link_holdings->of[node];
+
+        if (stateless_is_in_holdings(words[stateless_get_holdings_word((unsigned)vip)], (unsigned)vip)) {
             holders |= 1ull << node;
         }
     }

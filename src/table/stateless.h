@@ -32,6 +32,20 @@ static inline bool stateless_is_in_holdings(uint64_t holdings, unsigned slot)
     return (holdings & stateless_get_holdings_bit(slot)) != 0;
 }
 
+#define STATELESS_HOLDINGS_WORDS 16
+
+/* The VIPs that each node serves without a quorum. Slots that are equal modulo 1,024 share a bit. */
+struct link_holdings
+{
+    uint64_t nodes; /* those that serve any */
+    uint64_t of[NODES_MAX][STATELESS_HOLDINGS_WORDS];
+};
+
+static inline unsigned stateless_get_holdings_word(unsigned slot)
+{
+    return slot / 64 % STATELESS_HOLDINGS_WORDS;
+}
+
 /* Returns whether all stateless VIPs and their groups are valid. Otherwise it writes the first error. */
 bool stateless_validate_table(const struct table *table, char ret_error[STATELESS_ERROR_SIZE]);
 

@@ -55,6 +55,15 @@ static FIELDS(RELEASE_SET,
     UINT(release_set, index),
     LIST(release_set, exceptions, n_exceptions, RELEASE_EXCEPTIONS_MAX, VIP_SLOT_FIELDS));
 
+static FIELDS(STATELESS_REPORT,
+    BOOL(stateless_report, is_complete),
+    BOOL(stateless_report, is_unrecorded),
+    BOOL(stateless_report, is_drained),
+    BOOL(stateless_report, is_covered),
+    BYTES(stateless_report, held.bytes, held.n_bytes),
+    BYTES(stateless_report, unfit.bytes, unfit.n_bytes),
+    UINT(stateless_report, covered_owners));
+
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),
     UINT(heartbeat, run),
@@ -117,6 +126,7 @@ static const struct field HEARTBEAT[] = {
     INT_FROM(heartbeat, revised_ms, 0, INT64_MAX, .since = 9),
     UINT(heartbeat, stopped.checks, .since = 9),
     UINT(heartbeat, stopped.index, .since = 9),
+    PART(heartbeat, stateless, STATELESS_REPORT, .since = 9),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

@@ -62,7 +62,7 @@ void foreign_probe(struct sim_node *node, const struct action *action)
         node_event(node, &event);
         return;
     }
-    *probing = (struct probing){.on = true, .left = PROBES_N, .at = clock_own(node), .moved = action->probe.moved,
+    *probing = (struct probing){.on = true, .left = action->probe.n_frames, .at = clock_own(node), .moved = action->probe.moved,
                                 .interval = action->probe.interval_ms * MS,
                                 .address = address_index(&stateless_get_vip_table(node)->vips[action->probe.vip].address.addr)};
 }

@@ -13,6 +13,7 @@
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
+#include "table/stateless.h"
 #include "table/timing.h"
 #include "wire/value.h"
 
@@ -46,6 +47,29 @@ static bool is_running(const struct api_call *call, int node)
     return core_node_lease_ms(call->core, node, call->now) > 0;
 }
 
+/* Returns how long a failover from the node takes if none of its VIPs waits for its lease, or else 0. */
+static uint32_t get_early_failover_ms(const struct api_call *call, int node)
+{
+    uint32_t early_ms = core_get_early_failover_ms(call->core, node);
+
+    if (early_ms == 0) {
+        return 0;
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->owner == node && !(stateless_applies_to_vip(call->table, vip) && vip_is_announced(vip))) {
+            return 0;
+        }
+    }
+    return early_ms;
+}
+
+static uint32_t get_time_to_replace_ms(const struct api_call *call, int owner)
+{
+    uint32_t early_ms = get_early_failover_ms(call, owner);
+
+    return early_ms != 0 ? early_ms : core_get_promise_ms(call->core, owner);
+}
+
 /* Returns whether the node has a longer lease than it would have without its delays. */
 static bool is_slowed(const struct api_call *call, int node)
 {
@@ -54,7 +78,7 @@ static bool is_slowed(const struct api_call *call, int node)
     }
     uint32_t longest_ms = timing_grant_timeout_ms(call->table, TIMING_MAX_MS);
     return core_get_limiting_delay(call->core, node).cause != DELAY_NONE &&
-           longest_ms > timing_get_shortest_timeout_ms(call->table);
+           longest_ms > timing_get_shortest_timeout_ms(call->table) && get_early_failover_ms(call, node) == 0;
 }
 
 /* Returns the running node that remembers the longest delay, or SLOT_NONE. */
@@ -87,7 +111,7 @@ static int find_slowest_owner(const struct api_call *call)
     }
     FOR_BITS(node, owners) {
         if (slowest == SLOT_NONE ||
-            core_get_promise_ms(call->core, node) > core_get_promise_ms(call->core, slowest)) {
+            get_time_to_replace_ms(call, node) > get_time_to_replace_ms(call, slowest)) {
             slowest = node;
         }
     }
@@ -123,6 +147,10 @@ static uint32_t get_expected_failover_ms(const struct api_call *call)
 
     if (!core_speaks(call->core, call->now)) {
         return 0;
+    }
+    uint32_t early_ms = get_early_failover_ms(call, owner);
+    if (early_ms != 0) {
+        return early_ms;
     }
     switch (pair_get_arbiter_kind(&table->pair)) {
     case ARBITER_GATEWAY:
@@ -178,7 +206,7 @@ static const char *explain_automatic_timing(const struct api_call *call, enum ti
             *ret_cause = is_pause ? TIMING_CAUSE_SLOWED_BY_PAUSE : TIMING_CAUSE_SLOWED_BY_DELAY;
             return api_describe_timing_slowdown(call, node);
         }
-        if (is_pause) {
+        if (is_pause && get_early_failover_ms(call, node) == 0) {
             *ret_cause = TIMING_CAUSE_RECENT_PAUSE;
             return describe_delay(call, &delay,
                                   api_format(call, " %s, but cannot get a longer lease",
@@ -195,6 +223,10 @@ static const char *explain_automatic_timing(const struct api_call *call, enum ti
         return describe_delay(call, &delay, ", which is too long for any lease that timing.slowest allows");
     }
     node = find_slowest_owner(call);
+    if (get_early_failover_ms(call, node) != 0) {
+        *ret_cause = TIMING_CAUSE_FASTEST_ALLOWED;
+        return "all VIPs are stateless, and fail over without waiting for a lease";
+    }
     bool has_longer_lease =
         node != SLOT_NONE && core_get_promise_ms(call->core, node) > table->timing.promise_ms;
     if (has_longer_lease && timing_needs_patient_lease(table, node)) {

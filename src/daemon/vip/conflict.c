@@ -171,7 +171,7 @@ void conflict_start_probe(struct conflict_detector *detector, const struct actio
     const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
     if (link && detector->probe) {
         const struct addr from = asks_from(detector, vip, link->name);
-        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, PROBES_N, action->probe.interval_ms);
+        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, action->probe.n_frames, action->probe.interval_ms);
     } else {
         tell_probe(detector, action->probe.vip, action->probe.moved, true);
     }

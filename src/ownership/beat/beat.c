@@ -2,6 +2,7 @@
 
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/link_decision.h"
+#include "ownership/holder/link_reports.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/holder/release.h"
 #include "ownership/lease/acking_standbys.h"
@@ -206,9 +207,6 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .unreachable = core->replies.unreachable,
         .is_returning = core_reports_returning(core),
         .awaits_members = core->roll_call.is_waiting,
-        .link_holdings = link_decision_get_holdings(core, core->slot, now),
-        .ceded_vips = core->ceding.summary,
-        .ceded_to = core->ceding.summary != 0 ? core->ceding.bidder : 0,
         .supporting_standbys = acking_standbys_find_supporters(core, now),
     };
     time_ns gap = news_gap(core, &beat);
@@ -228,6 +226,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     beat.seq = ++core->beat.seq;
     beat.has_unleased_address = core->table->kinds.observed < core->table->kinds.last_revocation && right_has_unleased_address(core, now);
     reach_fill_heartbeat(core, &beat, now);
+    link_reports_fill_heartbeat(core, &beat, now);
     delay_fill_heartbeat(core, &beat);
     lease_request_fill_heartbeat(core, &beat);
     pair_fill_heartbeat(core, &beat);

@@ -13,7 +13,7 @@
 
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/link_decision.h"
+#include "ownership/holder/link_claims.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "table/vmac.h"
@@ -94,6 +94,7 @@ static void start_probe(struct core *core, unsigned vip, time_ns now, struct act
 
     action->probe.vip = (uint16_t)vip;
     action->probe.moved = row->moved;
+    action->probe.n_frames = PROBES_N;
     action->probe.interval_ms = get_probe_interval_ms(&core->table->timing, row);
     watch->is_probing = true;
     watch->seeks_rival = roll_call_must_probe(core) && watch->found.kind != CONFLICT_DEFENDED;
@@ -152,7 +153,7 @@ static void close_fence_until_acked(struct core *core, time_ns now)
  * the case only if both hosts are about to take the address (RFC 5227, 2.1.1). */
 static bool handle_probe(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
 {
-    link_decision_handle_probe(core, vip, event, actions);
+    link_claims_handle_probe(core, vip, event, actions);
     if (!rival_must_answer_probe(core, vip, event)) {
         return rival_is_vip_being_taken(core, vip);
     }
@@ -173,7 +174,7 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
         return;
     }
     bool is_rival = rival_record_claim(core, vip, event, actions);
-    if (link_decision_handle_claim(core, vip, event, actions) || is_rival) {
+    if (link_claims_handle_claim(core, vip, event, actions) || is_rival) {
         return;
     }
     bool is_present = bit_get(core->agent.present, vip);

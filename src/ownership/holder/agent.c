@@ -8,9 +8,9 @@
 
 #include <string.h>
 
-#include "ownership/holder/ceding.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_decision.h"
+#include "ownership/holder/link_reports.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
@@ -387,10 +387,10 @@ static void add_missing(struct core *core, int first, time_ns now, struct action
 /* The leader can give such a VIP to the node that is serving it only if its last move is complete. */
 static bool is_served_by_link_holder(const struct core *core, unsigned vip, time_ns now)
 {
-    if (ceding_blocks_vip(core, vip)) {
+    if (link_decision_is_vip_ceded(core, vip)) {
         return true;
     }
-    return link_decision_delays_vip(core, vip, now) && link_decision_is_held_elsewhere(core, vip, now);
+    return link_decision_delays_vip(core, vip, now) && link_reports_is_held_elsewhere(core, vip, now);
 }
 
 /* `held`: everything that moves up to it gave this node, that its links can carry and that the table does not know to be

@@ -36,9 +36,5 @@ uint64_t doubt_get_own_checks(const struct core *core, time_ns now)
             doubted |= 1ull << check;
         }
     }
-    /* The table cannot learn of a failure at present, so the other nodes must (link_candidates.c). */
-    if (core->link.n_governed > 0 && disk_delays_commits(core, now)) {
-        doubted |= core->health.failing & ~core->table->roles;
-    }
     return doubted;
 }

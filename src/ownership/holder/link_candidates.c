@@ -25,21 +25,9 @@ bool link_is_node_leased(const struct core *core, int node, time_ns now)
     return hearing->heard != 0 && now < hearing->heard + hearing->last.lease_ms * MS;
 }
 
-/* Returns whether another node owns the VIP and may fail a required check, while a disk delays every move.
- * All of that node's stateless VIPs count, because the check may be required by another VIP of the group. */
-static bool is_stuck_on_failing_owner(const struct core *core, const struct vip *vip, time_ns now)
-{
-    if (vip->owner == SLOT_NONE || vip->owner == core->slot) {
-        return false;
-    }
-    return (core->hearing[vip->owner].last.doubted & core->table->required) != 0 &&
-           disk_delays_commits(core, now);
-}
-
 bool link_is_vip_unattended(const struct core *core, const struct vip *vip, time_ns now)
 {
-    if (!core->caught_up || !link_is_node_leased(core, vip->owner, now) ||
-        is_stuck_on_failing_owner(core, vip, now)) {
+    if (!core->caught_up || !link_is_node_leased(core, vip->owner, now)) {
         return true;
     }
     if (core_previous_owner_has_released(core, (int)(vip - core->table->vips), now)) {

@@ -4,32 +4,23 @@
 
 #include <string.h>
 
-#include "ownership/holder/ceding.h"
-#include "ownership/holder/conflict_watch.h"
+#include "ownership/holder/early_failover.h"
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/holder_watch.h"
 #include "ownership/holder/link_candidates.h"
+#include "ownership/holder/link_claims.h"
+#include "ownership/holder/link_probes.h"
+#include "ownership/holder/link_reports.h"
+#include "ownership/holder/link_stages.h"
 #include "ownership/holder/second_holders.h"
-#include "ownership/holder/silent_owner.h"
 #include "table/stateless.h"
-#include "table/vmac.h"
 
 #define SCAN_INTERVAL_NS (50 * MS)
 #define SCAN_NS_PER_VIP 20000u /* With thousands of VIPs, the scans are further apart. */
-#define ACTIONS_PER_STEP_MAX 192
 
-#define RANK_STEP_NS (250 * MS) /* This is longer than a probe, so a node sees the one before it. */
-#define RANK_MAX 4u
-#define PROBE_INTERVAL_MS 40
-#define PROBE_NS ((PROBES_N + 1) * PROBE_INTERVAL_MS * MS)
-#define WATCH_INTERVAL_NS (800 * MS) /* between two probes of a VIP that has a holder */
-#define WATCH_SPACING_NS (100 * MS)  /* between any two such probes, because switches limit ARP */
-#define FREE_NS (1500 * MS)          /* A VIP waits this long for the rest of its group. */
-
+#define FREE_NS                                                                                              \
+    (1500 * MS) /* A free VIP waits this long for another host to give up the rest of its group. */
 #define DEADLINE_NS (1000 * MS)
-/* A node that has lost a conflict removes its address within this time. One that still answers will not. */
-#define YIELD_NS (150 * MS)
-#define CONFLICT_NS (1000 * MS)
-#define RECLAIM_NS (500 * MS)   /* A leased owner announces again when the other node has yielded. */
 #define HANDOVER_NS (3000 * MS) /* An owner waits this long for the leader to prefer the serving node. */
 #define ATTENDED_NS (5000 * MS) /* A holder waits this long for a leased owner's announcement. */
 
@@ -37,63 +28,10 @@
 struct group_survey
 {
     bool lacks_candidate[GROUPS_MAX];
-    bool cannot_serve[GROUPS_MAX];
+    bool is_excluded[GROUPS_MAX];
     bool is_unprobed[GROUPS_MAX]; /* An unattended VIP of the group is not known to be free. */
+    bool has_holder[GROUPS_MAX];  /* Another host has a VIP of the group. */
 };
-
-static struct link_watch *get_watch(struct core *core, unsigned vip)
-{
-    return &core->link.watches[vip];
-}
-
-static void enter_stage(struct core *core, unsigned vip, enum link_stage stage, time_ns due)
-{
-    struct link_watch *watch = get_watch(core, vip);
-
-    if (stage != watch->stage) {
-        core->link.n_active -= watch->stage != LINK_IDLE;
-        core->link.n_active += stage != LINK_IDLE;
-        core->due.vips = true;
-    }
-    if (bit_get(core->link.granted, vip) != (stage == LINK_HOLDING)) {
-        bit_put(core->link.granted, vip, stage == LINK_HOLDING);
-        core->link.n_granted -= watch->stage == LINK_HOLDING;
-        core->link.n_granted += stage == LINK_HOLDING;
-        core->link.have_grants_changed = true;
-        core->due.heartbeat = true;
-    }
-    watch->stage = stage;
-    watch->due = due;
-    watch->probe_until = 0;
-    watch->attended_at = 0;
-    if (stage == LINK_IDLE) {
-        watch->holder = 0;
-    }
-}
-
-static void record_holder(struct link_watch *watch, int node, time_ns now)
-{
-    if (watch->holder != node + 1) {
-        watch->holder = (uint8_t)(node + 1);
-        watch->holder_since = now;
-    }
-}
-
-/* Returns the VIP by which the nodes are ranked, so that all VIPs of a group have the same order. */
-static const struct vip *get_ranking_vip(const struct core *core, unsigned vip)
-{
-    int group = core->table->vips[vip].group;
-
-    return &core->table->vips[group == SLOT_NONE ? vip : core->link.first_of_group[group]];
-}
-
-static void wait_for_turn(struct core *core, unsigned vip, time_ns now)
-{
-    unsigned rank = link_get_rank(core, get_ranking_vip(core, vip));
-    unsigned handicap = link_get_handicap(core, &core->table->vips[vip]);
-
-    enter_stage(core, vip, LINK_WAITING, now + (MIN(rank, RANK_MAX) + handicap) * RANK_STEP_NS);
-}
 
 /* ---------------------------------------------------------------- Which VIPs take part */
 
@@ -139,8 +77,9 @@ void link_decision_table_changed(struct core *core)
     }
     FOR_VIP_BITS(vip, core, core->link.governed[w]) {
         if (!bit_get(governed, vip) ||
-            !addr_equal(&get_watch(core, vip)->addr, &core->table->vips[vip].address.addr)) {
-            enter_stage(core, vip, LINK_IDLE, 0);
+            !addr_equal(&link_get_watch(core, vip)->addr, &core->table->vips[vip].address.addr)) {
+            link_enter_stage(core, vip, LINK_IDLE, 0);
+            link_get_watch(core, vip)->found_on = 0;
         }
     }
     memcpy(core->link.governed, governed, core->words * sizeof governed[0]);
@@ -150,7 +89,7 @@ void link_decision_table_changed(struct core *core)
     FOR_VIP_BITS(slot, core, governed[w]) {
         const struct vip *vip = &core->table->vips[slot];
 
-        get_watch(core, slot)->addr = vip->address.addr;
+        link_get_watch(core, slot)->addr = vip->address.addr;
         core->link.n_governed++;
         core->link.has_vip_without_owner |= vip->owner == SLOT_NONE;
         if (vip->owner != SLOT_NONE) {
@@ -160,366 +99,158 @@ void link_decision_table_changed(struct core *core)
             core->link.nodes |= 1ull << vip->prev;
         }
     }
-    silent_owner_table_changed(core);
-}
-
-/* ---------------------------------------------------------------- Probes */
-
-static bool has_room(const struct actions *actions)
-{
-    return actions->n < ACTIONS_PER_STEP_MAX;
-}
-
-static void start_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
-{
-    struct action *action = core_act(actions, ACT_PROBE, 0);
-
-    action->probe.vip = (uint16_t)vip;
-    action->probe.moved = 0;
-    action->probe.interval_ms = PROBE_INTERVAL_MS;
-    get_watch(core, vip)->probe_until = now + PROBE_NS;
-}
-
-bool core_asks_link(const struct core *core, int vip)
-{
-    if (vip < 0) {
-        return false;
-    }
-    return silent_owner_probes_vip(core, (unsigned)vip) ||
-           (core->link.n_active > 0 && core->link.watches[vip].probe_until != 0);
-}
-
-bool core_watches_link(const struct core *core, int vip)
-{
-    if (vip < 0) {
-        return false;
-    }
-    return silent_owner_probes_vip(core, (unsigned)vip) ||
-           (core->link.n_active > 0 && core->link.watches[vip].stage > LINK_SILENT);
-}
-
-void link_decision_handle_probe_end(struct core *core, const struct event *event)
-{
-    unsigned vip = event->probe.vip;
-
-    if (!event->probe.failed || !core_asks_link(core, (int)vip)) {
-        return;
-    }
-    silent_owner_record_answer(core, vip, event->now);
-    get_watch(core, vip)->probe_until = 0;
-    if (get_watch(core, vip)->stage == LINK_PROBING) {
-        enter_stage(core, vip, LINK_WATCHING, event->now + WATCH_INTERVAL_NS);
-    }
-}
-
-/* Starts the probe of a held or watched VIP that has been due for the longest time. */
-static void start_next_watch_probe(struct core *core, time_ns now, struct actions *actions)
-{
-    struct link_watch *oldest = NULL;
-
-    if (now < core->link.watch_at || !has_room(actions)) {
-        return;
-    }
-    FOR_VIP_BITS(vip, core, core->link.governed[w]) {
-        struct link_watch *watch = get_watch(core, vip);
-        bool is_watched = watch->stage == LINK_WATCHING || watch->stage == LINK_HOLDING;
-
-        if (is_watched && watch->due <= now && (oldest == NULL || watch->due < oldest->due)) {
-            oldest = watch;
-        }
-    }
-    if (oldest == NULL) {
-        return;
-    }
-    oldest->due = now + WATCH_INTERVAL_NS;
-    core->link.watch_at = now + WATCH_SPACING_NS;
-    start_probe(core, (unsigned)(oldest - core->link.watches), now, actions);
-}
-
-/* A holder that has stopped answering for one VIP has probably lost its other VIPs too. */
-static void suspect_holder(struct core *core, unsigned silent_vip, time_ns now)
-{
-    uint8_t holder = get_watch(core, silent_vip)->holder;
-    int group = core->table->vips[silent_vip].group;
-
-    FOR_VIP_BITS(vip, core, core->link.governed[w]) {
-        struct link_watch *watch = get_watch(core, vip);
-        bool is_in_group = group != SLOT_NONE && core->table->vips[vip].group == group;
-
-        if (watch->stage == LINK_WATCHING && (watch->holder == holder || is_in_group)) {
-            watch->holder = 0;
-            wait_for_turn(core, vip, now);
-        }
-    }
-}
-
-/* ---------------------------------------------------------------- Claims of other hosts */
-
-static void yield_vip(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
-{
-    if (get_watch(core, vip)->stage == LINK_HOLDING) {
-        conflict_watch_log_host(core, LOG_LINK_YIELD, vip, event->foreign.mac, actions);
-    }
-    enter_stage(core, vip, LINK_WATCHING, event->now + WATCH_INTERVAL_NS);
-}
-
-static void yield_with_group(struct core *core, unsigned claimed, const struct event *event,
-                             struct actions *actions)
-{
-    int group = core->table->vips[claimed].group;
-    bool was_holding = get_watch(core, claimed)->stage == LINK_HOLDING;
-
-    yield_vip(core, claimed, event, actions);
-    if (group == SLOT_NONE || !was_holding) {
-        return;
-    }
-    FOR_VIP_BITS(vip, core, core->link.granted[w]) {
-        if (core->table->vips[vip].group == group) {
-            yield_vip(core, vip, event, actions);
-        }
-    }
-}
-
-/* The other node yields the whole group, so the clients need an announcement for each of its VIPs. */
-static void schedule_rechecks(struct core *core, unsigned claimed, time_ns at)
-{
-    int group = core->table->vips[claimed].group;
-
-    core->link.has_rechecks = true;
-    get_watch(core, claimed)->recheck_at = at;
-    if (group == SLOT_NONE) {
-        return;
-    }
-    FOR_VIP_BITS(vip, core, core->link.governed[w]) {
-        if (core->table->vips[vip].group == group && get_watch(core, vip)->recheck_at == 0) {
-            get_watch(core, vip)->recheck_at = at;
-        }
-    }
-}
-
-/* Returns whether this node keeps a VIP that `member` claims. ARP does not show whether that node has a
- * lease, or another table. So this node defends the VIP once against a worse node, and yields if that has no
- * effect. */
-static bool defend_vip(struct core *core, unsigned vip, int member, time_ns now, struct actions *actions)
-{
-    struct link_watch *watch = get_watch(core, vip);
-
-    if (member == SLOT_NONE || !bit_get(core->agent.present, vip)) {
-        return false;
-    }
-    bool goes_first = watch->attended_at == 0 &&
-                      link_goes_before(core->table, get_ranking_vip(core, vip), core->slot, member);
-    if (watch->defended_at != 0 && now < watch->defended_at + CONFLICT_NS) {
-        return goes_first && now < watch->defended_at + YIELD_NS;
-    }
-    /* A better node whose kernel has only replied to a probe does not know of this holder, and would leave
-     * this holder's clients with outdated caches. The announcement makes it announce the VIP in turn. */
-    if (!goes_first && watch->probe_until == 0) {
-        return false;
-    }
-    watch->defended_at = now;
-    watch->probe_until = 0;
-    schedule_rechecks(core, vip, now + YIELD_NS);
-    core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
-    return true;
-}
-
-/* A member that holds a stateless VIP by the link's decision is no sign of a split brain. The leased owner
- * only makes it yield, and then corrects the clients' caches. */
-static bool reclaim_vip(struct core *core, unsigned vip, int member, time_ns now, struct actions *actions)
-{
-    struct link_watch *watch = get_watch(core, vip);
-
-    if (member == SLOT_NONE) {
-        return false;
-    }
-    if (watch->recheck_at == 0 && core_may_hold(core, (int)vip, now) && bit_get(core->agent.present, vip)) {
-        core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
-        schedule_rechecks(core, vip, now + RECLAIM_NS);
-    }
-    return true;
-}
-
-void link_decision_handle_probe(struct core *core, unsigned vip, const struct event *event,
-                                struct actions *actions)
-{
-    if (!bit_get(core->link.governed, vip) || event->foreign.cannot_serve) {
-        return;
-    }
-    int member = conflict_watch_find_member(core, event->foreign.mac);
-
-    if (get_watch(core, vip)->stage < LINK_WATCHING) {
-        (void)ceding_record_bid(core, vip, member, event->now); /* The result concerns only claims. */
-    } else if (link_yields_to_prober(core, &core->table->vips[vip], member)) {
-        yield_with_group(core, vip, event, actions);
-    }
-}
-
-bool link_decision_handle_claim(struct core *core, unsigned vip, const struct event *event,
-                                struct actions *actions)
-{
-    if (!bit_get(core->link.governed, vip)) {
-        return false;
-    }
-    const struct vip *row = &core->table->vips[vip];
-    struct link_watch *watch = get_watch(core, vip);
-    int member = conflict_watch_find_member(core, event->foreign.mac);
-
-    if (!event->foreign.probes) {
-        silent_owner_record_answer(core, vip, event->now);
-    }
-    if (watch->stage <= LINK_SILENT) {
-        if (!event->foreign.cannot_serve && ceding_record_bid(core, vip, member, event->now)) {
-            return true;
-        }
-        return !event->foreign.probes && reclaim_vip(core, vip, member, event->now, actions);
-    }
-    bool is_stranger = member == SLOT_NONE && !vmac_belongs_to_vip(row, event->foreign.mac);
-    bool is_proxy = is_stranger && (event->foreign.has_all || row->settings.no_probe);
-    if (event->foreign.probes || event->foreign.of_mac || is_proxy || !RULE(S3)) {
-        return true;
-    }
-    if (watch->stage == LINK_HOLDING && defend_vip(core, vip, member, event->now, actions)) {
-        return true;
-    }
-    if (watch->stage != LINK_UNFIT) {
-        yield_with_group(core, vip, event, actions);
-    }
-    record_holder(watch, member, event->now);
-    return true;
+    early_failover_table_changed(core);
 }
 
 /* ---------------------------------------------------------------- From stage to stage */
 
 static bool is_unattended(const struct core *core, unsigned vip, time_ns now)
 {
-    return silent_owner_has_lost_vip(core, vip) || link_is_vip_unattended(core, &core->table->vips[vip], now);
+    return early_failover_may_take_vip(core, vip) || bit_get(core->link.ceded, vip) ||
+           link_is_vip_unattended(core, &core->table->vips[vip], now) ||
+           link_reports_is_vip_neglected(core, vip, now);
 }
 
 /* Returns whether the VIP is free because its owner has failed, so that it skips the stages before that. */
 static bool is_abandoned(const struct core *core, unsigned vip)
 {
-    return core->link.watches[vip].stage <= LINK_SILENT && silent_owner_has_lost_vip(core, vip);
+    return core->link.watches[vip].stage <= LINK_SILENT && early_failover_may_take_vip(core, vip);
+}
+
+static bool may_hold_vip(const struct core *core, unsigned vip)
+{
+    return link_may_hold_vip(core, &core->table->vips[vip], bit_get(core->agent.present, vip));
 }
 
 static void survey_groups(const struct core *core, time_ns now, struct group_survey *survey)
 {
     FOR_VIP_BITS(slot, core, core->link.governed[w]) {
         const struct vip *vip = &core->table->vips[slot];
+        enum link_stage stage = core->link.watches[slot].stage;
 
         if (vip->group == SLOT_NONE) {
             continue;
         }
-        bool is_free = core->link.watches[slot].stage >= LINK_FREE || is_abandoned(core, slot);
+        bool is_free = stage >= LINK_FREE || is_abandoned(core, slot);
         survey->lacks_candidate[vip->group] |= !link_is_candidate(core, vip);
-        survey->cannot_serve[vip->group] |= !link_may_hold_vip(core, vip, bit_get(core->agent.present, slot));
+        survey->is_excluded[vip->group] |= !may_hold_vip(core, slot);
         survey->is_unprobed[vip->group] |= !is_free && is_unattended(core, slot, now);
+        survey->has_holder[vip->group] |= stage == LINK_WATCHING;
     }
 }
 
 static void take_vip(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    enter_stage(core, vip, LINK_HOLDING, now + WATCH_INTERVAL_NS);
-    record_holder(get_watch(core, vip), core->slot, now);
+    link_enter_stage(core, vip, LINK_HOLDING, now + LINK_WATCH_INTERVAL_NS);
+    link_record_holder(core, vip, core->slot, now);
     core_log(actions, LOG_LINK_TAKE, core->slot, (int)vip, 0);
 }
 
 /* Handles a VIP that the cluster attends to. Its holder keeps it until the owner has it. */
 static void step_attended_vip(struct core *core, unsigned vip, time_ns now)
 {
-    struct link_watch *watch = get_watch(core, vip);
+    struct link_watch *watch = link_get_watch(core, vip);
 
     if (watch->stage != LINK_HOLDING) {
-        enter_stage(core, vip, LINK_IDLE, 0);
+        link_enter_stage(core, vip, LINK_IDLE, 0);
         return;
     }
     if (watch->attended_at == 0) {
         watch->attended_at = now;
     }
-    if (now >= watch->probe_until) {
-        watch->probe_until = 0;
-    }
     bool has_it_by_lease = agent_is_fence_open(core, now) && right_allowed(core, vip, now);
     if (has_it_by_lease) { /* The previous owner may have announced the VIP after this node. */
-        watch->recheck_at = now;
-        core->link.has_rechecks = true;
+        link_claims_schedule_announcement(core, vip, now);
     }
     if (has_it_by_lease || now >= watch->attended_at + ATTENDED_NS || !bit_get(core->agent.present, vip)) {
-        enter_stage(core, vip, LINK_IDLE, 0);
+        link_enter_stage(core, vip, LINK_IDLE, 0);
     }
 }
 
-static void step_unattended_vip(struct core *core, unsigned vip, bool is_group_free, time_ns now,
-                                struct actions *actions)
+/* Advances a VIP that `holder` is believed to hold. This node takes it only if it is fitter, and needs no
+ * probe for that. Returns whether the VIP may be taken now. */
+static bool step_vip_of_believed_holder(struct core *core, unsigned vip, int holder, time_ns now)
 {
-    struct link_watch *watch = get_watch(core, vip);
-    bool has_probe_ended = watch->probe_until != 0 && now >= watch->probe_until;
+    const struct link_watch *watch = link_get_watch(core, vip);
 
+    if (link_reports_get_fitness(core, holder, vip) <= link_reports_get_fitness(core, core->slot, vip)) {
+        link_enter_stage(core, vip, LINK_WATCHING, now);
+        link_record_holder(core, vip, holder, now);
+        return false;
+    }
+    if (watch->stage == LINK_FREE) {
+        return true;
+    }
+    if (watch->stage <= LINK_WATCHING) {
+        link_wait_for_turn(core, vip, now);
+    } else if (now >= watch->due) {
+        link_enter_stage(core, vip, LINK_FREE, now);
+        core->link.scan_at = now;
+    }
+    return false;
+}
+
+static void step_free_vip(struct core *core, unsigned vip, const struct group_survey *survey, time_ns now,
+                          struct actions *actions)
+{
+    int group = core->table->vips[vip].group;
+
+    if (group == SLOT_NONE || !survey->is_unprobed[group]) {
+        take_vip(core, vip, now, actions);
+    } else if (survey->has_holder[group] && now >= link_get_watch(core, vip)->due + FREE_NS) {
+        link_enter_stage(core, vip, LINK_WATCHING, now);
+    }
+}
+
+static void step_unattended_vip(struct core *core, unsigned vip, const struct group_survey *survey,
+                                time_ns now, struct actions *actions)
+{
+    struct link_watch *watch = link_get_watch(core, vip);
+    bool is_seeking = watch->stage > LINK_SILENT && watch->stage < LINK_HOLDING;
+    int holder = is_seeking ? link_reports_find_holder(core, vip, now) : SLOT_NONE;
+
+    if (holder != SLOT_NONE && !step_vip_of_believed_holder(core, vip, holder, now)) {
+        return;
+    }
     switch (watch->stage) {
     case LINK_IDLE:
-        enter_stage(core, vip, LINK_SILENT, now + LINK_SILENCE_NS);
+        link_enter_stage(core, vip, LINK_SILENT, now + LINK_SILENCE_NS);
         break;
     case LINK_SILENT:
         if (now >= watch->due && core_may_hold(core, (int)vip, now) && bit_get(core->agent.present, vip)) {
             take_vip(core, vip, now, actions); /* This node has been continuing its lease alone. */
         } else if (now >= watch->due) {
-            wait_for_turn(core, vip, now);
+            link_wait_for_turn(core, vip, now);
         }
         break;
     case LINK_UNFIT:
-        wait_for_turn(core, vip, now);
-        break;
-    case LINK_WATCHING:
-        if (has_probe_ended) {
-            suspect_holder(core, vip, now);
-        }
+        link_wait_for_turn(core, vip, now);
         break;
     case LINK_WAITING:
-        if (now >= watch->due && has_room(actions)) {
-            enter_stage(core, vip, LINK_PROBING, 0);
-            start_probe(core, vip, now, actions);
+        if (now >= watch->due) {
+            link_enter_stage(core, vip, LINK_PROBING, now);
         }
         break;
+    case LINK_WATCHING: /* holder_watch.c ends these two stages. */
     case LINK_PROBING:
-        if (has_probe_ended) {
-            enter_stage(core, vip, LINK_FREE, now + FREE_NS);
-            core->link.scan_at = now;
-        }
         break;
     case LINK_FREE:
-        if (now >= watch->due) {
-            enter_stage(core, vip, LINK_WATCHING, now);
-        } else if (is_group_free) {
-            take_vip(core, vip, now, actions);
-        }
+        step_free_vip(core, vip, survey, now, actions);
         break;
     case LINK_HOLDING:
         watch->attended_at = 0;
-        if (has_probe_ended) {
-            watch->probe_until = 0;
-        }
         break;
     }
 }
 
-/* After a conflict, a holder verifies that the other node has yielded, and a leased owner announces again. */
-static void recheck_vip(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+/* An owner takes a VIP back when it is fit again, or when the other node has gone. */
+static void end_cession_if_due(struct core *core, unsigned vip, time_ns now)
 {
-    struct link_watch *watch = get_watch(core, vip);
+    bool is_leased_owner = core->table->vips[vip].owner == core->slot && link_has_quorum_lease(core, now);
 
-    if (watch->recheck_at == 0) {
-        return;
-    }
-    if (now < watch->recheck_at || !has_room(actions)) {
-        core->link.has_rechecks = true;
-        return;
-    }
-    watch->recheck_at = 0;
-    if (core_may_hold(core, (int)vip, now) && bit_get(core->agent.present, vip)) {
-        core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
-    }
-    if (watch->stage == LINK_HOLDING) {
-        start_probe(core, vip, now, actions);
+    if (!is_leased_owner || link_get_watch(core, vip)->stage == LINK_FREE ||
+        link_reports_get_fitness(core, core->slot, vip) == LINK_FIT) {
+        link_set_ceded(core, vip, SLOT_NONE);
     }
 }
 
@@ -527,25 +258,25 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
                      struct actions *actions)
 {
     const struct vip *vip = &core->table->vips[slot];
-    const struct link_watch *watch = get_watch(core, slot);
+    const struct link_watch *watch = link_get_watch(core, slot);
     bool has_group = vip->group != SLOT_NONE;
 
-    recheck_vip(core, slot, now, actions);
+    link_claims_step_vip(core, slot, now, actions);
     if (has_group ? survey->lacks_candidate[vip->group] : !link_is_candidate(core, vip)) {
-        enter_stage(core, slot, LINK_IDLE, 0);
+        link_enter_stage(core, slot, LINK_IDLE, 0);
         return;
     }
     if (is_abandoned(core, slot)) {
-        enter_stage(core, slot, LINK_FREE, now + FREE_NS);
+        link_enter_stage(core, slot, LINK_FREE, now);
     }
+    end_cession_if_due(core, slot, now);
     bool lacks_holder = is_unattended(core, slot, now);
     bool is_due = watch->stage > LINK_SILENT || (watch->stage == LINK_SILENT && now >= watch->due);
-    bool can_serve = has_group ? !survey->cannot_serve[vip->group]
-                               : link_may_hold_vip(core, vip, bit_get(core->agent.present, slot));
-    if (is_due && !can_serve) {
-        enter_stage(core, slot, lacks_holder ? LINK_UNFIT : LINK_IDLE, 0);
+    bool is_excluded = has_group ? survey->is_excluded[vip->group] : !may_hold_vip(core, slot);
+    if (is_due && is_excluded && !bit_get(core->link.ceded, slot)) {
+        link_enter_stage(core, slot, lacks_holder ? LINK_UNFIT : LINK_IDLE, 0);
     } else if (lacks_holder) {
-        step_unattended_vip(core, slot, !has_group || !survey->is_unprobed[vip->group], now, actions);
+        step_unattended_vip(core, slot, survey, now, actions);
     } else {
         step_attended_vip(core, slot, now);
     }
@@ -553,8 +284,8 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
 
 static bool has_work(const struct core *core, time_ns now)
 {
-    if (core->link.n_active > 0 || core->link.has_rechecks || !core->caught_up ||
-        disk_delays_commits(core, now) || silent_owner_has_failed(core)) {
+    if (core->link.n_active > 0 || core->link.has_announcements || !core->caught_up ||
+        core->early.missing != 0 || link_reports_need_scan(core, now)) {
         return true;
     }
     if (core->link.has_vip_without_owner && !link_has_quorum_lease(core, now)) {
@@ -573,12 +304,26 @@ static void scan_vips(struct core *core, time_ns now, struct actions *actions)
     struct group_survey survey = {0};
 
     core->link.scan_at = now + MAX(SCAN_INTERVAL_NS, (time_ns)core->link.n_governed * SCAN_NS_PER_VIP);
-    core->link.has_rechecks = false;
+    core->link.has_announcements = false;
     survey_groups(core, now, &survey);
     FOR_VIP_BITS(vip, core, core->link.governed[w]) {
         step_vip(core, vip, &survey, now, actions);
     }
-    start_next_watch_probe(core, now, actions);
+    holder_watch_start_rounds(core, now, actions);
+}
+
+static void step_probes(struct core *core, time_ns now, struct actions *actions)
+{
+    struct probe_round round;
+
+    link_probes_step(core, now, actions);
+    while (link_probes_take_silent_round(core, now, &round)) {
+        if (round.purpose == ROUND_EARLY) {
+            early_failover_handle_silence(core, &round, now);
+        } else {
+            holder_watch_handle_silence(core, &round, now);
+        }
+    }
 }
 
 /* While this daemon was paused, the kernel closed the packet fence, and another node may have taken its VIPs.
@@ -590,7 +335,7 @@ static void give_up_after_missed_deadline(struct core *core, time_ns now)
     }
     FOR_VIP_BITS(vip, core, core->link.granted[w]) {
         if (!core_outlasts_hang(core, (int)vip)) {
-            enter_stage(core, vip, LINK_WAITING, now);
+            link_enter_stage(core, vip, LINK_WAITING, now);
         }
     }
 }
@@ -629,9 +374,11 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
     bool knows_table = core->caught_up || core->has_stored_table;
 
     track_quorum_lease(core, now);
+    link_reports_step(core, now, actions);
     if (core->caught_up && !core->agent.awaits_fence) {
-        silent_owner_step(core, now, actions);
+        early_failover_step(core, now, actions);
     }
+    step_probes(core, now, actions);
     if (core->link.n_governed > 0 && knows_table && !core->agent.awaits_fence && has_work(core, now)) {
         give_up_after_missed_deadline(core, now);
         if (now >= core->link.scan_at) {
@@ -639,12 +386,20 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
         }
         core_deadline(actions, core->link.scan_at);
     }
-    ceding_step(core, now, actions);
     renew_deadline(core, now, actions);
     second_holders_step(core, now, actions);
 }
 
 /* ---------------------------------------------------------------- What the rest of the core asks */
+
+bool core_watches_link(const struct core *core, int vip)
+{
+    if (vip < 0) {
+        return false;
+    }
+    return core_asks_link(core, vip) ||
+           (core->link.n_active > 0 && core->link.watches[vip].stage > LINK_SILENT);
+}
 
 bool core_holds_by_link(const struct core *core, int vip)
 {
@@ -673,6 +428,28 @@ int core_get_link_holder(const struct core *core, const struct addr *addr)
     return watch->stage == LINK_WATCHING && watch->holder != core->slot + 1 ? watch->holder - 1 : SLOT_NONE;
 }
 
+int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *addr, time_ns now)
+{
+    int vip = core->link.n_governed > 0 ? table_vip_by_addr(core->table, addr) : SLOT_NONE;
+
+    if (vip == SLOT_NONE || !bit_get(core->link.governed, (unsigned)vip)) {
+        return SLOT_NONE;
+    }
+    int owner = (int)core->table->vips[vip].owner;
+    if (owner == core->slot) {
+        return link_decision_is_vip_ceded(core, (unsigned)vip) ? core->link.ceded_to - 1 : SLOT_NONE;
+    }
+    if (owner == SLOT_NONE || core_silent(core, owner, now) ||
+        link_reports_holds_vip(core, owner, (unsigned)vip, now)) {
+        return SLOT_NONE;
+    }
+    const struct heartbeat *last = &core->hearing[owner].last;
+    if (!stateless_is_in_holdings(last->ceded_vips, (unsigned)vip) || last->ceded_to > NODES_MAX) {
+        return SLOT_NONE;
+    }
+    return last->ceded_to - 1;
+}
+
 uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now)
 {
     int vip = table_vip_by_addr(core->table, addr);
@@ -688,32 +465,19 @@ bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now)
     return now < core->link.deadline && core_holds_by_link(core, (int)vip);
 }
 
+bool link_decision_is_vip_ceded(const struct core *core, unsigned vip)
+{
+    return bit_get(core->link.ceded, vip) && core->table->vips[vip].owner == core->slot;
+}
+
 bool link_decision_blocks_vip(const struct core *core, unsigned vip)
 {
-    if (ceding_blocks_vip(core, vip)) {
-        return true;
+    if (core->link.n_active == 0) {
+        return false;
     }
-    return core_watches_link(core, (int)vip) && core->link.watches[vip].stage != LINK_HOLDING &&
-           core->link.leased_since == 0;
-}
-
-uint64_t link_decision_get_holdings(const struct core *core, int node, time_ns now)
-{
-    if (node == core->slot) {
-        return core->link.holdings;
-    }
-    return core_silent(core, node, now) ? 0 : core->hearing[node].last.link_holdings;
-}
-
-bool link_decision_is_held_elsewhere(const struct core *core, unsigned vip, time_ns now)
-{
-    FOR_MEMBERS_OF(node, member, core) {
-        if (node != core->slot &&
-            stateless_is_in_holdings(link_decision_get_holdings(core, node, now), vip)) {
-            return true;
-        }
-    }
-    return false;
+    enum link_stage stage = core->link.watches[vip].stage;
+    return link_decision_is_vip_ceded(core, vip) ||
+           (stage > LINK_SILENT && stage < LINK_HOLDING && core->link.leased_since == 0);
 }
 
 bool link_decision_delays_vip(const struct core *core, unsigned vip, time_ns now)
@@ -730,7 +494,7 @@ bool link_decision_delays_vip(const struct core *core, unsigned vip, time_ns now
         return true; /* The other nodes' heartbeats may be yet to arrive. */
     }
     return now < MAX(leased_since, core->agent.tenures[vip].since) + HANDOVER_NS &&
-           link_decision_is_held_elsewhere(core, vip, now);
+           link_reports_is_held_elsewhere(core, vip, now);
 }
 
 uint32_t link_decision_count_addresses(const struct core *core)

@@ -16,35 +16,21 @@ void link_decision_table_changed(struct core *core);
 /* Probes, takes and gives up VIPs, and renews the deadline of those that this node holds. */
 void link_decision_step(struct core *core, time_ns now, struct actions *actions);
 
-/* Handles an EV_FOREIGN that is a probe. This node makes way for a better one. */
-void link_decision_handle_probe(struct core *core, unsigned vip, const struct event *event,
-                                struct actions *actions);
-
-/* Handles EV_FOREIGN. Returns whether the claim is settled, so that it is no address conflict. */
-bool link_decision_handle_claim(struct core *core, unsigned vip, const struct event *event,
-                                struct actions *actions);
-
-/* Handles EV_PROBE. */
-void link_decision_handle_probe_end(struct core *core, const struct event *event);
-
 /* Returns whether this node may hold the VIP by the link's decision, and the deadline has not passed. */
 bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now);
 
-/* Returns whether this node must not hold the VIP under a lease that it continues alone, because it cannot
- * serve the VIP or has yielded it. */
+/* Returns whether this node owns the VIP and has a lease, but leaves the VIP to a fitter node. */
+bool link_decision_is_vip_ceded(const struct core *core, unsigned vip);
+
+/* Returns whether this node must not hold the VIP under its lease, because it has ceded the VIP. Under a
+ * lease that it continues alone, that is also so if it may not hold the VIP or has yielded it. */
 bool link_decision_blocks_vip(const struct core *core, unsigned vip);
 
 /* Returns whether this node, as the VIP's owner, leaves the VIP for now to a node that may be serving it by
  * the link's decision. The leader then gives the VIP to that node. */
 bool link_decision_delays_vip(const struct core *core, unsigned vip, time_ns now);
 
-/* Returns whether another node's heartbeats say that it holds the VIP by the link's decision. */
-bool link_decision_is_held_elsewhere(const struct core *core, unsigned vip, time_ns now);
-
 /* Returns how many VIPs in the kernel are held by the link's decision. */
 uint32_t link_decision_count_addresses(const struct core *core);
-
-/* Returns the VIPs that `node` holds by the link's decision, as in struct heartbeat. */
-uint64_t link_decision_get_holdings(const struct core *core, int node, time_ns now);
 
 #endif

@@ -2,41 +2,68 @@
 
 #include "ownership/holder/second_holders.h"
 
+#include "ownership/holder/early_failover.h"
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/link_decision.h"
-#include "ownership/holder/silent_owner.h"
+#include "ownership/holder/link_reports.h"
 
 #define ACTIONS_PER_STEP_MAX 64
+#define SWEEP_INTERVAL_NS (5000 * MS) /* between two claims that have all VIPs announced */
 
-static uint64_t collect_other_holdings(const struct core *core, time_ns now)
+/* Returns those of the VIPs in one word of slots that this node keeps against their other holder. */
+static uint64_t find_won_vips(const struct core *core, unsigned word, uint64_t contested, time_ns now)
 {
-    uint64_t holdings = 0;
+    uint64_t won = contested & ~core->link.granted[word];
 
-    FOR_MEMBERS_OF(node, member, core) {
-        if (node != core->slot && core->hearing[node].last.link_holdings != 0) {
-            holdings |= link_decision_get_holdings(core, node, now);
+    FOR_BITS(bit, contested & core->link.granted[word]) {
+        unsigned vip = word * 64 + (unsigned)bit;
+        int holder = link_reports_find_holder(core, vip, now);
+
+        if (holder != SLOT_NONE && !link_reports_does_node_win(core, holder, vip, now)) {
+            won |= UINT64_C(1) << bit;
         }
     }
-    return holdings;
+    return won;
 }
 
 static void find_due_announcements(struct core *core, time_ns now)
 {
-    uint64_t holdings = collect_other_holdings(core, now);
-    uint64_t taken = holdings & ~core->second_holders.holdings;
-    uint64_t released = core->second_holders.holdings & ~holdings;
+    uint64_t holders = link_reports_find_link_holders(core, now) & ~(UINT64_C(1) << core->slot);
 
-    core->second_holders.holdings = holdings;
-    if (taken == 0 && released == 0) {
+    if (holders == 0 && core->second_holders.holders == 0) {
         return;
     }
-    core->second_holders.has_due = true;
-    core->second_holders.suspected_at = now;
-    /* A bit of the holdings stands for the same bit of every word. */
+    core->second_holders.holders = holders;
     for (unsigned word = 0; word < core->words; word++) {
+        uint64_t before = core->second_holders.holdings[word];
         uint64_t held = core->link.governed[word] & core->agent.present[word];
+        uint64_t holdings = 0;
 
-        core->second_holders.due[word] |= held & (released | (taken & ~core->link.granted[word]));
+        FOR_BITS(node, holders) {
+            holdings |= link_reports_get_holdings(core, node, word, now);
+        }
+        core->second_holders.holdings[word] = holdings;
+        if ((held & (holdings ^ before)) == 0) {
+            continue;
+        }
+        core->second_holders.due[word] |= held & before & ~holdings;
+        core->second_holders.due[word] |= find_won_vips(core, word, held & holdings & ~before, now);
+        core->second_holders.has_due = true;
+        core->second_holders.suspected_at = now;
+    }
+}
+
+void second_holders_record_claim(struct core *core, int member, time_ns now)
+{
+    time_ns swept_at = core->second_holders.swept_at;
+
+    if (in_set(core->second_holders.holders, member) ||
+        (swept_at != 0 && now < swept_at + SWEEP_INTERVAL_NS)) {
+        return;
+    }
+    core->second_holders.swept_at = now;
+    core->second_holders.has_due = true;
+    for (unsigned word = 0; word < core->words; word++) {
+        core->second_holders.due[word] |= core->link.governed[word] & core->agent.present[word];
     }
 }
 
@@ -58,10 +85,10 @@ static void announce_due_vips(struct core *core, time_ns now, struct actions *ac
 
 void second_holders_step(struct core *core, time_ns now, struct actions *actions)
 {
-    if (core->link.n_governed == 0 || core->agent.awaits_fence) {
+    if (core->link.n_governed == 0 || core->slot == SLOT_NONE || core->agent.awaits_fence) {
         return;
     }
-    if (silent_owner_may_be_this_node(core, now)) {
+    if (early_failover_may_have_replaced_this_node(core, now)) {
         core->second_holders.suspected_at = now;
     }
     find_due_announcements(core, now);
@@ -79,5 +106,5 @@ uint64_t second_holders_list_recipients(const struct core *core)
 {
     bool has_news = core->link.holdings != 0 || core->beat.told.link_holdings != 0;
 
-    return has_news ? core->link.nodes : 0;
+    return has_news ? core->link.nodes | core->second_holders.holders : 0;
 }

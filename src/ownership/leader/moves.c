@@ -1,7 +1,9 @@
 /* Moves: when the leader asks the planner, and how a plan gets into the log (L3); deleted VIPs that nobody has any more. */
 
+#include <string.h>
+
 #include "ownership/holder/link_candidates.h"
-#include "ownership/holder/link_decision.h"
+#include "ownership/holder/link_reports.h"
 #include "ownership/leader/leader_private.h"
 #include "table/stateless.h"
 
@@ -48,19 +50,21 @@ static bool is_held_by_owner(const struct core *core, unsigned slot, time_ns now
 
 /* A node that was cut off alone has served nobody. So an owner that holds such a VIP counts as serving it too,
  * and the planner leaves the VIP there. */
-static void add_holding_owners(const struct core *core, time_ns now, uint64_t holdings[NODES_MAX])
+static void add_holding_owners(const struct core *core, time_ns now, struct link_holdings *holdings)
 {
-    uint64_t of_all_nodes = 0;
+    uint64_t of_all_nodes[STATELESS_HOLDINGS_WORDS] = {0};
 
-    for (int node = 0; node < core->nodes_end; node++) {
-        of_all_nodes |= holdings[node];
+    FOR_BITS(node, holdings->nodes) {
+        for (unsigned word = 0; word < STATELESS_HOLDINGS_WORDS; word++) {
+            of_all_nodes[word] |= holdings->of[node][word];
+        }
     }
-    if (of_all_nodes == 0) {
-        return;
-    }
-    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
-        if (stateless_is_in_holdings(of_all_nodes, slot) && is_held_by_owner(core, slot, now)) {
-            holdings[core->table->vips[slot].owner] |= stateless_get_holdings_bit(slot);
+    FOR_VIP_BITS(slot, core, core->link.governed[w] & of_all_nodes[w % STATELESS_HOLDINGS_WORDS]) {
+        int owner = (int)core->table->vips[slot].owner;
+
+        if (is_held_by_owner(core, slot, now)) {
+            holdings->nodes |= UINT64_C(1) << owner;
+            holdings->of[owner][stateless_get_holdings_word(slot)] |= stateless_get_holdings_bit(slot);
         }
     }
 }
@@ -68,17 +72,20 @@ static void add_holding_owners(const struct core *core, time_ns now, uint64_t ho
 /* Notes which nodes serve stateless VIPs by the link's decision. Returns whether that has changed. */
 static bool collect_link_holdings(struct core *core, time_ns now)
 {
-    uint64_t holdings[NODES_MAX] = {0};
-    bool has_changed = false;
+    uint64_t nodes = link_reports_find_link_holders(core, now);
 
-    for (int node = 0; node < core->nodes_end; node++) {
-        holdings[node] = link_decision_get_holdings(core, node, now);
+    if (nodes == 0 && core->lead.link_holdings.nodes == 0) {
+        return false;
     }
-    add_holding_owners(core, now, holdings);
-    for (int node = 0; node < core->nodes_end; node++) {
-        has_changed |= core->lead.link_holdings[node] != holdings[node];
-        core->lead.link_holdings[node] = holdings[node];
+    struct link_holdings holdings = {.nodes = nodes};
+    FOR_BITS(node, nodes) {
+        for (unsigned word = 0; word < core->words; word++) {
+            holdings.of[node][word % STATELESS_HOLDINGS_WORDS] |= link_reports_get_holdings(core, node, word, now);
+        }
     }
+    add_holding_owners(core, now, &holdings);
+    bool has_changed = memcmp(&holdings, &core->lead.link_holdings, sizeof holdings) != 0;
+    core->lead.link_holdings = holdings;
     return has_changed;
 }
 

@@ -1,5 +1,5 @@
 /*
- * Tests that a stateless VIP is announced after two holders have met (link_decision.c). Some clients have
+ * Tests that a stateless VIP is announced after two holders have met (link_claims.c). Some clients have
  * cached the MAC address of the node that gives way.
  */
 
@@ -147,6 +147,97 @@ static void test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node(v
     assert_false(core_holds_by_link(bed->core, OTHER_VIP));
 }
 
+static void receive_claim_of_stranger(struct bed *bed)
+{
+    struct event event = {.type = EV_FOREIGN,
+                          .foreign = {.addr = bed->table->vips[VIP].address.addr, .mac = {2, 9, 9, 9, 9, 9}}};
+
+    bed->table->vips[VIP].settings.no_probe = false;
+    bed_step(bed, event);
+}
+
+static void test_a_stray_packet_of_a_stranger_is_corrected(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_A);
+    receive_claim_of_stranger(bed);
+    assert_true(has_bit(advance_clock(bed, HALF_A_SECOND_IN_STEPS), VIP));
+    assert_true(core_holds_by_link(bed->core, VIP));
+}
+
+static void test_a_holder_yields_silently_to_a_stranger_that_answers(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_A);
+    receive_claim_of_stranger(bed);
+    uint64_t announced = list_announced_vips(bed);
+    for (int i = 0; !core_asks_link(bed->core, VIP); i++) {
+        assert_true(i < HALF_A_SECOND_IN_STEPS);
+        announced |= advance_clock(bed, 1);
+    }
+    receive_claim_of_stranger(bed);
+    assert_false(core_holds_by_link(bed->core, VIP));
+    assert_int_equal(announced | advance_clock(bed, HALF_A_SECOND_IN_STEPS), 0);
+}
+
+/* Runs for a second in which b reports that it holds both VIPs by the link's decision. Returns whether this
+ * node announces any. */
+static bool hear_b_hold_vips(struct bed *bed, uint64_t applied, bool can_serve)
+{
+    static const struct slot_set BOTH = {.n_bytes = 1, .bytes = {1u << VIP | 1u << OTHER_VIP}};
+    unsigned n_announcements = 0;
+
+    for (int i = 0; i < 2 * HALF_A_SECOND_IN_STEPS; i++) {
+        struct heartbeat beat = bed_beat(bed, NODE_B);
+
+        beat.applied = applied;
+        beat.lease_ms = 0;
+        beat.link_holdings = BOTH.bytes[0];
+        beat.stateless = (struct stateless_report){.is_complete = true, .held = BOTH};
+        if (!can_serve) {
+            beat.stateless.unfit = BOTH;
+        }
+        bed->now += STEP_MS * MS;
+        bed_hear(bed, &beat);
+        n_announcements += bed_count(bed, ACT_ANNOUNCE) + bed_count(bed, ACT_DEFEND);
+    }
+    return n_announcements > 0;
+}
+
+static void test_between_nodes_that_hear_each_other_only_the_winner_announces(void **state)
+{
+    static const struct
+    {
+        const char *name;
+        int owner;
+        int lead_of_b; /* by how many entries its table is newer */
+        bool can_b_serve;
+        bool does_a_win;
+    } CASES[] = {
+        {"The owner wins.", NODE_A, 0, true, true},
+        {"The other node is the owner.", NODE_B, 0, true, false},
+        {"The owner cannot serve.", NODE_B, 0, false, true},
+        {"The other node's newer table may name another owner.", NODE_A, 1, true, false},
+        {"The other node's older table may name another owner.", NODE_B, -1, true, true},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct bed *bed = bed_open_up(3);
+
+        bed->table->format = FORMAT_LAST;
+        hold_group_by_link(bed, row->owner);
+        uint64_t applied = bed->table->applied + (uint64_t)row->lead_of_b;
+        bool has_announced = hear_b_hold_vips(bed, applied, row->can_b_serve);
+        bool is_holding = core_holds_by_link(bed->core, VIP);
+        bed_close(bed);
+        if (has_announced != row->does_a_win || is_holding != row->does_a_win) {
+            fail_msg("%s This node announces: %d, holds: %d", row->name, has_announced, is_holding);
+        }
+    }
+}
+
 static int set_up_core(void **state)
 {
     struct bed *bed = bed_open_up(3);
@@ -172,6 +263,9 @@ int main(void)
         CORE_TEST(test_the_remaining_holder_announces_the_whole_group),
         CORE_TEST(test_a_holder_announces_when_it_becomes_the_leased_owner),
         CORE_TEST(test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node),
+        CORE_TEST(test_a_stray_packet_of_a_stranger_is_corrected),
+        CORE_TEST(test_a_holder_yields_silently_to_a_stranger_that_answers),
+        cmocka_unit_test(test_between_nodes_that_hear_each_other_only_the_winner_announces),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -69,7 +69,7 @@ static void heartbeat_round_trip(void **state)
     struct datagram_message got;
     size_t len = heartbeat_encode(&BEAT, FORMAT_LAST, CLUSTER, bytes);
 
-    assert_in_range(len, 16 + 14, 208);
+    assert_in_range(len, 16 + 14, 224);
     assert_int_equal(heartbeat_decode(bytes, len, CLUSTER, &got), 0);
     assert_int_equal(got.type, DATAGRAM_HEARTBEAT);
     assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
@@ -129,6 +129,45 @@ static void older_nodes_get_no_release_with_exceptions(void **state)
     assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 7, CLUSTER, bytes), CLUSTER, &got), 0);
     assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
     assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 6, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
+}
+
+/* The encoder aborts if a heartbeat does not fit into a datagram. */
+static void the_largest_heartbeat_fits(void **state)
+{
+    uint8_t bytes[DATAGRAM_MAX];
+    struct heartbeat beat;
+
+    memset(&beat, UINT8_MAX, sizeof beat);
+    beat.returns = beat.rests = beat.waits = beat.hands_over = beat.starts_units = beat.restarts = true;
+    beat.has_unreported_errors = beat.kept.is_incomplete = beat.is_returning = beat.awaits_members = true;
+    beat.has_changes = beat.has_unleased_address = true;
+    beat.stateless.is_complete = beat.stateless.is_unrecorded = beat.stateless.is_drained = true;
+    beat.stateless.is_covered = true;
+    beat.revised_ms = INT64_MAX;
+    beat.lacks.n = beat.unit_starts.pending.n = beat.unit_starts.failing.n = LACKS_MAX;
+    beat.n_reaches = REACHES_MAX;
+    beat.partial.n_exceptions = RELEASE_EXCEPTIONS_MAX;
+    beat.stateless.held.n_bytes = beat.stateless.unfit.n_bytes = SLOT_SET_BYTES;
+    assert_true(heartbeat_encode(&beat, FORMAT_LAST, CLUSTER, bytes) <= DATAGRAM_SENT_MAX);
+}
+
+static void older_nodes_get_no_report_of_stateless_vips(void **state)
+{
+    uint8_t bytes[DATAGRAM_MAX];
+    struct datagram_message got;
+    struct heartbeat beat;
+
+    memcpy(&beat, &BEAT, sizeof beat);
+    beat.stateless.is_complete = true;
+    beat.stateless.held.n_bytes = SLOT_SET_BYTES;
+    beat.stateless.held.bytes[SLOT_SET_BYTES - 1] = 1;
+    beat.stateless.unfit.n_bytes = 1;
+    beat.stateless.unfit.bytes[0] = 2;
+    beat.stateless.covered_owners = 4;
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 9, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 8, CLUSTER, bytes), CLUSTER, &got), 0);
     assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
 }
 
@@ -299,6 +338,8 @@ int main(void)
         cmocka_unit_test(heartbeat_of_the_first_format),
         cmocka_unit_test(fields_of_format_6_are_not_sent_to_older_nodes),
         cmocka_unit_test(older_nodes_get_no_release_with_exceptions),
+        cmocka_unit_test(the_largest_heartbeat_fits),
+        cmocka_unit_test(older_nodes_get_no_report_of_stateless_vips),
         cmocka_unit_test(answer_round_trip),
         cmocka_unit_test(answer_too_large_is_cut_in_turns),
         cmocka_unit_test(strangers_are_told_apart),

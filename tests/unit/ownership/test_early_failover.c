@@ -1,4 +1,4 @@
-/* Tests when a node of a pair takes a stateless VIP before its owner's lease has ended (silent_owner.c). */
+/* Tests when a node takes a stateless VIP before its owner's lease has ended (early_failover.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +13,8 @@
 #define VIP 0
 #define OTHER_VIP 1
 #define OWNER 1
-#define WARM_UP_MS 200
+#define THIRD 2
+#define WARM_UP_MS 600
 #define EARLY_MS 60
 #define OBSERVATION_MS 350 /* The owner's lease lasts longer. */
 #define NEVER_TAKEN (-1)
@@ -73,6 +74,9 @@ static void receive_heartbeats(struct bed *bed)
         bed->now += bed->table->timing.interval_ms * MS;
         bed_heard(bed, OWNER);
         bed_acked(bed, OWNER);
+        if (bed->table->nodes[THIRD].used) {
+            bed_heard(bed, THIRD);
+        }
     }
 }
 
@@ -178,7 +182,7 @@ static void test_when_a_vip_is_taken_early(void **state)
     }
 }
 
-static void test_one_probe_stands_for_all_vips_of_a_link(void **state)
+static void test_one_round_of_probes_stands_for_all_vips_of_a_link(void **state)
 {
     struct bed *bed = open_cluster(2);
     unsigned n_probes;
@@ -186,18 +190,109 @@ static void test_one_probe_stands_for_all_vips_of_a_link(void **state)
     receive_heartbeats(bed);
     assert_int_not_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
     assert_true(core_holds_by_link(bed->core, OTHER_VIP));
-    assert_int_equal(n_probes, 1);
+    assert_int_equal(n_probes, PROBES_N);
     bed_close(bed);
 }
 
-static void test_with_a_third_node_the_leader_chooses_the_successor(void **state)
+/* Returns whether this node takes the VIP early while it goes on hearing the third node. */
+static bool is_taken_beside_third_node(struct bed *bed)
+{
+    receive_heartbeats(bed);
+    for (int ms = 1; ms <= EARLY_MS; ms++) {
+        bed->now += MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        if (ms % (int)bed->table->timing.interval_ms == 0) {
+            bed_heard(bed, THIRD);
+        }
+    }
+    return core_holds_by_link(bed->core, VIP);
+}
+
+static void prefer_node(struct bed *bed, int node)
+{
+    bed->table->vips[VIP].settings.prefers[0] = (struct prefer){.node = (int8_t)node, .weight = 100};
+    bed->table->vips[VIP].settings.n_prefers = 1;
+}
+
+static void prefer_this_node(struct bed *bed)
+{
+    prefer_node(bed, 0);
+}
+
+static void prefer_third_node(struct bed *bed)
+{
+    prefer_node(bed, THIRD);
+}
+
+static void prefer_drained_third_node(struct bed *bed)
+{
+    prefer_node(bed, THIRD);
+    bed_drain(bed, THIRD, true);
+}
+
+static void keep_vips_apart(struct bed *bed)
+{
+    prefer_node(bed, 0);
+    bed->table->vips[OTHER_VIP].settings.apart[0] = VIP;
+    bed->table->vips[OTHER_VIP].settings.n_apart = 1;
+}
+
+static void test_of_several_nodes_only_the_successor_takes_a_vip(void **state)
+{
+    static const struct story STORIES[] = {
+        {"This node is preferred.", prefer_this_node, false, true},
+        {"The third node is preferred.", prefer_third_node, false, false},
+        {"The preferred node is drained.", prefer_drained_third_node, false, true},
+        {"Only the planner can keep the VIPs apart.", keep_vips_apart, false, false},
+    };
+
+    FOR_ALL(story, STORIES) {
+        struct bed *bed = open_cluster(3);
+
+        story->prepare(bed);
+        bool is_taken = is_taken_beside_third_node(bed);
+        bed_close(bed);
+        if (is_taken != story->is_taken_early) {
+            fail_msg("%s", story->name);
+        }
+    }
+}
+
+static void test_a_node_that_loses_all_others_at_once_takes_nothing_early(void **state)
 {
     struct bed *bed = open_cluster(3);
     unsigned n_probes;
 
+    prefer_this_node(bed);
     receive_heartbeats(bed);
     assert_int_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
     bed_close(bed);
+}
+
+/* Returns the heartbeat timeout that this node requests as the owner of both VIPs. */
+static uint32_t request_timeout_ms(uint64_t covered_owners)
+{
+    struct bed *bed = open_cluster(2);
+
+    bed_move(bed, VIP, 0);
+    bed_move(bed, OTHER_VIP, 0);
+    for (uint32_t ms = 0; ms < WARM_UP_MS; ms += bed->table->timing.interval_ms) {
+        struct heartbeat beat = bed_beat(bed, OWNER);
+
+        beat.stateless = (struct stateless_report){.is_complete = true, .covered_owners = covered_owners};
+        bed->now += bed->table->timing.interval_ms * MS;
+        bed_hear(bed, &beat);
+        bed_acked(bed, OWNER);
+    }
+    uint32_t timeout_ms = bed->core->beat.told.timeout_ms;
+    bed_close(bed);
+    return timeout_ms;
+}
+
+static void test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall(void **state)
+{
+    assert_int_equal(request_timeout_ms(1), TIMING_PATIENT_TIMEOUT_MS);
+    assert_true(request_timeout_ms(0) < TIMING_PATIENT_TIMEOUT_MS);
 }
 
 static void test_an_owner_without_a_tcp_connection_keeps_its_lease(void **state)
@@ -234,8 +329,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_when_a_vip_is_taken_early),
-        cmocka_unit_test(test_one_probe_stands_for_all_vips_of_a_link),
-        cmocka_unit_test(test_with_a_third_node_the_leader_chooses_the_successor),
+        cmocka_unit_test(test_one_round_of_probes_stands_for_all_vips_of_a_link),
+        cmocka_unit_test(test_of_several_nodes_only_the_successor_takes_a_vip),
+        cmocka_unit_test(test_a_node_that_loses_all_others_at_once_takes_nothing_early),
+        cmocka_unit_test(test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall),
         cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
         cmocka_unit_test(test_a_probe_during_which_this_node_stalls_is_no_evidence),
     };

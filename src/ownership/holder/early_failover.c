@@ -1,0 +1,343 @@
+/* Probes an owner whose heartbeats are missing. See early_failover.h. */
+
+#include "ownership/holder/early_failover.h"
+
+#include <string.h>
+
+#include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_decision.h"
+#include "ownership/holder/link_probes.h"
+#include "ownership/holder/succession.h"
+
+#define MISSED_HEARTBEATS 2
+#define HEARTBEAT_JITTER_NS (2 * MS)
+#define REPEAT_NS (100 * MS) /* between two probes of an owner that answers, because switches limit ARP */
+#define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */
+#define SURVEY_INTERVAL_NS (500 * MS)
+#define SURVEY_NS_PER_VIP (5 * MS) /* With hundreds of VIPs, the surveys are further apart. */
+#define OWNER_LINKS_MAX 4
+
+/* The probes of one owner, with a round for each link. */
+struct probe_plan
+{
+    struct probe_round rounds[OWNER_LINKS_MAX];
+    unsigned n_rounds;
+};
+
+void early_failover_table_changed(struct core *core)
+{
+    memset(core->early.vips, 0, core->words * sizeof core->early.vips[0]);
+    succession_find_early_vips(core, core->early.vips);
+    core->early.owners = 0;
+    FOR_VIP_BITS(vip, core, core->early.vips[w]) {
+        core->early.owners |= UINT64_C(1) << core->table->vips[vip].owner;
+    }
+    FOR_BITS(owner, core->early.missing & ~core->early.owners) {
+        link_probes_cancel_for_owner(core, owner);
+    }
+    core->early.missing &= core->early.owners;
+    core->early.survey_at = 0;
+}
+
+static time_ns get_lease_end(const struct core *core, int owner)
+{
+    return core->hearing[owner].heard + core->hearing[owner].last.lease_ms * MS;
+}
+
+static bool does_owner_hold_vip(const struct core *core, unsigned slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    const struct heartbeat *last = &core->hearing[vip->owner].last;
+
+    return last->lease_ms > 0 && core_holds(last->held, &last->lacks, (int)slot, vip->moved);
+}
+
+/* ---------------------------------------------------------------- The samples */
+
+/* Silence proves nothing where a switch keeps the nodes' ARP packets apart. So this node remembers on which
+ * nodes its own probes have found each VIP (docs/design/reachability.md). */
+static void record_found_vips(struct core *core)
+{
+    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
+        const struct vip *vip = &core->table->vips[slot];
+        const struct reach_known *known = &core->reach.known[slot];
+
+        if (vip->owner != SLOT_NONE && known->moved == vip->moved &&
+            in_set(known->answered | known->filtered, core->slot)) {
+            core->link.watches[slot].found_on |= UINT64_C(1) << vip->owner;
+        }
+    }
+}
+
+static bool has_found_owner_on_link(const struct core *core, int owner, const struct link *link)
+{
+    FOR_VIP_BITS(vip, core, core->link.governed[w]) {
+        if (in_set(core->link.watches[vip].found_on, owner) && core_link_for(core, (int)vip) == link) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the plan's round for the link, which may be a new one, or NULL if the link cannot be probed. */
+static struct probe_round *get_round_for_link(const struct core *core, struct probe_plan *plan, int owner,
+                                              const struct link *link)
+{
+    FOR_FIRST(round, plan->rounds, plan->n_rounds) {
+        if (core_link_for(core, round->samples[0]) == link) {
+            return round;
+        }
+    }
+    if (link == NULL || plan->n_rounds == OWNER_LINKS_MAX || !has_found_owner_on_link(core, owner, link)) {
+        return NULL;
+    }
+    plan->rounds[plan->n_rounds] = (struct probe_round){.purpose = ROUND_EARLY, .owner = owner};
+    plan->n_rounds++;
+    return &plan->rounds[plan->n_rounds - 1];
+}
+
+/* Chooses samples among the owner's VIPs that this node would take. Returns false if some link has none. */
+static bool plan_probes(const struct core *core, int owner, struct probe_plan *plan)
+{
+    FOR_VIP_BITS(vip, core, core->early.vips[w] & core->early.inherited[w]) {
+        if (core->table->vips[vip].owner != owner || !does_owner_hold_vip(core, vip)) {
+            continue;
+        }
+        struct probe_round *round = get_round_for_link(core, plan, owner, core_link_for(core, (int)vip));
+        if (round == NULL) {
+            return false;
+        }
+        if (round->n_samples < LENGTH(round->samples)) {
+            round->samples[round->n_samples++] = (uint16_t)vip;
+        }
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- Who takes over from whom */
+
+static bool is_able_to_replace(const struct core *core, int owner)
+{
+    /* Without a TCP connection, the nodes could not tell each other which connections they keep. */
+    return core->voted && core->request.has_exact_fence && owner != core->slot &&
+           !in_set(core->hearing[owner].last.unreachable, core->slot);
+}
+
+static bool does_node_cover_this_one(const struct core *core, int node, time_ns now)
+{
+    return node != SLOT_NONE && !core_silent(core, node, now) &&
+           in_set(core->hearing[node].last.stateless.covered_owners, core->slot);
+}
+
+/* Finds the VIPs that this node would take. Those of an owner that is being probed stay as they are. */
+static void survey_successors(struct core *core, time_ns now)
+{
+    struct succession_survey survey;
+    bool is_covered = in_set(core->early.owners, core->slot);
+
+    record_found_vips(core);
+    succession_survey_nodes(core, now, &survey);
+    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
+        int owner = (int)core->table->vips[slot].owner;
+        int successor = SLOT_NONE;
+
+        if (in_set(core->early.missing, owner)) {
+            continue;
+        }
+        if (bit_get(core->early.vips, slot)) {
+            successor = succession_choose_node(core, &survey, slot);
+        }
+        bit_put(core->early.inherited, slot, successor == core->slot);
+        if (owner == core->slot && !does_node_cover_this_one(core, successor, now)) {
+            is_covered = false;
+        }
+    }
+    core->early.is_covered = is_covered;
+}
+
+static void survey_coverage(struct core *core, time_ns now)
+{
+    survey_successors(core, now);
+    core->early.covered_owners = 0;
+    FOR_BITS(owner, core->early.owners) {
+        struct probe_plan plan = {0};
+
+        if (is_able_to_replace(core, owner) && plan_probes(core, owner, &plan)) {
+            core->early.covered_owners |= UINT64_C(1) << owner;
+        }
+    }
+    core->early.survey_at = now + MAX(SURVEY_INTERVAL_NS, core->link.n_governed * SURVEY_NS_PER_VIP);
+}
+
+/* ---------------------------------------------------------------- The probes */
+
+/* Returns whether the other voters have fallen silent together with the owner. This node has then probably
+ * been cut off, and its probes would reach nobody. */
+static bool may_be_cut_off(const struct core *core, int owner)
+{
+    time_ns owner_heard = core->hearing[owner].heard;
+    bool has_lost_others = false;
+
+    FOR_BITS(voter, core->table->voters & ~(UINT64_C(1) << owner | UINT64_C(1) << core->slot)) {
+        time_ns heard = core->hearing[voter].heard;
+
+        if (heard > owner_heard + core_interval(core) + HEARTBEAT_JITTER_NS) {
+            return false;
+        }
+        has_lost_others |= heard + core_suspect(core) > owner_heard;
+    }
+    return has_lost_others;
+}
+
+/* Returns whether the owner is worth probing once its heartbeats are missing. */
+static bool may_probe_owner(const struct core *core, int owner, time_ns now)
+{
+    bool is_lease_short =
+        pace_has_short_lease(core, owner) && core->hearing[owner].last.lease_ms * MS < core_suspect(core);
+
+    /* A short lease ends as soon as the probes would, and a restart has a lease that bridges it. */
+    if (is_lease_short || restart_is_announced(core, owner)) {
+        return false;
+    }
+    return is_able_to_replace(core, owner) && now < get_lease_end(core, owner) + LINK_SILENCE_NS;
+}
+
+static void end_probes(struct core *core, int owner, time_ns next_at)
+{
+    link_probes_cancel_for_owner(core, owner);
+    core->early.of[owner].n_rounds = 0;
+    core->early.of[owner].next_at = next_at;
+}
+
+static void start_probes(struct core *core, int owner, time_ns now, struct actions *actions)
+{
+    struct probe_plan plan = {0};
+
+    if (!plan_probes(core, owner, &plan) || plan.n_rounds == 0 ||
+        core->probes.n_rounds + plan.n_rounds > ROUNDS_MAX) {
+        core->early.of[owner].next_at = now + REPEAT_NS;
+        return;
+    }
+    FOR_FIRST(round, plan.rounds, plan.n_rounds) {
+        link_probes_start(core, round, now, actions);
+    }
+    core->early.of[owner].n_rounds = plan.n_rounds;
+}
+
+static void step_owner(struct core *core, int owner, time_ns now, struct actions *actions)
+{
+    const struct hearing *hearing = &core->hearing[owner];
+    const struct early_watch *watch = &core->early.of[owner];
+    uint64_t bit = UINT64_C(1) << owner;
+    time_ns missing_at =
+        MAX(hearing->heard, hearing->since) + MISSED_HEARTBEATS * core_interval(core) + HEARTBEAT_JITTER_NS;
+
+    if (early_failover_has_node_failed(core, owner)) {
+        return;
+    }
+    bool may_probe = may_probe_owner(core, owner, now);
+    if (!may_probe || now < missing_at) {
+        end_probes(core, owner, 0);
+        core->early.missing &= ~bit;
+        core_deadline(actions, may_probe ? missing_at : NEVER);
+        return;
+    }
+    if ((core->early.missing & bit) == 0) {
+        survey_successors(core, now);
+        core->early.missing |= bit;
+    }
+    if (watch->n_rounds == 0 && now >= watch->next_at && !may_be_cut_off(core, owner)) {
+        start_probes(core, owner, now, actions);
+    }
+    if (watch->n_rounds == 0 && now < watch->next_at) {
+        core_deadline(actions, watch->next_at);
+    }
+}
+
+void early_failover_step(struct core *core, time_ns now, struct actions *actions)
+{
+    if (core->slot == SLOT_NONE) {
+        return;
+    }
+    if (core->early.owners == 0) {
+        core->early.covered_owners = 0;
+        core->early.is_covered = false;
+        return;
+    }
+    FOR_BITS(owner, core->early.owners) {
+        step_owner(core, owner, now, actions);
+    }
+    if (now >= core->early.survey_at) {
+        survey_coverage(core, now);
+    }
+}
+
+void early_failover_handle_silence(struct core *core, const struct probe_round *round, time_ns now)
+{
+    struct early_watch *watch = &core->early.of[round->owner];
+
+    if (round->has_failed) {
+        end_probes(core, round->owner, now + REPEAT_NS);
+        return;
+    }
+    watch->n_rounds--;
+    if (watch->n_rounds == 0) {
+        watch->failed_after = core->hearing[round->owner].heard;
+        core->link.scan_at = now;
+    }
+}
+
+void early_failover_record_answer(struct core *core, unsigned vip, time_ns now)
+{
+    int owner = (int)core->table->vips[vip].owner;
+
+    if (!in_set(core->early.missing, owner) || !bit_get(core->early.inherited, vip)) {
+        return;
+    }
+    /* The kernel of an owner whose daemon hangs stops answering when the lease ends. */
+    time_ns lease_end = get_lease_end(core, owner);
+    core->early.of[owner].failed_after = 0;
+    end_probes(core, owner, now < lease_end ? MIN(now + REPEAT_NS, lease_end) : now + REPEAT_NS);
+}
+
+/* ---------------------------------------------------------------- The result */
+
+bool early_failover_has_node_failed(const struct core *core, int node)
+{
+    return in_set(core->early.missing, node) && core->early.of[node].failed_after != 0 &&
+           core->early.of[node].failed_after == core->hearing[node].heard;
+}
+
+bool early_failover_may_take_vip(const struct core *core, unsigned vip)
+{
+    return early_failover_has_node_failed(core, (int)core->table->vips[vip].owner) &&
+           bit_get(core->early.vips, vip) && bit_get(core->early.inherited, vip) &&
+           does_owner_hold_vip(core, vip);
+}
+
+uint32_t core_get_early_failover_ms(const struct core *core, int node)
+{
+    if (node == SLOT_NONE || !core->hearing[node].last.stateless.is_covered) {
+        return 0;
+    }
+    return (uint32_t)((MISSED_HEARTBEATS * core_interval(core) + HEARTBEAT_JITTER_NS) / MS) +
+           LINK_EARLY_ROUND_MS;
+}
+
+bool early_failover_may_have_replaced_this_node(const struct core *core, time_ns now)
+{
+    time_ns heard = 0;
+
+    if (!in_set(core->early.owners, core->slot) || !core->voted) {
+        return false;
+    }
+    FOR_BITS(voter, core->table->voters) {
+        const struct node *node = &core->table->nodes[voter];
+
+        if (voter != core->slot && !node->witness && node->status == NODE_ADMITTED) {
+            heard = MAX(heard, core->hearing[voter].heard);
+        }
+    }
+    return heard != 0 && now > heard + MISSED_HEARTBEATS * core_interval(core) &&
+           now < heard + ABSENCE_MAX_NS;
+}
