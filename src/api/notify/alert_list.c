@@ -7,29 +7,15 @@
 #include "api/events/notice_events.h"
 #include "api/notify/alert_rules.h"
 #include "api/status/doctor.h"
-#include "api/vip/served.h"
 #include "base/fnv.h"
 #include "base/utf8.h"
-#include "ownership/standing/standing.h"
-#include "table/arbiter.h"
 #include "table/condition.h"
 #include "table/service_text.h"
-#include "table/stateless.h"
 
 /* Warnings leave the rest of the table to critical alerts. */
 #define WARNINGS_MAX 64
 /* This delay applies to a node that is silent but not fenced, or that has never run. */
 #define UNFENCED_NODE_DELAY_MS 120000
-
-/* What an alert is about. */
-struct topic
-{
-    enum problem_cause cause;
-    enum alert_subject kind;
-    int subject; /* a slot, unless `kind` is ALERT_SUBJECT_NONE */
-    int node;    /* a slot, or SLOT_NONE */
-    const char *backend;
-};
 
 struct collector
 {
@@ -83,15 +69,15 @@ static uint64_t make_outage_key(const struct table *table, int vip)
     return vip == SLOT_NONE ? hash : hash_vip(hash, table, vip);
 }
 
-static const char *get_subject_name(const struct table *table, const struct topic *topic)
+static const char *get_subject_name(const struct table *table, const struct problem *problem)
 {
-    switch (topic->kind) {
+    switch (problem->kind) {
     case ALERT_SUBJECT_VIP:
-        return table->vips[topic->subject].name;
+        return table->vips[problem->subject].name;
     case ALERT_SUBJECT_CHECK:
-        return table->checks[topic->subject].spec.name;
+        return table->checks[problem->subject].spec.name;
     case ALERT_SUBJECT_SERVICE:
-        return table->services[topic->subject].name;
+        return table->services[problem->subject].name;
     case ALERT_SUBJECT_NONE:
         break;
     }
@@ -99,33 +85,33 @@ static const char *get_subject_name(const struct table *table, const struct topi
 }
 
 /* Causes that share an alert's name, such as those of a failed node, are one problem. */
-static uint64_t make_key(const struct table *table, const struct topic *topic, const struct alert *alert)
+static uint64_t make_key(const struct table *table, const struct problem *problem, const struct alert *alert)
 {
-    if (alert_rules_get(topic->cause)->source == ALERT_SOURCE_OUTAGE) {
-        return make_outage_key(table, topic->kind == ALERT_SUBJECT_VIP ? topic->subject : SLOT_NONE);
+    if (alert_rules_get(problem->cause)->source == ALERT_SOURCE_OUTAGE) {
+        return make_outage_key(table, problem->kind == ALERT_SUBJECT_VIP ? problem->subject : SLOT_NONE);
     }
     const char *name = streq(alert->name, ALERT_NAME_PROBLEM) ? alert->cause : alert->name;
     uint64_t hash = hash_text(hash_text(FNV64_OFFSET_BASIS, name), alert->backend);
 
-    hash = hash_number(hash_number(hash, alert->severity), topic->kind);
-    hash = hash_number(hash, topic->node != SLOT_NONE ? table->nodes[topic->node].id : 0);
-    if (topic->kind == ALERT_SUBJECT_VIP) {
-        return hash_vip(hash, table, topic->subject);
+    hash = hash_number(hash_number(hash, alert->severity), problem->kind);
+    hash = hash_number(hash, problem->node != SLOT_NONE ? table->nodes[problem->node].id : 0);
+    if (problem->kind == ALERT_SUBJECT_VIP) {
+        return hash_vip(hash, table, problem->subject);
     }
     return hash_text(hash, alert->subject);
 }
 
 static bool filters_match(const struct table *table, const struct receiver *receiver,
-                          const struct topic *topic)
+                          const struct problem *problem)
 {
-    switch (topic->kind) {
+    switch (problem->kind) {
     case ALERT_SUBJECT_VIP:
-        return notice_filter_matches_vip(table, receiver, topic->subject);
+        return notice_filter_matches_vip(table, receiver, problem->subject);
     case ALERT_SUBJECT_SERVICE:
-        return notice_filter_matches_service(table, receiver, get_subject_name(table, topic));
+        return notice_filter_matches_service(table, receiver, get_subject_name(table, problem));
     case ALERT_SUBJECT_CHECK:
-        if (topic->node == SLOT_NONE &&
-            notice_filter_matches_role_check(table, receiver, get_subject_name(table, topic))) {
+        if (problem->node == SLOT_NONE &&
+            notice_filter_matches_role_check(table, receiver, get_subject_name(table, problem))) {
             return true;
         }
         break;
@@ -133,11 +119,12 @@ static bool filters_match(const struct table *table, const struct receiver *rece
         break;
     }
     return receiver->vips[0] == '\0' && receiver->groups[0] == '\0' &&
-           notice_filter_matches_node(table, receiver, topic->node);
+           notice_filter_matches_node(table, receiver, problem->node);
 }
 
-/* Returns the set of receivers that want to know of the topic. */
-static uint16_t find_receivers(const struct table *table, const struct topic *topic, enum severity severity)
+/* Returns the set of receivers that want to know of the problem. */
+static uint16_t find_receivers(const struct table *table, const struct problem *problem,
+                               enum severity severity)
 {
     uint16_t receivers = 0;
 
@@ -145,7 +132,7 @@ static uint16_t find_receivers(const struct table *table, const struct topic *to
         const struct receiver *receiver = &table->receivers[slot];
 
         if (receiver->name[0] != '\0' && severity >= receiver->severity &&
-            filters_match(table, receiver, topic)) {
+            filters_match(table, receiver, problem)) {
             receivers |= (uint16_t)(1u << slot);
         }
     }
@@ -205,77 +192,58 @@ static void write_summary(struct alert *alert, const struct alert_rule *rule, co
 
 /* Adds an alert whose summary is `text`, or else that of its rule. Returns it, or NULL if it is left out or
  * only counted. */
-static struct present_alert *add_alert_with_severity(struct collector *collector, const struct topic *topic,
-                                                     enum severity severity, const char *text)
+static struct present_alert *add_alert_with_severity(struct collector *collector,
+                                                     const struct problem *problem, enum severity severity,
+                                                     const char *text)
 {
     if (collector->counts != NULL) {
-        collector->counts->n[topic->cause][severity]++;
+        collector->counts->n[problem->cause][severity]++;
         return NULL;
     }
     const struct table *table = collector->call->table;
-    const struct alert_rule *rule = alert_rules_get(topic->cause);
+    const struct alert_rule *rule = alert_rules_get(problem->cause);
     struct alert alert = {
         .severity = severity,
-        .subject_kind = topic->kind,
-        .receivers = find_receivers(table, topic, severity),
+        .subject_kind = problem->kind,
+        .since_ms = problem->since_ms,
+        .receivers = find_receivers(table, problem, severity),
     };
 
     TEXT_COPY(alert.name, rule->name);
-    TEXT_COPY(alert.cause, problem_cause_to_string(topic->cause));
-    TEXT_COPY(alert.subject, get_subject_name(table, topic));
-    TEXT_COPY(alert.node, topic->node != SLOT_NONE ? table->nodes[topic->node].name : "");
-    TEXT_COPY(alert.backend, topic->backend != NULL ? topic->backend : "");
-    alert.key = make_key(table, topic, &alert);
+    TEXT_COPY(alert.cause, problem_cause_to_string(problem->cause));
+    TEXT_COPY(alert.subject, get_subject_name(table, problem));
+    TEXT_COPY(alert.node, problem->node != SLOT_NONE ? table->nodes[problem->node].name : "");
+    if (problem->cause == PROBLEM_BACKEND_FAILING) {
+        const struct service *service = &table->services[problem->subject];
+        const struct backend *backend = &service->backends[problem->backend];
+        const struct endpoint at = {.addr = backend->at.addr,
+                                    .port = service_get_backend_port(service, backend)};
+
+        TEXT_COPY(alert.backend, SERVICE_ENDPOINT_TEXT(&at));
+    }
+    alert.key = make_key(table, problem, &alert);
     if (!reserve_place(collector, &alert)) {
         return NULL;
     }
     write_summary(&alert, rule, text);
-    if (topic->node != SLOT_NONE && topic->kind != ALERT_SUBJECT_VIP) {
-        alert.observer_id = table->nodes[topic->node].id;
+    if (problem->node != SLOT_NONE && problem->kind != ALERT_SUBJECT_VIP) {
+        alert.observer_id = table->nodes[problem->node].id;
     }
     struct present_alert *item = &collector->list->items[collector->list->n];
     collector->list->n++;
     *item = (struct present_alert){.alert = alert,
                                    .delay_ms = rule->delay_s * 1000,
-                                   .vip = topic->kind == ALERT_SUBJECT_VIP ? topic->subject : SLOT_NONE};
+                                   .vip = problem->kind == ALERT_SUBJECT_VIP ? problem->subject : SLOT_NONE};
     return item;
 }
 
-static struct present_alert *add_alert(struct collector *collector, const struct topic *topic,
+static struct present_alert *add_alert(struct collector *collector, const struct problem *problem,
                                        const char *text)
 {
-    return add_alert_with_severity(collector, topic, alert_rules_get(topic->cause)->severity, text);
+    return add_alert_with_severity(collector, problem, alert_rules_get(problem->cause)->severity, text);
 }
 
 /* ---------------------------------------------------------------- Outages */
-
-static struct topic make_outage_topic(const struct api_call *call, int slot, enum served_state state)
-{
-    struct topic topic = {
-        .cause = PROBLEM_VIP_UNHELD, .kind = ALERT_SUBJECT_VIP, .subject = slot, .node = SLOT_NONE};
-
-    switch (state) {
-    case SERVED_MOVING:
-        topic.cause = standing_awaits_long_lease(call->core, slot, call->now) ? PROBLEM_LONG_LEASE_WAIT
-                                                                              : PROBLEM_VIP_MOVE_OVERDUE;
-        break;
-    case SERVED_UNREACHABLE:
-        topic.cause = PROBLEM_VIP_UNREACHABLE;
-        topic.node = (int)call->table->vips[slot].owner;
-        break;
-    case SERVED_FAULTY:
-    case SERVED_STARTING:
-    case SERVED_RECOVERING:
-        topic.cause = PROBLEM_VIP_NOT_SERVING;
-        break;
-    case SERVED_UNHELD:
-    case SERVED_UNKNOWN:
-    case SERVED_YES:
-    case SERVED_DISABLED:
-        break;
-    }
-    return topic;
-}
 
 static uint32_t count_open_outages(const struct table *table)
 {
@@ -292,66 +260,63 @@ static uint32_t count_open_outages(const struct table *table)
     return n_open;
 }
 
-static void add_outage(struct collector *collector, const struct topic *topic, int64_t since_ms)
+/* Adds the alert of an outage, or of its cause. */
+static struct present_alert *add_outage(struct collector *collector, const struct problem *problem,
+                                        const char *text)
 {
-    struct present_alert *item = add_alert(collector, topic, NULL);
+    struct present_alert *item = add_alert(collector, problem, text);
 
     if (item != NULL) {
         item->is_outage = true;
-        item->alert.since_ms = since_ms;
     }
+    return item;
 }
 
 static void add_further_outages(struct collector *collector, uint32_t n_vips, uint16_t receivers)
 {
-    const struct topic topic = {.cause = PROBLEM_VIP_UNHELD, .node = SLOT_NONE};
+    const struct problem problem = {.cause = PROBLEM_VIP_UNHELD, .node = SLOT_NONE};
     const char *text =
         api_format(collector->call, "%u more VIP%s not served", n_vips, n_vips == 1 ? " is" : "s are");
-    struct present_alert *item = add_alert(collector, &topic, text);
+    struct present_alert *item = add_outage(collector, &problem, text);
 
     if (item != NULL) {
-        item->is_outage = true;
         item->alert.receivers = receivers;
     }
 }
 
 /* An announced outage lasts until the VIP is served, even if a new move or fault has its own grace. VIPs that
  * share an alert stay in it while others have their own, so that no recovery causes a page. */
-static void collect_outages(struct collector *collector)
+static void collect_outages(struct collector *collector, const struct problem_list *problems)
 {
-    const struct api_call *call = collector->call;
-    const struct table *table = call->table;
+    const struct table *table = collector->call->table;
     bool has_further = is_open(table, make_outage_key(table, SLOT_NONE));
     uint32_t n_single = count_open_outages(table);
     uint32_t n_further = 0;
     uint16_t further_receivers = 0;
-    struct served_scan scan;
 
-    api_begin_served_scan(call, &scan);
-    FOR_VIPS(slot, vip, table) {
-        const struct served served = api_judge_served(call, &scan, slot);
-
-        if (served.state == SERVED_YES || served.state == SERVED_DISABLED) {
+    FOR_PROBLEMS(problem, problems)
+    {
+        if (!problem->is_unserved) {
             continue;
         }
+        int slot = problem->subject;
         bool is_announced = is_open(table, make_outage_key(table, slot));
         if (collector->list != NULL) {
             bitset_assign(collector->list->unserved, slot, true);
             bitset_assign(collector->list->announced, slot, is_announced);
         }
-        if (!is_announced && !served.is_outage) {
+        if (!is_announced && !problem->is_confirmed) {
             collector->is_outage_undecided = true;
             continue;
         }
-        const struct topic topic = make_outage_topic(call, slot, served.state);
-        uint16_t receivers = find_receivers(table, &topic, SEVERITY_CRITICAL);
+        uint16_t receivers = find_receivers(table, problem, SEVERITY_CRITICAL);
         bitset_assign(collector->outages, slot, true);
         if (is_announced || collector->counts != NULL) {
-            add_outage(collector, &topic, served.since_ms);
+            add_outage(collector, problem, NULL);
         } else if (receivers == 0) {
             continue;
         } else if (n_single < ALERT_OUTAGES_MAX && !(has_further && n_single > 0)) {
-            add_outage(collector, &topic, served.since_ms);
+            add_outage(collector, problem, NULL);
             n_single++;
         } else {
             further_receivers |= receivers;
@@ -363,143 +328,41 @@ static void collect_outages(struct collector *collector)
     }
 }
 
-/* ---------------------------------------------------------------- Objects */
+/* ---------------------------------------------------------------- Other problems */
 
-static void add_cause_of_outage(struct collector *collector, const struct topic *topic, const char *text)
-{
-    struct present_alert *item = add_alert(collector, topic, text);
-
-    if (item != NULL) {
-        item->is_outage = true;
-    }
-}
-
-static void collect_obstacles(struct collector *collector, int slot, const struct vip *vip)
+/* A conflict is only a warning while the VIP's node defends the address. Otherwise it waits for its outage.
+ */
+static void add_conflict(struct collector *collector, const struct problem *problem)
 {
     const struct api_call *call = collector->call;
-    const struct conflict *conflict = &vip->obstacles.conflict;
-    const char *owner = call->table->nodes[vip->owner].name;
-    struct topic topic = {.kind = ALERT_SUBJECT_VIP, .subject = slot, .node = (int)vip->owner};
+    const struct vip *vip = &call->table->vips[problem->subject];
+    const char *owner = call->table->nodes[problem->node].name;
+    const char *start = api_format(call, "address conflict on VIP %s: host %s", vip->name,
+                                   MAC_TEXT(vip->obstacles.conflict.mac));
 
-    if (vip->obstacles.refusal.kind == REFUSAL_KERNEL || vip->obstacles.refusal.kind == REFUSAL_ATTACH) {
-        topic.cause = PROBLEM_ADDRESS_REFUSED;
-        add_alert(collector, &topic, NULL);
-    }
-    if (conflict->kind == CONFLICT_NONE) {
-        return;
-    }
-    const char *start =
-        api_format(call, "address conflict on VIP %s: host %s", vip->name, MAC_TEXT(conflict->mac));
-    topic.cause = PROBLEM_ADDRESS_CONFLICT;
-    if (conflict->kind == CONFLICT_DEFENDED) {
+    if (vip->obstacles.conflict.kind == CONFLICT_DEFENDED) {
         add_alert_with_severity(
-            collector, &topic, SEVERITY_WARNING,
+            collector, problem, SEVERITY_WARNING,
             api_format(call, "%s announces the address; %s defends it, but clients may reach the wrong host",
                        start, owner));
-    } else if (bitset_test(collector->outages, slot)) {
-        add_cause_of_outage(collector, &topic,
-                            api_format(call, "%s has the address, so %s does not hold it", start, owner));
+    } else if (bitset_test(collector->outages, problem->subject)) {
+        add_outage(collector, problem,
+                   api_format(call, "%s has the address, so %s does not hold it", start, owner));
     }
 }
 
-static void collect_check(struct collector *collector, int slot)
+/* A service without backends waits for the outage of one of its VIPs. */
+static void add_failed_service(struct collector *collector, const struct problem *problem)
 {
-    const struct table *table = collector->call->table;
-    const struct check *check = &table->checks[slot];
-    struct topic topic = {.kind = ALERT_SUBJECT_CHECK, .subject = slot, .node = SLOT_NONE};
+    const struct service *service = &collector->call->table->services[problem->subject];
 
-    if (check->spec.role) {
-        if (check->alarm != ALARM_OFF) {
-            topic.cause = check->alarm == ALARM_NONE_PASSES ? PROBLEM_ROLE_MISSING : PROBLEM_ROLE_DUPLICATED;
-            add_alert(collector, &topic, NULL);
-        }
-        return;
-    }
-    topic.cause = PROBLEM_CHECK_FAILING;
-    FOR_BITS(node, check->failing) {
-        if (table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness) {
-            topic.node = node;
-            add_alert(collector, &topic, NULL);
-        }
-    }
-}
-
-static bool has_vip_with_outage(const struct collector *collector, const struct service *service)
-{
     FOR_FIRST(vip, service->vips, service->n_vips) {
         if (bitset_test(collector->outages, *vip)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void collect_service(struct collector *collector, int slot)
-{
-    const struct service *service = &collector->call->table->services[slot];
-    struct topic topic = {.kind = ALERT_SUBJECT_SERVICE, .subject = slot, .node = SLOT_NONE};
-
-    if (service->alarm == ALARM_SEVERAL_PASS) {
-        topic.cause = PROBLEM_BACKEND_ROLE_DUPLICATED;
-        add_alert(collector, &topic, NULL);
-    } else if (service->alarm == ALARM_NONE_PASSES && has_vip_with_outage(collector, service)) {
-        topic.cause = PROBLEM_BACKENDS_FAILING;
-        add_cause_of_outage(collector, &topic, NULL);
-    }
-    if (service->check.role) {
-        return; /* All backends but one should fail. */
-    }
-    topic.cause = PROBLEM_BACKEND_FAILING;
-    FOR_FIRST(backend, service->backends, service->n_backends) {
-        const struct endpoint at = {.addr = backend->at.addr,
-                                    .port = service_get_backend_port(service, backend)};
-
-        if (backend->has_failed) {
-            topic.backend = SERVICE_ENDPOINT_TEXT(&at);
-            add_alert(collector, &topic, NULL);
+            add_outage(collector, problem, NULL);
+            return;
         }
     }
 }
-
-static void collect_node_faults(struct collector *collector, int slot, const struct node *node)
-{
-    if (node_faults_include_packet_fence(&node->faults)) {
-        add_alert(collector, &(struct topic){.cause = PROBLEM_PACKET_FENCE, .node = slot}, NULL);
-    }
-    if (node->faults.services[0] != '\0') {
-        add_alert(collector, &(struct topic){.cause = PROBLEM_SERVICES_UNAVAILABLE, .node = slot}, NULL);
-    }
-}
-
-static void collect_objects(struct collector *collector)
-{
-    const struct table *table = collector->call->table;
-
-    /* A pair that has chosen to have no arbiter needs no warning, nor does one whose VIPs need none. */
-    if (arbiter_awaits_gateway(table) && !collector->has_basic_alarms && !stateless_covers_all_vips(table)) {
-        add_alert(collector, &(struct topic){.cause = PROBLEM_NO_ARBITER, .node = SLOT_NONE}, NULL);
-    }
-    FOR_EACH_NODE(slot, node, table) {
-        collect_node_faults(collector, slot, node);
-    }
-    for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        if (table->checks[slot].spec.name[0] != '\0') {
-            collect_check(collector, slot);
-        }
-    }
-    for (int slot = 0; slot < table->services_end; slot++) {
-        if (table->services[slot].name[0] != '\0') {
-            collect_service(collector, slot);
-        }
-    }
-    FOR_VIPS(slot, vip, table) {
-        if (vip->owner != SLOT_NONE && !is_full(collector)) {
-            collect_obstacles(collector, slot, vip);
-        }
-    }
-}
-
-/* ---------------------------------------------------------------- Findings */
 
 /* A restart of the daemon is over before the leader fences the node. A node that starts after a clean
  * shutdown is still fenced for a moment, and has not failed either. */
@@ -510,33 +373,32 @@ static bool has_node_failed(const struct table *table, int slot)
     return node->status != NODE_ADMITTED && node->gen != 0 && !notice_was_last_fence_planned(table, slot);
 }
 
-static void collect_finding(struct collector *collector, const struct listed_finding *problem)
+static void add_failed_node(struct collector *collector, const struct problem *problem)
 {
-    const struct finding *finding = &problem->details;
-    const struct table *table = collector->call->table;
-    struct topic topic = {
-        .cause = finding->cause,
-        .subject = finding->vip != NULL ? table_vip_by_name(table, finding->vip) : SLOT_NONE,
-        .node = finding->node != NULL ? table_node_by_name(table, finding->node) : SLOT_NONE,
-    };
-    const struct alert_rule *rule = alert_rules_get(topic.cause);
-    bool is_node_down = rule->source == ALERT_SOURCE_FINDING && streq(rule->name, ALERT_NAME_NODE_DOWN);
-
-    if (rule->source != ALERT_SOURCE_FINDING || (collector->has_basic_alarms && !rule->is_basic)) {
+    if (problem->node == SLOT_NONE) {
         return;
     }
-    if (is_node_down && topic.node == SLOT_NONE) {
-        return;
-    }
-    topic.kind = topic.subject != SLOT_NONE ? ALERT_SUBJECT_VIP : ALERT_SUBJECT_NONE;
-    const char *text = rule->begins == NULL ? problem->message : NULL;
-    struct present_alert *item = add_alert(collector, &topic, text);
-    if (item == NULL) {
-        return;
-    }
-    item->alert.since_ms = finding->since_ms;
-    if (is_node_down && !has_node_failed(table, topic.node)) {
+    struct present_alert *item = add_alert(collector, problem, NULL);
+    if (item != NULL && !has_node_failed(collector->call->table, problem->node)) {
         item->delay_ms = UNFENCED_NODE_DELAY_MS;
+    }
+}
+
+static void collect_problem(struct collector *collector, const struct problem *problem)
+{
+    const struct alert_rule *rule = alert_rules_get(problem->cause);
+
+    if (rule->source != ALERT_SOURCE_PROBLEM || (collector->has_basic_alarms && !rule->is_basic)) {
+        return;
+    }
+    if (problem->cause == PROBLEM_ADDRESS_CONFLICT) {
+        add_conflict(collector, problem);
+    } else if (problem->cause == PROBLEM_BACKENDS_FAILING) {
+        add_failed_service(collector, problem);
+    } else if (streq(rule->name, ALERT_NAME_NODE_DOWN)) {
+        add_failed_node(collector, problem);
+    } else {
+        add_alert(collector, problem, rule->begins == NULL ? problem->detail : NULL);
     }
 }
 
@@ -554,12 +416,15 @@ static uint32_t count_open_warnings(const struct table *table)
 
 static void collect_problems(struct collector *collector)
 {
-    collect_outages(collector);
-    for (const struct listed_finding *problem = api_list_problems(collector->call, NULL); problem != NULL;
-         problem = problem->next) {
-        collect_finding(collector, problem);
+    const struct problem_list problems = api_detect_problems(collector->call);
+
+    collect_outages(collector, &problems);
+    FOR_PROBLEMS(problem, &problems)
+    {
+        if (problem->is_confirmed && !is_full(collector)) {
+            collect_problem(collector, problem);
+        }
     }
-    collect_objects(collector);
 }
 
 void alert_list_collect(const struct api_call *call, struct alert_list *ret)

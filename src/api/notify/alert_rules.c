@@ -7,13 +7,13 @@
 
 /* clang-format off */
 #define SILENT {ALERT_SOURCE_NONE}
-#define WARNING(delay_s) {ALERT_SOURCE_FINDING, SEVERITY_WARNING, ALERT_NAME_PROBLEM, delay_s}
-#define OBJECT(severity, name, begins, ends) {ALERT_SOURCE_OBJECT, severity, name, 0, true, begins, ends}
+#define WARNING(delay_s) {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, delay_s}
+#define NAMED(severity, name, begins, ends) {ALERT_SOURCE_PROBLEM, severity, name, 0, true, begins, ends}
 #define OUTAGE(name, begins) \
     {ALERT_SOURCE_OUTAGE, SEVERITY_CRITICAL, name, 0, true, begins, "the outage of VIP {subject} has ended"}
 #define NO_QUORUM {ALERT_SOURCE_NODE_ITSELF, SEVERITY_CRITICAL, "VipdNoQuorum", 10, true}
 #define NODE_FAILED \
-    {ALERT_SOURCE_FINDING, SEVERITY_WARNING, ALERT_NAME_NODE_DOWN, 0, true, \
+    {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_NODE_DOWN, 0, true, \
      "node {node} failed (heartbeat timeout)", "node {node} is back"}
 
 static const struct alert_rule RULES[PROBLEM_CAUSES_N] = {
@@ -32,37 +32,37 @@ static const struct alert_rule RULES[PROBLEM_CAUSES_N] = {
     [PROBLEM_NODE_HOLD_DOWN] = NODE_FAILED,
     [PROBLEM_NODE_CANNOT_RECEIVE] = NODE_FAILED,
     [PROBLEM_UDP_BLOCKED] = NODE_FAILED,
-    [PROBLEM_NODE_STOPPED] = {ALERT_SOURCE_FINDING, SEVERITY_WARNING, "VipdNodeDown", 120, false,
+    [PROBLEM_NODE_STOPPED] = {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, "VipdNodeDown", 120, false,
         "node {node} was shut down, and has not returned", "node {node} is back"},
 
     /* Faults with an alert of their own */
-    [PROBLEM_ADDRESS_CONFLICT] = OBJECT(SEVERITY_CRITICAL, "VipdAddressConflict",
+    [PROBLEM_ADDRESS_CONFLICT] = NAMED(SEVERITY_CRITICAL, "VipdAddressConflict",
         NULL, "the address conflict on VIP {subject} is over"),
-    [PROBLEM_ADDRESS_REFUSED] = OBJECT(SEVERITY_WARNING, "VipdAddressRefused",
+    [PROBLEM_ADDRESS_REFUSED] = NAMED(SEVERITY_WARNING, "VipdAddressRefused",
         "{node} cannot take the address of VIP {subject}",
         "{node} no longer refuses the address of VIP {subject}"),
-    [PROBLEM_CHECK_FAILING] = OBJECT(SEVERITY_WARNING, "VipdCheckFails",
+    [PROBLEM_CHECK_FAILING] = NAMED(SEVERITY_WARNING, "VipdCheckFails",
         "check {subject} fails on {node}",
         "check {subject} no longer fails on {node}"),
-    [PROBLEM_ROLE_MISSING] = OBJECT(SEVERITY_WARNING, "VipdRoleMissing",
+    [PROBLEM_ROLE_MISSING] = NAMED(SEVERITY_WARNING, "VipdRoleMissing",
         "check {subject}: no node has the role",
         "check {subject}: a node has the role again"),
-    [PROBLEM_ROLE_DUPLICATED] = OBJECT(SEVERITY_CRITICAL, "VipdRoleSplit",
+    [PROBLEM_ROLE_DUPLICATED] = NAMED(SEVERITY_CRITICAL, "VipdRoleSplit",
         "check {subject}: several nodes have the role that only one should have",
         "check {subject}: there are no longer several nodes with the role"),
-    [PROBLEM_BACKEND_FAILING] = OBJECT(SEVERITY_WARNING, "VipdBackendDown",
+    [PROBLEM_BACKEND_FAILING] = NAMED(SEVERITY_WARNING, "VipdBackendDown",
         "service {subject}: backend {backend} fails its check",
         "service {subject}: backend {backend} no longer fails its check"),
-    [PROBLEM_BACKENDS_FAILING] = OBJECT(SEVERITY_CRITICAL, "VipdServiceDown",
+    [PROBLEM_BACKENDS_FAILING] = NAMED(SEVERITY_CRITICAL, "VipdServiceDown",
         "service {subject} is down: no backend passes its check",
         "service {subject} is no longer down"),
-    [PROBLEM_BACKEND_ROLE_DUPLICATED] = OBJECT(SEVERITY_CRITICAL, "VipdRoleSplit",
+    [PROBLEM_BACKEND_ROLE_DUPLICATED] = NAMED(SEVERITY_CRITICAL, "VipdRoleSplit",
         "service {subject}: several backends have the role that only one should have",
         "service {subject}: there are no longer several backends with the role"),
-    [PROBLEM_PACKET_FENCE] = OBJECT(SEVERITY_WARNING, "VipdFenceRefused",
+    [PROBLEM_PACKET_FENCE] = NAMED(SEVERITY_WARNING, "VipdFenceRefused",
         "node {node} cannot load the packet fence: it votes, but holds no VIP",
         "node {node} no longer reports a packet fence error"),
-    [PROBLEM_SERVICES_UNAVAILABLE] = OBJECT(SEVERITY_WARNING, "VipdServicesRefused",
+    [PROBLEM_SERVICES_UNAVAILABLE] = NAMED(SEVERITY_WARNING, "VipdServicesRefused",
         "node {node} cannot forward services",
         "node {node} no longer reports an error in forwarding services"),
 
@@ -73,10 +73,10 @@ static const struct alert_rule RULES[PROBLEM_CAUSES_N] = {
     [PROBLEM_ARBITER_UNUSABLE] = WARNING(10),
     [PROBLEM_GATEWAY_UNSUITABLE] = WARNING(10),
     [PROBLEM_TAKEOVER_UNRECORDED] = WARNING(10),
-    [PROBLEM_VIP_FLAPPING] = {ALERT_SOURCE_FINDING, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 10, false,
+    [PROBLEM_VIP_FLAPPING] = {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 10, false,
         NULL, "no VIP is flapping any more"},
     [PROBLEM_FLOW_TABLE_FULL] = WARNING(10),
-    [PROBLEM_NO_ARBITER] = {ALERT_SOURCE_OBJECT, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 30, false,
+    [PROBLEM_NO_ARBITER] = {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 30, false,
         "the pair cannot use its gateway as the arbiter, so it does not fail over",
         "the pair no longer waits for its gateway"},
     [PROBLEM_NODE_LINKS_DOWN] = WARNING(30),

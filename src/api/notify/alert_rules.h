@@ -16,8 +16,7 @@ enum alert_source
 {
     ALERT_SOURCE_MISSING = 0, /* The cause has no row, which is a bug. */
     ALERT_SOURCE_NONE,        /* The cause is silent. */
-    ALERT_SOURCE_FINDING,     /* Each finding is an alert. */
-    ALERT_SOURCE_OBJECT,      /* The table shows which objects have the problem. Each has an alert. */
+    ALERT_SOURCE_PROBLEM,     /* Each problem is an alert. */
     ALERT_SOURCE_OUTAGE,      /* Each VIP that has an outage has an alert. */
     ALERT_SOURCE_NODE_ITSELF, /* No leader can report the cause (daemon/notify/quorum_alert.h). */
 };

@@ -72,6 +72,7 @@ void api_add_condition_problem(const struct api_call *call, const struct conditi
     struct finding finding = {
         .check = type->problem.category,
         .cause = type->problem.cause,
+        .is_derived = type->problem.cause == PROBLEM_ADDRESS_CONFLICT,
         .since_ms = condition->since_ms,
         .command = api_format_condition_command(call, condition),
         .advice = format_text(call, condition, type->problem.advice),

@@ -7,7 +7,6 @@
 
 #include <stdarg.h>
 
-#include "api/events/notice_events.h"
 #include "api/request/call.h"
 #include "base/buffer.h"
 #include "wire/value.h"
@@ -83,14 +82,6 @@ static void append_list(struct finding_list *list, struct finding_list more)
 void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding)
 {
     struct findings *findings = call->findings;
-
-    if (findings->receiver != NULL && finding->vip != NULL) {
-        int vip = table_vip_by_name(call->table, finding->vip);
-        if (vip != SLOT_NONE && !notice_filter_matches_vip(call->table, findings->receiver, vip)) {
-            return;
-        }
-    }
-
     struct listed_finding *listed = value_arena_take(call->arena, sizeof *listed);
     if (listed == NULL) {
         return; /* The arena remembers its failure. */

@@ -4,8 +4,7 @@
 /* Collects findings, the results of the diagnostics behind `vipctl doctor`. A finding is either a problem or
  * a confirmation that something is in order. Functions that add findings need `call->findings` to be set. */
 
-#include "api/request/call.h"
-#include "base/problem_cause.h"
+#include "api/problems/problem.h"
 
 /* There is one category for each row of CATEGORIES in finding.c, and a last one for all other findings. */
 #define FINDING_CATEGORIES_N 23
@@ -22,6 +21,7 @@ struct finding
     const char *effect;       /* the problem's consequence */
     const char *command;      /* a command line that the user can copy */
     const char *advice;       /* what the user should do; the default is `command` */
+    bool is_derived;          /* It only describes problems that `findings->objects` has. */
 };
 
 /* A finding in a list. Its strings are in the call's arena. */
@@ -42,8 +42,7 @@ struct finding_list
 /* The findings that have been collected so far. */
 struct findings
 {
-    /* If this is not NULL, findings about VIPs that the receiver's filters exclude are dropped. */
-    const struct receiver *receiver;
+    struct problem_list objects; /* the result of api_detect_object_problems(), which findings group */
     struct finding_list lists[2][FINDING_CATEGORIES_N]; /* by `ok` and category */
 };
 

@@ -221,6 +221,7 @@ static void add_unreachable_vips_problem(const struct api_call *call, int node, 
                     &(struct finding){
                         .check = "reached",
                         .cause = PROBLEM_VIP_UNREACHABLE,
+                        .is_derived = true,
                         .node = node_name,
                         .vip = vip,
                         .command = api_format(call, "vipctl explain vip %s", vip),
@@ -232,7 +233,6 @@ void api_add_reachability_findings(const struct api_call *call)
 {
     uint32_t n_unreachable[NODES_MAX] = {0};
     int first_slot[NODES_MAX] = {0};
-    char why[API_EXPLANATION_SIZE];
 
     /*
      * Interfaces on which no host responds are reported first, because they may be the cause of unreachable
@@ -240,18 +240,15 @@ void api_add_reachability_findings(const struct api_call *call)
      */
     diagnose_interfaces_without_replies(call);
 
-    FOR_VIPS(slot, vip, call->table) {
-        if (vip->owner < 0) {
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (!problem_is_observed_as(problem, PROBLEM_VIP_UNREACHABLE)) {
             continue;
         }
-        enum vip_state state = api_get_vip_state(call->view, slot, why);
-        if (api_get_vip_reachability(call, slot, state, why) != REACHED_NO) {
-            continue;
+        if (n_unreachable[problem->node] == 0) {
+            first_slot[problem->node] = problem->subject;
         }
-        if (n_unreachable[vip->owner] == 0) {
-            first_slot[vip->owner] = slot;
-        }
-        n_unreachable[vip->owner]++;
+        n_unreachable[problem->node]++;
     }
     FOR_NODES(node, call->table) {
         if (n_unreachable[node] > 0) {

@@ -2,8 +2,6 @@
 
 #include "api/problems/without_quorum.h"
 
-#include "api/events/notice_events.h"
-#include "api/request/link_holder.h"
 #include "table/stateless.h"
 
 #define NAMED_VIPS_MAX 5
@@ -26,26 +24,24 @@ void api_add_quorum_finding(const struct api_call *call, const char *message, co
 
 void api_add_without_quorum_finding(const struct api_call *call)
 {
-    const struct receiver *receiver = call->findings->receiver;
     const char *first = NULL;
     const char *names = NULL;
     uint64_t holders = 0;
     uint32_t n_vips = 0;
 
-    FOR_VIPS(slot, vip, call->table) {
-        int holder = api_get_link_holder(call->view, slot);
-
-        if (holder == SLOT_NONE ||
-            (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot))) {
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (!problem_is_observed_as(problem, PROBLEM_SERVED_WITHOUT_QUORUM)) {
             continue;
         }
+        const struct vip *vip = &call->table->vips[problem->subject];
         if (n_vips == 0) {
             first = vip->name;
             names = vip->name;
         } else if (n_vips < NAMED_VIPS_MAX) {
             names = api_format(call, "%s, %s", names, vip->name);
         }
-        holders |= 1ull << holder;
+        holders |= 1ull << problem->node;
         n_vips++;
     }
     if (n_vips == 0) {

@@ -94,51 +94,50 @@ static void add_service_problem(const struct api_call *call, const struct servic
                     });
 }
 
-/* Adds a problem if all backends of the address family `family` are drained, or all fail their check. */
-static void diagnose_all_backends_drained_or_failing(const struct api_call *call, int slot, unsigned family)
+/* Returns what follows "service NAME: " in the message about the backends of the address family `family`. */
+static const char *describe_pool_problem(const struct api_call *call, const struct problem *problem,
+                                         unsigned family)
 {
-    const struct service *service = &call->table->services[slot];
-    struct service_health health =
-        api_get_service_health(service, api_get_primary_service_report(call, slot));
-    uint32_t pool = service_get_backends_of_family(service, family);
+    const struct service *service = &call->table->services[problem->subject];
     const char *family_name = "";
 
+    if (problem->cause == PROBLEM_BACKEND_ROLE_DUPLICATED) {
+        struct service_health health =
+            api_get_service_health(service, api_get_primary_service_report(call, problem->subject));
+
+        return api_format(
+            call, "%d backends have the role that only one should have",
+            __builtin_popcount(service_find_backends_passing_role_check(service, &health, family)));
+    }
     if (service_get_backends_of_family(service, 4) != 0 && service_get_backends_of_family(service, 6) != 0) {
         family_name = family == 4 ? " IPv4" : " IPv6";
     }
-    if (pool != 0 && (service_get_non_draining_backends(service) & pool) == 0) {
-        add_service_problem(call, service, PROBLEM_BACKENDS_DRAINED,
-                            api_format(call, "every%s backend is drained: new connections %s", family_name,
-                                       service->refuse ? "are refused" : "get no answer"));
-    } else if (service_all_backends_failed(service, &health, family)) {
-        add_service_problem(call, service, PROBLEM_BACKENDS_FAILING,
-                            api_format(call, "every%s backend fails its check, so %s", family_name,
-                                       service->refuse ? "clients are refused"
-                                                       : "connections are sent to all backends anyway"));
+    if (problem->cause == PROBLEM_BACKENDS_DRAINED) {
+        return api_format(call, "every%s backend is drained: new connections %s", family_name,
+                          service->refuse ? "are refused" : "get no answer");
     }
+    return api_format(call, "every%s backend fails its check, so %s", family_name,
+                      service->refuse ? "clients are refused"
+                                      : "connections are sent to all backends anyway");
 }
 
-/* Adds a problem if several backends of the address family `family` pass the service's role check, a health
- * check that only one backend should pass. */
-static void diagnose_several_backends_with_role(const struct api_call *call, int slot, unsigned family)
+static void add_pool_finding(const struct api_call *call, const struct problem *problem, unsigned family)
 {
-    const struct service *service = &call->table->services[slot];
-    struct service_health health =
-        api_get_service_health(service, api_get_primary_service_report(call, slot));
-    int n_holders = __builtin_popcount(service_find_backends_passing_role_check(service, &health, family));
+    const char *name = call->table->services[problem->subject].name;
+    struct finding finding = {
+        .check = "services",
+        .cause = problem->cause,
+        .is_derived = true,
+        .command = api_format(call, "vipctl service show %s", name),
+    };
 
-    if (n_holders > 1) {
-        api_add_finding(call,
-                        api_format(call, "service %s: %d backends have the role that only one should have",
-                                   service->name, n_holders),
-                        &(struct finding){
-                            .check = "services",
-                            .cause = PROBLEM_BACKEND_ROLE_DUPLICATED,
-                            .effect = "if this persists, it is a split brain: clients are distributed over "
-                                      "all of these backends",
-                            .command = api_format(call, "vipctl service show %s", service->name),
-                        });
+    if (problem->cause == PROBLEM_BACKEND_ROLE_DUPLICATED) {
+        finding.effect =
+            "if this persists, it is a split brain: clients are distributed over all of these backends";
     }
+    api_add_finding(call,
+                    api_format(call, "service %s: %s", name, describe_pool_problem(call, problem, family)),
+                    &finding);
 }
 
 /* Adds a problem for each backend that lacks a route, or leaves several connections without a response. */
@@ -196,12 +195,17 @@ static void diagnose_flow_table_usage(const struct api_call *call)
 void api_add_service_findings(const struct api_call *call)
 {
     diagnose_flow_table_usage(call);
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (problem->in_family[0]) {
+            add_pool_finding(call, problem, 4);
+        }
+        if (problem->in_family[1]) {
+            add_pool_finding(call, problem, 6);
+        }
+    }
     for (int slot = 0; slot < call->table->services_end; slot++) {
         if (call->table->services[slot].name[0] != '\0') {
-            diagnose_all_backends_drained_or_failing(call, slot, 4);
-            diagnose_all_backends_drained_or_failing(call, slot, 6);
-            diagnose_several_backends_with_role(call, slot, 4);
-            diagnose_several_backends_with_role(call, slot, 6);
             diagnose_unanswered_connections(call, slot);
         }
     }

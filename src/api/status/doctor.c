@@ -26,9 +26,9 @@
 #include "api/problems/reached.h"
 #include "api/problems/without_quorum.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/service/service_status.h"
+#include "api/status/detection.h"
 #include "api/status/redundancy.h"
 #include "api/vip/bgp.h"
 #include "api/vip/check.h"
@@ -173,10 +173,13 @@ static void find_reported(const struct api_call *call, int asked)
 
             /* The leader knows better how another node stands with the rest. */
             if (slot == asked || (!ok && !streq(check, "quorum") && !streq(check, "node"))) {
+                enum problem_cause cause = get_reported_cause(row);
+
                 api_add_finding(call, slot == asked ? text : api_format(call, "node %s: %s", name, text),
                                 &(struct finding){
                                     .check = check,
-                                    .cause = get_reported_cause(row),
+                                    .cause = cause,
+                                    .is_derived = cause == PROBLEM_PACKET_FENCE || cause == PROBLEM_SERVICES_UNAVAILABLE,
                                     .ok = ok,
                                     .node = name,
                                     .vip = value_get_string(row, "vip", NULL),
@@ -229,18 +232,19 @@ static void find_foreign(const struct api_call *call)
     uint32_t n = 0;
     struct conditions list;
 
-    FOR_VIPS(slot, vip, call->table) {
-        if (vip->owner == SLOT_NONE || core_get_vip_obstacles(call->core, slot).conflict.kind == CONFLICT_NONE) {
+    FOR_PROBLEMS(problem, &call->findings->objects) {
+        if (!problem_is_observed_as(problem, PROBLEM_ADDRESS_CONFLICT)) {
             continue;
         }
         n++;
         if (n <= FOREIGN_MAX) {
-            conditions_list_for_vip(call->core, slot, call->now, &list);
+            conditions_list_for_vip(call->core, problem->subject, call->now, &list);
             api_add_condition_problem(call, conditions_find_for_view(&list, VIEW_PROBLEM));
         }
     }
     if (n > FOREIGN_MAX) {
-        api_add_problem(call, "foreign", PROBLEM_ADDRESS_CONFLICT, "vipctl vip list -o wide", "there are address conflicts for %u more VIP%s", n - FOREIGN_MAX, plural(n - FOREIGN_MAX));
+        api_add_finding(call, api_format(call, "there are address conflicts for %u more VIP%s", n - FOREIGN_MAX, plural(n - FOREIGN_MAX)),
+                        &(struct finding){.check = "foreign", .cause = PROBLEM_ADDRESS_CONFLICT, .is_derived = true, .advice = "vipctl vip list -o wide"});
     }
 }
 
@@ -313,31 +317,22 @@ static const char *advise_owner_scope(const struct api_call *call, int slot)
     return NULL;
 }
 
-static void find_role(const struct api_call *call, int slot)
+/* `cause` is that of the check's problem, or PROBLEM_OK. */
+static void find_role(const struct api_call *call, int slot, enum problem_cause cause)
 {
     const struct check *check = &call->table->checks[slot];
     const char *name = check->spec.name;
     const char *nodes = api_join_node_names(call, role_find_holders(call->table, check), NAMED);
-    struct finding problem = {.check = "checks", .command = api_format(call, "vipctl check show %s", name)};
-    enum alarm alarm;
+    struct finding problem = {.check = "checks", .cause = cause, .is_derived = true, .command = api_format(call, "vipctl check show %s", name)};
 
-    if (!role_find_alarm(call->table, check, &alarm)) {
-        return;
-    }
-    switch (alarm) {
-    case ALARM_OFF:
-        api_add_ok_finding(call, "checks", "check %s: only node %s has the role", name, nodes);
-        break;
-    case ALARM_NONE_PASSES:
-        problem.cause = PROBLEM_ROLE_MISSING;
+    if (cause == PROBLEM_ROLE_MISSING) {
         problem.effect = effect_of_check(call, slot, check->failing);
         api_add_finding(call, api_format(call, "check %s: no node has the role", name), &problem);
-        break;
-    case ALARM_SEVERAL_PASS:
-        problem.cause = PROBLEM_ROLE_DUPLICATED;
+    } else if (cause == PROBLEM_ROLE_DUPLICATED) {
         problem.effect = "if this persists, it is a split brain: each of these nodes may accept writes that the others do not get";
         api_add_finding(call, api_format(call, "check %s: %s have the role that only one node should have", name, nodes), &problem);
-        break;
+    } else if (nodes[0] != '\0') {
+        api_add_ok_finding(call, "checks", "check %s: only node %s has the role", name, nodes);
     }
 }
 
@@ -345,16 +340,24 @@ static void find_checks(const struct api_call *call)
 {
     const struct table *table = call->table;
     uint64_t nodes = holders(table);
+    uint64_t failing_nodes[CHECKS_MAX] = {0};
+    enum problem_cause causes[CHECKS_MAX] = {PROBLEM_OK};
 
+    FOR_PROBLEMS(problem, &call->findings->objects) {
+        if (problem->kind == ALERT_SUBJECT_CHECK && problem->is_observed) {
+            causes[problem->subject] = problem->cause;
+            failing_nodes[problem->subject] |= problem->node != SLOT_NONE ? 1ull << problem->node : 0;
+        }
+    }
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
         const char *name = table->checks[slot].spec.name;
-        uint64_t failing = table->checks[slot].failing & nodes;
+        uint64_t failing = failing_nodes[slot];
 
         if (table->checks[slot].spec.role) {
-            find_role(call, slot);
+            find_role(call, slot, causes[slot]);
             continue;
         }
-        if (name[0] == '\0' || failing == 0) {
+        if (failing == 0) {
             continue;
         }
         int first = __builtin_ctzll(failing);
@@ -367,6 +370,7 @@ static void find_checks(const struct api_call *call)
                         &(struct finding){
                             .check = "checks",
                             .cause = PROBLEM_CHECK_FAILING,
+                            .is_derived = true,
                             .node = alone ? table->nodes[first].name : NULL,
                             .since_ms = since_ms,
                             .effect = effect_of_check(call, slot, failing),
@@ -379,19 +383,18 @@ static void find_checks(const struct api_call *call)
 /* VIPs that nobody holds: the first few by name, and why the first is so. */
 static void find_unheld(const struct api_call *call)
 {
-    const struct receiver *receiver = call->findings->receiver;
     const char *names = "";
     uint32_t n = 0;
     int first = 0;
     char why[192];
 
-    FOR_VIPS(slot, vip, call->table) {
-        if (api_get_link_holder(call->view, slot) == SLOT_NONE && api_get_vip_state(call->view, slot, why) == VIP_UNHELD && (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot))) {
+    FOR_PROBLEMS(problem, &call->findings->objects) {
+        if (problem_is_observed_as(problem, PROBLEM_VIP_UNHELD)) {
             if (n < NAMED) {
-                names = api_format(call, "%s%s%s", names, n > 0 ? ", " : "", vip->name);
+                names = api_format(call, "%s%s%s", names, n > 0 ? ", " : "", call->table->vips[problem->subject].name);
             }
             if (n == 0) {
-                first = slot;
+                first = problem->subject;
             }
             n++;
         }
@@ -413,6 +416,7 @@ static void find_unheld(const struct api_call *call)
                     &(struct finding){
                         .check = "held",
                         .cause = PROBLEM_VIP_UNHELD,
+                        .is_derived = true,
                         .vip = name,
                         .since_ms = since_ms,
                         .effect = effect,
@@ -423,7 +427,6 @@ static void find_unheld(const struct api_call *call)
 /* Reports the VIPs that no other node may take until the long lease of `node` has expired. */
 static void find_long_lease_wait(const struct api_call *call, int node)
 {
-    const struct receiver *receiver = call->findings->receiver;
     const struct node *fenced = &call->table->nodes[node];
     const char *first = NULL;
     uint32_t n = 0;
@@ -431,12 +434,9 @@ static void find_long_lease_wait(const struct api_call *call, int node)
     if (fenced->status != NODE_FENCED) {
         return;
     }
-    FOR_VIPS(slot, vip, call->table) {
-        if (vip->prev != node || !standing_awaits_long_lease(call->core, slot, call->now)) {
-            continue;
-        }
-        if (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot)) {
-            first = n == 0 ? vip->name : first;
+    FOR_PROBLEMS(problem, &call->findings->objects) {
+        if (problem_is_observed_as(problem, PROBLEM_LONG_LEASE_WAIT) && call->table->vips[problem->subject].prev == node) {
+            first = n == 0 ? call->table->vips[problem->subject].name : first;
             n++;
         }
     }
@@ -448,6 +448,7 @@ static void find_long_lease_wait(const struct api_call *call, int node)
                     &(struct finding){
                         .check = "held",
                         .cause = PROBLEM_LONG_LEASE_WAIT,
+                        .is_derived = true,
                         .node = fenced->name,
                         .vip = first,
                         .since_ms = fenced->since_ms,
@@ -565,14 +566,90 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
     return api_take_findings(call, false);
 }
 
+static struct problem_list select_problems(const struct api_call *call, const struct problem_list *all, const struct receiver *receiver)
+{
+    struct problem_list selected = {0};
+
+    FOR_PROBLEMS(problem, all) {
+        if (problem->kind != ALERT_SUBJECT_VIP || notice_filter_matches_vip(call->table, receiver, problem->subject)) {
+            api_append_problem(call, &selected, problem);
+        }
+    }
+    return selected;
+}
+
+static struct listed_finding *select_findings(const struct api_call *call, struct listed_finding *all, const struct receiver *receiver)
+{
+    struct listed_finding **link = &all;
+
+    while (*link != NULL) {
+        const char *name = (*link)->details.vip;
+        int vip = name != NULL ? table_vip_by_name(call->table, name) : SLOT_NONE;
+
+        if (vip != SLOT_NONE && !notice_filter_matches_vip(call->table, receiver, vip)) {
+            *link = (*link)->next;
+        } else {
+            link = &(*link)->next;
+        }
+    }
+    return all;
+}
+
 struct listed_finding *api_list_problems(const struct api_call *call, const struct receiver *receiver)
 {
     struct api_call looking = *call;
+    struct findings findings = { .objects = api_detect_object_problems(call) };
 
-    looking.findings = &(struct findings){ .receiver = receiver };
+    if (receiver != NULL) {
+        findings.objects = select_problems(call, &findings.objects, receiver);
+    }
+    looking.findings = &findings;
     struct listed_finding *problems = problems_of(&looking, SLOT_NONE);
+    if (receiver != NULL) {
+        problems = select_findings(call, problems, receiver);
+    }
     api_mark_duplicate_problems(problems);
     return problems;
+}
+
+static struct problem convert_finding(const struct table *table, const struct listed_finding *listed)
+{
+    const struct finding *finding = &listed->details;
+    int vip = finding->vip != NULL ? table_vip_by_name(table, finding->vip) : SLOT_NONE;
+
+    return (struct problem){
+        .cause = finding->cause,
+        .kind = vip != SLOT_NONE ? ALERT_SUBJECT_VIP : ALERT_SUBJECT_NONE,
+        .subject = vip,
+        .node = finding->node != NULL ? table_node_by_name(table, finding->node) : SLOT_NONE,
+        .since_ms = finding->since_ms,
+        .detail = listed->message,
+        .is_observed = true,
+        .is_confirmed = true,
+    };
+}
+
+struct problem_list api_detect_problems(const struct api_call *call)
+{
+    struct api_call looking = *call;
+    struct findings findings = { .objects = api_detect_object_problems(call) };
+    struct problem_list all = {0};
+
+    looking.findings = &findings;
+    for (const struct listed_finding *listed = problems_of(&looking, SLOT_NONE); listed != NULL; listed = listed->next) {
+        if (!listed->details.is_derived) {
+            const struct problem problem = convert_finding(call->table, listed);
+            api_append_problem(call, &all, &problem);
+        }
+    }
+    if (all.first == NULL) {
+        return findings.objects;
+    }
+    if (findings.objects.first != NULL) {
+        all.last->next = findings.objects.first;
+        all.last = findings.objects.last;
+    }
+    return all;
 }
 
 /* {healthy, node, rows}: the problems, then what is well. */
@@ -581,7 +658,7 @@ struct value *api_run_doctor(const struct api_call *call)
     const char *asked = call->view->asked != NULL ? call->view->asked : call->daemon->node;
     struct api_call looking = *call;
 
-    looking.findings = &(struct findings){ .receiver = NULL };
+    looking.findings = &(struct findings){ .objects = api_detect_object_problems(call) };
     const struct listed_finding *problems = problems_of(&looking, table_node_by_name(call->table, asked));
     struct value *rows = value_array(call->arena);
     bool healthy = problems == NULL;

@@ -11,8 +11,11 @@
  */
 struct value *api_run_doctor(const struct api_call *call);
 
-/* Returns a list of all current problems, with causes before their effects. If `receiver` is not NULL,
- * problems of VIPs that its filters exclude are left out. */
+/* Returns all current problems, one for each object that has it. They are in the call's arena. */
+struct problem_list api_detect_problems(const struct api_call *call);
+
+/* Returns the same problems grouped into sentences, with causes before their effects. If `receiver` is not
+ * NULL, problems of VIPs that its filters exclude are left out. */
 struct listed_finding *api_list_problems(const struct api_call *call, const struct receiver *receiver);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include "api/vip/exclusivity.h"
 
-#include "api/events/notice_events.h"
 #include "api/problems/finding.h"
 #include "api/request/object.h"
 #include "base/buffer.h"
@@ -160,15 +159,15 @@ static void report_removed_node(const struct api_call *call, const struct pendin
 
 void api_add_exclusivity_finding(const struct api_call *call)
 {
-    const struct receiver *receiver = call->findings->receiver;
     struct pending_vips for_members = {0};
     struct pending_vips for_removed_node = {0};
 
-    FOR_VIPS(slot, vip, call->table) {
-        if (!kind_change_is_pending(call->table, vip) ||
-            (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot))) {
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (!problem_is_observed_as(problem, PROBLEM_VIP_NOT_YET_EXCLUSIVE)) {
             continue;
         }
+        const struct vip *vip = &call->table->vips[problem->subject];
         struct pending_vips *pending =
             vip->kind_change.is_known_to_removed_node ? &for_removed_node : &for_members;
         if (pending->n == 0 || vip->kind_change.index > pending->last_changed->kind_change.index) {

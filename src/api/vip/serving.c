@@ -2,12 +2,10 @@
 
 #include "api/vip/serving.h"
 
-#include "api/events/notice_events.h"
 #include "api/problems/condition_text.h"
 #include "api/problems/finding.h"
 #include "api/request/object.h"
 #include "api/vip/served.h"
-#include "ownership/standing/standing.h"
 #include "wire/value.h"
 
 #define NAMED_VIPS_MAX 5
@@ -76,6 +74,7 @@ static void add_problem(const struct api_call *call, const struct vip_list *list
     const char *name = call->table->vips[list->first].name;
     const char *since = api_format_since_time(call, list->since_ms);
 
+    finding.is_derived = true;
     finding.vip = name;
     finding.since_ms = list->since_ms;
     if (list->n == 1) {
@@ -117,39 +116,15 @@ static void add_problem_of_moving_vips(const struct api_call *call, const struct
 
 void api_add_serving_findings(const struct api_call *call)
 {
-    const struct receiver *receiver = call->findings->receiver;
     struct vip_list held = {0};
     struct vip_list moving = {0};
-    struct served_scan scan;
 
-    api_begin_served_scan(call, &scan);
-    FOR_VIPS(slot, vip, call->table) {
-        const struct served served = api_judge_served(call, &scan, slot);
-
-        if (served.state != SERVED_FAULTY && !served.is_outage) {
-            continue;
-        }
-        if (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot)) {
-            continue;
-        }
-        switch (served.state) {
-        case SERVED_FAULTY:
-        case SERVED_STARTING:
-        case SERVED_RECOVERING:
-            add_vip(call, &held, slot, served.since_ms);
-            break;
-        case SERVED_MOVING:
-            /* The wait for a long lease is a problem of its own, which has the remedy. */
-            if (!standing_awaits_long_lease(call->core, slot, call->now)) {
-                add_vip(call, &moving, slot, served.since_ms);
-            }
-            break;
-        case SERVED_UNHELD: /* These two states are problems even before they are an outage. */
-        case SERVED_UNREACHABLE:
-        case SERVED_YES:
-        case SERVED_DISABLED:
-        case SERVED_UNKNOWN:
-            break;
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (problem_is_observed_as(problem, PROBLEM_VIP_NOT_SERVING)) {
+            add_vip(call, &held, problem->subject, problem->since_ms);
+        } else if (problem_is_observed_as(problem, PROBLEM_VIP_MOVE_OVERDUE)) {
+            add_vip(call, &moving, problem->subject, problem->since_ms);
         }
     }
     if (held.n > 0) {
