@@ -73,7 +73,6 @@ struct condition_type
     struct
     {
         enum problem_cause cause;
-        const char *category;
         const char *command;
         const char *advice;
     } problem; /* the other keys of the row for VIEW_PROBLEM; VIEW_SERVING uses the command */

@@ -17,7 +17,7 @@
 
 #define CONFLICT_PROBLEM(predicate) \
     .in[VIEW_PROBLEM] = {"VIP {vip} has an address conflict{since}: host {detail} " predicate}, \
-    .problem = {PROBLEM_ADDRESS_CONFLICT, "foreign", .command = "vipctl explain vip {vip}"}
+    .problem = {PROBLEM_ADDRESS_CONFLICT, .command = "vipctl explain vip {vip}"}
 
 #define VMAC_CONFLICT \
     .in[VIEW_ADDRESS] = {"Address conflict: a VRRP or CARP router uses the virtual MAC address {detail}, " \
@@ -41,27 +41,27 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_REQUIREMENT] = {"it failed repeatedly; its hold-down ends in {detail} s"},
         .in[VIEW_PROBLEM] = {"node {node} is {state}{since} (failed repeatedly; its hold-down ends in "
                              "{detail} s)"},
-        .problem = {PROBLEM_NODE_HOLD_DOWN, "node", .command = "journalctl -u vipd  # on {node}"},
+        .problem = {PROBLEM_NODE_HOLD_DOWN, .command = "journalctl -u vipd  # on {node}"},
     },
     [CONDITION_CONNECTION_REJECTED] = {
         .code = "connection-rejected",
         /** VIEW_NODE: The listed node and the node that answered reject each other's connections. */
         .in[VIEW_NODE] = {"{detail}"},
         .in[VIEW_PROBLEM] = {"node {node} is {state}{since}: {detail}"},
-        .problem = {PROBLEM_NODE_REJECTED, "node", .command = "journalctl -u vipd  # on {node}"},
+        .problem = {PROBLEM_NODE_REJECTED, .command = "journalctl -u vipd  # on {node}"},
     },
     [CONDITION_SHUT_DOWN] = {
         .code = "shut-down",
         /** VIEW_NODE: The node was shut down cleanly. */
         .in[VIEW_NODE] = {"shut down cleanly"},
         .in[VIEW_PROBLEM] = {"node {node} is {state}{since} (shut down cleanly)"},
-        .problem = {PROBLEM_NODE_STOPPED, "node", .command = "systemctl start vipd  # on {node}"},
+        .problem = {PROBLEM_NODE_STOPPED, .command = "systemctl start vipd  # on {node}"},
     },
     [CONDITION_UDP_BLOCKED] = {
         .code = "udp-blocked",
         .in[VIEW_PROBLEM] = {"node {node} is {state}{since}: it is connected by TCP, but its UDP "
                              "heartbeats do not arrive"},
-        .problem = {PROBLEM_UDP_BLOCKED, "node",
+        .problem = {PROBLEM_UDP_BLOCKED,
                     .advice = "allow UDP to and from {endpoint} in the firewalls, and check that the node "
                               "listens at that address"},
     },
@@ -72,7 +72,7 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_MAINTENANCE: No heartbeats are received from the node. */
         .in[VIEW_MAINTENANCE] = {"the node is unreachable"},
         .in[VIEW_PROBLEM] = {"node {node} is {state}{since} (no heartbeats{for})"},
-        .problem = {PROBLEM_NODE_DOWN, "node", .command = "journalctl -u vipd  # on {node}"},
+        .problem = {PROBLEM_NODE_DOWN, .command = "journalctl -u vipd  # on {node}"},
     },
     [CONDITION_WITNESS] = {
         .code = "witness",
@@ -129,7 +129,7 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_PLACEMENT: The node is drained or shutting down. */
         .in[VIEW_PLACEMENT] = {"drained or shutting down"},
         .in[VIEW_PROBLEM] = {"node {node} is drained{since}{detail}"},
-        .problem = {PROBLEM_NODE_DRAINED, "drain", .command = "vipctl undrain {node}"},
+        .problem = {PROBLEM_NODE_DRAINED, .command = "vipctl undrain {node}"},
     },
     [CONDITION_SHUTTING_DOWN] = {
         .code = "shutting-down",
@@ -147,7 +147,7 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_NODE] = {"sends heartbeats, but receives no replies from a majority"},
         .in[VIEW_PROBLEM] = {"node {node} can send heartbeats, but receives no replies from a quorum, so "
                              "it cannot hold VIPs"},
-        .problem = {PROBLEM_NODE_CANNOT_RECEIVE, "node", .command = "vipctl doctor  # on {node}",
+        .problem = {PROBLEM_NODE_CANNOT_RECEIVE, .command = "vipctl doctor  # on {node}",
                     .advice = "check that the node listens at {endpoint}, and that UDP to it is not blocked"},
     },
     [CONDITION_ABSENT] = {
@@ -223,7 +223,7 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_PLACEMENT: The node's interface for the address is down. */
         .in[VIEW_PLACEMENT] = {"no interface is up", .code = "interface-down"},
         .in[VIEW_PROBLEM] = {"node {node} cannot hold VIPs: all of its interfaces for VIPs are down"},
-        .problem = {PROBLEM_NODE_LINKS_DOWN, "links", .command = "vipctl node show {node}"},
+        .problem = {PROBLEM_NODE_LINKS_DOWN, .command = "vipctl node show {node}"},
     },
     [CONDITION_STUCK] = {
         .code = "stuck",

@@ -12,8 +12,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/severity.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
+
+#define SEVERITIES_N 3
+ASSERT_ENUM_COUNT(severity, SEVERITIES_N);
 
 /* The method by which notifications are delivered. It determines the meaning of the receiver's `target`. */
 enum receiver_method
@@ -24,15 +28,6 @@ enum receiver_method
 };
 #define RECEIVER_METHODS_N 3
 ASSERT_ENUM_COUNT(receiver_method, RECEIVER_METHODS_N);
-
-enum severity
-{
-    SEVERITY_INFO = 0, /* The event was requested by a user. */
-    SEVERITY_WARNING,  /* Something failed, but the cluster kept working. */
-    SEVERITY_CRITICAL, /* A VIP is not being served. */
-};
-#define SEVERITIES_N 3
-ASSERT_ENUM_COUNT(severity, SEVERITIES_N);
 
 /* The steps in the delivery of one notification, which the leader records in the Raft log. */
 enum delivery

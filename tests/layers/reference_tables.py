@@ -64,7 +64,8 @@ def list_defined_causes():
     """Yields (table, code, meaning or None). The comments above a line describe its codes, in the same order."""
     for table, file, name in DEFINITIONS:
         meanings = []
-        for comment, code, exit_code in re.findall(rf"{MANUAL_COMMENT}|{CODE}(?:, (\d))?", read_definition(file, name)):
+        body = re.sub(rf"(\[PROBLEM_\w+\] = \{{{CODE}), [^,]+", r"\1", read_definition(file, name))  # A category is no code.
+        for comment, code, exit_code in re.findall(rf"{MANUAL_COMMENT}|{CODE}(?:, (\d))?", body):
             if comment:
                 meanings.append(unwrap_comment(comment))
             else:
@@ -121,12 +122,11 @@ def make_metric_tables():
 
 def list_alert_rules():
     """Yields (cause, severity, alert, delay in seconds, whether `alarms: basic` sends it) for the causes that are not silent."""
-    words = dict(re.findall(rf"\[(PROBLEM_\w+)\] = {CODE}", read_source("base/problem_cause.c")))
-    source = read_source("api/notify/alert_rules.c")
-    names = dict(re.findall(r'#define (ALERT_NAME_\w+) ("\w+")', read_source("api/notify/alert_rules.h")))
+    source = read_source("base/problem_cause.c")
+    names = dict(re.findall(r'#define (ALERT_NAME_\w+) ("\w+")', read_source("base/problem_cause.h")))
     macros = {name: (parameters, body) for name, parameters, body in re.findall(r"#define (\w+)(?:\((.*?)\))?[\s\\]+\{([^\n]*)", source)}
-    for cause, row in re.findall(r" \[(PROBLEM_\w+)\] = \{?(.*)", source):
-        name, _, arguments = row.rstrip(",").partition("(")
+    for word, row in re.findall(rf" \[PROBLEM_\w+\] = \{{{CODE}, [^,]+,\s+\{{?(.*)", source):
+        name, _, arguments = row.rstrip(",}").partition("(")
         fields = row.split(", ")
         if name in macros:
             parameters, body = macros[name]
@@ -135,7 +135,7 @@ def list_alert_rules():
         if fields[0] != "ALERT_SOURCE_NONE":
             severity, alert, delay_s, *rest = (field.rstrip(",") for field in fields[1:])
             is_basic = rest[:1] == ["true"]
-            yield words[cause], severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s), is_basic
+            yield word, severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s), is_basic
 
 
 def make_alert_tables():

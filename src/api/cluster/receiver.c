@@ -136,11 +136,11 @@ void api_add_notification_findings(const struct api_call *call)
         }
         const char *advice = api_format(call, "vipctl notify test %s retries at once", receiver->name);
         if (get_delivery_state(call->view, slot, &state) && state.tries > 0) {
-            api_add_problem(call, "notifications", PROBLEM_NOTIFICATION_FAILING, advice,
+            api_add_problem(call, PROBLEM_NOTIFICATION_FAILING, advice,
                             "notification %s cannot be delivered (attempts: %u): %s", receiver->name,
                             state.tries, state.why);
         } else if (receiver->lost > 0 && call->view->wall_ms - receiver->lost_ms < LOSS_REPORT_PERIOD_MS) {
-            api_add_problem(call, "notifications", PROBLEM_NOTIFICATION_LOST, advice,
+            api_add_problem(call, PROBLEM_NOTIFICATION_LOST, advice,
                             "a message of notification %s was lost: %s", receiver->name, receiver->why);
         } else {
             n_healthy++;

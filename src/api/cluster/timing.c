@@ -278,7 +278,7 @@ void api_add_timing_finding(const struct api_call *call)
     bool can_slow_down = is_auto && timing_can_bridge(table, delay.ms);
     if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
         api_add_problem(
-            call, "timing", PROBLEM_TIMING_TOO_FAST,
+            call, PROBLEM_TIMING_TOO_FAST,
             "reduce the load on that host, or let vipd choose a slower timing with vipctl settings set "
             "timing=auto",
             "%s, and was late %u times within a minute: the timing (%s) is too fast for this host",

@@ -70,7 +70,6 @@ void api_add_condition_problem(const struct api_call *call, const struct conditi
 {
     const struct condition_type *type = &CONDITION_TYPES[condition->kind];
     struct finding finding = {
-        .check = type->problem.category,
         .cause = type->problem.cause,
         .is_derived = type->problem.cause == PROBLEM_ADDRESS_CONFLICT,
         .since_ms = condition->since_ms,

@@ -20,7 +20,6 @@ static void suggest_new_default(const struct api_call *call, const struct change
         api_format(call, "the setting %s is %s, as before vipd 0.%u; new clusters have %s", setting->name,
                    current, change->format, suggested),
         &(struct finding){
-            .check = "settings",
             .cause = PROBLEM_EARLIER_DEFAULT,
             .ok = true,
             .effect = api_format(call, "with %s=%s, %s", setting->name, suggested, change->effect),

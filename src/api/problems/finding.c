@@ -82,32 +82,34 @@ static void append_list(struct finding_list *list, struct finding_list more)
 void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding)
 {
     struct findings *findings = call->findings;
+    const char *check =
+        finding->check != NULL ? finding->check : problem_cause_get_row(finding->cause)->category;
     struct listed_finding *listed = value_arena_take(call->arena, sizeof *listed);
     if (listed == NULL) {
         return; /* The arena remembers its failure. */
     }
     *listed = (struct listed_finding){.details = *finding};
     listed->message = value_as_string(value_string(call->arena, message), "");
-    listed->details.check = value_as_string(value_string(call->arena, finding->check), "");
+    listed->details.check = value_as_string(value_string(call->arena, check != NULL ? check : ""), "");
     listed->details.node = copy_text(call, finding->node);
     listed->details.vip = copy_text(call, finding->vip);
     listed->details.effect = copy_text(call, finding->effect);
     listed->details.command = copy_text(call, finding->command);
     listed->details.advice =
         finding->advice != NULL ? copy_text(call, finding->advice) : listed->details.command;
-    append_list(&findings->lists[finding->ok][find_category_index(finding->check)],
+    append_list(&findings->lists[finding->ok][find_category_index(listed->details.check)],
                 (struct finding_list){.first = listed, .last = listed});
 }
 
-void api_add_problem(const struct api_call *call, const char *check, enum problem_cause cause,
-                     const char *advice, const char *format, ...)
+void api_add_problem(const struct api_call *call, enum problem_cause cause, const char *advice,
+                     const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     const char *message = api_vformat(call, format, args);
     va_end(args);
-    api_add_finding(call, message, &(struct finding){.check = check, .cause = cause, .advice = advice});
+    api_add_finding(call, message, &(struct finding){.cause = cause, .advice = advice});
 }
 
 void api_add_ok_finding(const struct api_call *call, const char *check, const char *format, ...)

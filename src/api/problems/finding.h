@@ -12,7 +12,7 @@
 /* The details of one finding. Members that are NULL or 0 are left out of the finding's row. */
 struct finding
 {
-    const char *check;        /* the finding's category, for example "disk" */
+    const char *check; /* the category, if the cause has none or another node has reported the finding */
     enum problem_cause cause; /* must be set for a problem */
     bool ok;                  /* false for a problem */
     const char *node;         /* the name of the affected node */
@@ -53,11 +53,11 @@ struct findings
 void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding);
 
 /*
- * Adds a problem of the category `check` to call->findings. It has a printf-formatted message and `advice`,
+ * Adds a problem to call->findings. It has a printf-formatted message and `advice`,
  * and no other details.
  */
-void api_add_problem(const struct api_call *call, const char *check, enum problem_cause cause,
-                     const char *advice, const char *format, ...) PRINTF(5, 6);
+void api_add_problem(const struct api_call *call, enum problem_cause cause, const char *advice,
+                     const char *format, ...) PRINTF(4, 5);
 
 /* Adds a finding with a formatted message which confirms that the category `check` is in order. */
 void api_add_ok_finding(const struct api_call *call, const char *check, const char *format, ...) PRINTF(3, 4);

@@ -37,7 +37,6 @@ void api_add_heartbeat_network_note(const struct api_call *call, int node)
                    "heartbeats use only the network of %s, which has no VIP: if it fails, the quorum is lost",
                    ADDR_TEXT(&table->nodes[node].at.addr)),
         &(struct finding){
-            .check = "heartbeats",
             .cause = PROBLEM_HEARTBEAT_NETWORK,
             .ok = true,
             .node = table->nodes[node].name,
@@ -95,7 +94,6 @@ void api_add_heartbeat_link_problem(const struct api_call *call)
         api_format(call, "heartbeats and VIPs use %s, but the arbiter, the gateway %s, is on another link",
                    link->name, ADDR_TEXT(&table->pair.gateway)),
         &(struct finding){
-            .check = "arbiter",
             .cause = PROBLEM_HEARTBEATS_OFF_GATEWAY_LINK,
             .effect = api_format(call,
                                  "if the owner loses %s, its VIPs there do not fail over, because it still "

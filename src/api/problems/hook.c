@@ -63,7 +63,7 @@ static void look_at_program(const struct api_call *call,  struct seen *seen,
     seen->programs[seen->n++] = program;
     if (!hooks->fit(hooks->ud, program, why, sizeof why)) {
         seen->unfit++;
-        api_add_problem(call, "hooks", PROBLEM_HOOK_FAILING, "install the program in hooks-dir on every node; it must be owned by root and writable only by root",
+        api_add_problem(call, PROBLEM_HOOK_FAILING, "install the program in hooks-dir on every node; it must be owned by root and writable only by root",
                         "hook program %s cannot be run here: %s", program, why);
     }
 }
@@ -139,7 +139,7 @@ void api_add_hook_findings(const struct api_call *call)
         return;
     }
     if (hooks->exposed_secret != NULL) {
-        api_add_problem(call, "secrets", PROBLEM_SECRET_EXPOSED,
+        api_add_problem(call, PROBLEM_SECRET_EXPOSED,
                         api_format(call, "chown vipd %s; chmod 600 %s; then replace the secret", hooks->exposed_secret, hooks->exposed_secret),
                         "%s contains a token or password, and is readable by users who are not cluster administrators", hooks->exposed_secret);
     }
@@ -150,14 +150,14 @@ void api_add_hook_findings(const struct api_call *call)
     }
     if (seen.failed > 0) {
         const char *vip = table->vips[seen.vip].name;
-        api_add_problem(call, "hooks", PROBLEM_HOOK_FAILING,
+        api_add_problem(call, PROBLEM_HOOK_FAILING,
                         api_format(call, "%s; for details, run vipctl vip show %s on node %s", seen.point < HOOK_POINTS_N ? "the failure did not stop the move" : "vipd retries the program", vip,
                                    call->daemon->node),
                         "%u hook%s failed on this node; the latest was %s of VIP %s: %s", seen.failed, plural(seen.failed), hook_point_text(seen.point), vip,
                         seen.last.detail[0] != '\0' ? seen.last.detail : "its output is no longer available");
     }
     if (hooks->dropped_lately) {
-        api_add_problem(call, "hooks", PROBLEM_HOOK_FAILING, "make the hooks faster, or use hooks on fewer VIPs",
+        api_add_problem(call, PROBLEM_HOOK_FAILING, "make the hooks faster, or use hooks on fewer VIPs",
                         "some hooks were skipped in the last ten minutes, because too many were queued (%ju skipped since vipd started)", hooks->dropped);
     }
     if (seen.vips > 0 && seen.failed == 0 && seen.unfit == 0 && !hooks->dropped_lately) {

@@ -40,10 +40,8 @@ void api_put_vip_keeping(const struct api_call *call, const struct vip *vip, str
 
 static void add_note(const struct api_call *call, const char *message, const char *advice)
 {
-    api_add_finding(
-        call, message,
-        &(struct finding){
-            .check = "connections", .cause = PROBLEM_KEEPING_UNSUPPORTED, .ok = true, .advice = advice});
+    api_add_finding(call, message,
+                    &(struct finding){.cause = PROBLEM_KEEPING_UNSUPPORTED, .ok = true, .advice = advice});
 }
 
 static void record_vip(const struct api_call *call, struct limited_vips *vips, const struct vip *vip)

@@ -58,7 +58,6 @@ void api_add_route_error_findings(const struct api_call *call, int slot)
                         api_format(call, "node %s holds VIP %s, but its kernel refuses %s", node->name,
                                    vip->name, error->text),
                         &(struct finding){
-                            .check = "routes",
                             .cause = PROBLEM_ROUTE_REJECTED,
                             .node = node->name,
                             .vip = vip->name,

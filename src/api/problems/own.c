@@ -42,7 +42,6 @@ static void diagnose_disk_space(const struct api_call *call)
                         api_format(call, "the disk is almost full: %ju MB are left for %s", free_bytes >> 20,
                                    daemon->data),
                         &(struct finding){
-                            .check = "room",
                             .cause = PROBLEM_DISK_FULL,
                             .effect = "vipd exits if it cannot write its data",
                             .command = api_format(call, "df -h %s", daemon->data),
@@ -56,7 +55,7 @@ static void diagnose_disk_space(const struct api_call *call)
 static void diagnose_unfinished_key_rotation(const struct api_call *call)
 {
     if (call->daemon->n_keys > 1) {
-        api_add_problem(call, "key", PROBLEM_KEY_ROTATION_UNFINISHED,
+        api_add_problem(call, PROBLEM_KEY_ROTATION_UNFINISHED,
                         "vipctl key list shows which key each node uses; finish the rotation with vipctl key "
                         "rotate, then remove the old key from the key file on every node",
                         "this node accepts two cluster keys");
@@ -79,7 +78,7 @@ static void diagnose_connection_reset_support(const struct api_call *call)
             api_add_ok_finding(call, "connections",
                                "this node can reset a VIP's connections in a planned move");
         } else {
-            api_add_problem(call, "connections", PROBLEM_RESET_UNSUPPORTED,
+            api_add_problem(call, PROBLEM_RESET_UNSUPPORTED,
                             api_format(call,
                                        "run modprobe tcp_diag and restart vipd, use a kernel with "
                                        "CONFIG_INET_DIAG_DESTROY, or run vipctl vip set %s "

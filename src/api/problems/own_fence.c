@@ -18,7 +18,6 @@ void api_diagnose_dropped_vip_packets(const struct api_call *call)
         api_format(call, "node %s keeps dropping packets for %s, which it does not hold", call->daemon->node,
                    address),
         &(struct finding){
-            .check = "fence",
             .cause = PROBLEM_VIP_PACKETS_DROPPED,
             .effect = "the senders get no reply, even if the node has a redirect or DNAT rule for the VIP",
             .advice = "If the node is a backend of another load balancer with direct server return, add the "
@@ -63,7 +62,7 @@ void api_diagnose_packet_fence(const struct api_call *call)
                 .advice = is_witness ? NULL : advise_on_missing_fence(call->daemon->configured_fence),
             });
     } else if (streq(call->daemon->fence, "nftables") && call->daemon->fence_error[0] != '\0') {
-        api_add_problem(call, "fence", PROBLEM_PACKET_FENCE,
+        api_add_problem(call, PROBLEM_PACKET_FENCE,
                         "vipd retries every second; run nft list tables to see its tables", "%s",
                         call->daemon->fence_error);
     } else if (streq(call->daemon->fence, "nftables")) {
@@ -71,7 +70,7 @@ void api_diagnose_packet_fence(const struct api_call *call)
     } else if (streq(call->daemon->fence, "kernel") && why == NULL) {
         api_add_ok_finding(call, "fence", "the packet fence is active");
     } else {
-        api_add_problem(call, "fence", PROBLEM_PACKET_FENCE,
+        api_add_problem(call, PROBLEM_PACKET_FENCE,
                         "if vipd hangs, its VIPs stay up until their address lifetime (valid_lft) expires; "
                         "remove `fence: addresses` from the node configuration file, or find the program "
                         "that detached the packet fence",
@@ -96,7 +95,6 @@ void api_diagnose_unclosed_ports(const struct api_call *call)
                                        "node %s has no packet fence, so it cannot close the ports of VIP %s",
                                        call->daemon->node, vip->name),
                             &(struct finding){
-                                .check = "ports",
                                 .cause = PROBLEM_PORTS_NOT_CLOSED,
                                 .effect = "while the node holds a VIP, all of that VIP's ports are open",
                                 .advice = "remove `fence: addresses` from the node configuration file, or "

@@ -12,12 +12,12 @@ void api_diagnose_host_network(const struct api_call *call)
 
     if (daemon->off_address != NULL) {
         api_add_problem(
-            call, "address", PROBLEM_LISTEN_ADDRESS,
+            call, PROBLEM_LISTEN_ADDRESS,
             "add the address again, or change the node's address (see docs/operate/operations.md)",
             "this node's listen address %s is not on any interface, so other nodes cannot reach it",
             daemon->off_address);
     } else if (daemon->taken_address != NULL) {
-        api_add_problem(call, "address", PROBLEM_LISTEN_ADDRESS,
+        api_add_problem(call, PROBLEM_LISTEN_ADDRESS,
                         "remove the address from the other host; then delete it from this node's interface "
                         "and add it again",
                         "another host has this node's listen address %s, so the kernel has disabled it and "
@@ -34,7 +34,6 @@ void api_diagnose_host_network(const struct api_call *call)
             api_format(call, "another program put %s of node %s at %s; vipd has removed the address",
                        daemon->intruder, daemon->node, CLOCK_TEXT(daemon->intruder_ms, "%T")),
             &(struct finding){
-                .check = "intruder",
                 .cause = PROBLEM_ADDRESS_ADDED_EXTERNALLY,
                 .since_ms = daemon->intruder_ms,
                 .advice = "look for a tool or DHCP server that has the address in its configuration",
@@ -43,12 +42,12 @@ void api_diagnose_host_network(const struct api_call *call)
     }
     if (daemon->lacks_rule != NULL) {
         api_add_problem(
-            call, "rules", PROBLEM_RULE_MISSING,
+            call, PROBLEM_RULE_MISSING,
             "run ip rule on that node to see the rule; give the VIP its own rule with vipctl vip set --rule",
             "%s", daemon->lacks_rule);
     }
     if (daemon->services_why != NULL && call->table->services_end > 0) {
-        api_add_problem(call, "services", PROBLEM_SERVICES_UNAVAILABLE,
+        api_add_problem(call, PROBLEM_SERVICES_UNAVAILABLE,
                         "run vipctl service list to see the affected services",
                         "services do not work on this node: %s", daemon->services_why);
     }
@@ -78,7 +77,6 @@ static void diagnose_configured_interfaces(const struct api_call *call, const st
                 api_format(call, "interface %s is down or does not exist, so it cannot carry VIPs",
                            link->name),
                 &(struct finding){
-                    .check = "interfaces",
                     .cause = PROBLEM_INTERFACE_UNUSABLE,
                     .command = api_format(call, "ip link show %s", link->name),
                     .advice =
@@ -100,7 +98,7 @@ static void diagnose_too_many_interfaces(const struct api_call *call, const stru
          * into the report, and there is no problem.
          */
         if (!call->daemon->names_interfaces) {
-            api_add_problem(call, "interfaces", PROBLEM_INTERFACE_UNUSABLE, LINK_LIMIT_ADVICE,
+            api_add_problem(call, PROBLEM_INTERFACE_UNUSABLE, LINK_LIMIT_ADVICE,
                             "this node has more than %d interfaces: only %d can carry VIPs (interfaces with "
                             "a subnet are chosen first, then the oldest)",
                             LINKS_MAX, LINKS_MAX);
@@ -119,7 +117,7 @@ static void diagnose_too_many_interfaces(const struct api_call *call, const stru
      * out, and reporting one would hold up an upgrade.
      */
     if (call->daemon->names_interfaces || n_with_subnet == LINKS_MAX_FORMAT_5) {
-        api_add_problem(call, "interfaces", PROBLEM_INTERFACE_UNUSABLE, OLD_LINK_LIMIT_ADVICE,
+        api_add_problem(call, PROBLEM_INTERFACE_UNUSABLE, OLD_LINK_LIMIT_ADVICE,
                         "only %d interfaces of this node can carry VIPs while the cluster uses format %u",
                         LINKS_MAX_FORMAT_5, call->table->format);
     }
@@ -143,8 +141,7 @@ void api_diagnose_arp_limit(const struct api_call *call)
     }
     api_add_finding(
         call, "many VIPs have lately replied to this node only late, probably because a switch limits ARP",
-        &(struct finding){.check = "reach",
-                          .cause = PROBLEM_ARP_LIMITED,
+        &(struct finding){.cause = PROBLEM_ARP_LIMITED,
                           .ok = true,
                           .advice = "clients may need some seconds more after a failover; raise the switch's "
                                     "limit for the nodes' ports"});

@@ -48,7 +48,7 @@ static void add_wrong_address_problem(const struct api_call *call)
     const struct node *self = &call->table->nodes[table_node_by_id(call->table, call->daemon->id)];
 
     api_add_problem(
-        call, "address", PROBLEM_LISTEN_ADDRESS,
+        call, PROBLEM_LISTEN_ADDRESS,
         api_format(
             call,
             "stop vipd on %s, run vipctl node set %s --address %s on another node, then start vipd again",
@@ -287,7 +287,7 @@ static void add_silent_voters_problem(const struct api_call *call, const struct 
  * the way out. */
 static void add_no_quorum_problem(const struct api_call *call, const struct loss *loss, int64_t since_ms)
 {
-    struct finding finding = {.check = "quorum", .cause = PROBLEM_NO_QUORUM, .since_ms = since_ms};
+    struct finding finding = {.cause = PROBLEM_NO_QUORUM, .since_ms = since_ms};
 
     switch (loss->kind) {
     case LOSS_PEER_SILENT:
@@ -314,7 +314,6 @@ static void add_cluster_link_problem(const struct api_call *call)
     const struct api_daemon *daemon = call->daemon;
     const char *message = api_format(call, "interface %s of %s is down", daemon->dead_link, daemon->node);
     struct finding finding = {
-        .check = "interfaces",
         .cause = PROBLEM_CLUSTER_LINK_DOWN,
         .effect = "this node needs the interface to reach the other nodes",
         .command = api_format(call, "ip link set %s up", daemon->dead_link),
@@ -355,7 +354,7 @@ void api_diagnose_lost_quorum(const struct api_call *call)
     /* A node that has had no leader since its start sends no heartbeats, whatever the firewalls allow. */
     if (!has_wrong_address(call) && !is_election_stuck(call, loss.others)) {
         FOR_BITS(slot, loss.others & daemon->connected) {
-            api_add_problem(call, "node", PROBLEM_UDP_BLOCKED,
+            api_add_problem(call, PROBLEM_UDP_BLOCKED,
                             "allow UDP to vipd's port (7400 by default); check this node's firewall first",
                             "node %s is connected by TCP, but its UDP heartbeats do not arrive",
                             call->table->nodes[slot].name);

@@ -156,7 +156,6 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
         api_format(call, "%s has no quorum%s: it reaches 1 of 2 voters, and needs 2", call->daemon->node,
                    api_format_since_time(call, since_ms)),
         &(struct finding){
-            .check = "quorum",
             .cause = PROBLEM_NO_QUORUM,
             .since_ms = since_ms,
             .effect = api_format(call, "%s It does not take over, because %s.",
@@ -172,7 +171,6 @@ static void add_arbiter_problem(const struct api_call *call, const char *message
 {
     api_add_finding(call, message,
                     &(struct finding){
-                        .check = "arbiter",
                         .cause = PROBLEM_ARBITER_UNUSABLE,
                         .effect = "if the other node fails, this node does not take over automatically",
                         .advice = advice,
@@ -195,7 +193,6 @@ static void add_failed_trial_problem(const struct api_call *call, const char *ki
     api_add_finding(
         call, api_format(call, "the %s %s has failed a trial: %s", kind, trial->subject, trial->failure),
         &(struct finding){
-            .check = "arbiter",
             .cause = PROBLEM_ARBITER_UNUSABLE,
             .effect = describe_effect_of_failed_trial(call),
             .advice = "repair the arbiter, or choose another one: docs/start/two-machines.md",
@@ -208,7 +205,6 @@ static void add_untried_program_note(const struct api_call *call, const char *pr
         call,
         api_format(call, "the arbiter %s can be run here, but is not tried before it is needed", program),
         &(struct finding){
-            .check = "arbiter",
             .cause = PROBLEM_ARBITER_UNTRIED,
             .ok = true,
             .advice = "let the program handle the variable VIPD_TRIAL: docs/reference/programs.md",
@@ -222,7 +218,6 @@ static void add_unsuitable_gateway_problem(const struct api_call *call, const ch
         api_format(call, "the gateway %s is not suitable as the arbiter: %s",
                    ADDR_TEXT(&call->table->pair.gateway), reason),
         &(struct finding){
-            .check = "arbiter",
             .cause = PROBLEM_GATEWAY_UNSUITABLE,
             .effect = "one fault can take all VIPs down, or leave them on both nodes",
             .advice =
@@ -299,7 +294,6 @@ static void add_owed_claim_problem(const struct api_call *call, const struct api
         api_format(call, "the arbiter %s has not recorded the takeover from %s: %s", claim->arbiter,
                    claim->peer, why),
         &(struct finding){
-            .check = "takeover",
             .cause = PROBLEM_TAKEOVER_UNRECORDED,
             .effect = api_format(call, "if %s starts and reaches only the arbiter, both nodes hold the VIPs",
                                  claim->peer),
@@ -367,7 +361,6 @@ static void add_no_arbiter_note(const struct api_call *call)
 
     api_add_finding(call, failure != NULL ? api_format(call, "%s (%s)", message, failure) : message,
                     &(struct finding){
-                        .check = "redundancy",
                         .cause = PROBLEM_NO_ARBITER,
                         .ok = true,
                         .advice = "for automatic failover, set an arbiter or add a witness: "
@@ -383,7 +376,6 @@ void api_add_two_voters_finding(const struct api_call *call)
                         api_format(call, "the cluster has only two voters: losing either takes all %ss down",
                                    api_name_vip_that_needs_quorum(call)),
                         &(struct finding){
-                            .check = "redundancy",
                             .cause = PROBLEM_TWO_VOTERS,
                             .command = "vipctl invite",
                             .advice = "add a third node: run the printed command on the new host, with "

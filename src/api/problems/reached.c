@@ -150,7 +150,6 @@ static void diagnose_partly_reachable_vips(const struct api_call *call)
                 n_vips, n_vips == 1 ? " is" : "s are", name,
                 api_join_node_names(call, get_nodes_not_reaching_vip(call, first), NODES_MAX)),
             &(struct finding){
-                .check = "reached",
                 .cause = PROBLEM_VIP_PARTLY_REACHABLE,
                 .vip = name,
                 .command = api_format(call, "vipctl explain vip %s", name),
@@ -180,7 +179,6 @@ static void diagnose_interfaces_without_replies(const struct api_call *call)
                 plan_link_is_dead(call->table, slot, link)) {
                 api_add_finding(call, api_describe_dead_link(call, slot, link),
                                 &(struct finding){
-                                    .check = "reached",
                                     .cause = PROBLEM_LINK_ISOLATED,
                                     .node = node->name,
                                     .since_ms = link->alone_ms,
@@ -219,7 +217,6 @@ static void add_unreachable_vips_problem(const struct api_call *call, int node, 
     }
     api_add_finding(call, message,
                     &(struct finding){
-                        .check = "reached",
                         .cause = PROBLEM_VIP_UNREACHABLE,
                         .is_derived = true,
                         .node = node_name,

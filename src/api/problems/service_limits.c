@@ -7,7 +7,6 @@
 
 static void add_note(const struct api_call *call, const char *message, struct finding finding)
 {
-    finding.check = "services";
     finding.ok = true;
     api_add_finding(call, message, &finding);
 }

@@ -11,8 +11,6 @@
 #include "table/refusal.h"
 #include "table/units.h"
 
-#define CATEGORY "units"
-
 const char *api_describe_unit_fault(enum unit_state state)
 {
     switch (state) {
@@ -58,8 +56,7 @@ static void add_local_unit_problem(const struct api_call *call, const struct api
 {
     api_add_finding(
         call, message,
-        &(struct finding){.check = CATEGORY,
-                          .cause = PROBLEM_UNIT_MISCONFIGURED,
+        &(struct finding){.cause = PROBLEM_UNIT_MISCONFIGURED,
                           .vip = call->table->vips[unit->vip].name,
                           .effect = effect,
                           .command = api_format(call, "%s  # on %s", command, call->daemon->node)});
@@ -144,8 +141,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
         const char *fault = table_get_owner_checks(call->table, vip) != 0 ? "fails" : "is not running";
         api_add_finding(
             call, api_format(call, "node %s holds VIP %s, but %s %s there", owner, vip->name, list, fault),
-            &(struct finding){.check = CATEGORY,
-                              .cause = PROBLEM_UNIT_DOWN,
+            &(struct finding){.cause = PROBLEM_UNIT_DOWN,
                               .node = owner,
                               .vip = vip->name,
                               .since_ms = vip->refusal_ms,
@@ -170,8 +166,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
                                 call->table->checks[__builtin_ctzll(checks)].spec.name);
         }
         api_add_finding(call, api_format(call, "%s of VIP %s has failed on %s", what, vip->name, nodes),
-                        &(struct finding){.check = CATEGORY,
-                                          .cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
+                        &(struct finding){.cause = PROBLEM_UNIT_FAILED_ELSEWHERE,
                                           .vip = vip->name,
                                           .effect = effect,
                                           .advice = advice,

@@ -56,7 +56,6 @@ void api_add_without_quorum_finding(const struct api_call *call)
     }
     api_add_finding(call, message,
                     &(struct finding){
-                        .check = "serving",
                         .cause = PROBLEM_SERVED_WITHOUT_QUORUM,
                         .vip = n_vips == 1 ? first : NULL,
                         .effect = "The VIP cannot be moved on request until its holder has a quorum again.",

@@ -88,7 +88,6 @@ static void add_service_problem(const struct api_call *call, const struct servic
 {
     api_add_finding(call, api_format(call, "service %s: %s", service->name, message),
                     &(struct finding){
-                        .check = "services",
                         .cause = cause,
                         .command = api_format(call, "vipctl service show %s", service->name),
                     });
@@ -125,7 +124,6 @@ static void add_pool_finding(const struct api_call *call, const struct problem *
 {
     const char *name = call->table->services[problem->subject].name;
     struct finding finding = {
-        .check = "services",
         .cause = problem->cause,
         .is_derived = true,
         .command = api_format(call, "vipctl service show %s", name),
@@ -150,7 +148,7 @@ static void diagnose_unanswered_connections(const struct api_call *call, int slo
         const char *route_advice = api_advise_on_missing_route(call, slot, i);
 
         if (route_advice != NULL) {
-            api_add_problem(call, "services", PROBLEM_BACKEND_ROUTE_MISSING, route_advice,
+            api_add_problem(call, PROBLEM_BACKEND_ROUTE_MISSING, route_advice,
                             "service %s: the replies of backend %s do not come back through the VIP's owner",
                             service->name, SERVICE_ENDPOINT_TEXT(&service->backends[i].at));
         } else if (n_unanswered >= UNANSWERED_CONNECTIONS_MIN) {
@@ -185,7 +183,7 @@ static void diagnose_flow_table_usage(const struct api_call *call)
         }
     }
     if (n_open > capacity / 10 * 9) {
-        api_add_problem(call, "services", PROBLEM_FLOW_TABLE_FULL, "vipctl service list",
+        api_add_problem(call, PROBLEM_FLOW_TABLE_FULL, "vipctl service list",
                         "services have %ju open connections, and each node can track %ju: when the table is "
                         "full, the connections that have been idle longest are dropped",
                         n_open, capacity);

@@ -94,7 +94,6 @@ static void find_broken_paths(const struct api_call *call, int slot)
     const char *name = call->table->nodes[slot].name;
     api_add_finding(call, api_format(call, "node %s cannot exchange messages with %s", name, api_join_node_names(call, voters, NAMED)),
                     &(struct finding){
-                        .check = "path",
                         .cause = PROBLEM_PATH_BROKEN,
                         .node = name,
                         .advice = "allow UDP and TCP between these nodes in both directions, to vipd's port (7400 by default)",
@@ -111,7 +110,6 @@ static void find_slow(const struct api_call *call, int slot)
 
     if (late_ms > 0) {
         struct finding finding = {
-            .check = "disk",
             .cause = PROBLEM_DISK_STALLED,
             .node = name,
             .effect = "the node cannot be the leader, and gets no new VIPs",
@@ -123,7 +121,6 @@ static void find_slow(const struct api_call *call, int slot)
     if (disk.error != 0) {
         api_add_finding(call, api_format(call, "node %s cannot write to its disk: %s", name, strerror(disk.error)),
                         &(struct finding){
-                            .check = "disk",
                             .cause = PROBLEM_DISK_ERROR,
                             .node = name,
                             .effect = "vipd on that node will exit at the next change or failover",
@@ -131,7 +128,7 @@ static void find_slow(const struct api_call *call, int slot)
                         });
     } else if (late_ms == 0 && disk.sync_ms >= API_SLOW_SYNC_MS) {
         api_add_finding(call, api_format(call, "node %s: its disk is slow (a sync takes %u ms)", name, disk.sync_ms),
-                        &(struct finding){ .check = "disk", .cause = PROBLEM_DISK_SLOW, .ok = true });
+                        &(struct finding){ .cause = PROBLEM_DISK_SLOW, .ok = true });
     }
     core_node_slew(call->core, slot, call->now, &clock);
     uint32_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
@@ -144,7 +141,6 @@ static void find_slow(const struct api_call *call, int slot)
         }
         api_add_finding(call, api_format(call, "node %s: its clock is being slewed by %.1f%%: %s", name, ppm / 10000.0, effect),
                         &(struct finding){
-                            .check = "clock",
                             .cause = PROBLEM_CLOCK_SLEWED,
                             .node = name,
                             .command = api_format(call, "chronyc tracking  # on %s", name),
@@ -213,16 +209,16 @@ static void find_leader(const struct api_call *call)
     uint64_t unreached = core_leader_of_others(call->core, call->now);
 
     if (unreached != 0) {
-        api_add_problem(call, "leader", PROBLEM_LEADER_UNREACHABLE, "check that firewalls allow TCP between the two nodes: heartbeats use UDP, but changes use TCP", "node %s cannot connect to the leader, %s",
+        api_add_problem(call, PROBLEM_LEADER_UNREACHABLE, "check that firewalls allow TCP between the two nodes: heartbeats use UDP, but changes use TCP", "node %s cannot connect to the leader, %s",
                         call->daemon->node, api_get_node_name(call->table, table_node_by_id(call->table, unreached)));
     } else if (core_leader(call->core) == 0 && core_has_quorum(call->core, call->now) && slow_voters(call) != 0) {
-        api_add_problem(call, "leader", PROBLEM_ELECTION_WAITS_FOR_DISK, api_format(call, "the election is waiting for the disk of %s", api_join_node_names(call, slow_voters(call), NAMED)),
+        api_add_problem(call, PROBLEM_ELECTION_WAITS_FOR_DISK, api_format(call, "the election is waiting for the disk of %s", api_join_node_names(call, slow_voters(call), NAMED)),
                         "the cluster has no leader, so changes and failovers are not possible");
     } else if (core_leader(call->core) == 0) {
-        api_add_problem(call, "leader", PROBLEM_NO_LEADER, "check that more than half of the voters can reach each other by TCP and UDP", "the cluster has no leader, so changes and failovers are not possible");
+        api_add_problem(call, PROBLEM_NO_LEADER, "check that more than half of the voters can reach each other by TCP and UDP", "the cluster has no leader, so changes and failovers are not possible");
     }
     if (!core_caught_up(call->core)) {
-        api_add_problem(call, "up-to-date", PROBLEM_CATCHING_UP, "if this persists, check the network between this node and the leader", "node %s is still catching up with the cluster's changes",
+        api_add_problem(call, PROBLEM_CATCHING_UP, "if this persists, check the network between this node and the leader", "node %s is still catching up with the cluster's changes",
                         call->daemon->node);
     }
 }
@@ -244,7 +240,7 @@ static void find_foreign(const struct api_call *call)
     }
     if (n > FOREIGN_MAX) {
         api_add_finding(call, api_format(call, "there are address conflicts for %u more VIP%s", n - FOREIGN_MAX, plural(n - FOREIGN_MAX)),
-                        &(struct finding){.check = "foreign", .cause = PROBLEM_ADDRESS_CONFLICT, .is_derived = true, .advice = "vipctl vip list -o wide"});
+                        &(struct finding){.cause = PROBLEM_ADDRESS_CONFLICT, .is_derived = true, .advice = "vipctl vip list -o wide"});
     }
 }
 
@@ -323,7 +319,7 @@ static void find_role(const struct api_call *call, int slot, enum problem_cause 
     const struct check *check = &call->table->checks[slot];
     const char *name = check->spec.name;
     const char *nodes = api_join_node_names(call, role_find_holders(call->table, check), NAMED);
-    struct finding problem = {.check = "checks", .cause = cause, .is_derived = true, .command = api_format(call, "vipctl check show %s", name)};
+    struct finding problem = {.cause = cause, .is_derived = true, .command = api_format(call, "vipctl check show %s", name)};
 
     if (cause == PROBLEM_ROLE_MISSING) {
         problem.effect = effect_of_check(call, slot, check->failing);
@@ -368,7 +364,6 @@ static void find_checks(const struct api_call *call)
         api_add_finding(call, api_format(call, "check %s fails on %s%s%s%s", name, all ? "every node" : api_join_node_names(call, failing, NAMED), api_format_since_time(call, since_ms),
                                          said[0] != '\0' ? ": " : "", said),
                         &(struct finding){
-                            .check = "checks",
                             .cause = PROBLEM_CHECK_FAILING,
                             .is_derived = true,
                             .node = alone ? table->nodes[first].name : NULL,
@@ -414,7 +409,6 @@ static void find_unheld(const struct api_call *call)
     }
     api_add_finding(call, text,
                     &(struct finding){
-                        .check = "held",
                         .cause = PROBLEM_VIP_UNHELD,
                         .is_derived = true,
                         .vip = name,
@@ -446,7 +440,6 @@ static void find_long_lease_wait(const struct api_call *call, int node)
     const char *others = n > 1 ? api_format(call, " and %u more", n - 1) : "";
     api_add_finding(call, api_format(call, "VIP %s%s cannot fail over until the long lease of %s expires", first, others, fenced->name),
                     &(struct finding){
-                        .check = "held",
                         .cause = PROBLEM_LONG_LEASE_WAIT,
                         .is_derived = true,
                         .node = fenced->name,
@@ -490,7 +483,6 @@ static void find_restless(const struct api_call *call)
         api_add_finding(call, api_format(call, "VIP %s has moved %u times in the last 10 minutes%s", table->vips[most].name, moves[most],
                                          n == 1 ? "" : api_format(call, "; other VIPs that move as often: %u", n - 1)),
                         &(struct finding){
-                            .check = "moves",
                             .cause = PROBLEM_VIP_FLAPPING,
                             .command = api_format(call, "vipctl history --vip %s", table->vips[most].name),
                         });
@@ -506,17 +498,16 @@ static void find_others(const struct api_call *call)
         api_add_finding(call, api_format(call, "the maintenance is %s%s%s: %s", maintenance_state_text(m->state), m->at != SLOT_NONE ? " at node " : "",
                                          m->at != SLOT_NONE ? m->steps[m->at].name : "", m->why),
                         &(struct finding){
-                            .check = "maintenance",
                             .cause = PROBLEM_MAINTENANCE_INTERRUPTED,
                             .command = "vipctl maintenance status",
                         });
     }
     if (mixed != NULL) {
-        api_add_problem(call, "versions", PROBLEM_MIXED_VERSIONS, "finish the upgrade (docs/operate/upgrading.md); until then, features of the newer version are not available",
+        api_add_problem(call, PROBLEM_MIXED_VERSIONS, "finish the upgrade (docs/operate/upgrading.md); until then, features of the newer version are not available",
                         "the nodes run different versions: %s", mixed);
     }
     FOR_ITEMS(split, api_warn_of_split_groups(call->table, call->arena, NULL)) {
-        api_add_problem(call, "groups", PROBLEM_GROUP_SPLIT, "run vipctl group list, then change the VIPs with vipctl vip set --nodes or --group", "%s", split->string);
+        api_add_problem(call, PROBLEM_GROUP_SPLIT, "run vipctl group list, then change the VIPs with vipctl vip set --nodes or --group", "%s", split->string);
     }
 }
 
@@ -526,7 +517,7 @@ static void find_others(const struct api_call *call)
 static struct listed_finding *problems_of(const struct api_call *call, int asked)
 {
     if (call->table->cluster_id == 0) {
-        api_add_problem(call, "founding", PROBLEM_NOT_STARTED, "start vipd on the missing nodes, and check the network between the nodes; if one node rejects another, its log has the reason", "%s",
+        api_add_problem(call, PROBLEM_NOT_STARTED, "start vipd on the missing nodes, and check the network between the nodes; if one node rejects another, its log has the reason", "%s",
                         call->daemon->waits);
     } else {
         find_reported(call, call->view->local ? table_node_by_name(call->table, call->daemon->node) : asked);

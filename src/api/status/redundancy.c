@@ -174,8 +174,7 @@ static const char *get_advice_for_too_few_voters(const struct table *table)
 static void add_note(const struct api_call *call, const char *message, const char *advice)
 {
     api_add_finding(call, message,
-                    &(struct finding){
-                        .check = "redundancy", .cause = PROBLEM_NO_REDUNDANCY, .ok = true, .advice = advice});
+                    &(struct finding){.cause = PROBLEM_NO_REDUNDANCY, .ok = true, .advice = advice});
 }
 
 void api_add_redundancy_finding(const struct api_call *call)

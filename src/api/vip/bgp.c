@@ -347,7 +347,6 @@ static void add_rejected_routes_finding(const struct api_call *call, int node)
     api_add_finding(
         call, message,
         &(struct finding){
-            .check = "bgp",
             .cause = PROBLEM_BGP_ROUTE_REFUSED,
             .node = node_name,
             .vip = first_vip,
@@ -399,8 +398,7 @@ static void add_session_finding(const struct api_call *call, int slot, unsigned 
     const struct node *node = &call->table->nodes[slot];
     const struct neighbor *neighbor = &node->neighbors[index];
     const char *missing = api_describe_missing_bgp_session(call, slot, index);
-    struct finding finding = {
-        .check = "bgp", .cause = PROBLEM_BGP_NO_ROUTER, .node = node->name, .command = "vipctl bgp"};
+    struct finding finding = {.cause = PROBLEM_BGP_NO_ROUTER, .node = node->name, .command = "vipctl bgp"};
     const char *fault = NULL;
 
     if (index < node->n_neighbors) {
@@ -460,7 +458,6 @@ void api_add_routed_in_subnet_finding(const struct api_call *call)
         if (message != NULL) {
             api_add_finding(call, message,
                             &(struct finding){
-                                .check = "bgp",
                                 .cause = PROBLEM_BGP_VIP_IN_SUBNET,
                                 .vip = vip->name,
                                 .command = api_format(call, "vipctl vip set %s --bgp no", vip->name),

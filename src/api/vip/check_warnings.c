@@ -136,10 +136,8 @@ void api_add_circular_check_findings(const struct api_call *call)
 
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
         if (describe_if_circular(call->table, slot, &found)) {
-            const struct finding finding = {.check = "checks",
-                                            .cause = PROBLEM_CHECK_CIRCULAR,
-                                            .vip = found.vip->name,
-                                            .advice = found.advice};
+            const struct finding finding = {
+                .cause = PROBLEM_CHECK_CIRCULAR, .vip = found.vip->name, .advice = found.advice};
             api_add_finding(call, api_format(call, "%s", found.message), &finding);
         }
     }

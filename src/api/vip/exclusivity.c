@@ -123,7 +123,6 @@ static void report_awaited_members(const struct api_call *call, const struct pen
     api_add_finding(
         call, api_format(call, "%s: the change waits for %s", describe_vips(call, pending), nodes),
         &(struct finding){
-            .check = "exclusive",
             .cause = PROBLEM_VIP_NOT_YET_EXCLUSIVE,
             .node = call->table->nodes[__builtin_ctzll(awaited)].name,
             .vip = pending->last_changed->name,
@@ -149,7 +148,6 @@ static void report_removed_node(const struct api_call *call, const struct pendin
                     api_format(call, "%s: node %s was removed before it had learnt of the change",
                                describe_vips(call, pending), node),
                     &(struct finding){
-                        .check = "exclusive",
                         .cause = PROBLEM_VIP_NOT_YET_EXCLUSIVE,
                         .vip = vip->name,
                         .effect = "If that node starts with its old data, it can become a second holder.",

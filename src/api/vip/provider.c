@@ -54,7 +54,6 @@ void api_add_provider_findings(const struct api_call *call)
         return;
     }
     struct finding finding = {
-        .check = "provider",
         .cause = PROBLEM_PROVIDER_FAILED,
         .vip = first->name,
         .advice = api_format(call,

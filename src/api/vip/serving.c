@@ -89,7 +89,7 @@ static void add_problem_of_held_vips(const struct api_call *call, const struct v
 {
     const struct vip *vip = &call->table->vips[list->first];
     struct condition fault = {.kind = CONDITION_UNITS_STARTING, .node = vip->owner, .vip = list->first};
-    struct finding finding = {.check = "serving", .cause = PROBLEM_VIP_NOT_SERVING};
+    struct finding finding = {.cause = PROBLEM_VIP_NOT_SERVING};
     const char *why = "its checks or units have not shown yet that it works again";
 
     if (api_find_serving_fault(call, list->first, &fault) ||
@@ -109,8 +109,7 @@ static void add_problem_of_moving_vips(const struct api_call *call, const struct
 
     (void)api_get_vip_state(call->view, list->first, why); /* Only the explanation is needed. */
     add_problem(call, list, "moving, and not served", why,
-                (struct finding){.check = "serving",
-                                 .cause = PROBLEM_VIP_MOVE_OVERDUE,
+                (struct finding){.cause = PROBLEM_VIP_MOVE_OVERDUE,
                                  .command = api_format(call, "vipctl explain vip %s", name)});
 }
 

@@ -65,7 +65,7 @@ static void test_rows_are_consistent(void **state)
         }
         assert_known_placeholders(type->problem.command, API_NAMES);
         assert_known_placeholders(type->problem.advice, API_NAMES);
-        assert_int_equal(type->problem.category != NULL, type->in[VIEW_PROBLEM].message != NULL);
+        assert_int_equal(type->problem.cause != PROBLEM_OK, type->in[VIEW_PROBLEM].message != NULL);
         if (type->requirement != REQUIREMENT_NONE) {
             assert_shown(kind, VIEW_REQUIREMENT);
         }
