@@ -28,6 +28,7 @@
 #include "ownership/standing/vip_conditions.h"
 #include "placement/plan.h"
 #include "table/bgp.h"
+#include "table/stateless.h"
 #include "table/track.h"
 #include "wire/value.h"
 
@@ -496,6 +497,9 @@ struct value *api_preview_moves(const struct api_call *call)
     struct value *result = value_row(call->arena, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
                                      survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
                                      api_predict_move_effects_on_services(call, call->scratch->moves, n, call->scratch->taken, failed));
+    if (stateless_is_used(call->table)) {
+        value_fill(call->arena, result, "has_stateless %d, all_stateless %d", true, stateless_covers_all_vips(call->table));
+    }
     if (call->table->pair.number != 0) {
         value_put_bool(call->arena, result, "pair", true);
     }

@@ -142,22 +142,45 @@ struct quorum_wait api_find_quorum_wait(const struct api_call *call)
     return (struct quorum_wait){0};
 }
 
+/* Returns the sentence that says which nodes to start, or why that cannot help. */
+static const char *advise_on_starting_nodes(const struct api_call *call, const struct quorum_wait *wait)
+{
+    const char *const *refusals = call->daemon->refusals;
+    uint64_t startable = wait->missing;
+    int rejected = SLOT_NONE;
+
+    FOR_BITS(slot, wait->missing) {
+        if (refusals != NULL && refusals[slot] != NULL) {
+            startable &= ~(1ull << slot);
+            rejected = slot;
+        }
+    }
+    int n_startable = __builtin_popcountll(startable);
+    if (rejected != SLOT_NONE && n_startable < wait->n_needed) {
+        return api_format(call, "Node %s cannot rejoin: %s.", call->table->nodes[rejected].name,
+                          refusals[rejected]);
+    }
+    if (wait->n_needed == 1) {
+        return api_format(call, "Start %s.",
+                          api_join_alternative_nodes(call, startable, LISTED_SILENT_NODES_MAX));
+    }
+    const char *nodes = api_join_node_names(call, startable, LISTED_SILENT_NODES_MAX);
+    if (wait->n_needed < n_startable) {
+        return api_format(call, "Start %d of %s.", wait->n_needed, nodes);
+    }
+    return api_format(call, "Start %s.", nodes);
+}
+
 const char *api_advise_on_quorum_wait(const struct api_call *call, const struct quorum_wait *wait,
                                       bool is_only_for_changes)
 {
-    int n_missing = __builtin_popcountll(wait->missing);
-    const char *nodes = api_join_node_names(call, wait->missing, LISTED_SILENT_NODES_MAX);
+    const char *start = advise_on_starting_nodes(call, wait);
 
-    if (wait->n_needed == 1) {
-        nodes = api_join_alternative_nodes(call, wait->missing, LISTED_SILENT_NODES_MAX);
-    } else if (wait->n_needed < n_missing) {
-        nodes = api_format(call, "%d of %s", wait->n_needed, nodes);
-    }
     if (wait->takeover == NULL) {
-        return api_format(call, "Start %s, or repair the network.", nodes);
+        return start;
     }
-    return api_format(call, "Start %s. If %s switched off%s, run:", nodes,
-                      n_missing == 1 ? "it is" : "they are all",
+    return api_format(call, "%s If %s switched off%s, run:", start,
+                      __builtin_popcountll(wait->missing) == 1 ? "it is" : "they are all",
                       is_only_for_changes ? " and you need to make changes" : "");
 }
 

@@ -182,15 +182,17 @@ static void show_voters(struct cli *cli, const struct vipd_value *result)
     bool quorum = vipd_bool(vipd_get(result, "quorum"), true);
     uint64_t left = get_uint(result, "voters_left"), voters = get_uint(result, "voters");
 
+    if (!quorum && get_bool(result, "all_stateless")) {
+        say(cli, "the cluster would lose its quorum, which its VIPs do not need (%ju of %ju voters left)\n", left, voters);
+        return;
+    }
     if (get_bool(result, "pair") && left == 1) {
         say(cli, "%s\n", quorum ? "the other node of the pair would take over, if the arbiter agrees"
                                 : COLOURED("the other node of the pair would keep its VIPs; these moves would wait for vipctl takeover", COLOUR_BAD));
         return;
     }
-    say(cli, "%s (%ju of %ju voters left)\n",
-           quorum ? "the cluster would keep its quorum"
-                  : COLOURED("the cluster would lose its quorum and all VIPs", COLOUR_BAD),
-           left, voters);
+    const char *loss = FORMAT_TEMP("the cluster would lose its quorum and all %sVIPs", get_bool(result, "has_stateless") ? "exclusive " : "");
+    say(cli, "%s (%ju of %ju voters left)\n", quorum ? "the cluster would keep its quorum" : COLOURED(loss, COLOUR_BAD), left, voters);
 }
 
 #define PLAN_NAMES 1000 /* of VIPs that an answer has at most */

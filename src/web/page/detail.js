@@ -44,6 +44,13 @@ function createProblemListFor(key, name) {
     : null;
 }
 
+function describeLossOfQuorum(status) {
+  if (status.all_stateless) {
+    return "The cluster would lose its quorum, which its VIPs do not need";
+  }
+  return `The cluster would lose its quorum, and all ${status.has_stateless ? "exclusive " : ""}VIPs would be down`;
+}
+
 async function loadVipDetails(name) {
   const [why, vip] = await Promise.all([
     fetchApiJson(`explain/vip/${encodeURIComponent(name)}`),
@@ -177,7 +184,7 @@ async function loadNodeDetails(name) {
                   "",
                   plan.quorum
                     ? `${plan.voters_left} of ${plan.voters} voters would remain, which is a quorum`
-                    : "The cluster would lose its quorum, and all VIPs would be down",
+                    : describeLossOfQuorum(known.status),
                 ),
                 plan.nowhere.length > 0
                   ? createReasonItem("bad", "", `No node could hold ${formatNameList(plan.nowhere, 8)}`)

@@ -66,10 +66,30 @@ static void test_a_refused_change_names_the_missing_nodes(void **state)
     story_close(&story);
 }
 
+static void test_a_rejected_node_is_not_to_be_started(void **state)
+{
+    const char *refusals[NODES_MAX] = {[1] = "its data is outdated"};
+    struct story story = {0};
+
+    story_open(&story);
+    story_tell(&story, "kill bc");
+    story.cluster->daemon.refusals = refusals;
+    const struct value *summary = value_get(report_ask(&story, "status"), "summary");
+    assert_string_equal(value_get_string(summary, "advice", ""),
+                        "Start c. If they are all switched off, run:");
+
+    refusals[2] = refusals[1];
+    summary = value_get(report_ask(&story, "status"), "summary");
+    assert_string_equal(value_get_string(summary, "advice", ""),
+                        "Node c cannot rejoin: its data is outdated. If they are all switched off, run:");
+    story_close(&story);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_summaries),
+        cmocka_unit_test(test_a_rejected_node_is_not_to_be_started),
         cmocka_unit_test(test_a_refused_change_names_the_missing_nodes),
     };
 
