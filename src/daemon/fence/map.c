@@ -28,6 +28,8 @@ struct fence_map
     uint32_t n_kept;
     uint64_t addresses_version; /* grows whenever `fenced` changes */
     uint64_t ports_hash;        /* of what the fence's rules for ports were derived from */
+    bool (*are_ports_closed)(void *ud, const struct addr *vip); /* may be NULL */
+    void *gate_ud;
     int fenced_end; /* one past the highest slot that is used in the next four arrays */
 
     /* These arrays mirror the fence's map, by VIP slot. */
@@ -341,6 +343,18 @@ void fence_map_follow_interfaces(struct fence_map *map)
     }
 }
 
+static void apply_port_gate(const struct fence_map *map, struct port_rules *rules)
+{
+    size_t n_kept = 0;
+
+    FOR_FIRST(rule, rules->items, rules->n) {
+        if (rule->protocol == PORT_RULE_CLOSES_VIP || map->are_ports_closed == NULL || !map->are_ports_closed(map->gate_ud, &rule->vip)) {
+            rules->items[n_kept++] = *rule;
+        }
+    }
+    rules->n = n_kept;
+}
+
 static void update_port_rules(struct fence_map *map)
 {
     const struct table *table = get_table(map);
@@ -356,9 +370,22 @@ static void update_port_rules(struct fence_map *map)
         context_fail(map->context, "cannot change the packet fence's ports: out of memory");
         return;
     }
+    apply_port_gate(map, &rules);
     map->ports_hash = hash;
     struct fence_backend *backend = packet_fence_get_backend(map->fence);
     check(map, backend->ops->replace_port_rules(backend, &rules));
+}
+
+void fence_map_set_port_gate(struct fence_map *map, bool (*is_closed)(void *ud, const struct addr *vip), void *ud)
+{
+    map->are_ports_closed = is_closed;
+    map->gate_ud = ud;
+}
+
+void fence_map_rewrite_ports(struct fence_map *map)
+{
+    map->ports_hash = UINT64_MAX;
+    update_port_rules(map);
 }
 
 static bool follow_table(struct fence_map *map)

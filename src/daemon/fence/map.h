@@ -66,4 +66,10 @@ void fence_map_address_changed(struct fence_map *map, const struct addr *addr);
  */
 void fence_map_address_gone(struct fence_map *map, const struct addr *addr);
 
+/* While `is_closed` returns true for a VIP with the attribute `ports`, none of its ports is open. Call
+ * fence_map_rewrite_ports() when that ends. */
+void fence_map_set_port_gate(struct fence_map *map, bool (*is_closed)(void *ud, const struct addr *vip),
+                             void *ud);
+void fence_map_rewrite_ports(struct fence_map *map);
+
 #endif

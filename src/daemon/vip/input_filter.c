@@ -31,10 +31,13 @@ struct write_job
 struct input_filter
 {
     const struct context *context;
+    struct fence_map *map;
     struct write_job write;
-    uint64_t table_changed; /* table->changed as of the last update */
-    bool is_written;        /* The kernel has the addresses and the port of `write`. */
-    bool has_former_vips;   /* Some addresses are listed only because the kernel still has them. */
+    struct address_list settled; /* Their write has ended, or the kernel had them at the start. */
+    bool has_closed_ports;       /* The packet fence waits for a write. */
+    uint64_t table_changed;      /* table->changed as of the last update, or UINT64_MAX before the first */
+    bool is_written;             /* The kernel has the addresses and the port of `write`. */
+    bool has_former_vips;        /* Some addresses are listed only because the kernel still has them. */
     int logged_err;
 };
 
@@ -95,6 +98,51 @@ static bool are_lists_equal(const struct address_list *a, const struct address_l
     return true;
 }
 
+static bool has_address(const struct address_list *list, const struct addr *addr)
+{
+    return list->n > 0 && bsearch(addr, list->items, list->n, sizeof *addr, compare_addresses) != NULL;
+}
+
+static bool must_close_ports(void *ud, const struct addr *addr)
+{
+    struct input_filter *filter = ud;
+    const struct table *table = filter->context->table;
+    int slot = table_vip_by_addr(table, addr);
+
+    if (slot == SLOT_NONE || !managed_is_vip_only_translated(table, &table->vips[slot])) {
+        return false;
+    }
+    if (has_address(&filter->settled, addr) && has_address(&filter->write.addresses, addr)) {
+        return false;
+    }
+    filter->has_closed_ports = true;
+    return true;
+}
+
+/* The addresses of the previous process are in use, so their ports must not close. */
+static void settle_adopted_addresses(struct input_filter *filter, const struct address_list *wanted)
+{
+    FOR_FIRST(addr, wanted->items, wanted->n) {
+        if (netlink_has(filter->context->netlink, addr)) {
+            append_address(&filter->settled, addr);
+        }
+    }
+}
+
+/* The ports also open after a failure, because a kernel without nftables must still serve the VIPs. */
+static void settle_written_addresses(struct input_filter *filter)
+{
+    free(filter->settled.items);
+    filter->settled = (struct address_list){0};
+    FOR_FIRST(addr, filter->write.addresses.items, filter->write.addresses.n) {
+        append_address(&filter->settled, addr);
+    }
+    if (filter->has_closed_ports && !context_is_stopping(filter->context)) {
+        filter->has_closed_ports = false;
+        fence_map_rewrite_ports(filter->map);
+    }
+}
+
 static void run_write_job(void *data)
 {
     struct write_job *write = data;
@@ -114,6 +162,7 @@ static void record_result(struct input_filter *filter, int err)
             strerror(-err));
     }
     filter->logged_err = err;
+    settle_written_addresses(filter);
 }
 
 static void on_written(void *ud)
@@ -162,9 +211,12 @@ void input_filter_update(struct input_filter *filter)
     if (filter->is_written && !filter->has_former_vips && filter->table_changed == context->table->changed) {
         return;
     }
+    struct address_list wanted = list_addresses(filter);
+    if (filter->table_changed == UINT64_MAX) {
+        settle_adopted_addresses(filter, &wanted);
+    }
     filter->table_changed = context->table->changed;
 
-    struct address_list wanted = list_addresses(filter);
     int self = context_own_slot(context);
     uint16_t port = wanted.n > 0 && self != SLOT_NONE ? context->table->nodes[self].at.port : 0;
     bool is_same = are_lists_equal(&wanted, &write->addresses) && port == write->cluster_port;
@@ -177,11 +229,13 @@ void input_filter_update(struct input_filter *filter)
     }
 }
 
-struct input_filter *input_filter_new(const struct context *context)
+struct input_filter *input_filter_new(const struct context *context, struct fence_map *map)
 {
     struct input_filter *filter = daemon_alloc(sizeof *filter);
 
     filter->context = context;
+    filter->map = map;
+    fence_map_set_port_gate(map, must_close_ports, filter);
     filter->write.job =
         (struct job){.work = run_write_job, .data = &filter->write, .done = on_written, .ud = filter};
     filter->table_changed = UINT64_MAX;
@@ -207,5 +261,6 @@ void input_filter_free(struct input_filter *filter)
     AUTO_NLSOCK struct nl_sock *sock = filter->write.sock;
 
     free(filter->write.addresses.items);
+    free(filter->settled.items);
     free(filter);
 }

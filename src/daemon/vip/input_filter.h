@@ -5,13 +5,15 @@
  * (docs/design/ports.md#the-input-filter). A host without such a VIP never touches nftables for this. */
 
 #include "daemon/context.h"
+#include "daemon/fence/map.h"
 
 struct input_filter;
 
 /* Looks up the previous process's socket. Call it before any inherited descriptor is closed. */
 void input_filter_inherit(void);
 
-struct input_filter *input_filter_new(const struct context *context);
+/* The packet fence keeps the ports of a new address closed until the filter has it. */
+struct input_filter *input_filter_new(const struct context *context, struct fence_map *map);
 
 /* Follows the table, and repeats a write that has failed. Call it after a change, and every second. */
 void input_filter_update(struct input_filter *filter);

@@ -492,7 +492,7 @@ struct kernel *kernel_new(const struct context *context, const struct kernel_dep
     timer_init(&kernel->fence_timer, context, kernel);
     timer_init(&kernel->replace_timer, context, kernel);
     timer_init(&kernel->conversion_timer, context, kernel);
-    kernel->input_filter = input_filter_new(context);
+    kernel->input_filter = input_filter_new(context, deps->map);
     return kernel;
 }
 

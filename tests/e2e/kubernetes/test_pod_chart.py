@@ -81,6 +81,8 @@ def test_an_update_moves_no_vip_and_breaks_no_connection(lab, say):
             lab.wait_rolled_out()
         assert all(lab.find_pids(node, DAEMON) != daemons[node] for node in "abc")
         assert read_moves(lab) == moves and all(talk(client) for client in [*kept, *spread])
+        assert all(lab.on(node, "nft", "list", "tables").stdout.count("vipd-input") == 1 for node in "abc")
+        assert "closing this host's servers" not in lab.read_logs()
     say(f"{(answers + more_answers).count(None)} of {len(answers + more_answers)} new connections failed")
     assert None not in answers + more_answers
 

@@ -3,6 +3,7 @@
 A test proves that a packet was dropped by sending another one after it, on the same path, to an open port.
 """
 
+import concurrent.futures
 import contextlib
 import os
 import select
@@ -14,9 +15,9 @@ import pytest
 
 import kernel
 from backend_hosts import BackendHost
-from cluster import PATIENCE_S, Cluster, wait_until
+from cluster import PATIENCE_S, Cluster, ip_batch, wait_until
 from reported import list_findings
-from restarts import client_can_ping
+from restarts import client_can_ping, restart_daemon
 from waits import eventually
 
 VIP4, VIP6, OTHER_VIP = "10.77.1.1", "fd77::1:1", "10.77.1.2"
@@ -336,6 +337,29 @@ def test_the_address_of_a_kubernetes_service_leads_only_to_translated_ports():
         site.set_vips("--ports", PORTS)
         eventually(lambda: list_input_filters(a), every=0.1)
         assert a.terminate() == 0 and list_input_filters(a) == []
+
+
+@pytest.mark.release
+def test_a_new_address_of_a_service_is_never_open_and_a_restart_restores_the_filter():
+    """The client sends all the time, to a MAC address that it knows already."""
+    addresses = [f"10.77.2.{number}" for number in range(1, 21)]
+    with Cluster(1) as cluster, contextlib.ExitStack() as stack:
+        cluster.start().wait_formed()
+        site, a = TranslatedSite(cluster, stack), cluster["a"]
+        server = stack.enter_context(site.listen(a.netns, VIP4, OPEN, UDP))
+        client = stack.enter_context(site.open_socket(cluster.client, VIP4, UDP))
+        ip_batch([f"neighbour replace {address} lladdr {a.mac()} dev eth0" for address in addresses], cluster.client)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            for address in addresses:
+                options = ["--ports", f"{OPEN}/udp", "--managed-by", "kubernetes", "--probe", "no"]
+                addition = pool.submit(cluster.add_vip, f"{address}/16", *options)
+                while not concurrent.futures.wait([addition], timeout=0.0002).done:
+                    client.sendto(b"early", (address, OPEN))
+                addition.result()
+        client.sendto(b"last", (a.ip4, OPEN))
+        assert server.recv(16) == b"last"
+        restart_daemon(a)
+        eventually(lambda: a.exec("nft", "list", "ruleset").stdout, lambda text: all(address in text for address in addresses), every=0.1)
 
 
 def test_the_fence_of_a_killed_daemon_gives_up_only_stateless_vips():
