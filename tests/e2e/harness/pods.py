@@ -22,6 +22,7 @@ HELM = pathlib.Path("/var/cache/vipd-tests/helm/bin/helm")
 KUBERNETES = pathlib.Path("/var/cache/vipd-tests/kubernetes")
 NAMESPACE = "vipd-system"
 API, CLIENT, CLIENT6 = "10.77.0.240", "10.77.0.250", "fd77::250"
+ETH_P_ARP = 0x0806
 SLOW_S = 400  # Kubernetes needs minutes to notice that a Node is gone.
 POOLS = {"lan": {"addresses": ["10.77.1.10-10.77.1.99", "fd77::1:10-fd77::1:99"]}}
 GROUPS = {"deployments": "apis/apps/v1", "daemonsets": "apis/apps/v1", "leases": "apis/coordination.k8s.io/v1"}
@@ -293,6 +294,34 @@ class Lab:
         finally:
             stop.set()
             thread.join()
+
+    @contextlib.contextmanager
+    def speaker(self, node, address):
+        """Answers ARP requests for an address from a packet socket on a node, as MetalLB's speaker does."""
+        packed, stop = socket.inet_aton(address), threading.Event()
+
+        def open_socket():
+            opened = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
+            opened.bind(("eth0", ETH_P_ARP))
+            opened.settimeout(0.1)
+            return opened
+
+        def answer_requests():
+            while not stop.is_set():
+                with contextlib.suppress(OSError):  # A packet fence makes sendto() fail.
+                    request = link.recv(64)
+                    if request[6:8] == b"\0\1" and request[24:28] == packed:
+                        reply = request[:6] + b"\0\2" + link.getsockname()[4] + packed + request[8:18]
+                        link.sendto(reply, ("eth0", ETH_P_ARP, 0, 0, request[8:14]))
+
+        with kernel.inside(f"{self.folder.name}-{node}", open_socket) as link:
+            thread = threading.Thread(target=answer_requests)
+            thread.start()
+            try:
+                yield
+            finally:
+                stop.set()
+                thread.join()
 
     @contextlib.contextmanager
     def connections(self, address, count, port=80):

@@ -276,18 +276,8 @@ def test_a_migration_from_metallb_edits_no_service(lab):
     assert lab.get("services", "web")["metadata"]["resourceVersion"] == version
 
 
-def test_a_migration_spreads_the_addresses_and_the_way_back_is_open(lab):
-    """An address on a node stands in for MetalLB's speaker there. The pods of the chart are killed, as k3s-uninstall.sh does."""
-    lab.helm_uninstall()
-    for node in lab.nodes:
-        shutil.rmtree(lab.data(node))
-    addresses = [f"10.77.1.{number}" for number in (71, 72, 73)]
-    for number, address in enumerate(addresses):
-        lab.expose(f"web{number}")
-        lab.patch("services", f"web{number}/status", {"status": {"loadBalancer": {"ingress": [{"ip": address}]}}})
-    lab.helm_upgrade()
-    eventually(lambda: sorted(node for address in addresses for node in lab.list_holders(address)), list("abc"), every=0.3)
-
+def uninstall_by_killing(lab):
+    """k3s-uninstall.sh ends pods in this way."""
     supervisors = {node: lab.find_pids(node, ["vipd-kubernetes"]) for node in "abc"}
     for node, pids in supervisors.items():
         lab.on(node, "kill", "-STOP", *pids)
@@ -296,15 +286,34 @@ def test_a_migration_spreads_the_addresses_and_the_way_back_is_open(lab):
     for node, pids in supervisors.items():
         lab.on(node, "kill", "-KILL", *pids)
     lab.helm_uninstall()
-    eventually(lambda: [node for address in addresses for node in lab.list_holders(address)], [], every=0.3)
-    for node, address in zip("abc", addresses):
-        assert "vipd-input" not in lab.on(node, "nft", "list", "tables").stdout
-        lab.on(node, "ip", "address", "add", f"{address}/32", "dev", "eth0")
-        try:
-            lab.on("client", "ip", "neighbour", "flush", "all")
+
+
+def test_a_migration_spreads_the_addresses_and_the_way_back_is_open(lab):
+    addresses = [f"10.77.1.{number}" for number in (71, 72, 73)]
+
+    def list_all_holders():
+        return sorted(node for address in addresses for node in lab.list_holders(address))
+
+    def wait_answers():
+        lab.on("client", "ip", "neighbour", "flush", "all")
+        for address in addresses:
             lab.wait_answer(address)
-        finally:
-            lab.on(node, "ip", "address", "del", f"{address}/32", "dev", "eth0")
+
+    lab.helm_uninstall()
+    with contextlib.ExitStack() as speakers:
+        for node, address in zip("abc", addresses):
+            shutil.rmtree(lab.data(node))
+            lab.expose(f"on-{node}")
+            lab.patch("services", f"on-{node}/status", {"status": {"loadBalancer": {"ingress": [{"ip": address}]}}})
+            speakers.enter_context(lab.speaker(node, address))
+        wait_answers()
+        lab.helm_upgrade()
+        eventually(list_all_holders, list("abc"), every=0.3)
+        wait_answers()
+        uninstall_by_killing(lab)
+        eventually(list_all_holders, [], every=0.3)
+        assert not any("vipd-input" in lab.on(node, "nft", "list", "tables").stdout for node in "abc")
+        wait_answers()
     lab.helm_upgrade()
 
 
