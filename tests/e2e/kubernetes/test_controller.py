@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import pathlib
+import shutil
 import socket
 import subprocess
 import time
@@ -142,6 +143,7 @@ def test_a_huge_service_stops_no_other_and_needs_little_memory(bed, say):
     assert peak_mb < 50
 
 
+@pytest.mark.skipif(not shutil.which("promtool"), reason="no Prometheus here: tests/install monitoring")
 def test_the_holder_and_the_usage_of_the_pools_are_reported(bed):
     address = bed.serve("web")["loadBalancer"]["ingress"][0]["ip"]
     eventually(lambda: bed.list_messages("web", "AddressHeld"), lambda messages: f"{address} is held by the node a" in messages)
