@@ -2,9 +2,11 @@
 
 #include <stdlib.h>
 
+#include "base/heap.h"
 #include "daemon/control/liveness.h"
 #include "daemon/control/lost_quorum.h"
 #include "daemon/pair/peer.h"
+#include "table/stateless.h"
 
 #define POLL_MS 100
 /* A takeover request waits this long for the first result of the arbiter program. A node that has just
@@ -17,6 +19,7 @@ struct call_takeover
     const struct context *context;
     struct call_takeover_deps deps;
     struct lost_quorum *lost_quorum;
+    uint64_t stateless_token; /* the last call for which the log had only stateless VIPs */
 
     /* The following fields are about the call that is being handled. */
     uint64_t token;
@@ -220,6 +223,38 @@ static bool is_takeover_complete(const struct call_takeover *handler)
     return peer == NULL || peer->status == NODE_CLEARED;
 }
 
+static bool log_has_only_stateless_vips(struct fsm *fsm)
+{
+    AUTO_FREE struct table *table = fsm_build_stored_table(fsm);
+
+    if (table == NULL) {
+        return false;
+    }
+    FOR_USED_VIPS(slot, vip, table) {
+        if (!stateless_applies_to_vip(table, vip)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A program that cannot know that the named nodes are off sets `only_stateless`. It sees neither the entries
+ * that this node has yet to apply, nor the log of a node to which the request is forwarded. */
+static bool refuse_if_vip_is_exclusive(struct call_takeover *handler, struct call *call)
+{
+    if (handler->stateless_token == call->token ||
+        !value_get_bool(call->request.args, "only_stateless", false)) {
+        return false;
+    }
+    if (log_has_only_stateless_vips(handler->deps.fsm)) {
+        handler->stateless_token = call->token;
+        return false;
+    }
+    call_refuse(call, ERROR_UNSAFE, "make sure that the nodes are off, and run vipctl takeover",
+                "the log of %s may have an exclusive VIP", handler->context->name);
+    return true;
+}
+
 static void advance_takeover_request(struct call_takeover *handler, struct call *call)
 {
     const char *name = value_get_string(call->request.args, "peer", "");
@@ -227,6 +262,9 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     bool is_begun = handler->token == call->token;
     struct pair_peer peer;
 
+    if (refuse_if_vip_is_exclusive(handler, call)) {
+        return;
+    }
     if (!is_begun && lost_quorum_handle(handler->lost_quorum, call)) {
         return;
     }

@@ -154,13 +154,15 @@ static bool wants_proxy_check(struct controller *controller)
     return cluster_wants_proxy_check(&controller->cluster, proxy_port_is_open());
 }
 
-/* Completes `input` with what depends on the daemon's state. Returns false if the daemon fails. */
+/* Completes `input` with what depends on the daemon's state. Returns false if the pass cannot go on. */
 static bool make_current_plan(struct controller *controller, struct plan_input *input, struct plan *ret)
 {
     if (!update_networks(controller, NETWORKS_INTERVAL_MS) || !inspect_objects(&controller->cluster)) {
         return false;
     }
-    lost_quorum_record_facts(controller->leadership, &controller->cluster, input->pools);
+    if (!lost_quorum_record_facts(controller->leadership, &controller->cluster, input->pools)) {
+        return false;
+    }
     input->may_have_other_branch = leadership_may_be_true(&controller->leadership->unconfirmed_takeover);
     input->has_kube_proxy = input->has_kube_proxy && wants_proxy_check(controller);
     executor_recall_pools(&controller->executor, &controller->cluster);

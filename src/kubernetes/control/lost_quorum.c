@@ -18,14 +18,15 @@ static bool do_all_members_run(const struct cluster *cluster)
     return true;
 }
 
-void lost_quorum_record_facts(struct leadership *leadership, const struct cluster *cluster,
+bool lost_quorum_record_facts(struct leadership *leadership, const struct cluster *cluster,
                               const struct pools *pools)
 {
     if (do_all_members_run(cluster)) {
         leadership_set_fact(leadership, &leadership->unconfirmed_takeover, false);
     }
-    leadership_set_fact(leadership, &leadership->only_stateless,
-                        !takeover_has_exclusive_vips(cluster, pools));
+    bool has_exclusive_vips = takeover_has_exclusive_vips(cluster, pools);
+    leadership_set_fact(leadership, &leadership->only_stateless, !has_exclusive_vips);
+    return !has_exclusive_vips || !leadership->only_stateless.is_recorded;
 }
 
 static json_t *list_silent_members(const struct cluster *cluster)
@@ -41,10 +42,11 @@ static json_t *list_silent_members(const struct cluster *cluster)
 }
 
 /* A host that answers without its daemon must not prevent the takeover, so it is forced. */
-static bool take_over(const struct cluster *cluster, char ret_error[DAEMON_MESSAGE_SIZE])
+static bool take_over(const struct cluster *cluster, bool is_confirmed, char ret_error[DAEMON_MESSAGE_SIZE])
 {
     AUTO_JSON json_t *names = list_silent_members(cluster);
-    AUTO_JSON json_t *args = must_exist(json_pack("{s:O}", "peer", json_array_get(names, 0)));
+    AUTO_JSON json_t *args = must_exist(
+        json_pack("{s:O, s:b}", "peer", json_array_get(names, 0), "only_stateless", !is_confirmed));
 
     /* A pair refuses a list. */
     if (json_array_size(names) > 1) {
@@ -87,7 +89,8 @@ void lost_quorum_handle(struct leadership *leadership, struct events *events, co
                                          .is_recorded_as_stateless = leadership->only_stateless.is_recorded};
     char error[DAEMON_MESSAGE_SIZE];
 
-    switch (takeover_decide(&facts)) {
+    enum takeover_verdict verdict = takeover_decide(&facts);
+    switch (verdict) {
     case TAKEOVER_NEEDLESS:
         warn_services(leadership, events, input, "all members respond");
         return;
@@ -105,7 +108,8 @@ void lost_quorum_handle(struct leadership *leadership, struct events *events, co
     case TAKEOVER_CONFIRMED:
         break;
     }
-    if (leadership_is_acting(leadership) && !take_over(input->cluster, error)) {
+    if (leadership_is_acting(leadership) &&
+        !take_over(input->cluster, verdict == TAKEOVER_CONFIRMED, error)) {
         warn_services(leadership, events, input, error);
     }
 }

@@ -7,8 +7,9 @@
 #include "kubernetes/control/leadership.h"
 #include "kubernetes/decide/plan.h"
 
-/* Has the Lease record what a pod without a quorum must know. Call it in each pass that has a quorum. */
-void lost_quorum_record_facts(struct leadership *leadership, const struct cluster *cluster,
+/* Has the Lease record what a pod without a quorum must know. Call it in each pass that has a quorum.
+ * Returns false while the Lease denies an exclusive VIP or pool, so that the pass must wait. */
+bool lost_quorum_record_facts(struct leadership *leadership, const struct cluster *cluster,
                               const struct pools *pools);
 
 /* Takes over from the silent members if that is safe, and else gives each Service a Warning. `input` needs

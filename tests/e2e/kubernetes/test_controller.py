@@ -216,3 +216,20 @@ def test_an_exclusive_pool_prevents_the_takeover():
         [message] = eventually(lambda: bed.list_messages("web", "NoQuorum"), timeout=SLOW_S, every=0.3)
         assert "exclusive" in message
         stays(lambda: control.ask(bed.node.control, "daemon")["quorum"], False, until=after(5), every=0.3)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("n_nodes", [2, 3])
+def test_the_daemon_refuses_the_controllers_takeover_if_a_vip_is_exclusive(n_nodes):
+    with Cluster(n_nodes) as cluster:
+        cluster.start().wait_formed()
+        cluster.add_vip("10.77.1.1/16")
+        a, *others = cluster
+        eventually(lambda: a.rows("vip", "list"))
+        for node in others:
+            node.kill()
+        eventually(lambda: control.ask(a.control, "daemon")["quorum"], False, every=0.1)
+        arguments = {"peer": "b", "only_stateless": True} | ({"peers": ["b", "c"]} if n_nodes == 3 else {})
+        request = {"v": 1, "id": 1, "op": "takeover", "args": arguments, "force": True, "timeout_ms": 10000}
+        reply = control._send_request(a.control, request, time.monotonic() + PATIENCE_S)
+        assert reply["code"] == 3 and "exclusive" in reply["error"]
