@@ -139,8 +139,11 @@ static void print_local_node(struct cli *cli, const struct vipd_value *daemon)
 }
 
 /* Prints the heartbeat interval and the time of a failover. Only wide output has the reason for them. */
-static void print_timing(struct cli *cli, const struct vipd_value *timing, uintmax_t failover_ms)
+static void print_timing(struct cli *cli, const struct vipd_value *status)
 {
+    const struct vipd_value *timing = vipd_get(status, "timing");
+    uintmax_t failover_ms = get_uint(status, "failover_ms");
+    bool has_both_kinds = get_bool(status, "has_stateless") && !get_bool(status, "all_stateless");
     const char *why = get_text_or(timing, "why", NULL);
 
     if (get_uint(timing, "interval_ms") == 0) {
@@ -150,7 +153,7 @@ static void print_timing(struct cli *cli, const struct vipd_value *timing, uintm
         get_text_or(timing, "mode", get_text_or(timing, "profile", "custom")),
         get_uint(timing, "interval_ms"));
     if (failover_ms != 0) {
-        say(cli, ", failover in about %ju ms", failover_ms);
+        say(cli, ", %sfailover in about %ju ms", has_both_kinds ? "slowest " : "", failover_ms);
     }
     say(cli, "\n");
     if (why != NULL && cli->format == FORMAT_WIDE) {
@@ -167,7 +170,7 @@ static void print_cluster_summary(struct cli *cli, const struct vipd_value *stat
 
     print_headline(cli, status, daemon);
     print_local_node(cli, daemon);
-    print_timing(cli, vipd_get(status, "timing"), get_uint(status, "failover_ms"));
+    print_timing(cli, status);
     say(cli, "VIPs%s: %ju of %ju held", get_bool(daemon, "quorum") ? "" : ", as far as this node knows",
         get_uint(vips, "held"), get_uint(vips, "total"));
     FOR_ALL(state, UNUSUAL_STATES) {
