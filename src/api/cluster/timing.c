@@ -24,6 +24,9 @@
 #define PROBLEM_DELAYS_MIN 3
 /* The rounds of probes before and after the wait of rule P5 take about this long. */
 #define GATEWAY_PROBING_MS 300
+/* Without a quorum, the next node takes a stateless VIP about this long after the end of the owner's lease.
+ */
+#define LINK_DECISION_MS 950
 
 /* Returns a message like "node c stalled for 230 ms", followed by `suffix`. */
 static const char *describe_delay(const struct api_call *call, const struct delay *delay, const char *suffix)
@@ -138,6 +141,16 @@ static uint32_t add_wait_for_gateway_ms(const struct table *table, uint32_t prom
     return MAX(promise_ms, table->pair.promise_ms) + GATEWAY_PROBING_MS;
 }
 
+static bool is_other_holder_running(const struct api_call *call, int lost)
+{
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (slot != lost && !node->witness && is_running(call, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns how long the VIPs of a node that loses power stay down, or 0 if they do not fail over. */
 static uint32_t get_expected_failover_ms(const struct api_call *call)
 {
@@ -152,18 +165,17 @@ static uint32_t get_expected_failover_ms(const struct api_call *call)
     if (early_ms != 0) {
         return early_ms;
     }
-    switch (pair_get_arbiter_kind(&table->pair)) {
-    case ARBITER_GATEWAY:
-    case ARBITER_PROGRAM:
-        return add_wait_for_gateway_ms(table, promise_ms);
-    case ARBITER_NONE:
-        break;
-    }
     int lost = owner != SLOT_NONE ? owner : table_node_by_id(table, core_leader(call->core));
-    if (lost == SLOT_NONE || !standing_find_survivors(call->core, 1ull << lost, call->now).has_quorum) {
-        return 0;
+    bool has_arbiter = pair_get_arbiter_kind(&table->pair) != ARBITER_NONE;
+
+    if (!has_arbiter && lost != SLOT_NONE &&
+        standing_find_survivors(call->core, 1ull << lost, call->now).has_quorum) {
+        return promise_ms;
     }
-    return promise_ms;
+    if (stateless_covers_all_vips(table) && is_other_holder_running(call, lost)) {
+        return promise_ms + LINK_DECISION_MS;
+    }
+    return has_arbiter ? add_wait_for_gateway_ms(table, promise_ms) : 0;
 }
 
 /* Returns when a delay happened that the node still remembers, as in "in the last minute". */

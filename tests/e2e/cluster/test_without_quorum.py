@@ -500,6 +500,7 @@ def test_a_pair_without_an_arbiter_is_redundant_while_all_its_vips_are_stateless
         pair.add_vip(f"{STATELESS[0]}/16", "--name", "web", "--stateless", "yes")
         eventually(lambda: a.vipctl("status")["survives"], True)
         eventually(lambda: a.vipctl_raw("status").stdout, lambda text: "Redundancy: OK" in text and "rbiter" not in text)
+        eventually(lambda: a.vipctl_raw("status").stdout, lambda text: "failover in about" in text and "xclusive" not in text)
         a.vipctl("vip", "set", "web", "--nodes", "a")
         eventually(lambda: [loss["node"] for loss in a.vipctl("status")["losses"]], ["a"])
         pair.add_vip(f"{EXCLUSIVE}/16")
