@@ -145,8 +145,21 @@ static enum link_fitness get_own_fitness(const struct core *core, const struct v
     return link_get_fitness(core->table, vip, core->slot, can_serve_with_group(core, vip));
 }
 
+/* Returns whether the owner is the only other node for the VIP, and shows no sign of life on the link. */
+static bool is_only_replacement(const struct core *core, const struct vip *vip)
+{
+    if (vip->owner == SLOT_NONE || vip->owner == core->slot ||
+        core->last_now < core->successor.seen_until[vip->owner]) {
+        return false;
+    }
+    return last_resort_find_nodes(core->table, vip, 0) == (1ull << vip->owner | 1ull << core->slot);
+}
+
 unsigned link_get_handicap(const struct core *core, const struct vip *vip)
 {
+    if (is_only_replacement(core, vip)) {
+        return 0;
+    }
     switch (get_own_fitness(core, vip)) {
     case LINK_FIT:
         return 0;

@@ -315,6 +315,21 @@ static void test_a_node_yields_only_to_a_better_one(void **state)
     }
 }
 
+static void test_a_drained_node_waits_only_if_a_better_one_may_run(void **state)
+{
+    struct bed *bed = bed_open_up(NODES_N);
+    struct vip *vip = add_vip(bed);
+
+    vip->owner = NODE_B;
+    bed->table->nodes[NODE_A].draining = true;
+    assert_true(link_get_handicap(bed->core, vip) > 0);
+    vip->settings.nodes = ONLY_A | ONLY_B;
+    assert_int_equal(link_get_handicap(bed->core, vip), 0);
+    bed->core->successor.seen_until[NODE_B] = NEVER;
+    assert_true(link_get_handicap(bed->core, vip) > 0);
+    bed_close(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +337,7 @@ int main(void)
         cmocka_unit_test(test_the_owner_goes_first_and_then_the_preferred_nodes),
         cmocka_unit_test(test_the_vips_of_one_owner_have_different_successors),
         cmocka_unit_test(test_a_node_yields_only_to_a_better_one),
+        cmocka_unit_test(test_a_drained_node_waits_only_if_a_better_one_may_run),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
