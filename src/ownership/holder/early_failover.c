@@ -212,8 +212,11 @@ static void end_probes(struct core *core, int owner, time_ns next_at)
 static void start_probes(struct core *core, int owner, time_ns now, struct actions *actions)
 {
     struct probe_plan plan = {0};
+    bool is_repeat = core->early.of[owner].next_at != 0;
+    bool must_wait = is_repeat && core->table->settings.announce_rate != 0 &&
+                     !link_probes_has_room(core, ROUND_EARLY, now);
 
-    if (!plan_probes(core, owner, &plan) || plan.n_rounds == 0 ||
+    if (must_wait || !plan_probes(core, owner, &plan) || plan.n_rounds == 0 ||
         core->probes.n_rounds + plan.n_rounds > ROUNDS_MAX) {
         core->early.of[owner].next_at = now + REPEAT_NS;
         return;

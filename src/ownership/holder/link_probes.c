@@ -11,8 +11,14 @@
 /* The probes get half of the budget of io/net/arp_budget.h, which leaves the rest to announcements. Routine
  * rounds leave a part of that to the rounds for which a VIP is waiting. */
 #define FRAME_NS (1000 * MS / 6)
+#define LIMITED_FRAME_NS (1000 * MS / 4) /* `announce.rate` shows that a switch limits ARP. */
 #define BURST_FRAMES 6
 #define RESERVED_FRAMES 3
+
+static time_ns get_frame_ns(const struct core *core)
+{
+    return core->table->settings.announce_rate != 0 ? LIMITED_FRAME_NS : FRAME_NS;
+}
 
 static unsigned count_frames(enum round_purpose purpose)
 {
@@ -35,7 +41,7 @@ bool link_probes_has_room(const struct core *core, enum round_purpose purpose, t
     unsigned n_frames = count_frames(purpose) + (is_routine ? RESERVED_FRAMES : 0);
 
     return link_probes_has_free_round(core) &&
-           core->probes.full_at <= now + (BURST_FRAMES - n_frames) * FRAME_NS;
+           core->probes.full_at <= now + (BURST_FRAMES - n_frames) * get_frame_ns(core);
 }
 
 static void send_frame(struct probe_round *round, time_ns now, struct actions *actions)
@@ -57,10 +63,10 @@ void link_probes_start(struct core *core, const struct probe_round *round, time_
                        struct actions *actions)
 {
     struct probe_round *started = &core->probes.rounds[core->probes.n_rounds];
-    time_ns full_at = MAX(core->probes.full_at, now) + count_frames(round->purpose) * FRAME_NS;
+    time_ns full_at = MAX(core->probes.full_at, now) + count_frames(round->purpose) * get_frame_ns(core);
 
     core->probes.n_rounds++;
-    core->probes.full_at = MIN(full_at, now + BURST_FRAMES * FRAME_NS);
+    core->probes.full_at = MIN(full_at, now + BURST_FRAMES * get_frame_ns(core));
     *started = *round;
     started->started_at = now;
     send_frame(started, now, actions);
@@ -91,7 +97,7 @@ static void remove_round(struct core *core, unsigned index)
 static void abort_round(struct core *core, unsigned index)
 {
     const struct probe_round *round = &core->probes.rounds[index];
-    time_ns refund = (count_frames(round->purpose) - round->n_sent) * FRAME_NS;
+    time_ns refund = (count_frames(round->purpose) - round->n_sent) * get_frame_ns(core);
 
     core->probes.full_at -= MIN(refund, core->probes.full_at);
     remove_round(core, index);

@@ -131,12 +131,23 @@ void succession_survey_nodes(const struct core *core, time_ns now, struct succes
     }
 }
 
+static bool has_preferences(const struct table *table, const struct vip *vip)
+{
+    return vip->settings.n_prefers > 0 ||
+           (vip->group != SLOT_NONE && table->groups[vip->group].n_prefers > 0);
+}
+
 int succession_choose_node(const struct core *core, const struct succession_survey *survey, unsigned vip)
 {
     int group = core->table->vips[vip].group;
     uint64_t nodes = group != SLOT_NONE ? survey->of_group[group] : find_fit_nodes(core, survey->usable, vip);
     int best = SLOT_NONE;
 
+    /* Only voters receive heartbeats, so any other successor has to wait for the leader. */
+    if ((nodes & core->table->voters) != 0 &&
+        !has_preferences(core->table, link_get_ranking_vip(core, vip))) {
+        nodes &= core->table->voters;
+    }
     FOR_BITS(node, nodes) {
         if (best == SLOT_NONE || link_goes_before(core->table, link_get_ranking_vip(core, vip), node, best)) {
             best = node;

@@ -84,6 +84,30 @@ def test_a_stall_of_the_daemon_within_its_lease_moves_nothing_in_a_pair():
         assert set(witness.of(VIP).nodes()) == {"a"}
 
 
+@pytest.mark.release
+@pytest.mark.parametrize("address", ["10.77.1.1/16", "fd77::1:1/64"], ids=["ipv4", "ipv6"])
+def test_three_nodes_move_nothing_for_a_stall_and_fail_over_early_after_it(address, say):
+    vip = address.split("/")[0]
+    with Cluster(3, profile=None) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        cluster.add_vip(address, "--stateless", "yes")
+        cluster.move(vip, a)
+        a.vipctl("vip", "set", vip, "--unpin")
+        eventually(lambda: a.vipctl("status")["failover_ms"], lambda ms: ms < 60)
+        eventually(lambda: {row["name"]: row["promise_ms"] for row in b.rows("node", "list")}["a"], lambda ms: ms >= 500)
+        with cluster.witness(vip) as witness:
+            eventually(lambda: witness.answering(vip), ["a"])
+            DaemonStage(cluster).play("stall a 0.3; wait 1")
+            assert set(witness.of(vip).nodes()) == {"a"}
+            DaemonStage(cluster).play("cut_power a")
+            eventually(lambda: cluster.vip(vip, at=c)["reason"], lambda reason: reason != "manual")
+            eventually(lambda: witness.answering(vip), [cluster.vip(vip, at=c)["owner"]])
+            outage_ms = witness.of(vip).outage_ms()
+            say(f"the outage lasted {outage_ms:.0f} ms")
+            assert outage_ms < HALF_A_LEASE_MS
+            assert len(set(witness.of(vip).nodes())) == 2
+
+
 def connect_to(pair, server, sockets):
     """Returns both ends of a connection to the VIP that `server` has accepted."""
     client = sockets.enter_context(kernel.inside(pair.client, lambda: socket.create_connection((VIP, PORT), PATIENCE_S)))
