@@ -95,18 +95,31 @@ void succession_find_early_vips(const struct core *core, uint64_t ret[BIT_WORDS]
 
 /* ---------------------------------------------------------------- The successors */
 
-static uint64_t find_fit_nodes(const struct core *core, uint64_t usable, unsigned slot)
+static uint64_t find_able_nodes(const struct core *core, uint64_t usable, unsigned slot)
 {
     const struct vip *vip = &core->table->vips[slot];
     uint64_t allowed = vip->settings.nodes != 0 ? vip->settings.nodes : UINT64_MAX;
-    uint64_t fit = 0;
+    uint64_t able = 0;
 
     FOR_BITS(node, usable & allowed & ~vip->refused & ~vip->unreached) {
-        if (node != vip->owner && link_reports_get_fitness(core, node, slot) == LINK_FIT) {
+        if (node != vip->owner && link_reports_get_fitness(core, node, slot) <= LINK_DRAINED) {
+            able |= UINT64_C(1) << node;
+        }
+    }
+    return able;
+}
+
+/* Returns those of the nodes that are not drained, or all of them if there is none. */
+static uint64_t find_fittest_nodes(const struct core *core, uint64_t nodes, unsigned slot)
+{
+    uint64_t fit = 0;
+
+    FOR_BITS(node, nodes) {
+        if (link_reports_get_fitness(core, node, slot) == LINK_FIT) {
             fit |= UINT64_C(1) << node;
         }
     }
-    return fit;
+    return fit != 0 ? fit : nodes;
 }
 
 void succession_survey_nodes(const struct core *core, time_ns now, struct succession_survey *ret)
@@ -126,7 +139,7 @@ void succession_survey_nodes(const struct core *core, time_ns now, struct succes
         int group = core->table->vips[slot].group;
 
         if (group != SLOT_NONE) {
-            ret->of_group[group] &= find_fit_nodes(core, ret->usable, slot);
+            ret->of_group[group] &= find_able_nodes(core, ret->usable, slot);
         }
     }
 }
@@ -140,9 +153,11 @@ static bool has_preferences(const struct table *table, const struct vip *vip)
 int succession_choose_node(const struct core *core, const struct succession_survey *survey, unsigned vip)
 {
     int group = core->table->vips[vip].group;
-    uint64_t nodes = group != SLOT_NONE ? survey->of_group[group] : find_fit_nodes(core, survey->usable, vip);
+    uint64_t nodes =
+        group != SLOT_NONE ? survey->of_group[group] : find_able_nodes(core, survey->usable, vip);
     int best = SLOT_NONE;
 
+    nodes = find_fittest_nodes(core, nodes, vip);
     /* Only voters receive heartbeats, so any other successor has to wait for the leader. */
     if ((nodes & core->table->voters) != 0 &&
         !has_preferences(core->table, link_get_ranking_vip(core, vip))) {

@@ -62,12 +62,13 @@ static uint64_t run_for_ms(struct bed *bed, struct link_model *link, int duratio
     return taken;
 }
 
-static void test_one_round_frees_all_vips_of_a_failed_owner(void **state)
+/* This node goes first for half of the VIPs, and has a later turn for the others. */
+static void test_one_round_in_each_turn_frees_all_vips_of_a_failed_owner(void **state)
 {
     struct link_model link = {0};
 
     assert_int_equal(run_for_ms(*state, &link, 1300), ALL_VIPS);
-    assert_int_equal(link.n_frames, PROBES_N);
+    assert_int_equal(link.n_frames, 2 * PROBES_N);
 }
 
 static void test_no_vip_is_taken_from_a_holder_that_answers_behind_a_lossy_switch(void **state)
@@ -123,7 +124,7 @@ static int tear_down_node(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        NODE_TEST(test_one_round_frees_all_vips_of_a_failed_owner),
+        NODE_TEST(test_one_round_in_each_turn_frees_all_vips_of_a_failed_owner),
         NODE_TEST(test_no_vip_is_taken_from_a_holder_that_answers_behind_a_lossy_switch),
         NODE_TEST(test_a_node_that_has_replaced_the_owner_is_watched_instead),
         NODE_TEST(test_a_vip_that_the_holder_has_given_up_is_taken_alone),
