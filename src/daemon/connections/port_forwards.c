@@ -69,6 +69,8 @@ static void list_if_selected(void *ud, const struct conntrack_connection *entry)
     }
     if (addr_equal(&inner.local.addr, &outer.local.addr)) {
         append_connection(&search->found.inner, inner);
+    } else if (!entry->is_handshake) {
+        append_connection(&search->found.to_other_address, outer);
     }
 }
 
@@ -100,6 +102,7 @@ int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
         free(search.found.outer.items);
         free(search.found.inner.items);
         free(search.found.from_owner.items);
+        free(search.found.to_other_address.items);
         return err;
     }
     sort_connections(&search.found.inner);

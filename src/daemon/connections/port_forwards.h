@@ -15,6 +15,8 @@ struct port_forwards
      */
     struct connection_list inner;
     struct connection_list from_owner; /* those of `outer` whose clients are on the new owner, sorted */
+    /* those of `outer` that have no socket of the VIP, and are past their handshake */
+    struct connection_list to_other_address;
 };
 
 /* Lists the open connections to `n` addresses, and sorts `addrs`. The caller frees the items of all lists.

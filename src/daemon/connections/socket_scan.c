@@ -112,6 +112,7 @@ static int append_unkept_forwards(struct scan_job *scan)
     }
     free(forwards.inner.items);
     free(forwards.from_owner.items);
+    free(forwards.to_other_address.items);
     return append_list(scan, forwards.outer);
 }
 
@@ -134,6 +135,8 @@ static int list_all_connections(struct scan_job *scan)
     }
     mark_inner_sockets(scan, &forwards.inner);
     free(forwards.inner.items);
+    forward_probes_send(&scan->probes, &forwards.to_other_address, scan->since_departure_ms);
+    free(forwards.to_other_address.items);
     scan->forwards_from_owner = forwards.from_owner;
     err = append_list(scan, forwards.outer);
     if (err < 0) {

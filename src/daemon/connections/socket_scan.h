@@ -3,6 +3,7 @@
 
 /* The job that scans the kernel's sockets and port forwards for the socket table, on a worker's thread. */
 
+#include "daemon/connections/forward_probes.h"
 #include "daemon/connections/kept_needs.h"
 #include "io/net/connections.h"
 #include "io/process/worker.h"
@@ -33,6 +34,8 @@ struct scan_job
     struct addr addrs[VIPS_MAX];
     bool has_departed_vip;
     bool with_handshakes;
+    uint64_t since_departure_ms;
+    struct forward_probes probes; /* The scan advances them. */
     uint32_t n_stateless_addrs;
     uint32_t n_kept_addrs;
     struct addr stateless_addrs[VIPS_MAX]; /* of the VIPs whose tracking is not ordinary */

@@ -121,8 +121,10 @@ static void begin_socket_scan(void *ud)
     }
     if (scan->has_departed_vip) {
         table->departure_ms = daemon_now_ms();
+        scan->probes = (struct forward_probes){0};
     }
-    scan->with_handshakes = scan->n_kept_addrs == 0 || daemon_now_ms() < table->departure_ms + HANDSHAKE_MS;
+    scan->since_departure_ms = daemon_now_ms() - table->departure_ms;
+    scan->with_handshakes = scan->n_kept_addrs == 0 || scan->since_departure_ms < HANDSHAKE_MS;
     scan->end = table->end;
     worker_queue(table->context->workers[WORKER_TABLES], &scan->job);
 }

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "io/net/sockaddr.h"
 #include "wire/checksum.h"
@@ -35,6 +36,21 @@ int tickle_open_socket(uint8_t family)
     if (family == 6) {
         /* The VIP may have only its interim route so far. If this fails, all other VIPs still work. */
         (void)!socket_set(fd, IPPROTO_IPV6, IPV6_FREEBIND, 1);
+    }
+    return fd;
+}
+
+int tickle_open_transparent_socket(uint8_t family)
+{
+    int fd = tickle_open_socket(family);
+
+    if (fd < 0 || family == 6) {
+        return fd; /* IPV6_FREEBIND is enough. */
+    }
+    int err = socket_set(fd, IPPROTO_IP, IP_TRANSPARENT, 1);
+    if (err < 0) {
+        close(fd);
+        return err;
     }
     return fd;
 }
@@ -104,4 +120,11 @@ int tickle_send(int fd, const struct connection *connection, unsigned ifindex, u
 int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence)
 {
     return send_segment(fd, connection, 0, (struct tcphdr){.seq = htonl(sequence), .rst = 1});
+}
+
+int tickle_send_syn_to_server(int fd, const struct connection *connection)
+{
+    const struct connection reversed = {.local = connection->remote, .remote = connection->local};
+
+    return send_segment(fd, &reversed, 0, (struct tcphdr){.syn = 1, .window = htons(WINDOW_BYTES)});
 }

@@ -28,4 +28,11 @@ NODISCARD int tickle_send(int fd, const struct connection *connection, unsigned 
 /* Sends a reset with that sequence number in the same way, between addresses that are not link-local. */
 NODISCARD int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence);
 
+/* Opens a socket like tickle_open_socket(), which may send from the addresses of other hosts. */
+NODISCARD int tickle_open_transparent_socket(uint8_t family);
+
+/* Sends a SYN through such a socket, from the connection's remote end to its local end. A server that has the
+ * connection replies with an ACK (RFC 5961, 4.2). Connection tracking translates a SYN with any number. */
+NODISCARD int tickle_send_syn_to_server(int fd, const struct connection *connection);
+
 #endif

@@ -7,6 +7,7 @@ import errno
 import signal
 import socket
 import time
+import types
 
 import pytest
 
@@ -28,6 +29,7 @@ from test_kept_connections import (
     has_local_route,
     open_site,
 )
+from waits import after, stays
 
 ROUTER4, ROUTER6 = "10.77.0.250", "fd77::c"
 FAR4, FAR6 = "10.99.0.0/24", "fd99::/64"
@@ -182,6 +184,38 @@ def test_a_clean_stop_resets_all_clients_if_the_vip_keeps_nothing(site, limit):
     a.signal(signal.SIGTERM)
     assert a.process.wait(PATIENCE_S) == 0
     expect_reset(pairs)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("target", ["container", "host"])
+def test_port_forwards_that_an_earlier_move_has_reset_are_not_kept(site, target):
+    """The probes end ten seconds after the move, so this test depends on the machine's speed."""
+    a, b, _ = site.cluster
+    server = a
+    if target == "container":
+        server = add_container(a)
+        site.servers[server] = site._listen(types.SimpleNamespace(netns=server), PORT)
+        rules = [f"ip daddr {VIP4} tcp dport {FORWARDED_PORT} dnat ip to 10.17.0.2:{PORT}"]
+        load_rules(a, "prerouting", *rules, f"ip6 daddr {VIP6} tcp dport {FORWARDED_PORT} dnat ip6 to [fd17::2]:{PORT}")
+    else:
+        site.forward_port(a)
+    drop_unknown_segments(a)
+    a.vipctl("settings", "set", "drain-timeout=0s")
+    site.add_vips()
+    dead = site.connect(server, count=150, port=FORWARDED_PORT)
+    exchange(dead)
+    site.move(b)
+    expect_reset(dead)
+
+    site.move(a)
+    a.vipctl("settings", "set", "drain-timeout=1h")
+    living = site.connect(server, count=5, port=FORWARDED_PORT)
+    exchange(living)
+    site.move(b)
+    site.wait_until_kept(a, len(living))
+    expect_reset([pair[::-1] for pair in dead])
+    stays(lambda: site.count_kept(a), len(living), until=after(11), every=0.5)
+    transfer(living)
 
 
 @pytest.mark.parametrize("has_firewall", [pytest.param(False, marks=pytest.mark.release), True])
