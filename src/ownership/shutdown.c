@@ -39,8 +39,9 @@ void shutdown_step(struct core *core, time_ns now, struct actions *actions)
         core_deadline(actions, vote_deadline);
         return;
     }
-    /* The daemon resets the kept connections after `drain-timeout`. */
-    if (quorum && core->slot != SLOT_NONE && !owns && core_may_keep_connections(core, core->slot, now) &&
+    /* The daemon resets the kept connections after `drain-timeout`, or after a few seconds without a lease. */
+    bool may_serve = quorum || core->kept.n_connections > 0;
+    if (may_serve && core->slot != SLOT_NONE && !owns && core_may_keep_connections(core, core->slot, now) &&
         now < vote_deadline + core->table->settings.drain_timeout_ms * MS) {
         core->shutdown.idle_since = now;
         core_deadline(actions, now + core_interval(core));

@@ -146,7 +146,9 @@ static bool may_admit(const struct core *core, int i, time_ns now, struct action
 {
     const struct node *n = &core->table->nodes[i];
     const struct hearing *h = &core->hearing[i];
-    if (n->status == NODE_ADMITTED || core_silent(core, i, now) || !h->heard || h->last.returns || n->leaving ||
+    /* A node that is shutting down takes no VIP, but needs a lease for the connections that it still keeps. */
+    bool has_left = n->leaving && (n->leaving_run != h->last.run || h->last.kept.n_connections == 0);
+    if (n->status == NODE_ADMITTED || core_silent(core, i, now) || !h->heard || h->last.returns || has_left ||
         n->removing || !n->identity ||
         (RULE(L4_RELEASED) && (h->last.applied < n->fence || h->last.released < n->fence))) {
         return false;

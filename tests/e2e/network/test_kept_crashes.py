@@ -1,14 +1,31 @@
 """Tests when clients learn that the node with their connections has died (docs/design/kept-connections.md#the-grace)."""
 
 import select
+import signal
 import time
 
 import pytest
 
 from cluster import CALM, PATIENCE_S, ip_batch, wait_until
+from reported import has_logged
 from service_probes import read_metric
 from stories import cut_power
-from test_kept_connections import EXCLUSIVE_VIP, FORWARDED_PORT, PORT, VIP4, VIPS, count_retransmissions, exchange, expect_reset, open_site
+from test_kept_connections import (
+    BEYOND_GRACE_S,
+    BRISK,
+    EXCLUSIVE_VIP,
+    FORWARDED_PORT,
+    PORT,
+    VIP4,
+    VIPS,
+    close,
+    count_retransmissions,
+    exchange,
+    expect_reset,
+    keep_exchanging,
+    open_site,
+)
+from waits import after
 
 GRACE_S = 5
 SLACK_S = 0.8  # This is less than the pause before a second tickle ACK.
@@ -31,6 +48,28 @@ def test_a_client_whose_reset_was_withheld_need_not_send_again():
             client.send(b"q")
         expect_reset(pairs)
         assert [count_retransmissions(client) for client, _ in pairs] == n_before
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_stopping_keeper_waits_for_its_lease_as_long_as_any_other(returns):
+    with open_site(BRISK) as site:
+        a, b, _ = site.cluster
+        b.vipctl("settings", "set", "drain-timeout=1h")
+        site.add_vips()
+        pairs = site.connect(a)
+        a.signal(signal.SIGTERM)
+        site.wait_until_kept(a, len(pairs))
+        site.cluster.isolate("a")
+        wait_until(lambda: has_logged(a, "lease-lost"), "a has lost its lease")
+        if returns:
+            site.cluster.heal()
+            keep_exchanging(pairs, until=after(BEYOND_GRACE_S))
+            assert a.running
+            close(pairs)
+        else:
+            expect_reset(pairs)
+        assert a.process.wait(PATIENCE_S) == 0
 
 
 def measure_resets(clients, began_at):
