@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "io/net/bypass_route.h"
 #include "io/net/gateway.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
@@ -262,7 +263,12 @@ static bool store_whether_local(void *ud, const struct nlmsghdr *message)
     bool *is_local = ud;
     struct parsed_route route;
 
-    *is_local = nlparse_route(message, &route) && route.header.rtm_type == RTN_LOCAL;
+    if (!nlparse_route(message, &route)) {
+        return false;
+    }
+    /* A bypass route hides every local route from this lookup, and comes with one of its own. */
+    bool is_bypass = route.table == BYPASS_TABLE_BASE + (uint32_t)route.hops[0].ifindex;
+    *is_local = route.header.rtm_type == RTN_LOCAL || is_bypass;
     return false;
 }
 
