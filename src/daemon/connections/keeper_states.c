@@ -154,6 +154,7 @@ void keeper_prepare_vip(struct keeper *keeper, int slot)
     if (kept->state != STATE_HOLDING) {
         enter_state(keeper, slot, STATE_HOLDING);
     }
+    keeper_remove_bypass(keeper, kept); /* It would hide the address from this host's own programs. */
     kept->may_have_sockets = true;
     keeper->holds_any = true;
     keeper->count.is_incomplete = true;
@@ -216,6 +217,21 @@ static void update_idle_vip(struct keeper *keeper, int slot)
     }
 }
 
+/* Logs why a VIP that has just left keeps nothing, unless `vipctl vip show` has said so beforehand. */
+static void log_unkept_departure(const struct keeper *keeper, int slot)
+{
+    if (!is_same_vip(keeper, slot) || !keeper_is_in_charge(keeper, slot) || keeper_has_limit(keeper, slot)) {
+        return;
+    }
+    const struct departure_facts facts = collect_departure_facts(keeper, slot);
+    const char *why = keep_find_reason_to_end(&facts);
+    /* The count lacks the connections of the last second and the port forwards. */
+    if (why != NULL && (facts.has_lost_routes || socket_table_count_kept(keeper->deps.sockets, slot) > 0)) {
+        log_write(LOG_CONNECTIONS_NOT_KEPT, "vip=%s why=\"%s\"", keeper->context->table->vips[slot].name,
+                  why);
+    }
+}
+
 static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
 {
     const struct context *context = keeper->context;
@@ -228,6 +244,7 @@ static void update_held_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         if (is_same_vip(keeper, slot) && keeper_will_keep(keeper, slot)) {
             enter_state(keeper, slot, STATE_KEEPING);
         } else {
+            log_unkept_departure(keeper, slot);
             begin_resetting(keeper, slot, "");
         }
         return;

@@ -267,6 +267,19 @@ def test_a_vip_that_takes_its_routes_along_keeps_nothing_and_says_so(site, confi
     expect_reset(pairs)
 
 
+@pytest.mark.release
+def test_the_log_says_that_another_vip_has_taken_routes_away(site):
+    a, b, _ = site.cluster
+    site.add_vips()
+    site.cluster.add_vip(f"{LAN_GATEWAY4}/16", "--route", f"{FAR4} via {ROUTER4}")
+    site.cluster.move(LAN_GATEWAY4, a)
+    site.cluster.move(LAN_GATEWAY4, b)
+    pairs = site.connect(a)
+    site.move(b)
+    expect_reset(pairs)
+    wait_until(lambda: has_logged(a, "connections-not-kept", "with another VIP"), "a logs the reason")
+
+
 @pytest.mark.parametrize("is_timed", [False, pytest.param(True, marks=pytest.mark.release)])
 def test_only_the_clients_that_the_former_owner_cannot_reach_are_reset(site, is_timed):
     a, b, _ = site.cluster
@@ -509,6 +522,20 @@ def test_a_port_that_is_published_on_every_address_does_not_capture_the_keepers_
     wait_until(lambda: "vipd_kept" not in a.exec("nft", "list", "tables").stdout, "a has removed its table")
     wait_until(lambda: not a.exec("ip", "route", "show", "table", "all", "proto", "119").stdout, "a has removed its bypass")
     exchange(connect_from_everywhere(on_a) + kept)
+
+
+@pytest.mark.release
+def test_an_ipv6_vip_returns_to_its_keeper_at_once(site):
+    """The daemon waits up to two seconds for the local route of a new IPv6 address, and the bypass hides that route."""
+    a, b, _ = site.cluster
+    site.add_vips()
+    kept = site.connect(a, [VIP6])
+    site.move(b)
+    site.wait_until_kept(a, len(kept))
+    began_at = time.monotonic()
+    b.vipctl("vip", "move", VIP6, "--to", "a", "--wait")
+    exchange(site.connect(a, [VIP6], netns=a.netns) + kept)
+    assert time.monotonic() - began_at < 1.5
 
 
 def test_keeping_does_not_switch_connection_tracking_on(site):
