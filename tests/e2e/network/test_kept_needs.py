@@ -11,6 +11,7 @@ import types
 
 import pytest
 
+import control
 import kernel
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
 from releases import RELEASE_0_8, build_vipd, upgrade_node
@@ -487,8 +488,14 @@ def test_the_programs_and_containers_of_a_keeper_reach_the_new_holder(site, end)
         a.start()
     else:
         close(kept)
-    wait_until(lambda: list_rules(a) == rules and not has_local_route(a), "a has its former rules and routes")
-    assert not any(a.exec("ip", family, "route", "show", "table", "all", "proto", "119").stdout for family in ("-4", "-6"))
+    if end == "kill":  # A starting daemon removes the routes, and adds them again for sockets that are still closing.
+        wait_until(lambda: (control.ask(a.control, "daemon") or {}).get("caught_up"), "a has caught up")
+        site.wait_until_kept(a, 0)
+
+    def has_bypass():
+        return any(a.exec("ip", family, "route", "show", "table", "all", "proto", "119").stdout for family in ("-4", "-6"))
+
+    wait_until(lambda: list_rules(a) == rules and not has_local_route(a) and not has_bypass(), "a has its former rules and routes")
 
 
 def publish_on_every_address(site, node):
