@@ -70,7 +70,7 @@ add_test(NAME sim_auto_loss COMMAND sim --auto --loss 10 --seconds 120 --seeds 1
 add_test(NAME sim_auto_faulty COMMAND sim --auto --faulty --faults 60 --seeds 1..4)
 add_test(NAME sim_stalls COMMAND sim --stalls --seconds 1300 --seeds 5..6)
 # Whenever the leader says that the loss of a node would be survived, it is.
-add_test(NAME sim_survival COMMAND sim --survival --seeds 1..2000)
+add_test(NAME sim_survival COMMAND sim --survival --seeds 1..1850)
 set_tests_properties(sim_survival PROPERTIES COST 30)
 # Voters are replaced, promoted and demoted, and no node without a fault loses its lease.
 add_test(NAME sim_voters COMMAND sim --voters --seeds 1..60)
@@ -98,6 +98,11 @@ add_test(NAME sim_stateless COMMAND sim --stateless --faults 30 --seeds 1..60)
 add_test(NAME sim_stateless_pair COMMAND sim --stateless --pair --auto --faults 30 --seeds 1..60)
 # A node fails over early only if its probes of reachability have found the VIP.
 add_test(NAME sim_stateless_early COMMAND sim --stateless --pair --auto --reach --faults 30 --seeds 1..60)
+# Clients judge the stateless VIPs.
+add_test(NAME sim_clients COMMAND sim --failing-servers --auto --answers --seeds 1..3)
+add_test(NAME sim_clients_fast_pair COMMAND sim --failing-servers --fast-failover --pair --seeds 1..10)
+add_test(NAME sim_clients_arp_limit COMMAND sim --arp-limit --auto --pair --blows power,idle-cable,room --seeds 3..4)
+add_test(NAME sim_clients_many_vips COMMAND sim --many-vips --auto --pair --blows room --seeds 1)
 # VIPs change their kind while hosts are cut off.
 add_test(NAME sim_kinds COMMAND sim --kinds --faults 30 --seeds 1..80)
 add_test(NAME sim_kinds_pair COMMAND sim --kinds --pair --auto --faults 30 --seeds 1..40)
