@@ -6,6 +6,7 @@ import math
 
 from sites.connections import ConnectionRules
 from sites.plan import WITNESS
+from sites.story import Pause
 
 # The two checks of a server run up to 2 s apart, and a request that is lost during a failover takes another second.
 LAG_MAX_S = 5
@@ -34,7 +35,7 @@ class Comparison:
 
     - any node while all are drained, or have not learnt of their undrain;
     - a host that is no member of the cluster;
-    - a node whose daemon the step has paused or stopped.
+    - a node whose daemon the step has stopped, or has paused while another node runs or without the eBPF packet fence.
 
     The rule applies while any other node could serve the client."""
 
@@ -64,6 +65,12 @@ class Comparison:
         drained = self.state.drained | self.state.perhaps_drained
         self.drained = drained | {name for name in self.drained - drained if not self._is_undrained(name)}
 
+    def _outlasts_hang(self, step):
+        """Returns whether the step pauses the daemon of the last holder, whose kernel must go on answering."""
+        is_last = [name for name in self.state.running if name != WITNESS] == [step.silenced_node]
+        is_serving = all(client.is_served for client in self.clients)
+        return step.kind == Pause.kind and is_last and is_serving and self.site.plan.fence == "kernel"
+
     def begin_step(self, step):
         self._update_drained()
         self.step_start = self.clock.now
@@ -73,7 +80,8 @@ class Comparison:
         self.lag_max_s = (LONE_LAG_MAX_S if step.is_fault_of_vip and are_apart else LAG_MAX_S) + self.site.plan.announcing_s
         if self.connection_rules:
             self.connection_rules.begin_step(step)
-        self.boots = {name: self.site.hosts[name].process for name in self._list_candidates() if name != step.silenced_node}
+        silenced = None if self._outlasts_hang(step) else step.silenced_node
+        self.boots = {name: self.site.hosts[name].process for name in self._list_candidates() if name != silenced}
 
     def _has_rule_applied_throughout(self, step):
         """Returns whether it is certain that keepalived was never left with only the nodes from which vipd is right not to serve."""
