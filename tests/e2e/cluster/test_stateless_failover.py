@@ -8,6 +8,7 @@ import pytest
 import kernel
 from cluster import PATIENCE_S, Cluster, ip, ip_batch, run
 from pairs import Pair
+from releases import BUILD_S, RELEASE_0_8, build_vipd, upgrade_node
 from stories import DaemonStage
 from waits import eventually
 
@@ -106,6 +107,25 @@ def test_three_nodes_move_nothing_for_a_stall_and_fail_over_early_after_it(addre
             say(f"the outage lasted {outage_ms:.0f} ms")
             assert outage_ms < HALF_A_LEASE_MS
             assert len(set(witness.of(vip).nodes())) == 2
+
+
+@pytest.mark.release
+@pytest.mark.limit(BUILD_S + 120)
+@pytest.mark.parametrize("upgraded", ["a", "b"])
+def test_nodes_of_two_versions_replace_each_other_and_return_to_one_holder(upgraded):
+    with Cluster(2, profile=None) as cluster:
+        for node in cluster:
+            node.start(vipd=build_vipd(RELEASE_0_8))
+        a, b = cluster.wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--stateless", "yes")
+        upgrade_node(cluster[upgraded])
+        cluster.move(VIP, a)
+        with cluster.witness(VIP) as witness:
+            eventually(lambda: witness.answering(VIP), ["a"])
+            a.carry(False)
+            eventually(lambda: witness.answering(VIP), ["b"])
+            a.carry(True)
+            eventually(lambda: (a.has(VIP), b.has(VIP), list_vips_sent_to(cluster, a, [VIP])), (True, False, {VIP}))
 
 
 def connect_to(pair, server, sockets):
