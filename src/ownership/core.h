@@ -213,6 +213,15 @@ void core_set_approved_gateway(struct core *core, struct addr gateway);
 void core_set_rejected_gateway(struct core *core, struct addr gateway);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
 int64_t core_get_unheld_since_ms(const struct core *core, int vip);
+/* The leader's record of a VIP's present outage (docs/design/serving.md). */
+struct outage_state
+{
+    int64_t start_ms;         /* the Unix time since which clients are not served, or 0 */
+    bool has_outlasted_grace; /* No ordinary move, failover or start of units lasts this long. */
+    bool lacked_quorum;
+};
+/* Returns that record, which is zero unless this node leads. */
+struct outage_state core_get_outage_state(const struct core *core, int vip);
 /* Returns what the last EV_SILENCE has said about the service. */
 const struct service_silence *core_get_service_silence(const struct core *core, int service);
 /* Returns whether this node leads, and its last scan has found that the VIP answers on some node. */
@@ -268,6 +277,8 @@ bool core_still_has(const struct core *core, int vip, time_ns now);
 bool core_runs_check(const struct core *core, int check);
 /* What this node makes of it, damped. */
 enum damping_verdict core_own_check(const struct core *core, int check);
+/* Returns whether the current heartbeats of another node say that the check passes there. */
+bool core_check_passes_elsewhere(const struct core *core, int check, time_ns now);
 
 /* Whether the VIP counts as taken by this node: after-take was asked for, and after-release was not yet. */
 bool core_took(const struct core *core, int vip);

@@ -624,6 +624,11 @@ struct core
         time_ns silent[NODES_MAX]; /* the last word of a fenced node */
         time_ns lost;              /* when this node's lease ended; 0: it is running */
         int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
+        time_ns first_leased;      /* when this process first had a lease, or 0 */
+        time_ns lapsed;            /* when its lease last ended, or 0 */
+        time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
+        uint64_t link_vips;        /* the holdings that it has had since its lease last ended */
+        time_ns link_since, link_until; /* when it first and last had any */
         uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
         uint64_t served_by_link[VIPS_MAX / 64]; /* the VIPs that had a holder on the link when the lease returned */
         struct histogram lasted;
@@ -761,12 +766,28 @@ struct core
     {
         uint64_t term; /* the leader's term in which the rest was observed */
         time_ns look_at; /* at the VIPs again */
-        int64_t missing[VIPS_MAX]; /* since when nobody has the VIP, Unix; 0 = somebody has */
+        struct vip_outage
+        {
+            /* The times are Unix times. */
+            int64_t start_ms;   /* since when clients are not served, or 0 if they are */
+            int64_t unheld_ms;  /* since when nobody has the VIP, or 0 if somebody has */
+            int64_t lost_ms;    /* when it lost its holder, if the history is yet to get that; or 0 */
+            int64_t held_ms;    /* when it last got a holder again during this outage, or 0 */
+            bool lacked_quorum; /* The outage includes a time without a quorum. */
+            bool is_presumed;   /* This node was not running when the outage is supposed to have begun. */
+        } vips[VIPS_MAX];
+        struct ended_outage
+        {
+            int64_t from_ms;
+            int64_t until_ms; /* 0 unless an outage of the VIP waits for its event */
+            bool lacked_quorum;
+        } ended[VIPS_MAX];
         uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
         uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */
         uint32_t n_back;
         int64_t from_ms, until_ms;
         bool no_majority;
+        bool is_urgent; /* The end of a recorded outage waits for this event. */
     } outage_record;
 
     struct /* serving_watch.c */

@@ -108,6 +108,21 @@ struct stateless_report
 
 /* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
  * also to the node that waits for it. */
+/* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero without long leases. */
+struct lease_history
+{
+    uint32_t leased_s; /* the seconds since the process first had a lease, rounded down */
+    uint32_t lapsed_s; /* the seconds since its lease last ended, rounded up; 0 if it never has */
+};
+
+/* Shows the next leader which stateless VIPs a node has served without a quorum. It is zero otherwise, and from
+ * a minute after that time. */
+struct link_service
+{
+    uint64_t vips;    /* as in `link_holdings` */
+    uint32_t since_s; /* the seconds since it began to serve the first of them */
+};
+
 struct heartbeat
 {
     uint64_t from; /* node id */
@@ -175,6 +190,8 @@ struct heartbeat
     bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
     struct stopped_servers stopped;
     struct stateless_report stateless;
+    struct lease_history lease_history;
+    struct link_service link_service;
 };
 
 #define ANSWER_REPORTS_MAX 64

@@ -33,6 +33,8 @@
  * - The datagrams of flows have a flag for a flow that began in a drain (services.md).
  * - A node's report says whether it lacks the eBPF packet fence.
  * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).
+ * - A heartbeat says when the sender's lease last ended, and since when it has served stateless VIPs without
+ *   a quorum (serving.md).
  */
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */

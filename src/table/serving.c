@@ -26,6 +26,13 @@ static bool passes_on_any_node(const struct table *table, const struct check *ch
     return false;
 }
 
+bool serving_depends_on_weighted_checks(const struct table *table, const struct vip *vip)
+{
+    uint64_t checks = table_checks_of(table, vip);
+
+    return !table->settings.has_basic_alarms && checks != 0 && (checks & table->required) == 0;
+}
+
 /* A weighted check only ranks the nodes. But if a VIP has no other checks, and they all fail everywhere, then
  * nothing shows that its application runs. With basic alarms that is no fault, because such a check may be a
  * mere preference. */
@@ -33,7 +40,7 @@ static struct fault find_fault_of_weighted_checks(const struct table *table, con
 {
     uint64_t checks = table_checks_of(table, vip);
 
-    if (table->settings.has_basic_alarms || checks == 0 || (checks & table->required) != 0) {
+    if (!serving_depends_on_weighted_checks(table, vip)) {
         return (struct fault){.kind = CONDITION_NONE};
     }
     FOR_BITS(slot, checks) {

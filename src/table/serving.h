@@ -9,6 +9,8 @@
 
 /* A fault that ends within this time, for example by a move, is no outage. */
 #define SERVING_GRACE_MS 2000
+/* A planned move may stop units on one node, and start them on another. A restart of units gets as long. */
+#define MOVE_GRACE_MS 10000
 
 /* Returns whether the VIP in `slot` would serve no client even while its owner holds it. If so, *ret is the
  * condition, which VIEW_SERVING shows. */
@@ -17,6 +19,10 @@ bool serving_find_condition(const struct table *table, int slot, struct conditio
 /* Returns whether that condition also arises for some seconds in normal operation: a role may be moving to
  * another server, and a BGP session may be restarting. */
 bool serving_fault_needs_long_grace(const struct table *table, int slot);
+
+/* Returns whether only weighted checks can show that the VIP's application runs, so that their failure
+ * counts. */
+bool serving_depends_on_weighted_checks(const struct table *table, const struct vip *vip);
 
 /* Fills `ret` with the set of VIPs that have such a fault. This is faster than a search for each VIP. */
 void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX / 64]);

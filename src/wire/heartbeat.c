@@ -127,6 +127,10 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, stopped.checks, .since = 9),
     UINT(heartbeat, stopped.index, .since = 9),
     PART(heartbeat, stateless, STATELESS_REPORT, .since = 9),
+    UINT(heartbeat, lease_history.leased_s, .since = 9),
+    UINT(heartbeat, lease_history.lapsed_s, .since = 9),
+    UINT(heartbeat, link_service.vips, .since = 9),
+    UINT(heartbeat, link_service.since_s, .since = 9),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

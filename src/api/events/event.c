@@ -511,7 +511,7 @@ static void describe_outage(const struct table *table, const struct history *ent
     } else {
         buffer_print(out, "%u VIPs were", entry->missed);
     }
-    buffer_append(out, history_is_outage_of_held_vips(entry) ? " not serving" : " not held by any node");
+    buffer_append(out, history_is_outage_of_held_vips(entry) ? " not serving" : " down");
     if (!entry->no_majority) {
         buffer_print(out, " from %s to %s", from, until);
     }

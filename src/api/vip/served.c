@@ -13,7 +13,6 @@
 
 /* A VIP that is not served has an outage after these times. */
 #define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
-#define MOVE_GRACE_MS 10000    /* A planned move may stop units on one node, and start them on another. */
 #define NEW_VIP_GRACE_MS 60000 /* A VIP that is being set up has no clients yet. */
 #define CLOCK_JITTER_MS 1000
 
@@ -92,18 +91,41 @@ static bool lacks_own_bgp_session(const struct api_call *call, const struct vip 
     return sessions.is_current && neighbors_lack_route_to_vip(sessions.neighbors, sessions.n, vip);
 }
 
+/* Returns the check that shows that the VIP's application is dead on this node, or SLOT_NONE. Weighted checks
+ * count as they do with a quorum (table/serving.c). */
+static int find_own_failing_check(const struct api_call *call, int slot)
+{
+    const struct table *table = call->table;
+    const struct core *holder = call->daemon->holder != NULL ? call->daemon->holder : call->core;
+    uint64_t checks = table_checks_of(table, &table->vips[slot]);
+
+    FOR_BITS(check, checks & table->required) {
+        if (core_own_check(holder, check) == DAMPING_FAILS) {
+            return check;
+        }
+    }
+    if (!serving_depends_on_weighted_checks(table, &table->vips[slot])) {
+        return SLOT_NONE;
+    }
+    FOR_BITS(check, checks) {
+        if (core_own_check(holder, check) != DAMPING_FAILS ||
+            core_check_passes_elsewhere(holder, check, call->now)) {
+            return SLOT_NONE;
+        }
+    }
+    return __builtin_ctzll(checks);
+}
+
 /* Without a quorum, no result of a check or a unit, and no state of a BGP session, reaches the table. */
 static bool find_own_fault(const struct api_call *call, int slot, int self, struct condition *ret)
 {
     const struct table *table = call->table;
-    const struct core *holder = call->daemon->holder != NULL ? call->daemon->holder : call->core;
+    int check = find_own_failing_check(call, slot);
 
-    FOR_BITS(check, table_checks_of(table, &table->vips[slot]) & table->required) {
-        if (core_own_check(holder, check) == DAMPING_FAILS) {
-            *ret = (struct condition){.kind = CONDITION_CHECK_FAILS, .node = self, .vip = slot};
-            TEXT_COPY(ret->detail, table->checks[check].spec.name);
-            return true;
-        }
+    if (check != SLOT_NONE) {
+        *ret = (struct condition){.kind = CONDITION_CHECK_FAILS, .node = self, .vip = slot};
+        TEXT_COPY(ret->detail, table->checks[check].spec.name);
+        return true;
     }
     if (table->vips[slot].owner == self &&
         core_get_vip_obstacles(call->core, slot).refusal.kind == REFUSAL_UNIT) {
@@ -265,7 +287,8 @@ static struct served judge_vip_without_holder(const struct api_call *call, int s
                              state == SERVED_UNHELD ? UNHELD_GRACE_MS : get_move_grace_ms(vip));
 }
 
-struct served api_judge_served(const struct api_call *call, const struct served_scan *scan, int slot)
+static struct served judge_present_state(const struct api_call *call, const struct served_scan *scan,
+                                         int slot)
 {
     if (!call->table->vips[slot].settings.enabled) {
         return (struct served){.state = SERVED_DISABLED};
@@ -286,6 +309,20 @@ struct served api_judge_served(const struct api_call *call, const struct served_
         break;
     }
     return judge_vip_without_holder(call, slot, SERVED_UNHELD);
+}
+
+struct served api_judge_served(const struct api_call *call, const struct served_scan *scan, int slot)
+{
+    const struct outage_state outage = core_get_outage_state(call->core, slot);
+    struct served served = judge_present_state(call, scan, slot);
+
+    if (served.state == SERVED_YES || served.state == SERVED_DISABLED || outage.start_ms == 0) {
+        return served;
+    }
+    served.since_ms = outage.start_ms;
+    served.began_without_quorum = outage.lacked_quorum;
+    served.is_outage |= outage.has_outlasted_grace && served.state != SERVED_UNKNOWN;
+    return served;
 }
 
 bool api_are_all_vips_served_without_quorum(const struct api_call *call)

@@ -10,6 +10,7 @@
 
 #include "ownership/holder/holder_private.h"
 
+#include "ownership/holder/link_decision.h"
 #include "table/history.h"
 
 /*
@@ -17,6 +18,9 @@
  * previous owner releases it.
  */
 #define RELEASE_PENDING NEVER
+
+/* A leader is elected within this time after the return of the quorum. */
+#define LINK_SERVICE_REPORT_NS (60000 * MS)
 
 /* Records when the outage of a fenced node's VIPs began: at its last heartbeat or, if this node is the
  * fenced one, at the end of its lease. */
@@ -134,9 +138,18 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
         note_vips_served_by_link(core);
     }
     core->outage.lost = running ? 0 : end;
+    if (!running) {
+        core->outage.lapsed = end;
+        core->outage.link_vips = 0;
+    } else if (core->outage.first_leased == 0) {
+        core->outage.first_leased = now;
+    }
     if (!running && core->outage.alone_ms == 0) {
         core->outage.alone_ms = core->wall_ms - (int64_t)((now - end) / MS);
         core->outage.unaffected = 0;
+        for (int node = 0; node < NODES_MAX; node++) {
+            core->outage.last_heard[node] = core->hearing[node].heard;
+        }
     } else if (running && core->lead.leader != 0 && core->lead.leader != core->self) {
         /* Another node leads, so the cluster had a majority without this node. */
         core->outage.alone_ms = 0;
@@ -149,6 +162,53 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
             core->outage.since[vip] = end;
         }
     }
+}
+
+struct lease_history outage_get_lease_history(const struct core *core, time_ns now)
+{
+    struct lease_history history = {0};
+
+    if (core->table->long_lease.phase == LONG_LEASE_NONE || core->outage.first_leased == 0) {
+        return history;
+    }
+    history.leased_s = (uint32_t)((now - core->outage.first_leased) / MS / 1000);
+    if (core->outage.lapsed > core->outage.first_leased) {
+        history.lapsed_s = (uint32_t)((now - core->outage.lapsed) / MS / 1000) + 1;
+    }
+    return history;
+}
+
+/* After a start without a quorum, a node holds VIPs long before it sends its first heartbeat. */
+static time_ns find_first_hold_by_link(const struct core *core, time_ns now)
+{
+    uint64_t longest_ms = 0;
+
+    FOR_VIPS(slot, vip, core->table) {
+        if (core_holds_by_link(core, slot)) {
+            longest_ms = MAX(longest_ms, core_get_link_holder_ms(core, &vip->address.addr, now));
+        }
+    }
+    return now - longest_ms * MS;
+}
+
+struct link_service outage_update_link_service(struct core *core, time_ns now)
+{
+    uint64_t holdings = link_decision_get_holdings(core, core->slot, now);
+
+    if (holdings != 0) {
+        if (core->outage.link_vips == 0) {
+            core->outage.link_since = find_first_hold_by_link(core, now);
+        }
+        core->outage.link_vips |= holdings;
+        core->outage.link_until = now;
+    } else if (now > core->outage.link_until + LINK_SERVICE_REPORT_NS) {
+        core->outage.link_vips = 0;
+    }
+    if (core->outage.link_vips == 0) {
+        return (struct link_service){0};
+    }
+    return (struct link_service){.vips = core->outage.link_vips,
+                                 .since_s = (uint32_t)((now - core->outage.link_since) / MS / 1000)};
 }
 
 const struct histogram *core_get_outage_histogram(const struct core *core)

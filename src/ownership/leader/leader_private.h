@@ -139,7 +139,12 @@ int third_voter_choose(const struct core *core, time_ns now);
 
 /* ---------------------------------------------------------------- serving_watch.c */
 
-bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions);
+/* Scans all VIPs for faults. The other two functions use the result. */
+void serving_watch_find_faults(struct core *core, time_ns now);
+/* Returns the Unix time since which a held VIP is known not to serve its clients, or 0 if it serves them. */
+int64_t serving_watch_find_downtime_start(const struct core *core, int slot, time_ns now);
+/* Proposes a COMMAND_SERVING if one is due. Returns whether it did. */
+bool serving_watch_propose_change(struct core *core, time_ns now, struct actions *actions);
 
 /* Notes on which nodes the units of the VIP have failed. Each scan of serving_watch.c calls this function. */
 void unit_failures_update(struct core *core, int slot, time_ns now);

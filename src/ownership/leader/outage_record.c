@@ -1,10 +1,14 @@
-/* The leader records long outages in the history. Nothing can be committed without a majority, so the
- * first leader after the outage records it. That leader was a member before the outage, or its log would
- * be too old for it to be elected. So it knows since when it has had no majority. If it was restarted
- * meanwhile, it takes that time from a timestamp on its disk. */
+/* The leader keeps one record of each VIP's outage, from when its clients stop being served until they are
+ * served again. See docs/design/serving.md.
+ *
+ * Nothing can be committed without a majority, so the first leader after such a time records it. That leader
+ * was a member before, or its log would be too old for it to be elected. So it knows since when it has had no
+ * majority. If it was restarted meanwhile, it takes that time from a timestamp on its disk. */
 
 #include "ownership/leader/leader_private.h"
 #include "table/format.h"
+#include "table/serving.h"
+#include "table/stateless.h"
 
 /*
  * The leader scans all VIPs for outages at this interval, which grows by SCAN_INTERVAL_PER_VIP_NS for each
@@ -18,20 +22,52 @@
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
 #define OUTAGE_GROUPING_MS 1000
+/* While an event waits to be committed, it takes no outage whose end differs by more than this. */
+#define SAME_END_MS 2000
+/* The event for a lost holder includes a fault before and after that loss, unless the fault lasts longer. */
+#define ADJACENT_FAULT_MAX_MS 60000
+
+static bool has_current_record(const struct core *core)
+{
+    return core_is_leader(core) && core->outage_record.term == core->lead.term;
+}
 
 int64_t core_get_unheld_since_ms(const struct core *core, int vip)
 {
-    return core_is_leader(core) && core->outage_record.term == core->lead.term
-               ? core->outage_record.missing[vip]
-               : 0;
+    return has_current_record(core) ? core->outage_record.vips[vip].unheld_ms : 0;
 }
 
 bool core_was_vip_answering(const struct core *core, int vip)
 {
-    if (!core_is_leader(core) || core->outage_record.term != core->lead.term) {
-        return false;
+    return has_current_record(core) && bit_get(core->outage_record.had, (unsigned)vip) &&
+           core->outage_record.vips[vip].unheld_ms == 0;
+}
+
+struct outage_state core_get_outage_state(const struct core *core, int vip)
+{
+    const struct vip_outage *outage = &core->outage_record.vips[vip];
+
+    if (!has_current_record(core) || outage->start_ms == 0) {
+        return (struct outage_state){0};
     }
-    return bit_get(core->outage_record.had, (unsigned)vip) && core->outage_record.missing[vip] == 0;
+    /* The nodes have paged for a lost quorum themselves, so the units that start afterwards get a new grace.
+     */
+    int64_t grace_start_ms = outage->lacked_quorum ? outage->held_ms : outage->start_ms;
+    return (struct outage_state){
+        .start_ms = outage->start_ms,
+        .has_outlasted_grace = grace_start_ms != 0 && core->wall_ms - grace_start_ms >= MOVE_GRACE_MS,
+        .lacked_quorum = outage->lacked_quorum,
+    };
+}
+
+static int64_t convert_to_unix_ms(const struct core *core, time_ns time, time_ns now)
+{
+    return core->wall_ms - (int64_t)((now - MIN(time, now)) / MS);
+}
+
+static void begin_outage_by(struct vip_outage *outage, int64_t start_ms)
+{
+    outage->start_ms = outage->start_ms == 0 ? start_ms : MIN(outage->start_ms, start_ms);
 }
 
 static bool is_enabled_vip(const struct vip *v)
@@ -56,6 +92,33 @@ static bool has_link_holder(const struct core *core, int slot)
     return core_get_link_holder(core, &core->table->vips[slot].address.addr) != SLOT_NONE;
 }
 
+/* Returns the Unix time since which some node has served the VIP by the link's decision, or 0 if no node has
+ * reported that for the time after `after_ms`. */
+static int64_t find_link_service_start(const struct core *core, int slot, int64_t after_ms, time_ns now)
+{
+    int64_t first_ms = 0;
+
+    if (!core->table->vips[slot].settings.stateless) {
+        return 0;
+    }
+    FOR_NODES(node, core->table) {
+        const struct hearing *hearing = &core->hearing[node];
+        uint64_t vips = hearing->last.link_service.vips;
+        int64_t since_ms = convert_to_unix_ms(core, hearing->heard, now) -
+                           hearing->last.link_service.since_s * INT64_C(1000);
+
+        if (node == core->slot) {
+            vips = core->outage.link_vips;
+            since_ms = convert_to_unix_ms(core, core->outage.link_since, now);
+        }
+        bool is_of_this_outage = since_ms >= after_ms - (int64_t)(core_promise(core) / MS);
+        if (stateless_is_in_holdings(vips, (unsigned)slot) && is_of_this_outage) {
+            first_ms = first_ms == 0 ? since_ms : MIN(first_ms, since_ms);
+        }
+    }
+    return first_ms;
+}
+
 /* Returns whether the VIP has outlasted the loss of the majority. Nothing is known of the time before the
  * daemon's start. */
 static bool was_served_without_majority(const struct core *core, int slot)
@@ -69,9 +132,33 @@ static bool was_served_without_majority(const struct core *core, int slot)
     return bit_get(core->outage.served_by_link, (unsigned)slot);
 }
 
-/* Starts to track outages when this node becomes the leader, or regains its majority. A VIP that has an
- * owner is assumed to have been held until this node lost its majority. */
-static void start_tracking_outages(struct core *core)
+/* A VIP that has an owner is assumed to have been held until this node lost its majority, or until that
+ * owner's last heartbeat if it has been restarted since. */
+static void note_outage_without_majority(struct core *core, int slot, int64_t alone_ms, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    outage->lacked_quorum = true;
+    if (outage->unheld_ms != 0) {
+        return;
+    }
+    outage->unheld_ms = vip->owner == SLOT_NONE && vip->moved_ms < alone_ms ? vip->moved_ms : alone_ms;
+    outage->is_presumed = outage->start_ms == 0 && alone_ms < convert_to_unix_ms(core, core->started, now);
+    begin_outage_by(outage, outage->unheld_ms);
+    if (vip->owner == SLOT_NONE || vip->owner == core->slot) {
+        return;
+    }
+    time_ns heard = core->outage.last_heard[vip->owner];
+    if (heard != 0) {
+        int64_t earliest_ms = alone_ms - (int64_t)(core_promise(core) / MS);
+
+        begin_outage_by(outage, MAX(convert_to_unix_ms(core, heard, now), earliest_ms));
+    }
+}
+
+/* Starts to track outages when this node becomes the leader, or regains its majority. */
+static void start_tracking_outages(struct core *core, time_ns now)
 {
     int64_t alone_ms = core->outage.alone_ms;
     bool is_new_term = core->outage_record.term != core->lead.term;
@@ -79,17 +166,18 @@ static void start_tracking_outages(struct core *core)
 
     core->outage_record.term = core->lead.term;
     outage_forget_lost_majority(core);
-    core->outage_record.no_majority = lacked_majority || (!is_new_term && core->outage_record.no_majority);
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         if (is_new_term) {
-            core->outage_record.missing[i] = 0;
+            core->outage_record.vips[i] = (struct vip_outage){.start_ms = v->unserved_since_ms};
+            core->outage_record.ended[i].until_ms = 0;
             bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));
         }
-        if (lacked_majority && bit_get(core->outage_record.had, (unsigned)i) &&
-            core->outage_record.missing[i] == 0 && !was_served_without_majority(core, i)) {
-            core->outage_record.missing[i] =
-                v->owner == SLOT_NONE && v->moved_ms < alone_ms ? v->moved_ms : alone_ms;
+        if (!lacked_majority || !bit_get(core->outage_record.had, (unsigned)i)) {
+            continue;
+        }
+        if (!was_served_without_majority(core, i) || find_link_service_start(core, i, alone_ms, now) != 0) {
+            note_outage_without_majority(core, i, alone_ms, now);
         }
     }
     if (is_new_term) {
@@ -97,14 +185,50 @@ static void start_tracking_outages(struct core *core)
     }
 }
 
-/* Adds a VIP that is held again to the outage that the leader will record in the history. */
-static void add_recovered_vip_to_outage_record(struct core *core, int vip)
+/* One event has one end for all its VIPs. */
+static bool fits_pending_event(const struct core *core, int64_t until_ms)
 {
-    if (core->outage_record.n_back == 0 || core->outage_record.missing[vip] < core->outage_record.from_ms) {
-        core->outage_record.from_ms = core->outage_record.missing[vip];
+    int64_t distance_ms = until_ms - core->outage_record.until_ms;
+
+    return core->outage_record.n_back == 0 || (distance_ms >= -SAME_END_MS && distance_ms <= SAME_END_MS);
+}
+
+/* Notes that the history is to get a VIP's outage until `until_ms`. */
+static void queue_outage_for_history(struct core *core, int slot, int64_t until_ms)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+    int64_t from_ms = outage->lost_ms;
+
+    if (outage->lost_ms - outage->start_ms <= ADJACENT_FAULT_MAX_MS) {
+        from_ms = MIN(from_ms, MAX(outage->start_ms, vip->held_ms));
     }
-    core->outage_record.until_ms = core->wall_ms;
-    core->outage_record.back[core->outage_record.n_back] = (uint16_t)vip;
+    outage->lost_ms = 0;
+    core->outage_record.ended[slot] = (struct ended_outage){
+        .from_ms = from_ms, .until_ms = until_ms, .lacked_quorum = outage->lacked_quorum};
+}
+
+/* Moves a VIP's ended outage to the event that the leader will propose, if it fits there. */
+static void add_ended_outage_to_event(struct core *core, int slot)
+{
+    const struct ended_outage ended = core->outage_record.ended[slot];
+
+    if (ended.until_ms == 0 || core->outage_record.n_back == VIPS_MAX ||
+        !fits_pending_event(core, ended.until_ms)) {
+        return;
+    }
+    core->outage_record.ended[slot].until_ms = 0;
+    if (core->outage_record.n_back == 0) {
+        core->outage_record.from_ms = ended.from_ms;
+        core->outage_record.until_ms = ended.until_ms;
+        core->outage_record.no_majority = false;
+        core->outage_record.is_urgent = false;
+    }
+    core->outage_record.from_ms = MIN(core->outage_record.from_ms, ended.from_ms);
+    core->outage_record.until_ms = MAX(core->outage_record.until_ms, ended.until_ms);
+    core->outage_record.no_majority |= ended.lacked_quorum;
+    core->outage_record.is_urgent |= core->table->vips[slot].unserved_since_ms != 0;
+    core->outage_record.back[core->outage_record.n_back] = (uint16_t)slot;
     core->outage_record.n_back++;
 }
 
@@ -142,39 +266,138 @@ static uint64_t find_nodes_that_run_hooks(const struct core *core, time_ns now)
     return nodes;
 }
 
-/* Notes since when each VIP has had no holder, and collects the VIPs that are held again after a long
- * outage. */
+/* Under a long lease, an owner may have served for some or all of the time in which this node was down. */
+static void correct_presumed_outage(struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if (!outage->is_presumed || vip->owner == SLOT_NONE || vip->moved_ms > outage->unheld_ms) {
+        return;
+    }
+    const struct hearing *owner = &core->hearing[vip->owner];
+    const struct lease_history *history = &owner->last.lease_history;
+    int64_t heard_ms = convert_to_unix_ms(core, owner->heard, now);
+    if (history->leased_s == 0 || heard_ms - (history->leased_s + 1) * INT64_C(1000) > outage->unheld_ms) {
+        return;
+    }
+    int64_t lapsed_ms = heard_ms - history->lapsed_s * INT64_C(1000);
+    if (history->lapsed_s != 0 && lapsed_ms >= outage->unheld_ms - OUTAGE_GROUPING_MS) {
+        *outage = (struct vip_outage){.start_ms = lapsed_ms, .unheld_ms = lapsed_ms, .lacked_quorum = true};
+    } else {
+        *outage = (struct vip_outage){0};
+    }
+}
+
+/* The outage of a stateless VIP has ended when a node began to serve it without a quorum. It is no event if
+ * that took no longer than an ordinary failover. */
+static void end_outage_by_link_service(struct core *core, int slot, time_ns now)
+{
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if (!outage->lacked_quorum || outage->unheld_ms == 0) {
+        return;
+    }
+    int64_t served_ms = find_link_service_start(core, slot, outage->unheld_ms, now);
+    if (served_ms == 0) {
+        return;
+    }
+    if (served_ms - outage->unheld_ms >= (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS) {
+        outage->lost_ms = outage->unheld_ms;
+        queue_outage_for_history(core, slot, served_ms);
+    }
+    *outage = (struct vip_outage){0};
+}
+
+/* An owner that has crashed has served nobody since its last heartbeat. */
+static void note_loss_of_holder(struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+    bool has_failed_over = vip->reason == REASON_CRASH && core->wall_ms - vip->moved_ms < OUTAGE_GROUPING_MS;
+    int holder = has_failed_over ? vip->prev : vip->owner;
+
+    outage->unheld_ms = core->wall_ms;
+    begin_outage_by(outage, core->wall_ms);
+    if (holder != SLOT_NONE && holder != core->slot && core_silent(core, holder, now)) {
+        time_ns earliest = now - MIN(now, core_promise(core));
+
+        begin_outage_by(outage, convert_to_unix_ms(core, MAX(core->hearing[holder].heard, earliest), now));
+    }
+}
+
+/* With a majority, the history gets a lost holder only if that lasts clearly longer than a voter's promise.
+ * An ordinary failover takes no longer than that promise, and the history already shows it as moves. */
+static void note_return_of_holder(const struct core *core, struct vip_outage *outage)
+{
+    int64_t recorded_min_ms = RECORDED_OUTAGE_MIN_MS;
+
+    if (!outage->lacked_quorum) {
+        recorded_min_ms += (int64_t)(core_promise(core) / MS);
+    }
+    if (outage->lost_ms == 0 && core->wall_ms - outage->unheld_ms >= recorded_min_ms) {
+        outage->lost_ms = outage->unheld_ms;
+    }
+    outage->unheld_ms = 0;
+    outage->held_ms = core->wall_ms;
+    outage->is_presumed = false;
+}
+
+static void end_outage(struct core *core, int slot)
+{
+    if (core->outage_record.vips[slot].lost_ms != 0 && vip_is_there(&core->table->vips[slot])) {
+        queue_outage_for_history(core, slot, core->wall_ms);
+    }
+    core->outage_record.vips[slot] = (struct vip_outage){0};
+}
+
+static void update_outage_of_held_vip(struct core *core, int slot, time_ns now)
+{
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if (outage->unheld_ms != 0) {
+        note_return_of_holder(core, outage);
+    }
+    /* The table knows nothing about a node that holds a VIP by the link's decision. */
+    int64_t down_ms = has_link_holder(core, slot) ? 0 : serving_watch_find_downtime_start(core, slot, now);
+    if (down_ms == 0) {
+        end_outage(core, slot);
+        return;
+    }
+    if (outage->start_ms == 0) {
+        outage->start_ms = down_ms;
+    }
+    if (outage->lost_ms != 0 && core->wall_ms - outage->held_ms > ADJACENT_FAULT_MAX_MS) {
+        queue_outage_for_history(core, slot, outage->held_ms);
+        outage->lacked_quorum = false;
+    }
+}
+
 static void scan_vips_for_outages(struct core *core, time_ns now)
 {
-    /*
-     * While the cluster has a majority, an outage is recorded only if it lasts clearly longer than a voter's
-     * promise to support a lease. An ordinary failover takes no longer than that promise, and the history
-     * already shows it as moves.
-     */
-    int64_t recorded_min_ms = core->outage_record.no_majority
-                                  ? RECORDED_OUTAGE_MIN_MS
-                                  : (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS;
     uint64_t hook_nodes = find_nodes_that_run_hooks(core, now);
 
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
-        int64_t *missing = &core->outage_record.missing[i];
         bool waits_for_hook = in_set(hook_nodes, v->prev) && core_answers_on_previous_owner(core, i, now);
+
         if (!is_enabled_vip(v)) {
-            *missing = 0;
+            end_outage(core, i);
             bit_put(core->outage_record.had, (unsigned)i, false);
-        } else if (!state_held(core, i, now) && !waits_for_hook && !has_link_holder(core, i)) {
-            if (*missing == 0 && bit_get(core->outage_record.had, (unsigned)i)) {
-                *missing = core->wall_ms;
-            }
-        } else {
-            if (*missing != 0 && core->wall_ms - *missing >= recorded_min_ms &&
-                core->outage_record.n_back < VIPS_MAX) {
-                add_recovered_vip_to_outage_record(core, i);
-            }
-            *missing = 0;
-            bit_put(core->outage_record.had, (unsigned)i, true);
+            continue;
         }
+        correct_presumed_outage(core, i, now);
+        end_outage_by_link_service(core, i, now);
+        if (state_held(core, i, now) || waits_for_hook || has_link_holder(core, i)) {
+            update_outage_of_held_vip(core, i, now);
+            bit_put(core->outage_record.had, (unsigned)i, true);
+        } else if (core->outage_record.vips[i].unheld_ms == 0 &&
+                   bit_get(core->outage_record.had, (unsigned)i)) {
+            note_loss_of_holder(core, i, now);
+        }
+    }
+    for (int i = 0; i < core->table->vips_end; i++) {
+        add_ended_outage_to_event(core, i);
     }
 }
 
@@ -198,11 +421,10 @@ static bool is_outage_record_committed(const struct core *core)
 bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->outage_record.term != core->lead.term || core->outage.alone_ms != 0) {
-        start_tracking_outages(core);
+        start_tracking_outages(core, now);
     }
     if (core->outage_record.n_back > 0 && is_outage_record_committed(core)) {
         core->outage_record.n_back = 0;
-        core->outage_record.no_majority = false;
     }
     if (now < core->outage_record.look_at) {
         core_deadline_with_slack(actions, core->outage_record.look_at, SCAN_SLACK_NS);
@@ -210,14 +432,16 @@ bool outage_propose_history_entry(struct core *core, time_ns now, struct actions
     }
     core->outage_record.look_at =
         now + SCAN_INTERVAL_NS + (time_ns)core->table->vips_end * SCAN_INTERVAL_PER_VIP_NS;
+    serving_watch_find_faults(core, now);
     scan_vips_for_outages(core, now);
     core_deadline_with_slack(actions, core->outage_record.look_at, SCAN_SLACK_NS);
-    if (serving_watch_scan_vips(core, now, actions)) {
+    if (serving_watch_propose_change(core, now, actions)) {
         return true;
     }
-    if (core->outage_record.n_back == 0 ||
-        core->wall_ms - core->outage_record.until_ms < OUTAGE_GROUPING_MS ||
-        core->table->format < OUTAGE_FORMAT) {
+    if (core->outage_record.n_back == 0 || core->table->format < OUTAGE_FORMAT) {
+        return false;
+    }
+    if (!core->outage_record.is_urgent && core->wall_ms - core->outage_record.until_ms < OUTAGE_GROUPING_MS) {
         return false;
     }
     struct command *command = leader_command(core, COMMAND_OUTAGE);

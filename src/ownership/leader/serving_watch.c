@@ -2,6 +2,7 @@
  * history and the start of an outage follow from these records. See docs/design/serving.md. */
 
 #include "ownership/leader/leader_private.h"
+#include "ownership/lease/unit_starts.h"
 #include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/serving.h"
@@ -17,6 +18,8 @@
 #define TRIAL_NS (2000 * MS)
 /* An outage of this length ends only when units have run for TRIAL_NS, and not with each new attempt. */
 #define LONG_OUTAGE_MS 20000
+/* One command has one start for all its outages, which may differ by this much. */
+#define SAME_START_MS 1000
 
 /* Returns whether the VIP is held, and its owner has started its units. */
 static bool is_started(const struct core *core, int slot, time_ns now)
@@ -128,14 +131,26 @@ static void update_fault_times(struct core *core, time_ns now)
     }
 }
 
+/* A VIP that is being set up has had no clients yet. */
+static bool is_restarting_units(const struct core *core, int slot)
+{
+    bool is_new = core->table->vips[slot].reason == REASON_NEW && awaits_first_start(core, slot);
+
+    return core_units_are_starting(core, slot) && !is_new;
+}
+
 static bool has_outage_begun(const struct core *core, int slot, time_ns now)
 {
     time_ns since = core->serving.faulty_since[slot];
 
-    if (since == 0 || now < since + FAULT_GRACE_NS || core->table->vips[slot].unserved_since_ms != 0) {
+    if (core->table->vips[slot].unserved_since_ms != 0 || !state_held(core, slot, now)) {
         return false;
     }
-    if (!state_held(core, slot, now)) {
+    if (core->table->format >= ALERTS_FORMAT && is_restarting_units(core, slot) &&
+        core_get_outage_state(core, slot).has_outlasted_grace) {
+        return true;
+    }
+    if (since == 0 || now < since + FAULT_GRACE_NS) {
         return false;
     }
     if (!bitset_test(core->serving.faulty, slot)) {
@@ -162,17 +177,11 @@ static bool have_units_lasted(const struct core *core, int slot, time_ns now)
     return since != 0 && now >= since + TRIAL_NS;
 }
 
-static bool has_outage_ended(const struct core *core, int slot, time_ns now)
+/* Returns whether there is evidence that a VIP with a recorded outage works again. */
+static bool has_recovered(const struct core *core, int slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    if (vip->unserved_since_ms == 0) {
-        return false;
-    }
-    if (core->outage_record.n_back > 0) {
-        return false; /* A time without a holder is recorded first, so that it can be left out of this outage.
-                       */
-    }
     if (!vip->settings.enabled || is_ceded(core, slot, now)) {
         return true;
     }
@@ -183,6 +192,36 @@ static bool has_outage_ended(const struct core *core, int slot, time_ns now)
     }
     return !bitset_test(core->serving.faulty, slot) && is_started(core, slot, now) &&
            do_checks_pass(core->table, vip);
+}
+
+static bool has_outage_ended(const struct core *core, int slot, time_ns now)
+{
+    /* A time without a holder is recorded first, so that it can be left out of this outage. */
+    return core->table->vips[slot].unserved_since_ms != 0 && core->outage_record.n_back == 0 &&
+           has_recovered(core, slot, now);
+}
+
+int64_t serving_watch_find_downtime_start(const struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (core->table->format < SERVING_FORMAT || is_ceded(core, slot, now)) {
+        return 0;
+    }
+    if (vip->unserved_since_ms != 0) {
+        return has_recovered(core, slot, now) ? 0 : vip->unserved_since_ms;
+    }
+    if (bitset_test(core->serving.faulty, slot)) {
+        int64_t silent_ms = find_silence_start_ms(core, slot);
+
+        return silent_ms > 0 ? MIN(MAX(silent_ms, vip->moved_ms), core->wall_ms) : core->wall_ms;
+    }
+    if (is_restarting_units(core, slot) && state_held(core, slot, now)) {
+        time_ns started = unit_starts_get_time(core, slot);
+
+        return core->wall_ms - (started != 0 ? (int64_t)((now - MIN(started, now)) / MS) : 0);
+    }
+    return 0;
 }
 
 /* A VIP is also on trial on a node where its units have failed before, so that this failure can be forgotten.
@@ -234,6 +273,13 @@ static bool is_change_due(const struct core *core, enum serving_change change, i
     return false;
 }
 
+static int64_t get_outage_start_ms(const struct core *core, int slot)
+{
+    int64_t start_ms = core_get_outage_state(core, slot).start_ms;
+
+    return start_ms != 0 ? start_ms : core->wall_ms;
+}
+
 /* Proposes one command for all VIPs for which the change is due. Returns false if there are none. */
 static bool propose_change(struct core *core, enum serving_change change, time_ns now,
                            struct actions *actions)
@@ -241,36 +287,44 @@ static bool propose_change(struct core *core, enum serving_change change, time_n
     struct serving_command serving = {.change = change, .vips = core->lead.moves};
 
     FOR_VIPS(slot, vip, core->table) {
-        if (is_change_due(core, change, slot, now)) {
-            core->lead.moves[serving.n_vips] =
-                (struct move){.vip = (uint16_t)slot, .to = vip->owner, .moved = vip->moved};
-            serving.n_vips++;
+        if (!is_change_due(core, change, slot, now)) {
+            continue;
         }
+        if (change == SERVING_OUTAGE_BEGINS) {
+            int64_t start_ms = get_outage_start_ms(core, slot);
+
+            if (serving.n_vips == 0) {
+                serving.since_ms = start_ms;
+            } else if (start_ms < serving.since_ms - SAME_START_MS ||
+                       start_ms > serving.since_ms + SAME_START_MS) {
+                continue; /* The next scan proposes this outage. */
+            }
+        }
+        core->lead.moves[serving.n_vips] =
+            (struct move){.vip = (uint16_t)slot, .to = vip->owner, .moved = vip->moved};
+        serving.n_vips++;
     }
     if (serving.n_vips == 0) {
         return false;
-    }
-    if (change == SERVING_OUTAGE_BEGINS) {
-        time_ns since = core->serving.faulty_since[serving.vips[0].vip];
-        serving.since_ms = core->wall_ms - (int64_t)((now - since) / MS);
-        int64_t silent_ms = find_silence_start_ms(core, serving.vips[0].vip);
-        if (silent_ms > 0) {
-            serving.since_ms = MIN(serving.since_ms, silent_ms);
-        }
     }
     leader_command(core, COMMAND_SERVING)->serving = serving;
     leader_propose(core, actions);
     return true;
 }
 
-/* Scans all VIPs, and proposes a COMMAND_SERVING if one is due. Returns whether it did. */
-bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions)
+void serving_watch_find_faults(struct core *core, time_ns now)
+{
+    if (core->table->format >= SERVING_FORMAT) {
+        update_trials(core, now);
+        update_fault_times(core, now);
+    }
+}
+
+bool serving_watch_propose_change(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->table->format < SERVING_FORMAT) {
         return false;
     }
-    update_trials(core, now);
-    update_fault_times(core, now);
     for (int change = 0; change < SERVING_CHANGES_N; change++) {
         if (propose_change(core, (enum serving_change)change, now, actions)) {
             return true;

@@ -1,0 +1,167 @@
+"""Compares the outages that the history and the pager report with those of a real client."""
+
+import concurrent.futures
+import contextlib
+import json
+import re
+import socket
+import threading
+import time
+
+import kernel
+import pytest
+from cluster import CALM, Cluster, wait_until
+from pairs import Pair
+from receivers import WEB, run_inbox
+from systemd_hosts import systemd_hosts
+from waits import after, eventually, stays
+
+pytestmark = [pytest.mark.release, pytest.mark.weight(2), pytest.mark.xdist_group("outage-lengths"), pytest.mark.limit(400)]
+
+VIP, PORT = "10.77.1.1", 5432
+TOLERANCE_S = 3
+FAULT_S = 15
+# Like a database that recovers its log, this server takes longer to start than the grace of a move.
+SLOW_UNIT = f"""[Service]
+ExecStartPre=/bin/sleep 12
+ExecStart=/usr/bin/python3 -c 'import socket; s = socket.create_server(("", {PORT})); [s.accept()[0].close() for _ in iter(int, 1)]'
+"""
+
+
+def can_connect(cluster):
+    try:
+        kernel.inside(cluster.client, lambda: socket.create_connection((VIP, PORT), 0.3)).close()
+    except OSError:
+        return False
+    return True
+
+
+@contextlib.contextmanager
+def measure_gaps(cluster):
+    """Yields a list that receives the length of each outage of a client when it has ended."""
+    gaps, done = [], threading.Event()
+
+    def watch():
+        served_at = time.monotonic()
+        while not done.wait(0.1):
+            if can_connect(cluster):
+                if time.monotonic() - served_at > 2:
+                    gaps.append(time.monotonic() - served_at)
+                served_at = time.monotonic()
+
+    eventually(lambda: can_connect(cluster))
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        watcher = pool.submit(watch)
+        try:
+            yield gaps
+        finally:
+            done.set()
+            watcher.result()
+
+
+def list_recorded_lengths(history):
+    return [(row["until"] - row["from"]) / 1000 for row in history if row["kind"] == "outage"]
+
+
+@pytest.fixture(scope="module")
+def site():
+    with systemd_hosts(["a", "b", "c"], CALM) as (cluster, hosts), run_inbox(cluster) as received:
+        for host in hosts.values():
+            host.write("/etc/systemd/system/db.service", SLOW_UNIT)
+            host.write("/etc/vipd/units.d/db.service", "")
+            host.power_on()
+        for host in hosts.values():
+            host.wait_booted()
+        wait_until(lambda: hosts["a"].run("vipctl", "status", check=False).returncode == 0, "the cluster has formed", every=0.5)
+        hosts["a"].vipctl("vip", "add", f"{VIP}/16", "--name", "db", "--unit", "db", "--wait")
+        hosts["a"].vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+        yield cluster, hosts, received
+
+
+def restart_unit(owner, _):
+    owner.systemctl("restart", "db")
+
+
+def kill_unit(owner, _):
+    owner.systemctl("kill", "--signal=KILL", "db")
+
+
+def reboot_switch(owner, others):
+    for host in (owner, *others):
+        host.node.link("down")
+    time.sleep(FAULT_S)
+    for host in (owner, *others):
+        host.node.link("up")
+
+
+def cut_power_of_two_hosts(owner, others):
+    for host in (owner, others[0]):
+        host.power_off()
+    time.sleep(FAULT_S)
+    for host in (owner, others[0]):
+        host.power_on()
+    for host in (owner, others[0]):
+        host.wait_booted()
+
+
+@pytest.mark.parametrize("fault", [restart_unit, kill_unit, reboot_switch, cut_power_of_two_hosts])
+def test_each_reported_length_is_that_of_the_client(site, fault, say):
+    cluster, hosts, received = site
+    owner = hosts[hosts["a"].vipctl("vip", "show", "db")["owner"]]
+    n_events, n_messages = len(list_recorded_lengths(hosts["a"].vipctl("history", "--limit", "0"))), len(received("http"))
+
+    def list_new_lengths():
+        return list_recorded_lengths(hosts["a"].vipctl("history", "--limit", "0"))[n_events:]
+
+    def list_resolved_lengths():
+        messages = [json.loads(row["body"]) for row in received("http")[n_messages:]]
+        return {int(seconds) for seconds in re.findall(r"VIP db[^\"]*? after (\d+) s", json.dumps(messages))}
+
+    with measure_gaps(cluster) as gaps:
+        fault(owner, [host for host in hosts.values() if host is not owner])
+        eventually(lambda: gaps)
+    resolved = eventually(list_resolved_lengths, every=0.5)
+    recorded = eventually(list_new_lengths, every=0.5)
+    say(f"the client: {gaps[0]:.1f} s; the history: {recorded}; the resolution: {resolved}")
+    assert len(gaps) == len(recorded) == 1
+    assert all(abs(seconds - gaps[0]) < TOLERANCE_S for seconds in [*recorded, *resolved])
+
+
+def test_an_owner_that_serves_under_a_long_lease_has_no_outage():
+    """Either a or b becomes the leader afterwards, and only b knows nothing about the time in between."""
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a")
+        Pair.power_off(c)
+        for _ in range(8):
+            wait_until(lambda: a.vipctl("status")["long_leases"] and (b.data / "alive").exists(), "a has a long lease", every=0.1)
+            Pair.power_off(b)
+            stays(lambda: a.has(VIP), until=after(6))
+            Pair.power_on(b)
+            wait_until(lambda: b.vipctl_raw("history").returncode == 0, "the quorum is back")
+            stays(lambda: list_recorded_lengths(a.rows("history")), [], until=after(3))
+            if cluster.leader(a) is b:
+                return
+        pytest.skip("b has never won the election")
+
+
+def test_a_stateless_vip_that_was_served_without_a_quorum_has_only_the_outage_of_its_client(say):
+    """All hosts lose power. One returns, and serves alone for a while before the quorum is back."""
+    with Cluster(3, CALM) as cluster, contextlib.ExitStack() as stack:
+        a, b, c = cluster.start().wait_formed()
+        stack.enter_context(kernel.inside(a.netns, lambda: socket.create_server(("", PORT), backlog=4096)))
+        cluster.add_vip(f"{VIP}/16", "--name", "web", "--stateless", "yes", "--nodes", "a")
+        wait_until(lambda: all((node.data / "alive").exists() for node in cluster), "the nodes have noted their quorum")
+        with measure_gaps(cluster) as gaps:
+            for node in cluster:
+                Pair.power_off(node)
+            time.sleep(6)
+            Pair.power_on(a)
+            eventually(lambda: gaps)
+            stays(lambda: len(gaps), 1, until=after(FAULT_S))
+            Pair.power_on(b)
+            Pair.power_on(c)
+            cluster.wait_formed()
+            recorded = eventually(lambda: list_recorded_lengths(a.rows("history")))
+        say(f"the client: {gaps}; the history: {recorded}; the leader: {cluster.leader().name}")
+        assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
