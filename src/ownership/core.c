@@ -309,6 +309,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_SILENCE:
         core->service_silences[event->silence.service] = event->silence.state;
         return;
+    case EV_DNS_MUTE:
+        core->dns_mute = event->dns_mute;
+        return;
     case EV_REACHED:
         core->due.heartbeat = true; /* it may wait for one: the first lease, the admission */
         election_reached(core, event);

@@ -222,6 +222,10 @@ struct outage_state
 };
 /* Returns that record, which is zero unless this node leads. */
 struct outage_state core_get_outage_state(const struct core *core, int vip);
+/* Returns whether `node` reports that its name server does not answer at the VIP. */
+bool core_is_dns_mute(const struct core *core, int node, int vip);
+/* Returns whether the VIP is not known to have answered any probe, although its owner's own address does. */
+bool core_has_vip_never_answered(const struct core *core, int vip);
 /* Returns what the last EV_SILENCE has said about the service. */
 const struct service_silence *core_get_service_silence(const struct core *core, int service);
 /* Returns whether this node leads, and its last scan has found that the VIP answers on some node. */

@@ -210,6 +210,7 @@ struct reach_known
     uint64_t answered, failed, filtered, far; /* sets of nodes, by the last word of each */
     uint64_t again;                      /* those that failed, and had failed by the word before */
     uint64_t compared;                   /* those that failed, and are answered by the owner's own address */
+    uint64_t closed;                     /* those of `filtered` that are answered by the owner's own address */
     uint64_t probed_while_held;          /* the probers whose last result arrived while the VIP was held */
     uint64_t reached_on;                 /* the node where it was reached last, here or before its last moves; 0 = nobody knows */
     uint8_t why;                         /* enum reach: of the last that failed */
@@ -296,6 +297,7 @@ struct core
     uint64_t boot_id; /* core_set_boot_id() */
     struct kept_count kept; /* core_set_kept_count() */
     struct service_silence service_silences[SERVICES_MAX]; /* EV_SILENCE */
+    struct lacks dns_mute;                                 /* EV_DNS_MUTE */
 
     struct /* shutdown.c */
     {

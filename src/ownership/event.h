@@ -45,6 +45,7 @@ enum event_type
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_SILENCE,   /* the reports on the silent backends of a service have changed */
+    EV_DNS_MUTE,  /* the VIPs at which this node's name server does not answer have changed */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
     EV_EPOCH,     /* this node begins a new epoch, or has met another branch of the cluster (enum epoch_news) */
@@ -221,6 +222,7 @@ struct event
             uint16_t service;
             struct service_silence state;
         } silence;
+        struct lacks dns_mute;
         struct
         {
             const struct asked_vip *list; /* valid until the event was stepped */

@@ -192,6 +192,7 @@ struct heartbeat
     struct stateless_report stateless;
     struct lease_history lease_history;
     struct link_service link_service;
+    struct lacks dns_mute; /* the VIPs at which its name server does not answer (dns_at_vips.h) */
 };
 
 #define ANSWER_REPORTS_MAX 64

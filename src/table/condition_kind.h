@@ -126,8 +126,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_BACKENDS_DRAINED, /* All backends of one of a VIP's services are drained. */
     CONDITION_BACKENDS_SILENT,  /* No reply of any of them comes back through the VIP's owner. */
     CONDITION_CLIENTS_REFUSED,  /* A VIP's server has refused a client, and then failed a run of a check. */
+    CONDITION_DNS_MUTE,         /* A name server answers at its node's own address, but not at the VIP. */
 };
-#define CONDITION_KINDS_N 91
+#define CONDITION_KINDS_N 92
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -678,6 +678,12 @@ const struct condition_type CONDITION_TYPES[] = {
          * and a required check confirmed that. */
         .in[VIEW_MOVE] = {"the server on {node} stopped listening, as check {detail} confirmed"},
     },
+    [CONDITION_DNS_MUTE] = {
+        .code = "dns-not-at-vip",
+        .in[VIEW_SERVING] = {"the name server on {node} answers at the node's own address, but not at the VIP; "
+                             "make it listen on the VIP and reply from there (unbound: interface-automatic: yes)"},
+        .problem = {.command = "vipctl explain vip {vip}"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

@@ -34,7 +34,7 @@
  * - A node's report says whether it lacks the eBPF packet fence.
  * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).
  * - A heartbeat says when the sender's lease last ended, and since when it has served stateless VIPs without
- *   a quorum (serving.md).
+ *   a quorum (serving.md). It also lists the VIPs at which the sender's name server does not answer.
  */
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */

@@ -226,6 +226,40 @@ static void add_unreachable_vips_problem(const struct api_call *call, int node, 
                     });
 }
 
+/* This is only a note, because a firewall may drop the probes on purpose, and pass the clients. */
+static void note_vips_that_never_answered(const struct api_call *call)
+{
+    const struct vip *first = NULL;
+    unsigned n_vips = 0;
+
+    FOR_VIPS(slot, vip, call->table) {
+        if (!vip->settings.bgp && core_has_vip_never_answered(call->core, slot)) {
+            first = n_vips == 0 ? vip : first;
+            n_vips++;
+        }
+    }
+    if (first == NULL) {
+        return;
+    }
+    const char *owner = call->table->nodes[first->owner].name;
+    const char *others = n_vips > 1 ? api_format(call, " (and %u more)", n_vips - 1) : "";
+    bool may_be_rpfilter = first->address.addr.family == 6 && first->settings.vmac != 0;
+    api_add_finding(
+        call,
+        api_format(call, "VIP %s%s has never answered a probe, although the own address of %s does",
+                   first->name, others, owner),
+        &(struct finding){
+            .check = "reached",
+            .cause = PROBLEM_VIP_NEVER_ANSWERED,
+            .ok = true,
+            .node = owner,
+            .vip = first->name,
+            .effect = "a firewall drops the probes, and may drop the clients too",
+            .advice = may_be_rpfilter ? "test the VIP from a client; with firewalld, set IPv6_rpfilter=no"
+                                      : "test the VIP from a client, and let the firewall pass pings to it",
+        });
+}
+
 void api_add_reachability_findings(const struct api_call *call)
 {
     uint32_t n_unreachable[NODES_MAX] = {0};
@@ -253,6 +287,7 @@ void api_add_reachability_findings(const struct api_call *call)
         }
     }
     diagnose_partly_reachable_vips(call);
+    note_vips_that_never_answered(call);
 }
 
 struct value *api_explain_reachability(const struct api_call *call, int slot)
@@ -276,6 +311,9 @@ struct value *api_explain_reachability(const struct api_call *call, int slot)
     case REACHED_UNKNOWN:
         result = is_routed ? "unknown (no result yet, or the routers do not answer ICMP echo requests)"
                            : "unknown (no result yet, or a firewall drops the probes)";
+        if (!is_routed && core_has_vip_never_answered(call->core, slot)) {
+            result = "unknown (it has never answered a probe, although its owner's own address does)";
+        }
         break;
     case REACHED_YES:
         if (!is_routed && failing_probers != 0) {

@@ -358,7 +358,7 @@ static void on_dns_reply(uv_poll_t *poll, int status, int events)
     }
 }
 
-static void start_dns_query(struct check_run *run)
+static void start_dns_query(struct check_run *run, const struct check_job *job)
 {
     uint16_t id;
 
@@ -366,7 +366,7 @@ static void start_dns_query(struct check_run *run)
         abort();
     }
     dns_build_query(run->target.text, run->target.name_len, id, &run->dns_query);
-    int err = handles_add_lasting_poll(run, &run->poll, socket_to(NULL, &run->target.at, SOCK_DGRAM), on_dns_reply);
+    int err = handles_add_lasting_poll(run, &run->poll, socket_to(job->dns_source, &run->target.at, SOCK_DGRAM), on_dns_reply);
     if (err == 0 && send(run->handles.fd, run->dns_query.bytes, run->dns_query.len, 0) < 0) {
         err = -errno;
     }
@@ -654,7 +654,7 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
         start_ping(run, job);
         break;
     case CHECK_DNS:
-        start_dns_query(run);
+        start_dns_query(run, job);
         break;
     case CHECK_EXEC:
         start_exec_check(run, job);

@@ -23,6 +23,7 @@ struct check_job
     int (*opening)(void *ud, const struct endpoint *own);
     void *opening_ud;
     const struct addr *own; /* ... which it comes from, then */
+    const struct addr *dns_source; /* the source address of a DNS query, or NULL */
     const struct next_hop *gateway; /* of a ping to `gateway`; NULL: there is no default route */
     bool is_udp;                   /* The backend serves UDP. */
     bool pings_by_tcp;             /* For a UDP port, a TCP connection replaces the ping. A refusal is a reply too. */

@@ -170,6 +170,7 @@ static void record_probe_result(struct reach_known *known, int node, int owner, 
 {
     uint64_t bit = 1ull << node;
 
+    known->closed = reach == REACH_CLOSED ? known->closed | bit : known->closed & ~bit;
     if (reach == REACH_CLOSED && (known->reached_on & ~(1ull << owner)) == 0) {
         /*
          * The VIP is not known to have been reachable on any other node, so a firewall may just drop the
@@ -367,6 +368,15 @@ enum reached core_get_vip_reachability(const struct core *core, int vip, enum re
         return REACHED_NO;
     }
     return REACHED_UNKNOWN;
+}
+
+bool core_has_vip_never_answered(const struct core *core, int vip)
+{
+    const struct reach_known *known = &core->reach.known[vip];
+    struct reach_words words;
+
+    return collect_probe_results(core, vip, &words) && known->reached_on == 0 &&
+           (words.filtered & known->closed) != 0;
 }
 
 /* Returns the probers that have twice got no reply from the VIP, although another prober gets replies. */

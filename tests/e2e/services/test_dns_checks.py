@@ -5,8 +5,9 @@ import shutil
 
 import pytest
 from backend_hosts import BackendHost
-from cluster import USAGE, Cluster, run
+from cluster import CALM, USAGE, Cluster, run
 from waits import eventually
+from witness import spawn
 
 ANSWERS, REFUSES, HAS_NO_SERVER = "10.77.0.201", "10.77.0.202", "10.77.0.203"
 DNSMASQ = ("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--pid-file=", "--user=root")
@@ -56,3 +57,33 @@ def test_a_check_of_a_node_passes_on_noerror_and_nxdomain(node):
     node.vipctl("vip", "add", "10.77.1.2/16", "--require", ",".join(targets))
     expected = {"found": "passes", "missing": "passes", "refused": "fails", "own": "fails"}
     eventually(lambda: {name: node.vipctl("check", "show", name)["nodes"].get("a") for name in targets}, expected, every=0.2)
+
+
+# Like unbound with "interface: 0.0.0.0", this server lets the kernel choose the source of its replies.
+NAME_SERVER = """import socket, sys
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+server.bind((sys.argv[1], 5353))
+while True:
+    query, client = server.recvfrom(512)
+    server.sendto(query[:2] + bytes([query[2] | 0x80]) + query[3:], client)
+"""
+
+
+def test_a_name_server_that_replies_from_another_address_does_not_serve_the_vip():
+    with Cluster(2, CALM) as cluster, contextlib.ExitStack() as stack:
+        a, _ = cluster.start().wait_formed()
+
+        def start_server(address):
+            server = stack.enter_context(spawn(["ip", "netns", "exec", owner.netns, "/usr/bin/python3", "-c", NAME_SERVER, address]))
+            stack.callback(server.kill)
+
+        owner = next(node for node in cluster if node is not cluster.leader())
+        start_server("0.0.0.0")
+        a.vipctl("check", "add", "dns", "--dns", "nas.lan@127.0.0.1:5353", "--every", "1s", "--fall", "5")
+        cluster.add_vip("10.77.1.1/16", "--name", "resolver", "--require", "dns", "--nodes", owner.name)
+        row = eventually(lambda: a.vipctl("vip", "show", "resolver"), lambda row: row["outage"], every=0.2)
+        assert not row["served"] and "interface-automatic" in row["serving_why"]
+
+        start_server("10.77.1.1")
+        eventually(lambda: a.vipctl("vip", "show", "resolver")["served"], True, every=0.2)
