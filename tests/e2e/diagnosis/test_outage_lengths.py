@@ -165,3 +165,25 @@ def test_a_stateless_vip_that_was_served_without_a_quorum_has_only_the_outage_of
             recorded = eventually(lambda: list_recorded_lengths(a.rows("history")))
         say(f"the client: {gaps}; the history: {recorded}; the leader: {cluster.leader().name}")
         assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
+
+
+def test_a_dead_application_behind_a_weighted_check_is_an_outage_without_a_quorum():
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        works = cluster.folder / "works"
+        works.touch()
+        a.vipctl("check", "add", "app", "--file", works, "--every", "1s", "--weight", "2")
+        cluster.add_vip(f"{VIP}/16", "--name", "web", "--stateless", "yes", "--require", "app", "--prefer", "a=101,b=100")
+        for node in (a, b, c):
+            Pair.power_off(node)
+        Pair.power_on(a)
+
+        def read_verdict():
+            row = json.loads(a.vipctl_raw("vip", "show", "web", "-o", "json").stdout or "{}")
+            return row.get("served"), row.get("outage")
+
+        eventually(read_verdict, (True, False), every=0.2)
+        works.unlink()
+        eventually(read_verdict, (False, True), every=0.2)
+        works.touch()
+        eventually(read_verdict, (True, False), every=0.2)

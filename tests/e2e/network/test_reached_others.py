@@ -6,7 +6,8 @@ import time
 import pytest
 
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
-from waits import stays
+from reported import list_findings
+from waits import eventually, stays
 
 REPORT_DELAY_S = 9  # An unreachable VIP is reported within this time.
 VIPS = {"one": "10.77.1.1/16", "two": "10.77.1.2/16", "six": "fd77::1:1/64"}
@@ -131,3 +132,15 @@ def test_probe_replies_from_another_cluster_are_ignored():
         a.carry(True)
         rows = [("one", b), ("same", d)]
         wait_until(lambda: any(both.vip(name, at=at).get("foreign") for name, at in rows), "somebody is told that both have it")
+
+
+@pytest.mark.release
+def test_doctor_names_firewallds_filter_for_a_vip_that_has_never_answered():
+    with Cluster(3, profile=CALM) as cluster:
+        a, _, _ = cluster.start().wait_formed()
+        add_firewall_rules(a, "icmpv6 type { nd-router-advert, nd-neighbor-solicit } accept",
+                           "meta nfproto ipv6 fib saddr . mark . iif oif missing drop", hook="prerouting")  # fmt: skip
+        a.vipctl("vip", "add", VIPS["six"], "--name", "six", "--nodes", "a", "--vmac", "yes", "--wait")
+        eventually(lambda: "IPv6_rpfilter" in str(list_findings(a, "vip-never-answered", "doctor")), every=0.5)
+        a.exec("nft", "delete", "table", "inet", "late")
+        eventually(lambda: list_findings(a, "vip-never-answered", "doctor"), [], every=0.5)

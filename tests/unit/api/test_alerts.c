@@ -273,12 +273,12 @@ static void test_unannounced_outage_pages_only_if_alarms_are_basic(void **state)
     for (int lacked_quorum = 0; lacked_quorum <= 1; lacked_quorum++) {
         story->cluster->table->settings.has_basic_alarms = false;
         record_past_outage(story, lacked_quorum);
-        assert_matches(receive_after(story, "", &first), "warning firing: *VIP web was not held*");
+        assert_matches(receive_after(story, "", &first), "warning firing: *VIP web was down*");
         assert_string_equal(receive_after(story, "", &first), "");
 
         story->cluster->table->settings.has_basic_alarms = true;
         record_past_outage(story, lacked_quorum);
-        assert_matches(receive_after(story, "", &first), "critical firing: *VIP web was not held*");
+        assert_matches(receive_after(story, "", &first), "critical firing: *VIP web was down*");
         assert_string_equal(receive_after(story, "", &first),
                             "critical resolved: resolved: every VIP is held again");
         assert_string_equal(receive_after(story, "", &first), "");

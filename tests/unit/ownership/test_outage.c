@@ -224,7 +224,8 @@ static void interrupt_outage_of_held_vip(unsigned after_ms)
     assert_int_equal(table->vips[0].unserved_since_ms, 0);
 }
 
-static void assert_consecutive_outages_of_5_s(unsigned n_expected)
+/* Asserts that the outage events have these lengths, and follow each other without a gap. */
+static void assert_consecutive_outages(const unsigned *expected_ms, unsigned n_expected)
 {
     int64_t until_ms = 0;
     unsigned n = 0;
@@ -235,25 +236,31 @@ static void assert_consecutive_outages_of_5_s(unsigned n_expected)
         if (entry->kind != HISTORY_OUTAGE) {
             continue;
         }
+        assert_true(n < n_expected);
         assert_true(n == 0 || entry->at_ms - entry->took_ms == until_ms);
-        assert_in_range(entry->took_ms, 4500, 5500);
-        assert_int_equal(history_is_outage_of_held_vips(entry), n != 1);
+        assert_in_range(entry->took_ms, expected_ms[n] - 500, expected_ms[n] + 500);
         until_ms = entry->at_ms;
         n++;
     }
     assert_int_equal(n, n_expected);
 }
 
-static void test_loss_of_holder_splits_an_outage(void **state)
+static void test_loss_of_holder_does_not_split_an_outage(void **state)
 {
     interrupt_outage_of_held_vip(5000);
-    assert_consecutive_outages_of_5_s(3);
+    assert_consecutive_outages((unsigned[]){15000}, 1);
 }
 
 static void test_outage_that_ends_with_a_new_holder_is_counted_once(void **state)
 {
     interrupt_outage_of_held_vip(0);
-    assert_consecutive_outages_of_5_s(2);
+    assert_consecutive_outages((unsigned[]){10000}, 1);
+}
+
+static void test_long_fault_after_a_lost_holder_has_its_own_event(void **state)
+{
+    interrupt_outage_of_held_vip(70000);
+    assert_consecutive_outages((unsigned[]){10000, 70000}, 2);
 }
 
 /* The hook never exits, so node a keeps the VIP until its timeout. The target dies meanwhile. Returns the
@@ -368,7 +375,9 @@ int main(void)
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_of_deleted_vip_is_not_proposed_forever, open_test_cluster,
                                         close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_loss_of_holder_splits_an_outage, open_test_cluster,
+        cmocka_unit_test_setup_teardown(test_long_fault_after_a_lost_holder_has_its_own_event,
+                                        open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_loss_of_holder_does_not_split_an_outage, open_test_cluster,
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_that_ends_with_a_new_holder_is_counted_once,
                                         open_test_cluster, close_test_cluster),

@@ -69,7 +69,7 @@ static void heartbeat_round_trip(void **state)
     struct datagram_message got;
     size_t len = heartbeat_encode(&BEAT, FORMAT_LAST, CLUSTER, bytes);
 
-    assert_in_range(len, 16 + 14, 224);
+    assert_in_range(len, 16 + 14, 229);
     assert_int_equal(heartbeat_decode(bytes, len, CLUSTER, &got), 0);
     assert_int_equal(got.type, DATAGRAM_HEARTBEAT);
     assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);

@@ -1,0 +1,74 @@
+/* Tests the verdict on a silent backend, and the pace of its trials (daemon/services/backend_silence.c). */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "daemon/services/backend_silence.h"
+
+#define NOW_S 1000
+
+static void test_which_evidence_makes_a_backend_silent(void **state)
+{
+    static const struct
+    {
+        struct balance_count count;
+        bool is_udp;
+        bool is_silent;
+    } CASES[] = {
+        {{.silence = {.n_connections = 2}}, false, false},
+        {{.silence = {.n_connections = 3}}, false, true},
+        {{.silence = {.n_connections = 1, .lacks_route = true}}, false, true},
+        {{.silence = {.n_connections = 50, .answered_s = NOW_S - 2}}, false, false},
+        {{.silence = {.n_connections = 3, .answered_s = NOW_S - 3}}, false, true},
+        {{.lacks_route = true, .unanswered = 50}, false, false},
+        {{.lacks_route = true}, true, true},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct backend_silence silence = {0};
+
+        backend_silence_update(&silence, &row->count, row->is_udp, NOW_S);
+        assert_int_equal(silence.is_silent, row->is_silent);
+    }
+}
+
+static void test_only_an_answer_ends_the_verdict(void **state)
+{
+    const struct balance_count evidence = {.silence = {.n_connections = 3, .first_s = NOW_S - 4}};
+    const struct balance_count answer = {.silence.answered_s = NOW_S + 500};
+    struct backend_silence silence = {0};
+
+    backend_silence_update(&silence, &evidence, false, NOW_S);
+    backend_silence_update(&silence, &(struct balance_count){0}, false, NOW_S + 400);
+    assert_true(silence.is_silent);
+    assert_int_equal(silence.since_s, NOW_S - 4);
+    backend_silence_update(&silence, &answer, false, NOW_S + 500);
+    assert_false(silence.is_silent);
+}
+
+static void test_trials_are_rare_and_take_turns(void **state)
+{
+    const uint32_t candidates = 1u << 0 | 1u << 31;
+    struct silence_trial trial = {0};
+
+    assert_int_equal(backend_silence_choose_trial(&trial, 0, 0, NOW_S), -1);
+    assert_int_equal(backend_silence_choose_trial(&trial, candidates, 0, NOW_S), 31);
+    assert_int_equal(backend_silence_choose_trial(&trial, candidates, 5000, NOW_S + 1), -1);
+    assert_int_equal(backend_silence_choose_trial(&trial, candidates, 49, NOW_S + 9), -1);
+    assert_int_equal(backend_silence_choose_trial(&trial, candidates, 49, NOW_S + 10), 0);
+    assert_int_equal(backend_silence_choose_trial(&trial, candidates, 99, NOW_S + 12), 31);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_which_evidence_makes_a_backend_silent),
+        cmocka_unit_test(test_only_an_answer_ends_the_verdict),
+        cmocka_unit_test(test_trials_are_rare_and_take_turns),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
