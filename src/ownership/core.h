@@ -218,7 +218,6 @@ struct outage_state
 {
     int64_t start_ms;         /* the Unix time since which clients are not served, or 0 */
     bool has_outlasted_grace; /* No ordinary move, failover or start of units lasts this long. */
-    bool lacked_quorum;
 };
 /* Returns that record, which is zero unless this node leads. */
 struct outage_state core_get_outage_state(const struct core *core, int vip);

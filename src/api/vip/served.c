@@ -326,7 +326,6 @@ struct served api_judge_served(const struct api_call *call, const struct served_
         return served;
     }
     served.since_ms = outage.start_ms;
-    served.began_without_quorum = outage.lacked_quorum;
     served.is_outage |= outage.has_outlasted_grace && served.state != SERVED_UNKNOWN;
     return served;
 }

@@ -22,9 +22,8 @@ enum served_state
 struct served
 {
     enum served_state state;
-    bool is_outage;            /* The VIP is not served, and no ordinary failover or move explains that. */
-    int64_t since_ms;          /* the Unix time since which it is not served, or 0 if that is unknown */
-    bool began_without_quorum; /* The outage includes a lost quorum, for which a node may have paged. */
+    bool is_outage;   /* The VIP is not served, and no ordinary failover or move explains that. */
+    int64_t since_ms; /* the Unix time since which it is not served, or 0 if that is unknown */
 };
 
 /* This struct makes it cheap to judge all VIPs. It is valid while the view is. */

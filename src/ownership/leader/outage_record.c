@@ -56,7 +56,6 @@ struct outage_state core_get_outage_state(const struct core *core, int vip)
     return (struct outage_state){
         .start_ms = outage->start_ms,
         .has_outlasted_grace = grace_start_ms != 0 && core->wall_ms - grace_start_ms >= MOVE_GRACE_MS,
-        .lacked_quorum = outage->lacked_quorum,
     };
 }
 
