@@ -4,13 +4,14 @@ import concurrent.futures
 import contextlib
 import json
 import re
+import shutil
 import socket
 import threading
 import time
 
 import kernel
 import pytest
-from cluster import CALM, Cluster, wait_until
+from cluster import BIN, CALM, Cluster, wait_until
 from pairs import Pair
 from receivers import WEB, run_inbox
 from systemd_hosts import systemd_hosts
@@ -69,6 +70,7 @@ def site():
         for host in hosts.values():
             host.write("/etc/systemd/system/db.service", SLOW_UNIT)
             host.write("/etc/vipd/units.d/db.service", "")
+            shutil.copy(BIN / "vipd-notify", host.path("/opt/vipd/bin"))
             host.power_on()
         for host in hosts.values():
             host.wait_booted()
@@ -113,16 +115,18 @@ def test_each_reported_length_is_that_of_the_client(site, fault, say):
     def list_new_lengths():
         return list_recorded_lengths(hosts["a"].vipctl("history", "--limit", "0"))[n_events:]
 
-    def list_resolved_lengths():
+    def list_pages(status):
         messages = [json.loads(row["body"]) for row in received("http")[n_messages:]]
-        return {int(seconds) for seconds in re.findall(r"VIP db[^\"]*? after (\d+) s", json.dumps(messages))}
+        return [message for message in messages if (message["severity"], message["status"]) == ("critical", status)]
 
     with measure_gaps(cluster) as gaps:
         fault(owner, [host for host in hosts.values() if host is not owner])
         eventually(lambda: gaps)
-    resolved = eventually(list_resolved_lengths, every=0.5)
+    resolutions = eventually(lambda: list_pages("resolved"), every=0.5)
+    resolved = {int(seconds) for seconds in re.findall(r"VIP db[^\"]*? after (\d+) s", json.dumps(resolutions))}
     recorded = eventually(list_new_lengths, every=0.5)
-    say(f"the client: {gaps[0]:.1f} s; the history: {recorded}; the resolution: {resolved}")
+    say(f"the client: {gaps[0]:.1f} s; the history: {recorded}; the resolution: {resolved}; pages: {len(list_pages('firing'))}")
+    assert resolved or fault in (reboot_switch, cut_power_of_two_hosts), "only the page for a lost quorum has no length"
     assert len(gaps) == len(recorded) == 1
     assert all(abs(seconds - gaps[0]) < TOLERANCE_S for seconds in [*recorded, *resolved])
 
