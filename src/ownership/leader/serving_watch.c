@@ -89,11 +89,11 @@ static void add_vips_with_silent_backends(const struct core *core, uint64_t faul
 
         for (int member = 0; member < service->n_vips; member++) {
             int slot = service->vips[member];
-            bool is_current = silence->changed == service->changed;
-            bool is_unreported =
-                has_bit(silence->unreported, member) && core->table->vips[slot].unserved_since_ms != 0;
+            bool is_outdated = silence->changed != 0 && silence->changed != service->changed;
+            bool is_unknown = is_outdated || has_bit(silence->unreported, member);
 
-            if (is_current && (has_bit(silence->silent, member) || is_unreported)) {
+            if (is_unknown ? core->table->vips[slot].unserved_since_ms != 0
+                           : has_bit(silence->silent, member)) {
                 bitset_assign(faulty, slot, true);
             }
         }

@@ -291,8 +291,7 @@ static void test_power_cut_reaches_a_receiver_of_only_critical_messages(void **s
 
     story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
     record_past_outage(story, true);
-    assert_matches(receive_after(story, "", &first),
-                   "critical firing: no quorum from *VIP web was down*");
+    assert_matches(receive_after(story, "", &first), "critical firing: no quorum from *VIP web was down*");
     assert_matches(receive_after(story, "", &first), "critical resolved: *");
 
     story_tell(story, "wait 30s");
