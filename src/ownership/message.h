@@ -106,8 +106,6 @@ struct stateless_report
     bool is_drained;         /* by its own table */
 };
 
-/* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
- * also to the node that waits for it. */
 /* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero without long leases. */
 struct lease_history
 {
@@ -123,6 +121,8 @@ struct link_service
     uint32_t since_s; /* the seconds since it began to serve the first of them */
 };
 
+/* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
+ * also to the node that waits for it. */
 struct heartbeat
 {
     uint64_t from; /* node id */

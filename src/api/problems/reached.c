@@ -249,7 +249,6 @@ static void note_vips_that_never_answered(const struct api_call *call)
         api_format(call, "VIP %s%s has never answered a probe, although the own address of %s does",
                    first->name, others, owner),
         &(struct finding){
-            .check = "reached",
             .cause = PROBLEM_VIP_NEVER_ANSWERED,
             .ok = true,
             .node = owner,

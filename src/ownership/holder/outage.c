@@ -10,7 +10,6 @@
 
 #include "ownership/holder/holder_private.h"
 
-#include "ownership/holder/link_decision.h"
 #include "table/history.h"
 
 /*
@@ -193,7 +192,7 @@ static time_ns find_first_hold_by_link(const struct core *core, time_ns now)
 
 struct link_service outage_update_link_service(struct core *core, time_ns now)
 {
-    uint64_t holdings = link_decision_get_holdings(core, core->slot, now);
+    uint64_t holdings = core->link.holdings;
 
     if (holdings != 0) {
         if (core->outage.link_vips == 0) {
