@@ -106,6 +106,8 @@ struct stateless_report
     bool is_drained;         /* by its own table */
 };
 
+#define DNS_MUTE_MAX 4 /* A heartbeat has room for this many VIPs in `dns_mute`. */
+
 /* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero without long leases. */
 struct lease_history
 {

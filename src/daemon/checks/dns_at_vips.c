@@ -93,7 +93,7 @@ static void set_mute(struct dns_at_vips *tester, int slot, bool is_mute)
             next.vips[next.n++] = *other;
         }
     }
-    if (is_mute && next.n < LENGTH(next.vips)) {
+    if (is_mute && next.n < DNS_MUTE_MAX) {
         next.vips[next.n++] = (uint16_t)slot;
     }
     if (next.n != tester->mute.n) {
