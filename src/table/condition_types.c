@@ -679,7 +679,7 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_MOVE] = {"the server on {node} stopped listening, as check {detail} confirmed"},
     },
     [CONDITION_DNS_MUTE] = {
-        .code = "dns-not-at-vip",
+        .code = "vip-not-serving",
         .in[VIEW_SERVING] = {"the name server on {node} answers at the node's own address, but not at the VIP; "
                              "make it listen on the VIP and reply from there (unbound: interface-automatic: yes)"},
         .problem = {.command = "vipctl explain vip {vip}"},
