@@ -236,7 +236,10 @@ static void assert_consecutive_outages(const unsigned *expected_ms, unsigned n_e
         if (entry->kind != HISTORY_OUTAGE) {
             continue;
         }
-        assert_true(n < n_expected);
+        if (n == n_expected) {
+            fail_msg("the history has more than %u outages", n_expected);
+            return;
+        }
         assert_true(n == 0 || entry->at_ms - entry->took_ms == until_ms);
         assert_in_range(entry->took_ms, expected_ms[n] - 500, expected_ms[n] + 500);
         until_ms = entry->at_ms;
