@@ -199,13 +199,18 @@ def include_problems(top):
             yield f"{library} is included by more than one file: {', '.join(sorted('src/' + name for name in names))}"
 
 
+def daemon_module(path):
+    """Returns the module of a file in daemon/. The header x_private.h, which the files of a large module share, belongs to x."""
+    return path.removeprefix("daemon/")[:-2].removesuffix("_private")
+
+
 def daemon_includes(top):
     """Returns for each module of daemon/, such as "vip/routes", the other modules that its C file and its header include."""
     includes = {}
     for layer, name, text in sources(top):
         if layer == "daemon":
-            module = name.removeprefix("daemon/")[:-2]
-            targets = {target.removeprefix("daemon/")[:-2] for _, target in INCLUDE.findall(text) if target.startswith("daemon/")}
+            module = daemon_module(name)
+            targets = {daemon_module(target) for _, target in INCLUDE.findall(text) if target.startswith("daemon/")}
             includes.setdefault(module, set()).update(targets - {module})
     return includes
 
