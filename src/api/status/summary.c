@@ -254,6 +254,9 @@ static const char *describe_served_vips(const struct api_call *call, const struc
     if (verdicts->served.n <= NAMES_MAX || verdicts->served.n < verdicts->n_enabled) {
         start = format_vips_with_verb(call, &verdicts->served);
     }
+    if (__builtin_popcountll(verdicts->holders) > 1) {
+        return api_format(call, "%s served", start); /* Two names would read as two holders of one VIP. */
+    }
     return api_format(call, "%s served by %s%s", start,
                       api_join_node_names(call, verdicts->holders, NAMES_MAX),
                       is_alone && verdicts->unknown.n == 0 ? ", without redundancy" : "");

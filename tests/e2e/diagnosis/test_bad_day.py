@@ -1,5 +1,7 @@
 """Tests what status, explain and a refused change say about stateless VIPs without a quorum."""
 
+import pytest
+
 import control
 from cluster import NO_QUORUM, Cluster, wait_until
 from pairs import Pair
@@ -51,3 +53,14 @@ def test_the_last_of_three_hosts_names_the_vip_that_is_down():
             "no quorum; VIP db is down unless a or b serves it; VIP web is served by c",
             "Start a or b. If they are all switched off, run: vipctl takeover a b",
         ])  # fmt: skip
+
+
+@pytest.mark.release
+def test_vips_on_two_nodes_do_not_read_as_a_split_brain():
+    with Pair() as pair:
+        a, b = pair.form()
+        add_vips(pair, web="yes", shop="yes")
+        pair.move("web", a)
+        pair.move("shop", b)
+        pair.block("a", "b")
+        eventually(lambda: read_first_lines(a)[0], "no quorum; node b is unreachable; VIPs web and shop are served")
