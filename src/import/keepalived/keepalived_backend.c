@@ -339,9 +339,11 @@ void backend_check_report_differences(struct import *import, const struct ka_bac
     }
     report_changed_interval(import, check);
     if (check->kind != NULL && streq(check->kind, "dns")) {
+        bool has_type_a = strcasecmp(statement_get_value(check->checker, "type"), "A") == 0;
+
         NOTE_STATEMENT(import, IMPORT_WARNING, check->checker,
-                       "the check asks for the name's A record, whatever the `type`. It also passes if the "
-                       "server replies that the name does not exist, which fails keepalived's check");
+                       "unlike keepalived's, the check passes if the name does not exist%s",
+                       has_type_a ? "" : ". It always asks for the name's A record");
         return;
     }
     const struct ka_statement *url = statement_find(check->checker, "url", NULL);
