@@ -277,6 +277,7 @@ enum flow_flag
     FLOW_SYN_REPEATED = 0x1000,
     FLOW_SYN_ACKED = 0x2000,     /* The backend's SYN-ACK has passed this host. */
     FLOW_CLIENT_EXISTS = 0x4000, /* The client has replied to inject_client_challenge(). */
+    FLOW_HANDSHAKE_FLAGS = FLOW_BEGAN_WITH_SYN | FLOW_SYN_REPEATED | FLOW_SYN_ACKED | FLOW_CLIENT_EXISTS,
     /* This bit is only in `flags`. The flow got a backend that accepted no new clients (sticky.bpf.h). */
     FLOW_BEGAN_IN_DRAIN = 0x8000,
 };

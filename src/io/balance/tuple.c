@@ -80,7 +80,7 @@ void make_flow_sync_record(const struct tuple *key, const struct flow_value *val
         .dnat = value->kind == FLOW_DNAT,
         .ended = flags & (FLOW_RESET | FLOW_MUST_RESET) || (flags & closing_fins) == closing_fins,
         .began_in_drain = value->flags & FLOW_BEGAN_IN_DRAIN,
-        .begins = (flags & ~(uint32_t)FLOW_BEGAN_IN_DRAIN) == 0,
+        .begins = (flags & ~(uint32_t)(FLOW_BEGAN_IN_DRAIN | FLOW_HANDSHAKE_FLAGS)) == 0,
         .backend = value->backend,
     };
 }
