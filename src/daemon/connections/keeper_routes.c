@@ -13,7 +13,8 @@ void keeper_update_fence_entry(struct keeper *keeper, int slot)
     struct fence *fence = packet_fence_get_ebpf(keeper->deps.fence);
     struct kept_vip *kept = &keeper->vips[slot];
     struct fence_kept_vip wanted = {.grace_end_ns = kept->grace_end_ms * MS,
-                                    .has_route = kept->route != ROUTE_ABSENT && kept->state != STATE_HOLDING};
+                                    .has_route = kept->route != ROUTE_ABSENT && kept->state != STATE_HOLDING,
+                                    .ifindex = (unsigned)kept->bypass_ifindex};
     bool has_connections = kept->state != STATE_IDLE && kept_entries_include_vip(keeper->entries, slot);
 
     if (wanted.grace_end_ns == 0 && !wanted.has_route && !has_connections) {
@@ -29,7 +30,8 @@ void keeper_update_fence_entry(struct keeper *keeper, int slot)
         (void)link_address_beside(link, &kept->addr, &wanted.own);
     }
     if (kept->is_in_fence && kept->in_fence.grace_end_ns == wanted.grace_end_ns &&
-        kept->in_fence.has_route == wanted.has_route && addr_equal(&kept->in_fence.own, &wanted.own)) {
+        kept->in_fence.has_route == wanted.has_route && kept->in_fence.ifindex == wanted.ifindex &&
+        addr_equal(&kept->in_fence.own, &wanted.own)) {
         return;
     }
     int err = fence_set_kept_vip(fence, &kept->addr, &wanted);

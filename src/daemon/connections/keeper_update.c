@@ -205,6 +205,7 @@ void keeper_poll(struct keeper *keeper)
     if (!keeper->has_stateless_vips && keeper->vips_end == 0) {
         keeper->has_started = true;
         keeper->count.is_incomplete = false;
+        nat_exemptions_poll(keeper->exemptions);
         return;
     }
     begin_grace_for_second_holder(keeper);

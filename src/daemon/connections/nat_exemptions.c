@@ -140,6 +140,7 @@ struct nat_exemptions *nat_exemptions_new(const struct context *context, void (*
     exemptions->context = context;
     exemptions->on_done = on_done;
     exemptions->ud = ud;
+    exemptions->has_changed = true; /* The first job deletes what a killed daemon has left. */
     exemptions->job.job =
         (struct job){.work = run_job, .data = &exemptions->job, .done = finish_job, .ud = exemptions};
     return exemptions;

@@ -11,6 +11,7 @@
 #include "io/balance/balance.h"
 #include "io/fence/fence.h"
 #include "io/fence/nft_input.h"
+#include "io/fence/nft_nat_exemption.h"
 #include "io/fence/nft_tables.h"
 #include "io/fence/tcx.h"
 #include "io/net/gateway.h"
@@ -74,6 +75,7 @@ static bool clean_fences(void)
         is_clean = false;
     }
     nft_input_delete_leftover();
+    nft_nat_exemption_delete_spare();
     return is_clean;
 }
 

@@ -635,7 +635,7 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
     }
     bool has_lease = leased();
     if (kept_is_in_use()) {
-        int action = direction == IN ? kept_filter_incoming(skb, has_lease) : kept_filter_outgoing(skb);
+        int action = direction == IN ? kept_filter_incoming(skb, has_lease) : kept_filter_outgoing(skb, has_lease);
         if (action != KEPT_NOT_HANDLED) {
             return action;
         }

@@ -312,16 +312,54 @@ static __always_inline int kept_forward_frame(struct __sk_buff *skb, struct kept
     return (int)bpf_redirect(entry->connection.ifindex, 0);
 }
 
+/* Returns whether the packet's source is a VIP to which this host has a local route. */
+static __always_inline bool kept_is_from_routed_vip(struct kept_work *work)
+{
+    work->key.vip[0] = work->source[0];
+    work->key.vip[1] = work->source[1];
+    const struct fence_kept *entry = kept_lookup_vip(work);
+
+    return entry && entry->vip.has_route;
+}
+
+/* Returns whether the frame has arrived on the VIP's interface, or on a port of that bridge. */
+static __always_inline bool kept_is_on_link_of_vip(struct __sk_buff *skb, struct kept_work *work,
+                                                   const struct fence_kept *entry)
+{
+    work->ifindex = skb->ifindex;
+    const struct fence_link *port = bpf_map_lookup_elem(&interfaces, &work->ifindex);
+
+    return work->ifindex == entry->vip.ifindex || (port && port->bridge == entry->vip.ifindex);
+}
+
+/* The local route outlives a killed daemon, so a keeper without a lease accepts nothing for the VIP. Once the
+ * daemon is gone, it passes the packets that the bypass route sends to the holder, as those of containers. */
+static __always_inline int kept_filter_without_lease(struct __sk_buff *skb, struct kept_work *work)
+{
+    const struct fence_kept *entry = kept_lookup_vip(work);
+
+    if (!entry || !entry->vip.has_route || skb->pkt_type != PACKET_HOST) {
+        return KEPT_NOT_HANDLED;
+    }
+    if (is_before_deadline(FENCE_LEASE_DAEMON_END) || kept_is_on_link_of_vip(skb, work, entry)) {
+        return drop(FENCE_DROP_IP_IN);
+    }
+    return KEPT_NOT_HANDLED;
+}
+
 /* Returns the tc action for an incoming frame, or KEPT_NOT_HANDLED. */
 static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_lease)
 {
     struct kept_work work = {0};
 
-    if (skb->vlan_present && (skb->vlan_tci & VLAN_ID_MASK)) {
-        return KEPT_NOT_HANDLED; /* The frame is seen again on the VLAN's interface. */
-    }
     if (!kept_read_ip(skb, &work, ETH_HLEN)) {
         return KEPT_NOT_HANDLED;
+    }
+    if (!has_lease && kept_is_from_routed_vip(&work)) {
+        mark_as_others(skb);
+    }
+    if (skb->vlan_present && (skb->vlan_tci & VLAN_ID_MASK)) {
+        return KEPT_NOT_HANDLED; /* The frame is seen again on the VLAN's interface. */
     }
     if (skb->pkt_type == PACKET_OTHERHOST) {
         kept_record_reply_port(skb, &work);
@@ -329,11 +367,7 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
     work.key.vip[0] = work.destination[0];
     work.key.vip[1] = work.destination[1];
     if (!has_lease) {
-        const struct fence_kept *vip = kept_lookup_vip(&work);
-        if (vip && vip->vip.has_route && skb->pkt_type == PACKET_HOST) {
-            return drop(FENCE_DROP_IP_IN);
-        }
-        return KEPT_NOT_HANDLED;
+        return kept_filter_without_lease(skb, &work);
     }
     if (!kept_read_connection(skb, &work)) {
         return KEPT_NOT_HANDLED;
@@ -400,16 +434,22 @@ static __always_inline void kept_record_reset(struct __sk_buff *skb, struct kept
 }
 
 /* Returns the tc action for an outgoing frame, or KEPT_NOT_HANDLED. */
-static __always_inline int kept_filter_outgoing(struct __sk_buff *skb)
+static __always_inline int kept_filter_outgoing(struct __sk_buff *skb, bool has_lease)
 {
     struct kept_work work = {0};
 
     if (skb->protocol == bpf_htons(ETH_P_ARP)) {
         return kept_filter_outgoing_arp(skb, &work);
     }
+    if (!kept_read_ip(skb, &work, ETH_HLEN)) {
+        return KEPT_NOT_HANDLED;
+    }
+    /* Without a lease, a keeper passes on the holder's packets, but sends none of its own from the VIP. */
+    if (!has_lease && skb->tc_index != OTHERS_MARK && kept_is_from_routed_vip(&work)) {
+        return drop(FENCE_DROP_IP_OUT);
+    }
     /* Only the reply to a segment of an unknown connection is a RST without ACK. */
-    if (!kept_read_ip(skb, &work, ETH_HLEN) || work.protocol != IPPROTO_TCP ||
-        !kept_has_only_flag(skb, &work, TCP_RST)) {
+    if (work.protocol != IPPROTO_TCP || !kept_has_only_flag(skb, &work, TCP_RST)) {
         return KEPT_NOT_HANDLED;
     }
     work.key.vip[0] = work.source[0];

@@ -61,8 +61,10 @@ static void delete_entry(struct fence *fence, const struct fence_kept_key *key)
 int fence_set_kept_vip(struct fence *fence, const struct addr *vip, const struct fence_kept_vip *state)
 {
     const struct fence_kept_key key = make_key(vip, FENCE_KEPT_VIP_BITS);
-    struct fence_kept entry = {.kind = FENCE_KEPT_VIP,
-                               .vip = {.grace_end_ns = state->grace_end_ns, .has_route = state->has_route}};
+    struct fence_kept entry = {
+        .kind = FENCE_KEPT_VIP,
+        .vip = {.grace_end_ns = state->grace_end_ns, .has_route = state->has_route, .ifindex = state->ifindex},
+    };
 
     if (state->own.family == 4) {
         memcpy(&entry.vip.own_ipv4, state->own.bytes, addr_size(&state->own));

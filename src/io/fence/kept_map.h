@@ -49,6 +49,7 @@ struct fence_kept
         {
             __u64 grace_end_ns;  /* CLOCK_BOOTTIME */
             __u64 has_route;     /* This host has a local route to the VIP instead of its address. */
+            __u64 ifindex;       /* the interface of its bypass route */
             __u64 own_ipv4;      /* in the first four bytes */
             __u64 last_fragment; /* The programs store the ports and a digest of the last first fragment. */
         } vip;

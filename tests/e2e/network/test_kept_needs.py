@@ -532,6 +532,38 @@ def test_a_port_that_is_published_on_every_address_does_not_capture_the_keepers_
 
 
 @pytest.mark.release
+@pytest.mark.parametrize("end", ["start", "clean"])
+def test_the_programs_and_containers_of_a_killed_keeper_reach_the_holder(site, end):
+    a, b, _ = site.cluster
+    on_a, on_b = (publish_on_every_address(site, node) for node in (a, b))
+    job = add_host_behind(site.cluster, a.netns, "job", 18)
+    load_rules(a, "postrouting", "iifname job masquerade")
+    site.add_vips()
+    kept = site.connect(on_a, [VIP4], port=FORWARDED_PORT) + site.connect(a)
+    site.move(b)
+    site.wait_until_kept(a, len(kept))
+    a.kill()
+    wait_until(lambda: has_logged(site.cluster.leader(b), "clear", "node=a"), "the lease of a has expired")
+
+    for netns in (job, a.netns):
+        exchange(site.connect(b, netns=netns) + site.connect(on_b, [VIP4], port=FORWARDED_PORT, netns=netns))
+    close(site.connect(on_a, [a.ip4], port=FORWARDED_PORT, netns=job))
+
+    # Even without its bypass, the host serves the VIP to nobody.
+    a.exec("ip", "route", "flush", "table", "all", "proto", "119")
+    for port in (PORT, FORWARDED_PORT):
+        with pytest.raises(TimeoutError):
+            kernel.inside(job, lambda port=port: socket.create_connection((VIP4, port), 1))
+
+    if end == "clean":
+        a.exec(a.vipd, "--clean")
+    else:
+        b.vipctl("vip", "del", *VIPS)
+        a.start()
+    wait_until(lambda: "vipd_kept" not in a.exec("nft", "list", "tables").stdout, "the spare table is gone")
+
+
+@pytest.mark.release
 def test_an_ipv6_vip_returns_to_its_keeper_at_once(site):
     """The daemon waits up to two seconds for the local route of a new IPv6 address, and the bypass hides that route."""
     a, b, _ = site.cluster
