@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "table/early_move.h"
+#include "table/history.h"
 #include "table/lookup.h"
 #include "table/route.h"
 #include "table/stateless.h"
@@ -159,6 +160,12 @@ const char *keeping_describe_limit(enum keeping_limit limit)
         return "routes or rules leave the node with the VIP";
     case KEEPING_GROUP_TAKES_ROUTES:
         return "routes or rules leave the node with another VIP of the group";
+    case KEEPING_CHECK_FAILS:
+        return "a required check fails";
+    case KEEPING_INTERFACE_DOWN:
+        return "a tracked interface is down";
+    case KEEPING_LOST_ROUTES:
+        return "routes or rules have left the node with another VIP in the last 30 seconds";
     }
     return NULL;
 }
@@ -187,24 +194,68 @@ static bool fails_required_check(const struct table *table, int node, const stru
     return false;
 }
 
-const char *keeping_find_obstacle(const struct table *table, const struct keeping_survey *survey,
-                                  const struct vip *vip)
+static enum keeping_limit find_limit_of_health(const struct table *table, int node, const struct vip *vip)
 {
     char dev[DEV_SIZE];
 
+    /* A server that has only stopped listening may be finishing its requests, although it fails its check. */
+    bool has_left_early = vip->prev == node && early_move_was_last(vip);
+    if (!has_left_early && fails_required_check(table, node, vip)) {
+        return KEEPING_CHECK_FAILS;
+    }
+    if (track_find_down_interface(table, vip, node, true, dev)) {
+        return KEEPING_INTERFACE_DOWN;
+    }
+    return KEEPING_POSSIBLE;
+}
+
+uint64_t keeping_find_nodes_with_lost_routes(const struct table *table, int64_t now_ms)
+{
+    struct history_iterator walk;
+    struct history_event event;
+    uint64_t nodes = 0;
+
+    history_seek_event(&walk, table, history_get_next_event_number(table));
+    while (history_read_previous_event(&walk, &event)) {
+        const struct history *entry = history_get_entry(table, event.entry);
+
+        if (entry->at_ms <= now_ms - KEEPING_LOST_ROUTES_MS) {
+            break;
+        }
+        if (entry->kind != HISTORY_MOVE || event.from == SLOT_NONE || has_bit(nodes, event.from)) {
+            continue;
+        }
+        int slot = table_vip_by_name(table, event.subject);
+        if (slot != SLOT_NONE && keeping_vip_takes_routes(table, event.from, &table->vips[slot])) {
+            nodes |= UINT64_C(1) << event.from;
+        }
+    }
+    return nodes;
+}
+
+enum keeping_limit keeping_find_temporary_limit(const struct table *table, uint64_t nodes_with_lost_routes,
+                                                int node, const struct vip *vip)
+{
+    enum keeping_limit limit = find_limit_of_health(table, node, vip);
+
+    if (limit != KEEPING_POSSIBLE) {
+        return limit;
+    }
+    return has_bit(nodes_with_lost_routes, node) ? KEEPING_LOST_ROUTES : KEEPING_POSSIBLE;
+}
+
+const char *keeping_find_obstacle(const struct table *table, const struct keeping_survey *survey,
+                                  const struct vip *vip)
+{
     if (!keeping_suits_vip(table, vip)) {
         return "the VIP's settings have changed";
     }
     if (vip->prev == survey->node && keeping_has_moved_for_fault(table, vip)) {
         return "the VIP has moved because of a fault";
     }
-    /* A server that has only stopped listening may be finishing its requests, although it fails its check. */
-    bool has_left_early = vip->prev == survey->node && early_move_was_last(vip);
-    if (!has_left_early && fails_required_check(table, survey->node, vip)) {
-        return "a required check fails";
-    }
-    if (track_find_down_interface(table, vip, survey->node, true, dev)) {
-        return "a tracked interface is down";
+    enum keeping_limit limit = find_limit_of_health(table, survey->node, vip);
+    if (limit != KEEPING_POSSIBLE) {
+        return keeping_describe_limit(limit);
     }
     return keeping_describe_limit(keeping_find_limit(table, survey, vip));
 }

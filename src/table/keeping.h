@@ -6,6 +6,9 @@
 
 #include "table/table.h"
 
+/* A server may still wait on a route that its node has lost this recently. */
+#define KEEPING_LOST_ROUTES_MS 30000
+
 /* Why a node cannot keep any connection of a stateless VIP, however the VIP moves. */
 enum keeping_limit
 {
@@ -18,8 +21,12 @@ enum keeping_limit
     KEEPING_NO_OWN_ADDRESS,
     KEEPING_TAKES_ROUTES,
     KEEPING_GROUP_TAKES_ROUTES,
+    /* The following limits pass without a change of the configuration. */
+    KEEPING_CHECK_FAILS,
+    KEEPING_INTERFACE_DOWN,
+    KEEPING_LOST_ROUTES,
 };
-#define KEEPING_LIMITS_N (KEEPING_GROUP_TAKES_ROUTES + 1)
+#define KEEPING_LIMITS_N (KEEPING_LOST_ROUTES + 1)
 
 /* What the groups of the table mean for one node. Finding that out visits every VIP. */
 struct keeping_survey
@@ -37,9 +44,18 @@ bool keeping_vip_takes_routes(const struct table *table, int node, const struct 
 /* Surveys the groups for a node. The result is valid until the table changes. */
 void keeping_survey_groups(const struct table *table, int node, struct keeping_survey *ret);
 
-/* Returns what prevents the surveyed node from keeping the connections of a stateless VIP. */
+/* Returns what in the configuration prevents the surveyed node from keeping a stateless VIP's connections. */
 enum keeping_limit keeping_find_limit(const struct table *table, const struct keeping_survey *survey,
                                       const struct vip *vip);
+
+/* Returns the set of nodes from which, by the history, a VIP has lately taken routes. `now_ms` is Unix time.
+ * The history does not tell the routes of a VIP that has been deleted or changed since. */
+uint64_t keeping_find_nodes_with_lost_routes(const struct table *table, int64_t now_ms);
+
+/* Returns what prevents a node from keeping the VIP's connections for the time being. The second argument is
+ * the result of keeping_find_nodes_with_lost_routes(). */
+enum keeping_limit keeping_find_temporary_limit(const struct table *table, uint64_t nodes_with_lost_routes,
+                                                int node, const struct vip *vip);
 
 /* Returns a clause that can follow "because", or NULL for KEEPING_POSSIBLE. */
 const char *keeping_describe_limit(enum keeping_limit limit);

@@ -23,6 +23,18 @@ static bool is_concerned(const struct table *table, const struct vip *vip)
     return stateless_applies_to_vip(table, vip) && vip->settings.enabled;
 }
 
+/* Returns what would prevent the surveyed node from keeping the VIP's connections if it moved now. */
+static enum keeping_limit predict_limit(const struct table *table, const struct keeping_survey *survey,
+                                        uint64_t nodes_with_lost_routes, const struct vip *vip)
+{
+    enum keeping_limit limit = keeping_find_limit(table, survey, vip);
+
+    if (limit != KEEPING_POSSIBLE) {
+        return limit;
+    }
+    return keeping_find_temporary_limit(table, nodes_with_lost_routes, survey->node, vip);
+}
+
 void api_put_vip_keeping(const struct api_call *call, const struct vip *vip, struct value *row)
 {
     struct keeping_survey survey;
@@ -31,7 +43,8 @@ void api_put_vip_keeping(const struct api_call *call, const struct vip *vip, str
         return;
     }
     keeping_survey_groups(call->table, vip->owner, &survey);
-    const char *why = keeping_describe_limit(keeping_find_limit(call->table, &survey, vip));
+    uint64_t lost_routes = keeping_find_nodes_with_lost_routes(call->table, call->view->wall_ms);
+    const char *why = keeping_describe_limit(predict_limit(call->table, &survey, lost_routes, vip));
     value_put_bool(call->arena, row, "keeps_connections", why == NULL);
     if (why != NULL) {
         value_put_string(call->arena, row, "keeps_connections_why", why);
@@ -100,12 +113,13 @@ void api_diagnose_keeping(const struct api_call *call)
         return;
     }
     keeping_survey_groups(table, self, &survey);
+    uint64_t lost_routes = keeping_find_nodes_with_lost_routes(table, call->view->wall_ms);
     FOR_VIPS(slot, vip, table) {
         if (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, self)) {
             continue;
         }
         if (is_concerned(table, vip)) {
-            record_vip(call, &by_limit[keeping_find_limit(table, &survey, vip)], vip);
+            record_vip(call, &by_limit[predict_limit(table, &survey, lost_routes, vip)], vip);
         }
         if (vip->owner == self && keeping_vip_takes_routes(table, self, vip)) {
             record_vip(call, &taking_routes, vip);

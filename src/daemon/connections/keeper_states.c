@@ -4,8 +4,6 @@
 
 #include "daemon/connections/keeper_private.h"
 
-/* A server may still wait on a route that the node has lost this recently. */
-#define LOST_ROUTES_MS 30000
 #define ROUTE_OVERLAP_MS 500 /* An IPv6 address does not work at once, so the route stays for a moment. */
 
 /* ---------------------------------------------------------------- Which VIPs are concerned */
@@ -47,7 +45,7 @@ void keeper_survey_table(struct keeper *keeper)
         bool is_owned = context_owns_vip(context, vip);
         bool has_left = !is_owned && bitset_test(keeper->is_owned, slot);
         if (has_left && keeping_vip_takes_routes(context->table, self, vip)) {
-            keeper->lost_routes_until_ms = daemon_now_ms() + LOST_ROUTES_MS;
+            keeper->lost_routes_until_ms = daemon_now_ms() + KEEPING_LOST_ROUTES_MS;
         }
         bitset_assign(keeper->is_owned, slot, is_owned);
     }

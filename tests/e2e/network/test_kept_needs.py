@@ -268,13 +268,44 @@ def test_a_vip_that_takes_its_routes_along_keeps_nothing_and_says_so(site, confi
     expect_reset(pairs)
 
 
+def add_gateway(site):
+    site.cluster.add_vip(f"{LAN_GATEWAY4}/16", "--route", f"{FAR4} via {ROUTER4}")
+    site.cluster.move(LAN_GATEWAY4, site.cluster["a"])
+
+
+def lose_routes(site):
+    """The gateway moves twice, so only the history says that it has been on a."""
+    add_gateway(site)
+    for name in "bc":
+        site.cluster.move(LAN_GATEWAY4, site.cluster[name])
+
+
+def fail_check_everywhere(site):
+    a, b, c = site.cluster
+    listeners = site.require_check()
+    for node in (c, b, a):
+        listeners[node].close()
+        wait_until(lambda node=node: node.name in a.vipctl("check", "show", "server")["failing"], f"{node.name} fails the check")
+
+
+@pytest.mark.release
+@pytest.mark.parametrize(("prepare", "reason"), [(lose_routes, "with another VIP"), (fail_check_everywhere, "a required check fails")])
+def test_a_temporary_reason_to_keep_nothing_is_shown_before_the_move(site, prepare, reason):
+    a = site.cluster["a"]
+    site.add_vips()
+    prepare(site)
+    for node in site.cluster:
+        shown = node.vipctl("vip", "show", VIP4)
+        assert shown["owner"] == "a" and not shown["keeps_connections"] and reason in shown["keeps_connections_why"]
+    assert reason in str(list_findings(a, "keeping-unsupported", "doctor"))
+    assert "outlive a move" not in a.vipctl_raw("doctor").stdout
+
+
 @pytest.mark.release
 def test_the_log_says_that_another_vip_has_taken_routes_away(site):
     a, b, _ = site.cluster
     site.add_vips()
-    site.cluster.add_vip(f"{LAN_GATEWAY4}/16", "--route", f"{FAR4} via {ROUTER4}")
-    site.cluster.move(LAN_GATEWAY4, a)
-    site.cluster.move(LAN_GATEWAY4, b)
+    lose_routes(site)
     pairs = site.connect(a)
     site.move(b)
     expect_reset(pairs)

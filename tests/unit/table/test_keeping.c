@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "table/keeping.h"
+#include "table/lookup.h"
 #include "table/vip_texts.h"
 
 #define NODE 0
@@ -110,6 +111,35 @@ static void test_whatever_leaves_with_the_vip_or_its_group_is_a_limit(void **sta
     }
 }
 
+static void record_departure(struct table *table, const struct vip *vip, int64_t at_ms)
+{
+    struct history *entry = &table->history[table->n_history++];
+
+    *entry = (struct history){.number = table->n_events++, .at_ms = at_ms, .kind = HISTORY_MOVE, .from = NODE};
+    TEXT_COPY(entry->subject, vip->name);
+}
+
+static void test_a_loss_of_routes_counts_for_30_seconds(void **state)
+{
+    const int64_t moved_ms = 1000000;
+    struct table *table = create_table();
+    struct vip *vip = add_vip(table, &(struct vip_text){.address = "10.0.0.50/24"});
+    struct vip *gateway = add_vip(table, &(struct vip_text){.address = "2001:db8::51/64"});
+
+    TEXT_COPY(vip->name, "web");
+    TEXT_COPY(gateway->name, "gateway");
+    lookup_add_name(table, 0);
+    lookup_add_name(table, 1);
+    record_departure(table, vip, moved_ms);
+    assert_int_equal(keeping_find_nodes_with_lost_routes(table, moved_ms), 0);
+
+    record_departure(table, gateway, moved_ms);
+    uint64_t nodes = keeping_find_nodes_with_lost_routes(table, moved_ms + KEEPING_LOST_ROUTES_MS - 1);
+    assert_int_equal(keeping_find_temporary_limit(table, nodes, NODE, vip), KEEPING_LOST_ROUTES);
+    assert_int_equal(keeping_find_nodes_with_lost_routes(table, moved_ms + KEEPING_LOST_ROUTES_MS), 0);
+    free(table);
+}
+
 static void test_only_a_weighted_check_moves_a_vip_for_health_without_a_fault(void **state)
 {
     enum
@@ -148,6 +178,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_whatever_leaves_with_the_vip_or_its_group_is_a_limit),
+        cmocka_unit_test(test_a_loss_of_routes_counts_for_30_seconds),
         cmocka_unit_test(test_only_a_weighted_check_moves_a_vip_for_health_without_a_fault),
     };
 
