@@ -10,7 +10,7 @@ uint64_t keep_choose_grace_ms(const struct arrival_facts *facts)
     if (!facts->is_owner) {
         return KEEP_GRACE_MS;
     }
-    if (facts->has_moved_for_fault) {
+    if (facts->has_moved_for_fault || facts->has_temporary_limit) {
         return 0;
     }
     return facts->was_owner_running ? KEEP_PLANNED_GRACE_MS : KEEP_GRACE_MS;

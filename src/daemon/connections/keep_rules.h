@@ -21,6 +21,7 @@ struct arrival_facts
     bool has_moved_for_fault; /* See keeping_has_moved_for_fault(). */
     bool was_owner_running;   /* The former owner has released the VIP itself. */
     bool has_limit;           /* This node could not keep the connections, so the others hardly can. */
+    bool has_temporary_limit; /* The former owner has one; see keeping_find_temporary_limit(). */
 };
 
 /* Returns for how long the new holder withholds its resets for unknown connections. */

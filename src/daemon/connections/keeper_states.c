@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "daemon/connections/keeper_private.h"
+#include "table/history.h"
 
 #define ROUTE_OVERLAP_MS 500 /* An IPv6 address does not work at once, so the route stays for a moment. */
 
@@ -139,6 +140,22 @@ void keeper_extend_grace(struct keeper *keeper, int slot, uint64_t duration_ms)
     keeper_schedule_update(keeper);
 }
 
+/* Many VIPs may arrive at once, so the history is read only once for them. */
+static bool has_former_owner_temporary_limit(struct keeper *keeper, const struct vip *vip)
+{
+    const struct table *table = keeper->context->table;
+
+    if (vip->prev == SLOT_NONE) {
+        return false;
+    }
+    if (keeper->history_length != history_get_next_event_number(table)) {
+        keeper->history_length = history_get_next_event_number(table);
+        keeper->nodes_with_lost_routes = keeping_find_nodes_with_lost_routes(table, daemon_wall_ms());
+    }
+    return keeping_find_temporary_limit(table, keeper->nodes_with_lost_routes, vip->prev, vip) !=
+           KEEPING_POSSIBLE;
+}
+
 void keeper_prepare_vip(struct keeper *keeper, int slot)
 {
     const struct vip *vip = &keeper->context->table->vips[slot];
@@ -161,6 +178,7 @@ void keeper_prepare_vip(struct keeper *keeper, int slot)
         .has_moved_for_fault = keeping_has_moved_for_fault(keeper->context->table, vip),
         .was_owner_running = reason_is_planned(vip->reason) || vip->reason == REASON_HEALTH,
         .has_limit = keeper_has_limit(keeper, slot),
+        .has_temporary_limit = has_former_owner_temporary_limit(keeper, vip),
     };
     uint64_t grace_ms = keep_choose_grace_ms(&facts);
     if (grace_ms > 0) {

@@ -302,6 +302,24 @@ def test_a_temporary_reason_to_keep_nothing_is_shown_before_the_move(site, prepa
 
 
 @pytest.mark.release
+@pytest.mark.parametrize("prepare", [lose_routes, fail_check_everywhere])
+def test_a_move_that_keeps_nothing_for_a_temporary_reason_has_no_grace(site, prepare):
+    a, b, _ = site.cluster
+    container = publish_container(site, a)
+    site.add_vips()
+    prepare(site)
+    pairs = site.connect(container, [VIP4], port=FORWARDED_PORT)
+    exchange(pairs)
+    a.vipctl("vip", "move", VIP4, "--to", "b", "--force")
+    wait_until(lambda: b.has(VIP4) and b.mac() in run("ip", "-n", site.cluster.client, "neigh", "show", VIP4).stdout, "the client sends to b")
+    began_at = time.monotonic()
+    with pytest.raises(ConnectionError):
+        pairs[0][0].send(b"q")
+        pairs[0][0].recv(1)
+    assert time.monotonic() - began_at < 1
+
+
+@pytest.mark.release
 def test_the_log_says_that_another_vip_has_taken_routes_away(site):
     a, b, _ = site.cluster
     site.add_vips()

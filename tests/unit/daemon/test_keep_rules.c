@@ -25,6 +25,8 @@ static void test_grace_depends_on_how_soon_the_former_owner_can_report(void **st
         {"no quorum, after a fault", {.has_moved_for_fault = true}, KEEP_GRACE_MS},
         {"a VIP that takes its routes along", {.is_owner = true, .has_limit = true}, 0},
         {"the same without a quorum", {.has_limit = true}, 0},
+        {"a former owner that has lost routes", {.is_owner = true, .has_temporary_limit = true}, 0},
+        {"no quorum, after such a move", {.has_temporary_limit = true}, KEEP_GRACE_MS},
     };
 
     FOR_ALL(row, CASES) {
