@@ -47,6 +47,7 @@ void keeper_survey_table(struct keeper *keeper)
         bool has_left = !is_owned && bitset_test(keeper->is_owned, slot);
         if (has_left && keeping_vip_takes_routes(context->table, self, vip)) {
             keeper->lost_routes_until_ms = daemon_now_ms() + KEEPING_LOST_ROUTES_MS;
+            socket_table_retain_closed(keeper->deps.sockets, keeper->lost_routes_until_ms);
         }
         bitset_assign(keeper->is_owned, slot, is_owned);
     }

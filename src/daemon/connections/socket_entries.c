@@ -10,8 +10,22 @@
  * clients, and the VIP may have no next owner yet.
  */
 #define LEFT_VIP_KEEP_MS 120000
+/* Closed connections of a VIP that is still here must leave room for open ones. */
+#define RETAINING_END_MAX (CONNECTIONS_MAX / 2)
 
-/* Returns whether an entry that the scan has not found must stay, because its VIP has left only recently. */
+/* Returns whether that time is still to come. If so, a scan is due then. */
+static bool await_expiry(struct socket_table *table, uint64_t expiry_ms, uint64_t now_ms)
+{
+    if (now_ms >= expiry_ms) {
+        return false;
+    }
+    if (table->next_expiry_ms == 0 || expiry_ms < table->next_expiry_ms) {
+        table->next_expiry_ms = expiry_ms;
+    }
+    return true;
+}
+
+/* Returns whether an entry that the scan has not found must stay, because its client may have got no reset. */
 static bool must_keep_entry(struct socket_table *table, const struct local_socket *entry, uint64_t now_ms)
 {
     const struct vip *vip = &table->context->table->vips[entry->vip];
@@ -20,21 +34,16 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     if (has_departed(table->tracking[entry->vip]) && !entry->is_abandoned) {
         return false; /* The connection has ended in the ordinary way. */
     }
-    if (!vip_is_there(vip) || !addr_equal(&vip->address.addr, &entry->connection.local.addr) ||
-        context_owns_vip(table->context, vip)) {
+    if (!vip_is_there(vip) || !addr_equal(&vip->address.addr, &entry->connection.local.addr)) {
         return false;
+    }
+    if (context_owns_vip(table->context, vip)) {
+        return table->end <= RETAINING_END_MAX && await_expiry(table, table->retain_until_ms, now_ms);
     }
     if (*left_ms == 0) {
         *left_ms = now_ms;
     }
-    uint64_t expiry_ms = *left_ms + LEFT_VIP_KEEP_MS;
-    if (now_ms >= expiry_ms) {
-        return false;
-    }
-    if (table->next_expiry_ms == 0 || expiry_ms < table->next_expiry_ms) {
-        table->next_expiry_ms = expiry_ms;
-    }
-    return true;
+    return await_expiry(table, *left_ms + LEFT_VIP_KEEP_MS, now_ms);
 }
 
 /* Returns whether this node serves an open connection even without its VIP. */

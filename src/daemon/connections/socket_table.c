@@ -212,6 +212,11 @@ void socket_table_add_port_forwards(struct socket_table *table, int slot)
     }
 }
 
+void socket_table_retain_closed(struct socket_table *table, uint64_t until_ms)
+{
+    table->retain_until_ms = until_ms;
+}
+
 bool socket_table_owes_scan(const struct socket_table *table)
 {
     return table->is_scan_urgent || (job_is_pending(&table->scan.job) && table->scan.n_unkept_addrs > 0);

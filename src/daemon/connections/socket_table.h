@@ -62,6 +62,10 @@ bool socket_table_is_source(const struct socket_table *table, int slot);
  * kept. They have no socket to reset, so their clients depend on the holder's tickle ACKs. */
 void socket_table_add_port_forwards(struct socket_table *table, int slot);
 
+/* Keeps the entries of closed connections until that time, because this host may have no route for their
+ * resets. Their clients then get tickle ACKs if the VIP moves. */
+void socket_table_retain_closed(struct socket_table *table, uint64_t until_ms);
+
 /* Returns whether a scan that another node waits for is due or running. */
 bool socket_table_owes_scan(const struct socket_table *table);
 

@@ -32,6 +32,7 @@ struct socket_table
     uint32_t n_kept[VIPS_MAX];
     uint32_t end;
     struct scan_job scan;
+    uint64_t retain_until_ms;   /* see socket_table_retain_closed() */
     uint64_t left_ms[VIPS_MAX]; /* when a scan first found that the VIP is not this node's any more, or 0 */
     struct local_socket entries[CONNECTIONS_MAX];
 };

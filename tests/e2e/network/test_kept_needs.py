@@ -16,6 +16,7 @@ import kernel
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
 from releases import RELEASE_0_8, build_vipd, upgrade_node
 from reported import has_logged, list_findings
+from service_probes import read_metric
 from test_kept_connections import (
     FORWARDED_PORT,
     HEALTH_PORT,
@@ -30,6 +31,7 @@ from test_kept_connections import (
     has_local_route,
     open_site,
 )
+from twin_traffic import RESET_AT_CLOSE
 from waits import after, stays
 
 ROUTER4, ROUTER6 = "10.77.0.250", "fd77::c"
@@ -317,6 +319,30 @@ def test_a_move_that_keeps_nothing_for_a_temporary_reason_has_no_grace(site, pre
         pairs[0][0].send(b"q")
         pairs[0][0].recv(1)
     assert time.monotonic() - began_at < 1
+
+
+@pytest.mark.release
+def test_a_client_whose_reset_had_no_route_is_reset_when_the_vip_follows_the_gateway(site):
+    a, b, _ = site.cluster
+    far = add_far_client(site.cluster)
+    site.add_vips()
+    add_gateway(site)
+
+    def connect_and_wait_for_scan(netns):
+        n_learned = read_metric(b, "vipd_connections_learned_total")
+        pairs = site.connect(a, [VIP4], netns=netns)
+        wait_until(lambda: read_metric(b, "vipd_connections_learned_total") > n_learned, "b knows the connection", every=0.1)
+        return pairs
+
+    pairs = connect_and_wait_for_scan(far)
+    site.cluster.move(LAN_GATEWAY4, b)
+    wait_until(lambda: not a.exec("ip", "route", "show", FAR4).stdout, "a has lost the route")
+    pairs[0][1].setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET_AT_CLOSE)
+    pairs[0][1].close()
+    for _ in range(2):  # The first update may be that of the closed connection.
+        connect_and_wait_for_scan(site.cluster.client)
+    site.move(b)
+    expect_reset(pairs)
 
 
 @pytest.mark.release
