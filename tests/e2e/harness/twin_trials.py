@@ -8,6 +8,7 @@ import pytest
 
 from cluster import PATIENCE_S, wait_for_ipv6_addresses, wait_until
 from drawn_networks import FAMILIES
+from service_probes import read_metric
 from site_plans import FORWARDED_SERVICES
 from twin_sites import LANES
 from twin_traffic import Kind, list_kinds
@@ -110,6 +111,20 @@ class Trial:
         self.wait_for_none(lambda twins: self.get_fate(twins.stateless) != Fate.LIVES, PATIENCE_S, "before the move")
         if self.site.plan.has_conntrackd:
             self.wait_for_conntrackd()
+        if self.site.plan.gateway == "before" and "listening" in self.site.plan.styles:
+            self.wait_for_socket_table()
+
+    def wait_for_socket_table(self):
+        """A proxy's reset may have no route once the gateway has left. Its client then needs a tickle ACK, so a scan must have seen it."""
+
+        def count_learned():
+            return read_metric(self.site["b"], "vipd_connections_learned_total")
+
+        for _ in range(2):  # The first update may come from a scan that has begun before the last connection.
+            n_learned = count_learned()
+            marker = self.traffic.connect(LANES[0], Kind("server", "far", 4, "idle"))
+            wait_until(lambda n_learned=n_learned: count_learned() > n_learned, "a has scanned its sockets", every=0.1)
+            self.traffic.abort(marker)
 
     def wait_for_conntrackd(self):
         a, b = self.site
