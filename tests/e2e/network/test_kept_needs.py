@@ -13,7 +13,7 @@ import pytest
 
 import control
 import kernel
-from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
+from cluster import PATIENCE_S, VIPD, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
 from releases import RELEASE_0_8, build_vipd, upgrade_node
 from reported import has_logged, list_findings
 from service_probes import read_metric
@@ -287,7 +287,7 @@ def fail_check_everywhere(site):
     listeners = site.require_check()
     for node in (c, b, a):
         listeners[node].close()
-        wait_until(lambda node=node: node.name in a.vipctl("check", "show", "server")["failing"], f"{node.name} fails the check")
+        wait_until(lambda node=node: a.vipctl("check", "show", "server")["nodes"][node.name] == "fails", f"{node.name} fails the check")
 
 
 @pytest.mark.release
@@ -312,12 +312,14 @@ def test_a_move_that_keeps_nothing_for_a_temporary_reason_has_no_grace(site, pre
     prepare(site)
     pairs = site.connect(container, [VIP4], port=FORWARDED_PORT)
     exchange(pairs)
+    a.vipctl("drain", "a", "--force")
     a.vipctl("vip", "move", VIP4, "--to", "b", "--force")
-    wait_until(lambda: b.has(VIP4) and b.mac() in run("ip", "-n", site.cluster.client, "neigh", "show", VIP4).stdout, "the client sends to b")
+    wait_until(lambda: b.mac() in run("ip", "-n", site.cluster.client, "neigh", "show", VIP4).stdout, "the client sends to b")
     began_at = time.monotonic()
+    client, _ = pairs[0]
     with pytest.raises(ConnectionError):
-        pairs[0][0].send(b"q")
-        pairs[0][0].recv(1)
+        client.send(b"q")
+        client.recv(1)
     assert time.monotonic() - began_at < 1
 
 
@@ -631,9 +633,9 @@ def test_the_programs_and_containers_of_a_killed_keeper_reach_the_holder(site, e
             kernel.inside(job, lambda port=port: socket.create_connection((VIP4, port), 1))
 
     if end == "clean":
-        a.exec(a.vipd, "--clean")
+        a.exec(VIPD, "--clean")
     else:
-        b.vipctl("vip", "del", *VIPS)
+        b.vipctl("vip", "del", *VIPS, "--force")
         a.start()
     wait_until(lambda: "vipd_kept" not in a.exec("nft", "list", "tables").stdout, "the spare table is gone")
 
