@@ -74,7 +74,7 @@ struct keeper
     uint64_t lost_routes_until_ms;
     uint64_t history_length;         /* the history's next event number as of the next member */
     uint64_t nodes_with_lost_routes; /* see keeping_find_nodes_with_lost_routes() */
-    time_ns second_holder_time; /* core_get_second_holder_time() at the last grace that it has caused */
+    time_ns second_holder_time;      /* core_get_second_holder_time() at the last grace that it has caused */
     int vips_end;
     struct kept_vip vips[VIPS_MAX];
 };

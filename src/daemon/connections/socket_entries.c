@@ -25,7 +25,8 @@ static bool await_expiry(struct socket_table *table, uint64_t expiry_ms, uint64_
     return true;
 }
 
-/* Returns whether an entry that the scan has not found must stay, because its client may have got no reset. */
+/* Returns whether an entry that the scan has not found must stay, because its client may have got no reset.
+ */
 static bool must_keep_entry(struct socket_table *table, const struct local_socket *entry, uint64_t now_ms)
 {
     const struct vip *vip = &table->context->table->vips[entry->vip];

@@ -63,7 +63,9 @@ int fence_set_kept_vip(struct fence *fence, const struct addr *vip, const struct
     const struct fence_kept_key key = make_key(vip, FENCE_KEPT_VIP_BITS);
     struct fence_kept entry = {
         .kind = FENCE_KEPT_VIP,
-        .vip = {.grace_end_ns = state->grace_end_ns, .has_route = state->has_route, .ifindex = state->ifindex},
+        .vip = {.grace_end_ns = state->grace_end_ns,
+                .has_route = state->has_route,
+                .ifindex = state->ifindex},
     };
 
     if (state->own.family == 4) {

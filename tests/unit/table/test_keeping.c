@@ -115,7 +115,8 @@ static void record_departure(struct table *table, const struct vip *vip, int64_t
 {
     struct history *entry = &table->history[table->n_history++];
 
-    *entry = (struct history){.number = table->n_events++, .at_ms = at_ms, .kind = HISTORY_MOVE, .from = NODE};
+    *entry =
+        (struct history){.number = table->n_events++, .at_ms = at_ms, .kind = HISTORY_MOVE, .from = NODE};
     TEXT_COPY(entry->subject, vip->name);
 }
 
