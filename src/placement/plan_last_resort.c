@@ -122,7 +122,7 @@ static uint64_t narrow_nodes(uint64_t nodes, uint64_t wanted)
 static void note_node_of_group(const struct plan *plan, int slot, uint64_t nodes_of_groups[GROUPS_MAX])
 {
     int group = plan->table->vips[slot].group;
-    int node = plan->scratch->target[slot];
+    int node = (int)plan->scratch->target[slot];
 
     if (group != SLOT_NONE && node >= 0) {
         nodes_of_groups[group] |= 1ull << node;

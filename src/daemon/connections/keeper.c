@@ -85,7 +85,7 @@ static bool defers_tickle(void *ud, int node, int slot, bool is_kept)
 static bool may_learn_of_connections(void *ud, int slot)
 {
     const struct keeper *keeper = ud;
-    int node = keeper->context->table->vips[slot].prev;
+    int node = (int)keeper->context->table->vips[slot].prev;
 
     if (keeper->vips[slot].grace_end_ms != 0) {
         return true;
