@@ -265,8 +265,9 @@ static void read_dns_checker(struct import *import, struct ka_backend_check *che
 {
     const struct ka_statement *name = statement_find_last(check->checker, "name");
     const char *text = name != NULL ? statement_get_word(name, 1) : DNS_NAME_DEFAULT;
+    bool is_valid = strlen(text) <= CHECK_TARGET_MAX_LEN && target_is_dns_name(text, strlen(text));
 
-    if (strlen(text) > CHECK_TARGET_MAX_LEN || !target_is_dns_name(text, strlen(text))) {
+    if (name != NULL && !is_valid) {
         NOTE_STATEMENT(import, IMPORT_LOST, name,
                        "a check cannot ask for this name, so the service uses the default check. Set `dns` "
                        "in the service's `check` to a domain name");
