@@ -27,7 +27,7 @@ PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalive
 # The outage of a power loss varies by a heartbeat interval, which is a third of it. So those that have a target get more rounds.
 POWER_LOSSES = {"power, IPv6": 1, "power": 3, "leader too": 3, "stalling host": 1, "after a stall": 2}
 CALM_POWER_LOSSES = ["power, IPv6", "power", "leader too"]  # The benchmark causes no stall before these.
-CALM_PROMISE_MAX_MS = 100  # The owner of a stateless VIP gets a longer promise only after a stall of 50 ms.
+CALM_FAILOVER_MAX_MS = 100  # vipd expects a longer failover of a stateless VIP only if it must wait for a lease.
 DISTURBANCES_MAX = 3  # stalls of the machine, each of which disturbs all clusters of a pool
 
 PARTITION = """\
@@ -137,8 +137,10 @@ class Vipd(System):
         return owner
 
     def require_calm(self, fault, owner):
-        if self.is_stateless and fault in CALM_POWER_LOSSES and read_promises_ms(self.cluster)[owner] > CALM_PROMISE_MAX_MS:
-            raise Disturbed("a stall of the machine has lengthened the owner's lease")
+        if not self.is_stateless or fault not in CALM_POWER_LOSSES:
+            return
+        if self.cluster.leader().vipctl("status")["timing"]["failover_ms"] > CALM_FAILOVER_MAX_MS:
+            raise Disturbed(f"a stall of the machine makes a failover from {owner.name} wait for its lease")
 
     def move_away(self, owner):
         self.cluster.move(self.vip, self.cluster.any(but=[owner.name]))
