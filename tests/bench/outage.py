@@ -139,7 +139,7 @@ class Vipd(System):
     def require_calm(self, fault, owner):
         if not self.is_stateless or fault not in CALM_POWER_LOSSES:
             return
-        if self.cluster.leader().vipctl("status")["timing"]["failover_ms"] > CALM_FAILOVER_MAX_MS:
+        if self.cluster.leader().vipctl("status")["failover_ms"] > CALM_FAILOVER_MAX_MS:
             raise Disturbed(f"a stall of the machine makes a failover from {owner.name} wait for its lease")
 
     def move_away(self, owner):
