@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon/reach/arp_loss.h"
+#include "daemon/reach/first_probes.h"
 #include "daemon/reach/link_check.h"
 #include "daemon/reach/neighbours.h"
 #include "daemon/reach/probes.h"
@@ -63,6 +64,7 @@ struct prober
     struct arp_loss arp_losses[NODES_MAX]; /* by the slot of the VIPs' owner */
     uint64_t arp_loss_ms;                  /* when the last suspicion of such a loss began, or 0 */
     unsigned n_paced_retries;              /* in this tick, of VIPs whose ARP seems to be lost */
+    struct first_probes first_probes;
 
     /*
      * The following fields serve to find out whether this node or the VIP's owner is at fault when an
@@ -162,6 +164,24 @@ static bool must_retry_wait(struct prober *prober, int slot)
     }
     prober->n_paced_retries++;
     return false;
+}
+
+static bool is_first_probe(const struct vip_probe_state *state)
+{
+    return !state->has_replied && state->n_timeouts == 0;
+}
+
+static bool must_first_probe_wait(const struct prober *prober, int slot)
+{
+    const struct table *table = prober->context->table;
+    const struct vip *vip = &table->vips[slot];
+
+    if (!is_first_probe(&prober->vips[slot]) || !vip_is_there(vip) || vip->owner == SLOT_NONE ||
+        vip->owner == reach_round_get_own_node_slot(prober->round)) {
+        return false;
+    }
+    return first_probes_must_wait(&prober->first_probes, table->settings.announce_rate, vip->owner,
+                                  reach_round_get_current_tick(prober->round));
 }
 
 /* ---------------------------------------------------------------- Why an address does not reply */
@@ -477,8 +497,9 @@ static bool probe_remote_vip(struct prober *prober, int slot)
     const struct table *table = prober->context->table;
     const struct vip *vip = &table->vips[slot];
     int self = reach_round_get_own_node_slot(prober->round);
+    uint64_t probers = reach_select_probers(table, slot);
 
-    if (!has_bit(reach_select_probers(table, slot), self)) {
+    if (!has_bit(probers, self)) {
         return false;
     }
     int link = reach_find_probe_interface(table, self, &vip->address.addr);
@@ -494,7 +515,12 @@ static bool probe_remote_vip(struct prober *prober, int slot)
     if (state->needs_tcp && reach_probes_start_tcp(prober->probes, &target)) {
         return true;
     }
-    if (state->is_unreachable || (!state->has_replied && state->n_timeouts == 0)) {
+    if (is_first_probe(state)) {
+        first_probes_record_probe(&prober->first_probes, table->settings.announce_rate,
+                                  (unsigned)__builtin_popcountll(probers),
+                                  reach_round_get_current_tick(prober->round));
+    }
+    if (state->is_unreachable || is_first_probe(state)) {
         /* The kernel probably has to resolve the address. */
         (void)arp_budget_charge(prober->context->arp_budget, uv_now(prober->context->loop));
     }
@@ -509,7 +535,8 @@ static bool probe_vip_if_due(struct prober *prober, int slot)
 {
     const struct vip *vip = &prober->context->table->vips[slot];
 
-    if (!reach_round_is_probe_due(prober->round, slot) || must_retry_wait(prober, slot)) {
+    if (!reach_round_is_probe_due(prober->round, slot) || must_first_probe_wait(prober, slot) ||
+        must_retry_wait(prober, slot)) {
         return false;
     }
     reach_round_schedule_probe(prober->round, slot, PROBE_INTERVAL_TICKS, false);
@@ -555,6 +582,19 @@ static void probe_routine_vips(struct prober *prober)
     }
 }
 
+static void handle_vip_move(struct prober *prober, int slot)
+{
+    const struct table *table = prober->context->table;
+    const struct vip *vip = &table->vips[slot];
+
+    prober->vips[slot] = (struct vip_probe_state){0};
+    self_check_forget_vip(prober->self_check, slot);
+    if (vip_is_there(vip) && vip->owner != SLOT_NONE && !vip->settings.bgp) {
+        first_probes_record_move(&prober->first_probes, table->settings.announce_rate, vip->owner,
+                                 reach_round_get_current_tick(prober->round));
+    }
+}
+
 static void reset_state_of_moved_vips_and_links(struct prober *prober)
 {
     const struct table *table = prober->context->table;
@@ -566,8 +606,7 @@ static void reset_state_of_moved_vips_and_links(struct prober *prober)
     link_check_select_vip_per_link(prober->link_check);
     for (int vip = 0; vip < table->vips_end; vip++) {
         if (reach_round_detect_vip_move(prober->round, vip)) {
-            prober->vips[vip] = (struct vip_probe_state){0};
-            self_check_forget_vip(prober->self_check, vip);
+            handle_vip_move(prober, vip);
         }
     }
 }

@@ -1,4 +1,6 @@
-"""Tests a cluster without `announce.rate` behind a switch that limits the ARP frames of each node."""
+"""Tests a cluster behind a switch that limits the ARP frames of each node."""
+
+import re
 
 import pytest
 
@@ -10,9 +12,14 @@ MANY_VIPS = pytest.param(50, 200, marks=pytest.mark.release)
 
 def limit_arp(cluster, frames_per_s):
     limit = f"limit rate over {frames_per_s}/second burst {frames_per_s} packets"
-    rules = [f"iifname p-{node.name} ether type arp {limit} drop" for node in cluster]
+    rules = [f"iifname p-{node.name} ether type arp {limit} counter drop" for node in cluster]
     table = "table bridge slow { chain passing { type filter hook prerouting priority 0;\n" + "\n".join(rules) + "\n}\n}\n"
     kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=table))
+
+
+def count_dropped_frames(cluster):
+    rules = kernel.inside(cluster.bridge, lambda: run("nft", "list", "table", "bridge", "slow")).stdout
+    return sum(map(int, re.findall(r"counter packets (\d+)", rules)))
 
 
 def read_owners(cluster):
@@ -57,3 +64,23 @@ def test_healthy_vips_stay_on_their_node(frames_per_s, n_vips):
         wait_until(lambda: all(row["reached"] for row in cluster["c"].rows("vip", "list")), "all VIPs are reached", every=0.5)
         assert read_owners(cluster) == owners
         assert "arp-limited" in cluster["c"].vipctl_raw("doctor", "-o", "json").stdout
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("n_nodes", [2, 3])
+def test_a_drain_with_an_announcement_rate_stays_within_the_limit(n_nodes):
+    """The old owner's kernel has to resolve each VIP to probe it, and the new owner's kernel replies."""
+    with Cluster(n_nodes, profile=CALM, separate=True) as cluster:
+        cluster.start().wait_formed()
+        a = cluster["a"]
+        a.vipctl("settings", "set", "announce.rate=5")
+        a.vipctl("vip", "add", *(f"10.77.2.{1 + number}/16" for number in range(30)), "--nodes", "a,b", "--prefer", "a=100", "--wait")
+
+        def are_all_reached_on(name):
+            return all(row["owner"] == name and row["reached"] for row in a.rows("vip", "list"))
+
+        wait_until(lambda: are_all_reached_on("a"), "all VIPs are reached on a", every=0.5)
+        limit_arp(cluster, 15)
+        a.vipctl("drain", "a", "--wait")
+        wait_until(lambda: are_all_reached_on("b"), "all VIPs are reached on b", every=0.5)
+        assert count_dropped_frames(cluster) == 0
