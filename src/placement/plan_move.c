@@ -8,6 +8,14 @@
 #include "table/refusal.h"
 #include "table/role.h"
 
+/* Returns whether the move only records that another node has taken the unit from an owner that did not serve it. */
+static bool follows_link_holder(const struct plan *plan, int slot)
+{
+    uint64_t holders = plan_find_link_holders(plan, plan_leader(plan, slot));
+
+    return plan_in(holders, plan->scratch->target[slot]) && !plan_in(holders, plan->table->vips[slot].owner);
+}
+
 static enum reason reason_of(const struct plan *plan, int slot)
 {
     const struct vip *vip = &plan->table->vips[slot];
@@ -37,6 +45,9 @@ static enum reason reason_of(const struct plan *plan, int slot)
     if ((flags & PLAN_CROWDED) != 0 && plan->scratch->target[slot] != SLOT_NONE &&
         plan_lowered(plan, unit, vip->owner) > plan_lowered(plan, unit, plan->scratch->target[slot])) {
         return REASON_HEALTH; /* a check with a weight */
+    }
+    if (follows_link_holder(plan, slot)) {
+        return REASON_CRASH; /* The leader may learn of the new holder before it has fenced the owner. */
     }
     if (plan_has_returned(plan, unit)) {
         return REASON_RETURN;

@@ -18,7 +18,7 @@
 enum __attribute__((packed)) reason
 {
     REASON_NEW = 0,   /* the VIP was created or enabled */
-    REASON_CRASH,     /* its owner was fenced */
+    REASON_CRASH,     /* its owner was fenced, or has lost a stateless VIP to another node */
     REASON_DRAIN,     /* its owner is drained, or leaves in order */
     REASON_MANUAL,    /* vip move */
     REASON_REBALANCE, /* evens out the spread */

@@ -57,6 +57,16 @@ static void test_the_leader_gives_the_vip_to_the_node_that_serves_it(void **stat
     assert_int_equal(run_while_c_serves(bed, HANDOVER_IN_BEATS), NODE_C);
 }
 
+static void test_the_move_to_the_serving_node_is_a_failover_although_the_owner_is_not_fenced(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_lead(bed);
+    (void)run_while_c_serves(bed, HANDOVER_IN_BEATS);
+    assert_int_equal(bed->table->nodes[NODE_A].status, NODE_ADMITTED);
+    assert_int_equal(bed->table->vips[VIP].reason, REASON_CRASH);
+}
+
 static void test_an_owner_that_has_kept_the_vip_goes_before_a_node_that_was_cut_off(void **state)
 {
     struct bed *bed = *state;
@@ -114,6 +124,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         OWNER_TEST(test_the_leader_gives_the_vip_to_the_node_that_serves_it),
+        OWNER_TEST(test_the_move_to_the_serving_node_is_a_failover_although_the_owner_is_not_fenced),
         OWNER_TEST(test_an_owner_that_has_kept_the_vip_goes_before_a_node_that_was_cut_off),
         OWNER_TEST(test_an_owner_waits_for_the_move_to_the_serving_node),
         OWNER_TEST(test_the_owner_of_a_pinned_vip_does_not_wait),
