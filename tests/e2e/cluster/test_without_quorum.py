@@ -257,7 +257,7 @@ def test_the_serving_node_does_not_prevent_a_takeover(fault):
 @contextlib.contextmanager
 def leave_c_alone(cluster, *addresses):
     """Adds a plain stateless VIP, and cuts the power of a and b. Once c serves that VIP, it has also decided about the `addresses`.
-    Yields a function that lists those of them for which a node answers."""
+    Yields a function that lists those of them for which c answers."""
     stage = Outage(cluster)
     cluster.add_vip(f"{STATELESS[0]}/16", "--stateless", "yes")
     cluster.move(STATELESS[0], cluster["a"])
@@ -265,7 +265,7 @@ def leave_c_alone(cluster, *addresses):
     with cluster.witness(STATELESS[0], *addresses, period_ms=20) as witness:
         stage.cut_power("ab")
         eventually(lambda: witness.answering(STATELESS[0]), ["c"])
-        yield lambda: [address for address in addresses if witness.answering(address)]
+        yield lambda: [address for address in addresses if "c" in witness.answering(address)]
 
 
 def test_the_last_router_serves_the_gateways_address_without_its_uplink():
@@ -374,7 +374,8 @@ def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off(is_
             eventually(lambda: [row["name"] for row in cluster["a"].rows("node", "list") if row["status"] == "down"], ["c"])
             ip("-n", cluster["a"].netns, "address", "delete", f"{SERVER}/32", "dev", "lo")
             stage.expect_served("c")
-            stays(lambda: stage.witness.answering(EXCLUSIVE), ["a"], until=after(4))
+            stays(lambda: [node.name for node in cluster if node.has(EXCLUSIVE)], ["a"], until=after(4), every=0.1)
+            eventually(lambda: stage.witness.answering(EXCLUSIVE), ["a"])
             for node in (cluster["a"], cluster["b"]):
                 eventually(lambda at=node: at.vipctl("vip", "show", STATELESS[0]), lambda row: row["served"] and not row["outage"])
             ip("-n", cluster["a"].netns, "address", "add", SERVER, "dev", "lo")

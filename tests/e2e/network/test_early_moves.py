@@ -165,6 +165,7 @@ def test_a_container_behind_a_port_forward_and_a_udp_server_move_the_vips_too(pr
 
 def test_a_server_that_has_stopped_listening_finishes_its_requests(proxies):
     a, b = proxies.cluster
+    a.vipctl("settings", "set", "drain-timeout=1h")
     client = proxies.open_socket(proxies.cluster.client, VIP4, TCP)
     with proxies.listen(a.netns) as server:
         client.connect((VIP4, SERVER_PORT))

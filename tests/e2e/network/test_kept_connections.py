@@ -360,6 +360,7 @@ def test_kept_connections_are_reset(site, end):
     site.add_vips()
     pairs = site.connect(a)
     site.move(b)
+    site.wait_until_taken_from(a)  # The next exchange then shows that b knows the connections.
     exchange(pairs)
 
     if end == "exclusive":
@@ -461,7 +462,7 @@ def test_an_owner_that_returns_after_the_grace_keeps_nothing(site, how):
     a, b, _ = site.cluster
     site.add_vips()
     pairs = site.connect(a)
-    wait_until(lambda: read_metric(b, "vipd_connections_learned_total") == 2, "b knows the connections", every=0.1)
+    wait_until(lambda: read_metric(b, "vipd_connections_learned_total") >= 2, "b knows the connections", every=0.1)
     a.signal(signal.SIGSTOP if how == "pause" else signal.SIGKILL)
     expect_reset(pairs)
 

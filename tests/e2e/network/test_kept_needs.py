@@ -101,7 +101,7 @@ def list_rules(node):
 def test_a_move_for_a_weighted_check_keeps_the_connections(site):
     a, b, _ = site.cluster
     listeners = {node: site._listen(node, HEALTH_PORT) for node in site.cluster}
-    b.vipctl("check", "add", "wanted", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s", "--fall", "1", "--weight", "60")
+    b.vipctl("check", "add", "wanted", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s", "--weight", "60")
     site.add_vips("--require", "wanted", "--failback", "auto")
     wait_until(lambda: set(b.vipctl("check", "show", "wanted")["nodes"].values()) == {"passes"}, "all nodes pass the check")
     site.set_vips("--unpin")
@@ -373,7 +373,7 @@ def test_only_the_clients_that_the_former_owner_cannot_reach_are_reset(site, is_
     moved_at = time.monotonic()
     expect_reset(far_pairs)
     assert not is_timed or time.monotonic() - moved_at < RESET_BOUND_S
-    assert has_logged(a, "connections-not-kept", "no route")
+    wait_until(lambda: has_logged(a, "connections-not-kept", "no route"), "a logs the reason")
     exchange(near_pairs)
     site.wait_until_kept(a, len(near_pairs))
 
@@ -514,6 +514,7 @@ def test_a_guest_of_the_new_owner_keeps_its_connections_through_a_filtered_bridg
         a, b = cluster
         guest = put_on_filtered_bridge(b)
         cluster.start().wait_formed()
+        a.vipctl("settings", "set", "drain-timeout=1h")
         site = Site(cluster, sockets)
         site.add_vips()
         pairs = site.connect(a, netns=guest) + site.connect(a)

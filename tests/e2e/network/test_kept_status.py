@@ -36,6 +36,7 @@ def test_status_shows_the_connections_on_former_owners():
     with Cluster(5) as cluster:
         cluster["a"].exec("nft", "-f", "-", input=TRANSLATION)
         cluster.start().wait_formed()
+        cluster["a"].vipctl("settings", "set", "drain-timeout=1h")
         cluster.add_vip(f"{VIP}/16", "--stateless", "yes")
         with contextlib.ExitStack() as sockets:
             for count, node in enumerate(cluster, 1):
