@@ -7,6 +7,7 @@
 #include "table/arbiter.h"
 #include "table/bgp.h"
 #include "table/early_move.h"
+#include "table/managed.h"
 #include "table/resting.h"
 #include "table/timing.h"
 #include "table/units.h"
@@ -115,6 +116,16 @@ static bool has_vip_that_can_move_early(const struct table *table)
     return false;
 }
 
+static bool has_vip_that_is_only_translated(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (managed_is_vip_only_translated(table, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char PATIENT_LEASE_EFFECT[] = "a pause of 0.3 s moves no exclusive VIP, but its failover takes "
                                            "half a second; a node with only stateless "
                                            "VIPs can fail over in 60 ms";
@@ -136,6 +147,9 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
     {"flap-damping", 0, 7, true, draws_vips_back,
      "a VIP stays where it works until a node whose link or check flaps has been stable for 10 to 20 s"},
+    {"input-filter", 0, 9, true, has_vip_that_is_only_translated,
+     "the author of a Kubernetes Service cannot expose the nodes' own servers, but a proxy that listens at a "
+     "Service's address needs a pool with `vip: {ports: all}`"},
     {"min-lease", 0, 7, MIN_LEASE_TIMING, has_automatic_timing, PATIENT_LEASE_EFFECT},
     {"min-lease", 7, 8, MIN_LEASE_AUTO, has_automatic_timing, PATIENT_LEASE_EFFECT},
     {"move-on-refusal", 0, 9, true, has_vip_that_can_move_early,

@@ -28,6 +28,7 @@
  *   have the time of the last change.
  * - The setting `move-on-refusal` (early-moves.md), and the cause `clients-refused` of a move. Heartbeats
  *   name the servers that have stopped listening.
+ * - The setting `input-filter` (ports.md).
  * - A heartbeat says which stateless VIPs (stateless.md) the node holds and cannot serve, and from which
  *   owners it could take over early.
  * - The datagrams of flows have a flag for a flow that began in a drain (services.md).

@@ -27,8 +27,8 @@ bool managed_is_vip_bound(const struct table *table, const struct vip *vip);
 /* Returns whether the VIP is bound to `node`, and may therefore stay there if that node is drained. */
 bool managed_is_vip_exempt_from_drain(const struct table *table, const struct vip *vip, int node);
 
-/* Returns whether the host's own servers must not be reached at the VIP. That is so for the address of a
- * Kubernetes Service, whose open ports are there for kube-proxy to translate. */
+/* Returns whether the VIP is the address of a Kubernetes Service, whose open ports are there for kube-proxy
+ * to translate. */
 bool managed_is_vip_only_translated(const struct table *table, const struct vip *vip);
 
 #endif

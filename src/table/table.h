@@ -201,6 +201,7 @@ struct settings
     uint32_t unit_kill_after_ms;     /* how long a unit that has failed its check may take to stop; 0: as long as systemd allows */
     bool awaits_third_node; /* A cluster returns from one voter to three only when three nodes are in service. */
     bool ignores_refused_clients; /* A VIP leaves a server that has stopped listening only when a check counts as failed. */
+    bool lacks_input_filter; /* The address of a Kubernetes Service also leads to the servers of its holder. */
 };
 #define UNIT_FAILURE_EXPIRY_MAX_MS 86400000u
 #define UNIT_KILL_AFTER_MAX_MS 300000u

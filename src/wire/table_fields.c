@@ -90,7 +90,8 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, ignores_last_backends, .since = 8),
     BOOL(settings, drain_keeps_vote, .since = 8),
     BOOL(settings, awaits_third_node, .since = 8),
-    BOOL(settings, ignores_refused_clients, .since = 9));
+    BOOL(settings, ignores_refused_clients, .since = 9),
+    BOOL(settings, lacks_input_filter, .since = 9));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

@@ -148,6 +148,7 @@ static const struct setting
     { "alarms", NULL, "alarms", SETTING_WORD },
     { "flap-damping", NULL, "flap_damping", SETTING_WORD },
     { "backend-redundancy", NULL, "backend_redundancy", SETTING_WORD },
+    { "input-filter", NULL, "input_filter", SETTING_WORD },
     { "move-on-refusal", NULL, "move_on_refusal", SETTING_WORD },
     { "pair-drain", NULL, "pair_drain", SETTING_WORD },
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },

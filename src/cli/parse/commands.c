@@ -714,6 +714,8 @@ static const struct command table[] = {
         "                   stable; or off\n"
         "backend-redundancy on: the redundancy counts a service's backends, and a\n"
         "                   maintenance does not stop the last working ones; or off\n"
+        "input-filter       on: the address of a Kubernetes Service does not lead to\n"
+        "                   the nodes' own servers; or off\n"
         "move-on-refusal    on: the first refused client starts the checks of a stateless\n"
         "                   VIP, which moves at once if one of them fails; or off\n"
         "pair-drain         moves-vote: without an arbiter, a drain leaves the other of\n"

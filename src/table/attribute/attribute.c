@@ -197,6 +197,10 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "length of the first hold-down; each further one is twice as long"},
     {"hold-down.max", 0, &ATTRIBUTE_TIME, MEMBER(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
      .help = "maximum length of a hold-down; 0s disables hold-downs"},
+    /** With `on`, the address of a Kubernetes Service [does not lead to the nodes' own
+     * servers](threat-model.md#the-author-of-a-kubernetes-service). */
+    {"input-filter", 0, &ATTRIBUTE_WORD, MEMBER(settings, lacks_input_filter), .since = 9, .words = {"on", "off"},
+     .help = "whether the nodes drop untranslated connections to the address of a Kubernetes Service"},
     /** If a voter fails while another one is down, each remaining voter [keeps its
      * VIPs](without-quorum.md#long-leases) for this time. `0s` turns that off. */
     {"long-lease", 0, &ATTRIBUTE_TIME, MEMBER(settings, long_lease_ms), .since = LONG_LEASE_FORMAT, .min = 1000, .max = LONG_LEASE_MAX_MS,

@@ -30,6 +30,7 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         assert (a.vipctl("settings")["unit_kill_after_ms"] == 0) == (data_format < 8)
         assert a.vipctl("settings")["restore_votes"] == ("off" if data_format < 8 else "on")
         assert a.vipctl("settings")["move_on_refusal"] == ("off" if data_format < 9 else "on")
+        assert a.vipctl("settings")["input_filter"] == ("off" if data_format < 9 else "on")
         assert a.vipctl("settings")["pair_drain"] == ("keeps-vote" if data_format >= 7 else "moves-vote")
         with cluster.witness("10.77.9.1") as witness:
             cluster.wait_served(witness, "10.77.9.1")

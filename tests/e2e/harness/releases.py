@@ -24,14 +24,15 @@ CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "release
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
 
 
-def build_vipd(commit):
-    """Returns the path of the commit's vipd, which is built only once, with its vipctl. Skips the test if the commit is missing."""
-    vipd = CACHE / commit / "vipd"
-    vipd.parent.mkdir(parents=True, exist_ok=True)
+def build_programs(commit, *names):
+    """Returns the folder with these programs of the commit, which are built only once. Skips the test if the commit is missing."""
+    programs = CACHE / commit
+    programs.mkdir(parents=True, exist_ok=True)
     with open(CACHE / f"{commit}.lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if vipd.exists():
-            return vipd
+        missing = [name for name in names if not (programs / name).exists()]
+        if not missing:
+            return programs
         if not shutil.which("git") or run(*GIT, "cat-file", "-e", f"{commit}^{{commit}}", check=False).returncode != 0:
             pytest.skip(f"the git history with the release {commit} is not available")
         with tempfile.TemporaryDirectory(dir=CACHE) as folder:
@@ -39,10 +40,22 @@ def build_vipd(commit):
             step(*GIT, "archive", "-o", f"{folder}/source.tar", commit)
             step("tar", "-xf", "source.tar")
             step("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0 -w")
-            step("ninja", "-C", "build", "-j2", "vipd", "vipctl")
-            os.replace(f"{folder}/build/vipctl", vipd.with_name("vipctl"))
-            os.replace(f"{folder}/build/vipd", vipd)
-    return vipd
+            step("ninja", "-C", "build", "-j2", *missing)
+            for name in missing:
+                os.replace(f"{folder}/build/{name}", programs / name)
+    return programs
+
+
+def build_vipd(commit):
+    """Returns the path of the commit's vipd, which has its vipctl beside it."""
+    return build_programs(commit, "vipctl", "vipd") / "vipd"
+
+
+def extract_chart(commit, folder):
+    """Returns the path of the commit's Helm chart, which it puts below `folder`."""
+    run(*GIT, "archive", "-o", folder / "chart.tar", commit, "src/packages/chart")
+    run("tar", "-C", folder, "-xf", folder / "chart.tar")
+    return folder / "src/packages/chart"
 
 
 def upgrade_node(node):

@@ -16,6 +16,7 @@ import pytest
 import kernel
 from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, wait_until
+from releases import BUILD_S, RELEASE_0_8, build_vipd, finish_upgrade
 from reported import list_findings
 from restarts import client_can_ping, restart_daemon
 from waits import eventually
@@ -360,6 +361,24 @@ def test_a_new_address_of_a_service_is_never_open_and_a_restart_restores_the_fil
         assert server.recv(16) == b"last"
         restart_daemon(a)
         eventually(lambda: a.exec("nft", "list", "ruleset").stdout, lambda text: all(address in text for address in addresses), every=0.1)
+
+
+@pytest.mark.late
+@pytest.mark.limit(BUILD_S + 60)
+def test_an_upgraded_cluster_has_no_input_filter_until_the_setting_is_on():
+    with Cluster(1) as cluster, contextlib.ExitStack() as stack:
+        site, a = Site(cluster, stack), cluster["a"]
+        a.start(vipd=build_vipd(RELEASE_0_8))
+        cluster.wait_formed()
+        cluster.add_vip(f"{VIP4}/16", "--ports", PORTS, "--managed-by", "kubernetes")
+        finish_upgrade(a)
+        eventually(lambda: a.vipctl_raw("doctor").stdout, lambda text: "vipctl settings set input-filter=on" in text, every=0.1)
+        site.wait_open(VIP4, OPEN, TCP)
+        assert list_input_filters(a) == []
+        a.vipctl("settings", "set", "input-filter=on")
+        eventually(lambda: list_input_filters(a), every=0.1)
+        a.vipctl("settings", "set", "input-filter=off")
+        eventually(lambda: list_input_filters(a), [], every=0.1)
 
 
 def test_the_fence_of_a_killed_daemon_gives_up_only_stateless_vips():
