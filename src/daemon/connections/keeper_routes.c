@@ -5,6 +5,7 @@
 #include "daemon/connections/keeper_private.h"
 #include "io/net/bypass_route.h"
 #include "io/net/interim_route.h"
+#include "table/object.h"
 
 #define ROUTE_REQUESTS_PER_UPDATE 64
 
@@ -14,6 +15,7 @@ void keeper_update_fence_entry(struct keeper *keeper, int slot)
     struct kept_vip *kept = &keeper->vips[slot];
     struct fence_kept_vip wanted = {.grace_end_ns = kept->grace_end_ms * MS,
                                     .has_route = kept->route != ROUTE_ABSENT && kept->state != STATE_HOLDING,
+                                    .is_managed = object_is_managed(keeper->context->table, OBJECT_VIP, slot),
                                     .ifindex = (unsigned)kept->bypass_ifindex};
     bool has_connections = kept->state != STATE_IDLE && kept_entries_include_vip(keeper->entries, slot);
 
@@ -31,7 +33,7 @@ void keeper_update_fence_entry(struct keeper *keeper, int slot)
     }
     if (kept->is_in_fence && kept->in_fence.grace_end_ns == wanted.grace_end_ns &&
         kept->in_fence.has_route == wanted.has_route && kept->in_fence.ifindex == wanted.ifindex &&
-        addr_equal(&kept->in_fence.own, &wanted.own)) {
+        kept->in_fence.is_managed == wanted.is_managed && addr_equal(&kept->in_fence.own, &wanted.own)) {
         return;
     }
     int err = fence_set_kept_vip(fence, &kept->addr, &wanted);

@@ -48,6 +48,13 @@ struct fence_ops
                          const struct fence_vip_links *links, size_t n);
     int (*replace_port_rules)(struct fence_backend *backend, const struct port_rules *rules);
 
+    /* This function writes the VIPs that are not filtered once the daemon is gone, and returns like those
+     * above. It is NULL without a fence. */
+    int (*replace_stateless_vips)(struct fence_backend *backend, const struct addr *vips, size_t n);
+
+    /* packet_fence.h describes this function. It is NULL without a fence. */
+    void (*set_address_lifetime)(struct fence_backend *backend, uint64_t lifetime_ms);
+
     /* These functions copy the host's addresses and interfaces into the fence. They are NULL if the fence
      * needs no such copy. */
     int (*set_kernel_state)(struct fence_backend *backend, const struct addr *vips, size_t n,

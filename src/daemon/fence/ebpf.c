@@ -115,6 +115,20 @@ static int replace_port_rules(struct fence_backend *backend, const struct port_r
     return fence_replace_port_rules(ebpf->fence, rules);
 }
 
+static int replace_stateless_vips(struct fence_backend *backend, const struct addr *vips, size_t n)
+{
+    struct ebpf *ebpf = (struct ebpf *)backend;
+
+    return fence_replace_stateless_vips(ebpf->fence, vips, n);
+}
+
+static void set_address_lifetime(struct fence_backend *backend, uint64_t lifetime_ms)
+{
+    struct ebpf *ebpf = (struct ebpf *)backend;
+
+    fence_set_lifetime(ebpf->fence, daemon_now() + lifetime_ms * MS);
+}
+
 static int set_kernel_state(struct fence_backend *backend, const struct addr *vips, size_t n,
                             enum fence_kernel state)
 {
@@ -159,6 +173,8 @@ static const struct fence_ops EBPF_OPS = {
     .set_here = set_here,
     .set_vip_links = set_vip_links,
     .replace_port_rules = replace_port_rules,
+    .replace_stateless_vips = replace_stateless_vips,
+    .set_address_lifetime = set_address_lifetime,
     .set_kernel_state = set_kernel_state,
     .set_link = set_link,
     .delete_link = delete_link,

@@ -299,6 +299,24 @@ static int replace_port_rules(struct fence_backend *backend, const struct port_r
     return tolerate_suspension(nftables, nft_fence_replace_port_rules(nftables->fence, rules));
 }
 
+static int replace_stateless_vips(struct fence_backend *backend, const struct addr *vips, size_t n)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+
+    return tolerate_suspension(nftables, nft_fence_replace_stateless_vips(nftables->fence, vips, n));
+}
+
+/* The daemon may renew an address just before the next check would restart its timer. */
+static void set_address_lifetime(struct fence_backend *backend, uint64_t lifetime_ms)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+    int err = nft_fence_set_silence(nftables->fence, lifetime_ms + CHECK_INTERVAL_MS);
+
+    if (tolerate_suspension(nftables, err) < 0) {
+        context_fail(nftables->context, fence_error());
+    }
+}
+
 static bool poll_drops(struct fence_backend *backend, uint64_t *ret_digest)
 {
     const struct nftables *nftables = (struct nftables *)backend;
@@ -321,6 +339,8 @@ static const struct fence_ops NFTABLES_OPS = {
     .set_here = set_here,
     .set_vip_links = set_vip_links,
     .replace_port_rules = replace_port_rules,
+    .replace_stateless_vips = replace_stateless_vips,
+    .set_address_lifetime = set_address_lifetime,
     .poll_drops = poll_drops,
 };
 

@@ -108,6 +108,21 @@ void packet_fence_set_link_deadline(struct packet_fence *fence, time_ns end)
     }
 }
 
+int packet_fence_replace_stateless_vips(const struct packet_fence *fence, const struct addr *vips, size_t n)
+{
+    if (!packet_fence_exists(fence)) {
+        return 0;
+    }
+    return fence->backend->ops->replace_stateless_vips(fence->backend, vips, n);
+}
+
+void packet_fence_set_address_lifetime(const struct packet_fence *fence, uint64_t lifetime_ms)
+{
+    if (packet_fence_exists(fence)) {
+        fence->backend->ops->set_address_lifetime(fence->backend, lifetime_ms);
+    }
+}
+
 void packet_fence_seal(struct packet_fence *fence)
 {
     fence->backend->ops->seal(fence->backend);

@@ -93,6 +93,14 @@ const char *packet_fence_explain_kind(const struct packet_fence *fence);
 /* Returns the error that the last check or repair of the fence has found, or "". */
 const char *packet_fence_get_last_error(const struct packet_fence *fence);
 
+/* Sets the VIPs that the fence stops filtering once the daemon and their addresses are gone. Returns 0, or a
+ * negative errno that fence_error() describes. */
+NODISCARD int packet_fence_replace_stateless_vips(const struct packet_fence *fence, const struct addr *vips,
+                                                  size_t n);
+
+/* Tells the fence after which time the addresses that are added or renewed now will have expired. */
+void packet_fence_set_address_lifetime(const struct packet_fence *fence, uint64_t lifetime_ms);
+
 /* Asks the fence whether it has dropped misdirected packets. Call it every second. */
 void packet_fence_poll_drops(struct packet_fence *fence);
 

@@ -322,14 +322,12 @@ static uint32_t compute_lifetime_s(const struct addresses *addresses)
  * expired. */
 static uint32_t grant_lifetime_s(struct addresses *addresses)
 {
-    struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
     uint32_t lifetime_s = compute_lifetime_s(addresses);
 
     addresses->shortest_interval_ms =
         MIN(compute_renewal_interval_ms(addresses), addresses->shortest_interval_ms);
-    if (fence) {
-        fence_set_lifetime(fence, daemon_now() + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
-    }
+    packet_fence_set_address_lifetime(addresses->deps.fence,
+                                      ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000);
     return lifetime_s;
 }
 

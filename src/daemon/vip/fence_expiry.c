@@ -1,4 +1,4 @@
-/* Tells the eBPF packet fence which VIPs are stateless, and that its daemon runs; see fence_expiry.h. */
+/* Tells the packet fence which VIPs are stateless, and that its daemon runs; see fence_expiry.h. */
 
 #include "daemon/vip/fence_expiry.h"
 
@@ -27,7 +27,7 @@ static uint64_t digest_listed_vips(const struct table *table)
     return digest;
 }
 
-static void write_listed_vips(const struct context *context, struct fence *fence)
+static void write_listed_vips(const struct context *context, const struct packet_fence *fence)
 {
     AUTO_FREE struct addr *addresses = HEAP_NEW(struct addr, (size_t)context->table->n_vips);
     size_t n_addresses = 0;
@@ -40,20 +40,22 @@ static void write_listed_vips(const struct context *context, struct fence *fence
             addresses[n_addresses++] = vip->address.addr;
         }
     }
-    if (fence_replace_stateless_vips(fence, addresses, n_addresses) != 0) {
+    if (packet_fence_replace_stateless_vips(fence, addresses, n_addresses) != 0) {
         context_fail(context, fence_error());
     }
 }
 
 void fence_expiry_update(struct fence_expiry *expiry, const struct context *context,
-                         const struct packet_fence *packet_fence)
+                         const struct packet_fence *fence)
 {
-    struct fence *fence = packet_fence_get_ebpf(packet_fence);
+    struct fence *ebpf = packet_fence_get_ebpf(fence);
 
-    if (fence == NULL || !context->caught_up || context_is_stopping(context)) {
+    if (!packet_fence_exists(fence) || !context->caught_up || context_is_stopping(context)) {
         return;
     }
-    fence_set_daemon_deadline(fence, daemon_now() + DAEMON_SILENCE_MS * MS);
+    if (ebpf != NULL) { /* The nftables fence restarts its timer by itself. */
+        fence_set_daemon_deadline(ebpf, daemon_now() + DAEMON_SILENCE_MS * MS);
+    }
     if (expiry->table_changed == context->table->changed) {
         return;
     }

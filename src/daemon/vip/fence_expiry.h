@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_VIP_FENCE_EXPIRY_H
 #define VIPD_DAEMON_VIP_FENCE_EXPIRY_H
 
-/* Lets the eBPF packet fence stop filtering stateless VIPs once this daemon is gone, so that another program
+/* Lets the packet fence stop filtering stateless VIPs once this daemon is gone, so that another program
  * can serve their addresses (docs/design/fence.md#without-a-daemon). */
 
 #include "daemon/context.h"
@@ -16,6 +16,6 @@ struct fence_expiry
 
 /* Gives the fence the stateless VIPs, and postpones its expiry. Call it after a change, and every second. */
 void fence_expiry_update(struct fence_expiry *expiry, const struct context *context,
-                         const struct packet_fence *packet_fence);
+                         const struct packet_fence *fence);
 
 #endif

@@ -312,14 +312,21 @@ static __always_inline int kept_forward_frame(struct __sk_buff *skb, struct kept
     return (int)bpf_redirect(entry->connection.ifindex, 0);
 }
 
-/* Returns whether the packet's source is a VIP to which this host has a local route. */
-static __always_inline bool kept_is_from_routed_vip(struct kept_work *work)
+/* Returns the entry of the packet's source if that is a VIP to which this host has a local route, or NULL. */
+static __always_inline const struct fence_kept *kept_lookup_routed_source(struct kept_work *work)
 {
     work->key.vip[0] = work->source[0];
     work->key.vip[1] = work->source[1];
     const struct fence_kept *entry = kept_lookup_vip(work);
 
-    return entry && entry->vip.has_route;
+    return entry && entry->vip.has_route ? entry : NULL;
+}
+
+/* Returns whether another load balancer may serve the VIP from this host, although its local route remains.
+ * The caller has found that there is no lease. */
+static __always_inline bool kept_is_abandoned(const struct fence_kept *entry)
+{
+    return entry->vip.is_managed && !is_before_deadline(FENCE_LEASE_DAEMON_END);
 }
 
 /* Returns whether the frame has arrived on the VIP's interface, or on a port of that bridge. */
@@ -338,7 +345,7 @@ static __always_inline int kept_filter_without_lease(struct __sk_buff *skb, stru
 {
     const struct fence_kept *entry = kept_lookup_vip(work);
 
-    if (!entry || !entry->vip.has_route || skb->pkt_type != PACKET_HOST) {
+    if (!entry || !entry->vip.has_route || skb->pkt_type != PACKET_HOST || kept_is_abandoned(entry)) {
         return KEPT_NOT_HANDLED;
     }
     if (is_before_deadline(FENCE_LEASE_DAEMON_END) || kept_is_on_link_of_vip(skb, work, entry)) {
@@ -355,7 +362,7 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
     if (!kept_read_ip(skb, &work, ETH_HLEN)) {
         return KEPT_NOT_HANDLED;
     }
-    if (!has_lease && kept_is_from_routed_vip(&work)) {
+    if (!has_lease && kept_lookup_routed_source(&work)) {
         mark_as_others(skb);
     }
     if (skb->vlan_present && (skb->vlan_tci & VLAN_ID_MASK)) {
@@ -396,7 +403,8 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
 
 /* The local route makes Linux answer ARP for the VIP, and name it as the sender of requests for clients. A
  * keeper must do neither, not even while the VIP is on its way back. */
-static __always_inline int kept_filter_outgoing_arp(struct __sk_buff *skb, struct kept_work *work)
+static __always_inline int kept_filter_outgoing_arp(struct __sk_buff *skb, struct kept_work *work,
+                                                    bool has_lease)
 {
     __be32 sender;
 
@@ -408,6 +416,10 @@ static __always_inline int kept_filter_outgoing_arp(struct __sk_buff *skb, struc
     work->key.vip[0] = FRONT(sender);
     const struct fence_kept *entry = kept_lookup_vip(work);
     if (!entry || !entry->vip.has_route) {
+        return KEPT_NOT_HANDLED;
+    }
+    /* Only a program's frames have a socket. */
+    if (!has_lease && kept_is_abandoned(entry) && bpf_get_socket_cookie(skb) != 0) {
         return KEPT_NOT_HANDLED;
     }
     if (work->arp.op != bpf_htons(ARP_REQUEST)) {
@@ -433,19 +445,30 @@ static __always_inline void kept_record_reset(struct __sk_buff *skb, struct kept
     bpf_map_update_elem(&withheld, &work->key, &work->sequence, BPF_ANY);
 }
 
+/* Returns whether a keeper without a lease must drop the packet whose IP header has been read. It sends none
+ * of its own from the VIP, so that the local route never serves a client. But it passes on the holder's
+ * packets, and the replies that it has translated for another load balancer. */
+static __always_inline bool kept_is_silenced(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (skb->tc_index == OTHERS_MARK) {
+        return false;
+    }
+    const struct fence_kept *entry = kept_lookup_routed_source(work);
+    return entry && !(skb->ingress_ifindex != 0 && kept_is_abandoned(entry));
+}
+
 /* Returns the tc action for an outgoing frame, or KEPT_NOT_HANDLED. */
 static __always_inline int kept_filter_outgoing(struct __sk_buff *skb, bool has_lease)
 {
     struct kept_work work = {0};
 
     if (skb->protocol == bpf_htons(ETH_P_ARP)) {
-        return kept_filter_outgoing_arp(skb, &work);
+        return kept_filter_outgoing_arp(skb, &work, has_lease);
     }
     if (!kept_read_ip(skb, &work, ETH_HLEN)) {
         return KEPT_NOT_HANDLED;
     }
-    /* Without a lease, a keeper passes on the holder's packets, but sends none of its own from the VIP. */
-    if (!has_lease && skb->tc_index != OTHERS_MARK && kept_is_from_routed_vip(&work)) {
+    if (!has_lease && kept_is_silenced(skb, &work)) {
         return drop(FENCE_DROP_IP_OUT);
     }
     /* Only the reply to a segment of an unknown connection is a RST without ACK. */

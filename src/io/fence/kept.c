@@ -65,6 +65,7 @@ int fence_set_kept_vip(struct fence *fence, const struct addr *vip, const struct
         .kind = FENCE_KEPT_VIP,
         .vip = {.grace_end_ns = state->grace_end_ns,
                 .has_route = state->has_route,
+                .is_managed = state->is_managed,
                 .ifindex = state->ifindex},
     };
 

@@ -11,6 +11,7 @@ struct fence_kept_vip
 {
     uint64_t grace_end_ns; /* Until this time of CLOCK_BOOTTIME, unknown connections get no reset. */
     bool has_route;        /* This host has a local route to the VIP instead of its address. */
+    bool is_managed;       /* Its manager may give the address to another program. */
     unsigned ifindex;      /* the interface of its bypass route */
     struct addr own;       /* the address that replaces the VIP in this host's ARP requests */
 };

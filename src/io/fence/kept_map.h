@@ -1,8 +1,8 @@
 #ifndef VIPD_IO_FENCE_KEPT_MAP_H
 #define VIPD_IO_FENCE_KEPT_MAP_H
 
-/* The layout of the packet fence's map `kept`, which kept.bpf.h and kept.c share. All members are whole
- * words, because the programs build keys on their stack (see struct work in fence.bpf.c). */
+/* The layout of the packet fence's map `kept`, which kept.bpf.h and kept.c share. A key consists of whole
+ * words, because the programs build it on their stack (see struct work in fence.bpf.c). */
 
 #include <linux/types.h>
 
@@ -48,7 +48,8 @@ struct fence_kept
         struct
         {
             __u64 grace_end_ns;  /* CLOCK_BOOTTIME */
-            __u64 has_route;     /* This host has a local route to the VIP instead of its address. */
+            __u32 has_route;     /* This host has a local route to the VIP instead of its address. */
+            __u32 is_managed;    /* Its manager may give the address to another program. */
             __u64 ifindex;       /* the interface of its bypass route */
             __u64 own_ipv4;      /* in the first four bytes */
             __u64 last_fragment; /* The programs store the ports and a digest of the last first fragment. */

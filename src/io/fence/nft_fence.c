@@ -27,6 +27,7 @@ struct fenced_vip
 {
     struct addr addr;
     uint8_t here; /* enum fence_here */
+    bool is_stateless;
     struct fence_vip_links links;
 };
 
@@ -60,6 +61,9 @@ struct nft_fence
     struct slice_record slices[NFT_SLICE_SIZES_N];
     struct fenced_vip *vips; /* sorted by address */
     size_t n_vips;
+    struct fenced_vip *stateless; /* sorted by address, and without other members */
+    size_t n_stateless;
+    int silence; /* the number of the timeout of the daemon's timer */
     struct port_rules port_rules;
     struct port_rules written_port_rules; /* The tables may contain these. */
 
@@ -291,6 +295,25 @@ static int send_empty_command(const struct nft_fence *fence)
     return describe_command_error(nft_channel_execute_command(fence->channel, &nothing, 0));
 }
 
+static int restart_daemon_timer(const struct nft_fence *fence)
+{
+    const struct nft_command command = {.operation = NFT_OPERATION_KEEP_ALIVE,
+                                        .target = (uint8_t)fence->silence};
+
+    return describe_command_error(nft_channel_execute_command(fence->channel, &command, 0));
+}
+
+int nft_fence_set_silence(struct nft_fence *fence, uint64_t duration_ms)
+{
+    int previous = fence->silence;
+
+    fence->silence = nft_choose_silence(duration_ms);
+    if (fence->silence <= previous || !fence->is_active || fence->is_suspended) {
+        return 0;
+    }
+    return suspend_on_error(fence, restart_daemon_timer(fence), NULL, 0);
+}
+
 int nft_fence_refresh_lease(struct nft_fence *fence)
 {
     assert(!fence->is_suspended);
@@ -298,7 +321,7 @@ int nft_fence_refresh_lease(struct nft_fence *fence)
     if (err < 0) {
         return err;
     }
-    return suspend_on_error(fence, send_empty_command(fence), NULL, 0);
+    return suspend_on_error(fence, restart_daemon_timer(fence), NULL, 0);
 }
 
 int nft_fence_seal(struct nft_fence *fence)
@@ -311,9 +334,9 @@ int nft_fence_seal(struct nft_fence *fence)
 
 /* A VIP is added to the nftables sets in this order. The sets of all VIPs come last, because they make the
  * rules apply to the VIP. */
-static const enum nft_set VIP_SETS[] = {NFT_SET_VMAC4,           NFT_SET_HERE4, NFT_SET_HERE6,
-                                        NFT_SET_HERE_LINK_LOCAL, NFT_SET_VIPS4, NFT_SET_VIPS6,
-                                        NFT_SET_VIPS_LINK_LOCAL};
+static const enum nft_set VIP_SETS[] = {NFT_SET_STATELESS4, NFT_SET_STATELESS6, NFT_SET_VMAC4,
+                                        NFT_SET_HERE4,      NFT_SET_HERE6,      NFT_SET_HERE_LINK_LOCAL,
+                                        NFT_SET_VIPS4,      NFT_SET_VIPS6,      NFT_SET_VIPS_LINK_LOCAL};
 
 /* Returns the sets that contain a VIP, as a bit for each enum nft_set. NULL is in no set. */
 static uint64_t find_sets_of_vip(const struct fenced_vip *vip)
@@ -339,6 +362,9 @@ static uint64_t find_sets_of_vip(const struct fenced_vip *vip)
     }
     if ((vip->here & FENCE_HERE_VMAC) != 0 && vip->addr.family == 4) {
         sets |= 1U << NFT_SET_VMAC4;
+    }
+    if (vip->is_stateless) {
+        sets |= 1U << (vip->addr.family == 4 ? NFT_SET_STATELESS4 : NFT_SET_STATELESS6);
     }
     return sets;
 }
@@ -502,6 +528,7 @@ int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, siz
             wanted[i] = *known;
             continue;
         }
+        wanted[i].is_stateless = find_vip(fence->stateless, fence->n_stateless, &vips[i]) != NULL;
         changes[n_changes] = compute_set_changes_of_vip(&vips[i], NULL, &wanted[i]);
         n_changes++;
     }
@@ -524,6 +551,32 @@ int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, siz
     fence->vips = wanted;
     wanted = NULL;
     return write_vip_changes(fence, changes, n_changes);
+}
+
+int nft_fence_replace_stateless_vips(struct nft_fence *fence, const struct addr *vips, size_t n)
+{
+    AUTO_FREE struct fenced_vip *stateless = HEAP_NEW(struct fenced_vip, n);
+    AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, fence->n_vips);
+
+    if (stateless == NULL || changes == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    for (size_t i = 0; i < n; i++) {
+        stateless[i].addr = vips[i];
+    }
+    qsort(stateless, n, sizeof *stateless, compare_vips);
+    for (size_t i = 0; i < fence->n_vips; i++) {
+        struct fenced_vip *vip = &fence->vips[i];
+        const struct fenced_vip before = *vip;
+
+        vip->is_stateless = find_vip(stateless, n, &vip->addr) != NULL;
+        changes[i] = compute_set_changes_of_vip(&vip->addr, &before, vip);
+    }
+    free(fence->stateless);
+    fence->stateless = stateless;
+    fence->n_stateless = n;
+    stateless = NULL;
+    return write_vip_changes(fence, changes, fence->n_vips);
 }
 
 int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n, enum fence_here here)
@@ -630,6 +683,10 @@ static int fill_tables(struct nft_fence *fence)
     int err = write_lease(fence, true);
     if (err < 0) {
         return describe_command_error(err);
+    }
+    err = restart_daemon_timer(fence);
+    if (err < 0) {
+        return err;
     }
     err = send_vip_changes(fence, changes, fence->n_vips);
     if (err < 0) {
@@ -929,6 +986,7 @@ int nft_fence_close(struct nft_fence *fence, bool deletes_tables)
     free(fence->leftovers);
     port_rules_clear(&fence->port_rules);
     port_rules_clear(&fence->written_port_rules);
+    free(fence->stateless);
     free(fence->vips);
     free(fence);
     return err;

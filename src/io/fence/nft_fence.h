@@ -58,6 +58,14 @@ NODISCARD int nft_fence_delete_previous_daemon_tables(const struct nft_fence *fe
  * interface. A new VIP is FENCE_HERE_NOT. */
 NODISCARD int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, size_t n);
 
+/* Sets the VIPs that are not filtered once the daemon is gone, none of which is link-local. They need not
+ * be VIPs of the fence yet. */
+NODISCARD int nft_fence_replace_stateless_vips(struct nft_fence *fence, const struct addr *vips, size_t n);
+
+/* Sets for how long after the last nft_fence_refresh_lease() the daemon does not yet count as gone. The time
+ * is rounded up, to at least eight seconds. */
+NODISCARD int nft_fence_set_silence(struct nft_fence *fence, uint64_t duration_ms);
+
 /* Sets whether this host may answer for some of the VIPs. */
 NODISCARD int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n,
                                  enum fence_here here);

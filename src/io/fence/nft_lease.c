@@ -9,6 +9,8 @@
 /* The kernel rounds a timeout down to its ticks, which are up to 10 ms long, and 0 ticks mean "never". */
 #define SHORTEST_TIMEOUT_MS 10u
 
+#define SHORTEST_SILENCE_MS 8000u
+
 #define SLICE_4MS_NS (UINT64_C(1) << 22)
 #define SLICE_8MS_NS (UINT64_C(1) << 23)
 #define SLICE_67MS_NS (UINT64_C(1) << 26)
@@ -72,6 +74,21 @@ int nft_choose_lease_timeout(uint64_t remaining_ns)
     int number = 0;
 
     while (number < NFT_TIMEOUTS_N && nft_get_timeout_ms(number + 1) * NS_PER_MS <= remaining_ns) {
+        number++;
+    }
+    return number;
+}
+
+uint64_t nft_get_silence_ms(int number)
+{
+    return (uint64_t)SHORTEST_SILENCE_MS << number;
+}
+
+int nft_choose_silence(uint64_t duration_ms)
+{
+    int number = 0;
+
+    while (number < NFT_SILENCES_N - 1 && nft_get_silence_ms(number) < duration_ms) {
         number++;
     }
     return number;

@@ -15,6 +15,10 @@
  * the one before. */
 #define NFT_TIMEOUTS_N 120
 
+/* The daemon's timer uses one of this many timeouts, which are numbered from 0. Each is twice the one before.
+ */
+#define NFT_SILENCES_N 13
+
 /* The slices with the numbers from `first` to `end` - 1. Slice n begins n slices after the Unix epoch. */
 struct nft_slices
 {
@@ -37,5 +41,11 @@ uint64_t nft_get_timeout_ms(int number);
 
 /* Returns the number of the longest timeout that does not exceed `remaining_ns`, or 0 if there is none. */
 int nft_choose_lease_timeout(uint64_t remaining_ns);
+
+/* Returns the duration of a timeout of the daemon's timer. */
+uint64_t nft_get_silence_ms(int number);
+
+/* Returns the number of the shortest such timeout that lasts `duration_ms`, or else that of the longest. */
+int nft_choose_silence(uint64_t duration_ms);
 
 #endif

@@ -78,12 +78,15 @@ static const struct set_definition SETS[] = {
                        IN_INET, FENCE_PORT_RULES_MAX},
     [NFT_SET_OPEN6] = {"open6", TYPE_WITH_TWO_PORTS(TYPE_IPV6, TYPE_PROTOCOL), IPV6_SIZE + 3 * PART_SIZE,
                        IN_INET, FENCE_PORT_RULES_MAX},
+    [NFT_SET_STATELESS4] = {"stateless4", TYPE_IPV4, IPV4_SIZE, IN_INET | IN_ARP},
+    [NFT_SET_STATELESS6] = {"stateless6", TYPE_IPV6, IPV6_SIZE, IN_INET},
     [NFT_SET_VMAC4] = {"vmac4", TYPE_IPV4, IPV4_SIZE, IN_ARP},
     [NFT_SET_SLICES] = {"slices_8ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_SMALL] = {"slices_4ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_MEDIUM] = {"slices_67ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_LARGE] = {"slices_1s", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_TIMER] = {"timer", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
+    [NFT_SET_DAEMON] = {"daemon", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_READY] = {"ready", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_ACKS] = {"acks", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
     [NFT_SET_DROPPED] = {"dropped", TYPE_MARK, sizeof(uint32_t), IN_INET},
@@ -184,6 +187,18 @@ static void load_timer_key(struct nft_batch *batch)
 
     nft_load_meta(batch, NFT_META_MARK);
     nft_append_mask_expression(batch, &zero, sizeof zero);
+}
+
+/*
+ * Ends the rule unless the loaded address is a stateless VIP whose daemon is gone.
+ *
+ *     ... @stateless4 0 != @daemon
+ */
+static void match_abandoned_vip(struct nft_batch *batch, uint8_t protocol)
+{
+    nft_match_in_set(batch, SETS[protocol == NFPROTO_IPV4 ? NFT_SET_STATELESS4 : NFT_SET_STATELESS6].name);
+    load_timer_key(batch);
+    nft_match_not_in_set(batch, SETS[NFT_SET_DAEMON].name);
 }
 
 /* ---------------------------------------- The chain `gate`, which drops packets unless the lease is valid */
@@ -337,6 +352,18 @@ static uint64_t get_slice_timeout_ms(int size)
     return nft_get_time_slice_length_ns(size) * NFT_SLICES_MAX * 2 / NS_PER_MS;
 }
 
+/* command.operation KEEP_ALIVE command.target 0 update @daemon { 0 timeout 8s } ... */
+static void add_rules_for_keep_alive_commands(struct nft_batch *batch)
+{
+    for (int number = 0; number < NFT_SILENCES_N; number++) {
+        begin_command_rule(batch, NFT_OPERATION_KEEP_ALIVE, (unsigned)number);
+        load_timer_key(batch);
+        nft_append_dynset_expression(batch, SETS[NFT_SET_DAEMON].name, NFT_DYNSET_OP_UPDATE,
+                                     nft_get_silence_ms(number));
+        append_command_acknowledgement(batch);
+    }
+}
+
 static void add_commands_chain(struct nft_batch *batch, uint8_t family, enum nft_copy copy)
 {
     nft_add_chain(batch, "commands");
@@ -369,6 +396,7 @@ static void add_commands_chain(struct nft_batch *batch, uint8_t family, enum nft
     }
     add_rule_for_set_update_command(batch, NFT_OPERATION_DELETE, NFT_SET_TIMER, 0);
     add_rule_for_set_update_command(batch, NFT_OPERATION_ADD, NFT_SET_READY, 0);
+    add_rules_for_keep_alive_commands(batch);
 
     begin_command_rule(batch, NFT_OPERATION_NONE, 0);
     append_command_acknowledgement(batch);
@@ -432,9 +460,10 @@ static void begin_rule_for_arp_sender(struct nft_batch *batch, enum nft_set set)
 }
 
 /*
- * Linux answers for an address on every interface, so the second rule leaves a VIP with a virtual MAC address
+ * Linux answers for an address on every interface, so the third rule leaves a VIP with a virtual MAC address
  * to the interface that has this MAC address.
  *
+ *     arp saddr ip @stateless4 0 != @daemon accept
  *     arp saddr ip @vips4 arp saddr ip != @here4 drop
  *     arp saddr ip @vmac4 arp operation != request arp saddr ether != 00:00:5e:00:*:* drop
  *     arp saddr ip @vips4 jump gate
@@ -448,6 +477,11 @@ static void add_arp_chains(struct nft_batch *batch, uint32_t run, bool is_last)
     add_rules_for_commands(batch, "input", NFT_META_IIF, run, is_last);
 
     nft_add_base_chain(batch, "output", NF_ARP_OUT, get_early_chain_priority(is_last));
+    nft_add_rule(batch, "output");
+    nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_SENDER_OFFSET, IPV4_SIZE);
+    match_abandoned_vip(batch, NFPROTO_IPV4);
+    nft_append_verdict(batch, NF_ACCEPT);
+
     begin_rule_for_arp_sender(batch, NFT_SET_VIPS4);
     nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_SENDER_OFFSET, IPV4_SIZE);
     nft_match_not_in_set(batch, SETS[NFT_SET_HERE4].name);
@@ -484,6 +518,7 @@ static void load_address(struct nft_batch *batch, enum nft_set set, enum nft_pay
  * is local.
  *
  *     iif lo accept
+ *     ip daddr @stateless4 0 != @daemon accept
  *     ip daddr @vips4 [fib daddr type local] jump gate      and the same for IPv6
  */
 static void add_rules_for_packets(struct nft_batch *batch, const char *chain, enum nft_meta_keys interface,
@@ -501,6 +536,13 @@ static void add_rules_for_packets(struct nft_batch *batch, const char *chain, en
             continue; /* Link-local packets are never forwarded. */
         }
         uint32_t offset = is_incoming ? kind->destination_offset : kind->source_offset;
+        if (kind->vips != NFT_SET_VIPS_LINK_LOCAL) {
+            nft_add_rule(batch, chain);
+            match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
+            load_address(batch, kind->vips, NFT_PAYLOAD_NETWORK_HEADER, offset, interface);
+            match_abandoned_vip(batch, kind->protocol);
+            nft_append_verdict(batch, NF_ACCEPT);
+        }
         nft_add_rule(batch, chain);
         match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
         load_address(batch, kind->vips, NFT_PAYLOAD_NETWORK_HEADER, offset, interface);
@@ -519,35 +561,62 @@ static void load_advertised_address(struct nft_batch *batch, const struct addres
                  offsetof(struct nd_neighbor_advert, nd_na_target), NFT_META_OIF);
 }
 
-static void begin_rule_for_advertisements(struct nft_batch *batch, const struct address_kind *kind)
+static void match_advertisement(struct nft_batch *batch)
 {
     const uint8_t type = ND_NEIGHBOR_ADVERT;
 
-    nft_add_rule(batch, "output");
     match_meta_u8(batch, NFT_META_NFPROTO, NFPROTO_IPV6);
     match_meta_u8(batch, NFT_META_L4PROTO, IPPROTO_ICMPV6);
     nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, 0, sizeof type);
     nft_append_compare_expression(batch, NFT_CMP_EQ, &type, sizeof type);
+}
+
+/* The rule repeats the packet's type, without which nft would print the address as raw bytes. */
+static void begin_rule_for_advertisements(struct nft_batch *batch, const struct address_kind *kind)
+{
+    nft_add_rule(batch, "advertisements");
+    match_advertisement(batch);
     load_advertised_address(batch, kind);
-    nft_match_in_set(batch, SETS[kind->vips].name);
 }
 
 /*
- *     icmpv6 type nd-neighbor-advert icmpv6 taddr @vips6 icmpv6 taddr != @here6 drop
- *     icmpv6 type nd-neighbor-advert icmpv6 taddr @vips6 jump gate
+ * An advertisement may name one VIP and come from another. So these rules have their own chain, after which
+ * the packet's source is still tested.
+ *
+ *     oif != lo icmpv6 type nd-neighbor-advert jump advertisements
+ *
+ *     icmpv6 taddr @stateless6 0 != @daemon return
+ *     icmpv6 taddr @vips6 icmpv6 taddr != @here6 drop
+ *     icmpv6 taddr @vips6 jump gate
  */
 static void add_rules_for_advertisements(struct nft_batch *batch)
 {
+    const uint32_t loopback = LOOPBACK_IFINDEX;
+
+    nft_add_chain(batch, "advertisements");
+    nft_add_rule(batch, "output");
+    nft_load_meta(batch, NFT_META_OIF);
+    nft_append_compare_expression(batch, NFT_CMP_NEQ, &loopback, sizeof loopback);
+    match_advertisement(batch);
+    nft_append_jump_verdict(batch, "advertisements");
+
     FOR_ALL(kind, ADDRESS_KINDS) {
         if (kind->protocol != NFPROTO_IPV6) {
             continue;
         }
+        if (kind->vips != NFT_SET_VIPS_LINK_LOCAL) {
+            begin_rule_for_advertisements(batch, kind);
+            match_abandoned_vip(batch, kind->protocol);
+            nft_append_verdict(batch, NFT_RETURN);
+        }
         begin_rule_for_advertisements(batch, kind);
+        nft_match_in_set(batch, SETS[kind->vips].name);
         load_advertised_address(batch, kind);
         nft_match_not_in_set(batch, SETS[kind->here].name);
         nft_append_verdict(batch, NF_DROP);
 
         begin_rule_for_advertisements(batch, kind);
+        nft_match_in_set(batch, SETS[kind->vips].name);
         nft_append_jump_verdict(batch, "gate");
     }
 }
@@ -683,8 +752,8 @@ static void add_inet_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 
     nft_add_base_chain(batch, "output", NF_INET_LOCAL_OUT, get_early_chain_priority(is_last));
     add_rules_for_commands(batch, "output", NFT_META_OIF, run, is_last);
-    add_rules_for_packets(batch, "output", NFT_META_OIF, false);
     add_rules_for_advertisements(batch);
+    add_rules_for_packets(batch, "output", NFT_META_OIF, false);
 
     nft_add_base_chain(batch, "postrouting", NF_INET_POST_ROUTING, PRIORITY_LATE);
     add_rules_for_packets(batch, "postrouting", NFT_META_OIF, true);

@@ -43,12 +43,16 @@ enum nft_set
     /* These sets have their open ports, as a VIP, a protocol, and the first and last port of a block. */
     NFT_SET_OPEN4,
     NFT_SET_OPEN6,
+    /* These sets have the VIPs that are not filtered once NFT_SET_DAEMON is empty. */
+    NFT_SET_STATELESS4,
+    NFT_SET_STATELESS6,
     NFT_SET_VMAC4,  /* the VIPs for which only a virtual MAC address may answer */
     NFT_SET_SLICES, /* the first of NFT_SLICE_SIZES_N sets with the lease's time slices */
     NFT_SET_SLICES_SMALL,
     NFT_SET_SLICES_MEDIUM,
     NFT_SET_SLICES_LARGE,
     NFT_SET_TIMER,   /* the lease timer: one element, which expires before the lease ends */
+    NFT_SET_DAEMON,  /* the daemon's timer: one element, which outlasts the daemon and its addresses */
     NFT_SET_READY,   /* has one element once the table has been filled */
     NFT_SET_ACKS,    /* the sequence numbers of the commands that were executed lately */
     NFT_SET_DROPPED, /* has one element if a translated packet was dropped in the last NFT_DROPPED_TIMEOUT_MS
@@ -64,8 +68,9 @@ enum nft_operation
     NFT_OPERATION_NONE,
     NFT_OPERATION_ADD,
     NFT_OPERATION_DELETE,
-    NFT_OPERATION_RENEW,     /* The command adds slices, but is not acknowledged. It must not be repeated. */
-    NFT_OPERATION_TEST_GATE, /* acknowledged only if the table lets packets pass */
+    NFT_OPERATION_RENEW,      /* The command adds slices, but is not acknowledged. It must not be repeated. */
+    NFT_OPERATION_TEST_GATE,  /* acknowledged only if the table lets packets pass */
+    NFT_OPERATION_KEEP_ALIVE, /* restarts the daemon's timer, with the timeout whose number is `target` */
 };
 
 struct nft_command

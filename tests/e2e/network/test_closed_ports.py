@@ -381,10 +381,12 @@ def test_an_upgraded_cluster_has_no_input_filter_until_the_setting_is_on():
         eventually(lambda: list_input_filters(a), [], every=0.1)
 
 
-def test_the_fence_of_a_killed_daemon_gives_up_only_stateless_vips():
+@both_fences
+def test_the_fence_of_a_killed_daemon_gives_up_only_stateless_vips(fence):
     """Another program then adds the addresses, as kube-vip would. The third VIP was stateless until just before the kill."""
     once_stateless = "10.77.1.3"
     with Cluster(1) as cluster, contextlib.ExitStack() as stack:
+        cluster["a"].write_config(fence=fence)
         cluster.start().wait_formed()
         site, a = Site(cluster, stack), cluster["a"]
         for prefix in (f"{VIP4}/16", f"{VIP6}/64", f"{once_stateless}/16"):

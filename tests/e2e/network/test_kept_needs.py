@@ -17,6 +17,7 @@ from cluster import PATIENCE_S, VIPD, Cluster, ip_batch, run, wait_for_ipv6_addr
 from releases import RELEASE_0_8, build_vipd, upgrade_node
 from reported import has_logged, list_findings
 from service_probes import read_metric
+from speakers import answer_arp
 from test_kept_connections import (
     FORWARDED_PORT,
     HEALTH_PORT,
@@ -639,6 +640,36 @@ def test_the_programs_and_containers_of_a_killed_keeper_reach_the_holder(site, e
         b.vipctl("vip", "del", *VIPS, "--force")
         a.start()
     wait_until(lambda: "vipd_kept" not in a.exec("nft", "list", "tables").stdout, "the spare table is gone")
+
+
+@pytest.mark.release
+def test_another_load_balancer_serves_a_managed_vip_from_its_killed_keeper(site):
+    """The rules translate as kube-proxy does. The client reaches the IPv6 VIP by a route, for want of a speaker."""
+    a, b, _ = site.cluster
+    client, pod = site.cluster.client, add_container(a)
+    site.servers[pod] = site._listen(types.SimpleNamespace(netns=pod), PORT)
+    load_rules(a, "prerouting", f"ip daddr {VIP4} tcp dport {FORWARDED_PORT} dnat ip to 10.17.0.2:{PORT}",
+               f"ip6 daddr {VIP6} tcp dport {FORWARDED_PORT} dnat ip6 to [fd17::2]:{PORT}")
+    site.add_vips("--managed-by", "kubernetes")
+    kept = site.connect(pod, port=FORWARDED_PORT)
+    site.move(b)
+    site.wait_until_kept(a, len(kept))
+    for node in site.cluster:
+        node.kill()
+    wait_until(lambda: not b.has(VIP4), "the address has expired", every=0.1)
+    assert has_local_route(a)
+
+    def is_announced():
+        return kernel.inside(client, lambda: run("arping", "-c", "1", "-w", "1", "-I", "eth0", VIP4, check=False)).returncode == 0
+
+    with answer_arp(a.netns, VIP4):
+        wait_until(is_announced, "the speaker's replies pass")
+        ip_batch(["neighbour flush all", f"route add {VIP6} via {a.ip6}"], client)
+        exchange(site.connect(pod, port=FORWARDED_PORT))
+        for vip in VIPS:
+            with pytest.raises(TimeoutError):
+                kernel.inside(client, lambda vip=vip: socket.create_connection((vip, PORT), 1))
+    assert not is_announced()
 
 
 @pytest.mark.release

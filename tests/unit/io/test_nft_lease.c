@@ -63,6 +63,14 @@ static void test_endless_lease_is_limited_to_maximum_length(void **state)
     assert_int_equal(nft_choose_lease_timeout(UINT64_MAX), NFT_TIMEOUTS_N);
 }
 
+static void test_silence_is_rounded_up(void **state)
+{
+    assert_int_equal(nft_get_silence_ms(nft_choose_silence(0)), 8000);
+    assert_int_equal(nft_get_silence_ms(nft_choose_silence(8000)), 8000);
+    assert_int_equal(nft_get_silence_ms(nft_choose_silence(8001)), 16000);
+    assert_int_equal(nft_choose_silence(UINT64_MAX), NFT_SILENCES_N - 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -70,6 +78,7 @@ int main(void)
         cmocka_unit_test(test_timeout_is_at_most_a_tenth_shorter_than_the_lease),
         cmocka_unit_test(test_lease_shorter_than_a_tick_has_no_timeout),
         cmocka_unit_test(test_endless_lease_is_limited_to_maximum_length),
+        cmocka_unit_test(test_silence_is_rounded_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
