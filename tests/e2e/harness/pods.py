@@ -13,6 +13,7 @@ import time
 
 import kernel
 from cluster import BIN, TOP, run, wait_until
+from speakers import answer_arp
 from waits import eventually
 from witness import compiled
 
@@ -20,9 +21,9 @@ LAB = TOP / "cluster-examples/kubernetes/lab"
 CHART = TOP / "src/packages/chart"
 HELM = pathlib.Path("/var/cache/vipd-tests/helm/bin/helm")
 KUBERNETES = pathlib.Path("/var/cache/vipd-tests/kubernetes")
+PROGRAMS = ("vipd", "vipctl", "vipd-kubernetes")
 NAMESPACE = "vipd-system"
 API, CLIENT, CLIENT6 = "10.77.0.240", "10.77.0.250", "fd77::250"
-ETH_P_ARP = 0x0806
 SLOW_S = 400  # Kubernetes needs minutes to notice that a Node is gone.
 POOLS = {"lan": {"addresses": ["10.77.1.10-10.77.1.99", "fd77::1:10-fd77::1:99"]}}
 GROUPS = {"deployments": "apis/apps/v1", "daemonsets": "apis/apps/v1", "leases": "apis/coordination.k8s.io/v1"}
@@ -72,8 +73,8 @@ class Lab:
     def on(self, host, *command, **options):
         return self.lab("on", host, *command, **options)
 
-    def build_image(self, name, vipd=BIN / "vipd"):
-        self.lab("image", name, vipd, BIN / "vipctl", BIN / "vipd-kubernetes")
+    def build_image(self, name, programs=BIN):
+        self.lab("image", name, *(programs / program for program in PROGRAMS))
 
     # ---------------------------------------------------------------- Hosts
 
@@ -174,16 +175,22 @@ class Lab:
 
     # ---------------------------------------------------------------- The chart
 
-    def helm_upgrade(self, wait=True, **values):
+    def helm_upgrade(self, wait=True, chart=CHART, **values):
         """Installs or upgrades the chart. The values replace those of the last call."""
         self.values = {"image": {"tag": "1", "pullPolicy": "Never"}, "pools": POOLS, **values}
-        self.lab("helm", "upgrade", "--install", "vipd", CHART, "-n", NAMESPACE, "--create-namespace", "-f", "-",
+        self.lab("helm", "upgrade", "--install", "vipd", chart, "-n", NAMESPACE, "--create-namespace", "-f", "-",
                  *(["--wait", "--timeout", "10m"] if wait else []), input=json.dumps(self.values))
 
     def helm_uninstall(self):
         self.lab("helm", "uninstall", "vipd", "-n", NAMESPACE, "--ignore-not-found")
         self.values = {}
         eventually(lambda: self.list("pods", NAMESPACE), [], "no pod of the chart", timeout=SLOW_S, every=0.5)
+
+    def helm_try(self, **values):
+        """Returns Helm's complaint about an installation or upgrade with these values, or None. It changes nothing."""
+        done = self.lab("helm", "upgrade", "--install", "vipd", CHART, "-n", NAMESPACE, "--dry-run=server", "-f", "-",
+                        input=json.dumps(values), check=False)
+        return done.stderr if done.returncode != 0 else None
 
     def is_rolled_out(self):
         daemons = self.get("daemonsets", "vipd", NAMESPACE)
@@ -232,9 +239,9 @@ class Lab:
             eventually(lambda: self.get("deployments", f"{name}-{node}")["status"].get("readyReplicas"), 1, f"the pod {name}-{node}",
                        every=0.3)
 
-    def expose(self, name, app="web", ports=(80,), annotations=None, namespace="default", **spec):
+    def expose(self, name, app="web", ports=(80,), annotations=None, labels=None, namespace="default", **spec):
         """Creates a Service of type LoadBalancer. A port is a number, or a string like "53/UDP"."""
-        body = {"metadata": {"name": name, "annotations": annotations or {}},
+        body = {"metadata": {"name": name, "annotations": annotations or {}, "labels": labels or {}},
                 "spec": {"type": "LoadBalancer", "selector": {"app": app}, "ports": describe_ports(ports), **spec}}
         return self.create("services", body, namespace)
 
@@ -295,33 +302,8 @@ class Lab:
             stop.set()
             thread.join()
 
-    @contextlib.contextmanager
     def speaker(self, node, address):
-        """Answers ARP requests for an address from a packet socket on a node, as MetalLB's speaker does."""
-        packed, stop = socket.inet_aton(address), threading.Event()
-
-        def open_socket():
-            opened = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
-            opened.bind(("eth0", ETH_P_ARP))
-            opened.settimeout(0.1)
-            return opened
-
-        def answer_requests():
-            while not stop.is_set():
-                with contextlib.suppress(OSError):  # A packet fence makes sendto() fail.
-                    request = link.recv(64)
-                    if request[6:8] == b"\0\1" and request[24:28] == packed:
-                        reply = request[:6] + b"\0\2" + link.getsockname()[4] + packed + request[8:18]
-                        link.sendto(reply, ("eth0", ETH_P_ARP, 0, 0, request[8:14]))
-
-        with kernel.inside(f"{self.folder.name}-{node}", open_socket) as link:
-            thread = threading.Thread(target=answer_requests)
-            thread.start()
-            try:
-                yield
-            finally:
-                stop.set()
-                thread.join()
+        return answer_arp(f"{self.folder.name}-{node}", address)
 
     @contextlib.contextmanager
     def connections(self, address, count, port=80):

@@ -101,9 +101,18 @@ def read_notes(**values):
     return json.loads(text)["info"]["notes"]
 
 
-def test_unknown_values_are_accepted_and_named_in_the_notes():
-    notes = read_notes(nodeselector={"a": "b"}, pool={}, pools={"wrong": {"adresses": ["10.0.0.1"]}}, tolerations=None, resources="")
-    assert re.findall(r"The value (\w+) is unknown", notes) == ["nodeselector", "pool"]
+def test_without_a_cluster_unknown_values_are_accepted_and_named_in_the_notes():
+    notes = read_notes(nodeselector={"a": "b"}, pool={}, anchors=[], image={"pullpolicy": "Never"}, metrics={"enable": True},
+                       pools={"wrong": {"adresses": ["10.0.0.1"]}, "bare": ["10.0.0.2"]}, tolerations=None, resources="")
+    assert re.findall(r"WARNING: The value (\S+) is unknown", notes) == [
+        "nodeselector", "pool", "image.pullpolicy", "metrics.enable", "pools.wrong.adresses", "anchors"]
+    assert re.findall(r"WARNING: The pool (\w+) must", notes) == ["bare", "wrong"]
+
+
+def test_no_valid_value_is_named_in_the_notes():
+    pool = {"addresses": ["10.0.0.1"], "auto": False, "balance": True, "namespaces": ["a"], "nodeSelector": {"a": "b"}, "prefix-length": 24,
+            "vip": {"bgp": True}}
+    assert "WARNING" not in read_notes(pools={"lan": pool})
 
 
 def test_the_schema_describes_each_value():
@@ -111,24 +120,21 @@ def test_the_schema_describes_each_value():
     assert set(schema["properties"]) == set(yaml.safe_load((CHART / "values.yaml").read_text()))
 
 
-def get_metrics_port(**values):
-    [container] = get_pod(render(metrics={"enabled": True}, **values))["containers"]
-    [port] = container["ports"]
-    assert {"name": "VIPD_METRICS_PORT", "value": str(port["containerPort"])} in container["env"]
-    return port
-
-
 def test_the_port_of_the_metrics_lets_a_new_pod_start_beside_the_old_one():
-    port = get_metrics_port()
-    assert (port["name"], port["containerPort"]) == ("metrics", 7401)
-    assert get_metrics_port(pools={"lan": {"addresses": ["10.0.0.9"]}}) == port
-    assert get_metrics_port(image={"tag": "2"})["hostIP"] != port["hostIP"]
+    [container] = get_pod(render(metrics={"enabled": True}))["containers"]
+    assert "ports" not in container and {"name": "VIPD_METRICS_PORT", "value": "7401"} in container["env"]
+
+
+@pytest.mark.parametrize("pod_address, target", [("10.0.0.1", "10.0.0.1:99"), ("2001:db8::1", "[2001:db8::1]:99")])
+def test_the_pod_monitor_adds_the_port_to_the_pods_address(pod_address, target):
+    [endpoint] = render(metrics={"enabled": True, "podMonitor": True, "port": 99})["PodMonitor"]["spec"]["podMetricsEndpoints"]
+    rules = [rule for rule in endpoint["relabelings"] if rule["targetLabel"] == "__address__" and re.fullmatch(rule["regex"], pod_address)]
+    assert "port" not in endpoint and [rule["replacement"].replace("$1", pod_address) for rule in rules] == [target]
 
 
 def test_the_objects_of_the_prometheus_operator():
     assert not {"PodMonitor", "PrometheusRule"} & set(render(metrics={"enabled": True}))
     objects = render(metrics={"enabled": True, "podMonitor": True, "rules": True, "labels": {"release": "x"}})
-    assert objects["PodMonitor"]["spec"]["podMetricsEndpoints"][0]["port"] == "metrics"
     assert objects["PodMonitor"]["metadata"]["labels"]["release"] == objects["PrometheusRule"]["metadata"]["labels"]["release"] == "x"
     general, pools = objects["PrometheusRule"]["spec"]["groups"]
     assert [general] == yaml.safe_load((TOP / "cluster-examples/monitoring/vipd.rules.yml").read_text())["groups"]

@@ -1,5 +1,6 @@
 """The life of the chart's cluster with real pods: its nodes, its updates, and the faults of its surroundings."""
 
+import contextlib
 import json
 import shutil
 import time
@@ -11,7 +12,8 @@ import pod_fixtures
 import tcx_programs
 from cluster import BIN
 from faulty_api import faulty_api
-from pods import CHART, CLIENT, NAMESPACE, SLOW_S, talk
+from pods import CHART, CLIENT, NAMESPACE, POOLS, PROGRAMS, SLOW_S, talk
+from releases import BUILD_S, RELEASE_0_8, build_programs, extract_chart
 from waits import after, eventually, stays
 from witness import spawn
 
@@ -87,6 +89,58 @@ def test_an_update_moves_no_vip_and_breaks_no_connection(lab, say):
     assert None not in answers + more_answers
 
 
+MISTAKES = {"nodeselector": {}, "pools": {**POOLS, "wrong": {"addresses": ["10.77.2.1"], "avoidBuggyIPs": True}}}
+
+
+def test_a_new_installation_refuses_mistakes_and_so_do_its_upgrades(lab):
+    assert "pools.wrong.avoidBuggyIPs is unknown" in lab.helm_try(**MISTAKES)
+    lab.helm_uninstall()
+    assert "nodeselector is unknown" in lab.helm_try(**MISTAKES)
+    assert lab.helm_try(anchors=[]) is None
+
+
+@pytest.mark.limit(BUILD_S + 1200)
+def test_an_installation_of_the_last_release_works_as_before_after_its_upgrade(lab, tmp_path):
+    """kubelet stands in for a proxy that listens on the nodes. The values have mistakes that the old chart accepted."""
+    def reaches_node(address):
+        with contextlib.suppress(OSError), lab.connect(address, 10250):
+            return True
+        return False
+
+    def remove_cluster():
+        lab.helm_uninstall()
+        for node in lab.nodes:
+            shutil.rmtree(lab.data(node))
+
+    lab.build_image("released", build_programs(RELEASE_0_8, *PROGRAMS))
+    remove_cluster()
+    try:
+        image = {"repository": "localhost/released", "tag": "1", "pullPolicy": "Never"}
+        lab.helm_upgrade(chart=extract_chart(RELEASE_0_8, tmp_path), image=image, **MISTAKES)
+        lab.wait_members("abc")
+        web = lab.serve("web")
+        lab.expose("proxied", ports=[10250], labels={"service.kubernetes.io/service-proxy-name": "other"})
+        [proxied] = lab.wait_addresses("proxied")
+        eventually(lambda: reaches_node(proxied))
+        moves = read_moves(lab)
+
+        with lab.connections(web, 6) as clients:
+            lab.helm_upgrade(**MISTAKES)
+            lab.wait_rolled_out()
+            eventually(lambda: lab.vipctl("version")["format"], lambda data_format: data_format >= 9, every=0.5)
+            assert read_moves(lab) == moves and all(talk(client) for client in clients)
+        assert reaches_node(proxied) and lab.helm_try(**MISTAKES) is None
+        assert "input-filter=on" in lab.wait_event("vipd", "NodeServersExposed", "configmaps", NAMESPACE)
+
+        lab.lab("kubectl", "-n", NAMESPACE, "exec", "ds/vipd", "--", "vipctl", "settings", "set", "input-filter=on")
+        eventually(lambda: reaches_node(proxied), False)
+        lab.wait_answer(web)
+        lab.helm_upgrade(pools={"lan": {**POOLS["lan"], "vip": {"ports": "all"}}})
+        eventually(lambda: reaches_node(proxied))
+    finally:
+        remove_cluster()
+
+
 @pytest.mark.parametrize("script, complaint", [
     ('[ "$1" != --formats ] || exec echo 1 2', "reads only 1 to 2"),
     ('[ "$1" != -c ] || exit 1', "the old pod takes over again"),
@@ -151,12 +205,12 @@ def test_an_address_follows_its_pod_after_the_loss_of_two_nodes(lab, say):
 def test_prometheus_scrapes_the_pods_through_an_update_and_a_lost_address_fires_a_rule(lab, tmp_path):
     address = lab.serve("web")
     moves = read_moves(lab)
-    for round_number in "12":
-        lab.helm_upgrade(metrics={"enabled": True}, podAnnotations={"round": round_number})
-        lab.wait_rolled_out()
+    lab.helm_upgrade(metrics={"enabled": True})
+    lab.wait_rolled_out()
+    lab.lab("kubectl", "-n", NAMESPACE, "rollout", "restart", "ds/vipd")
+    lab.wait_rolled_out()
     assert read_moves(lab) == moves
-    targets = [f"{pod['status']['podIP']}:{pod['spec']['containers'][0]['ports'][0]['containerPort']}"
-               for pod in lab.list("pods", NAMESPACE)]
+    targets = [f"{pod['status']['podIP']}:7401" for pod in lab.list("pods", NAMESPACE)]
     config = {"global": {"scrape_interval": "2s", "evaluation_interval": "2s"}, "rule_files": [str(CHART / "rules/*.yml")],
               "scrape_configs": [{"job_name": "vipd", "static_configs": [{"targets": targets, "labels": {"cluster": "lab"}}]}]}
     (tmp_path / "prometheus.yml").write_text(json.dumps(config))

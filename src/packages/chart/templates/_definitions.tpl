@@ -28,13 +28,3 @@ app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
 {{- $given := kindIs "map" .Values.metrics | ternary .Values.metrics dict }}
 {{- merge (deepCopy $given) (dict "port" 7401 "cluster" "kubernetes" "labels" dict) | toYaml }}
 {{- end }}
-
-{{/*
-A port in the host's network is a host port, so Kubernetes would not start an update's new pod beside the old one. It
-allows that if their hostIPs differ. The address is never used, and changes with everything that replaces the pods.
-*/}}
-{{- define "vipd.hostIP" -}}
-{{- $inputs := list .Chart.Version .Chart.AppVersion (omit .Values "pools" "cluster" "classOnly" "kubeProxy" "metrics") (include "vipd.metrics" . | fromYaml).port }}
-{{- $number := toJson $inputs | sha256sum | adler32sum | int64 }}
-{{- printf "127.%d.%d.%d" (add1 (mod (div $number 65536) 254)) (mod (div $number 256) 256) (mod $number 256) }}
-{{- end }}

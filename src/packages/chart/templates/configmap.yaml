@@ -6,6 +6,10 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "vipd.labels" . | nindent 4 }}
+  {{- if include "vipd.refusesMistakes" . }}
+  {{- with include "vipd.mistakes" . }}{{ fail . }}{{ end }}
+  annotations: {vipd/refuses-mistakes: "true"}
+  {{- end }}
 data:
   pools: {{ .Values.pools | default dict | toJson | quote }}
   cluster: {{ $cluster | toJson }}

@@ -52,9 +52,8 @@ spec:
             - {name: VIPD_NODE_KEYS, value: {{ replace "$" "$$" . | toJson }}}
             {{- end }}
             {{- if $metrics.enabled }}
+            # A declared port would be a host port, and would keep a new pod from starting beside the old one.
             - {name: VIPD_METRICS_PORT, value: {{ int $metrics.port | quote }}}
-          ports:
-            - {name: metrics, containerPort: {{ int $metrics.port }}, hostPort: {{ int $metrics.port }}, hostIP: {{ include "vipd.hostIP" . }}}
             {{- end }}
           # There is no liveness probe, because the supervisor restarts a daemon that hangs.
           readinessProbe:
