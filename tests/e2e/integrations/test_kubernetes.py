@@ -77,9 +77,10 @@ def wait_for_api(cluster):
     wait_until(lambda: kubectl(cluster, "get", "--raw", "/readyz").stdout == "ok", "the API answers at the VIP", timeout=WAIT_S)
 
 
-def test_control_plane_behind_a_vip(cluster, say):
+@pytest.mark.parametrize("stateless", ["no", "yes"], ids=["exclusive", "stateless"])
+def test_control_plane_behind_a_vip(cluster, say, stateless):
     a, b, c = cluster
-    cluster.add_vip(f"{VIP}/16", "--name", "api", "--prefer", "a=100,b=50")
+    cluster.add_vip(f"{VIP}/16", "--name", "api", "--prefer", "a=100,b=50", "--stateless", stateless)
     make_certificates(cluster)
     names = run("openssl", "x509", "-noout", "-ext", "subjectAltName", "-in", a.folder / "pki/apiserver.crt").stdout
     stays(lambda: a.has(VIP) and f"IP Address:{a.ip4}" in names and f"IP Address:{VIP}" in names)
