@@ -260,6 +260,8 @@ bool core_holds_any_by_link(const struct core *core);
 bool core_probes_as_last_resort(const struct core *core, int vip);
 /* Returns whether the kernel goes on answering for the stateless VIP if this daemon hangs, because no other node could take over. */
 bool core_outlasts_hang(const struct core *core, int vip);
+/* Returns whether this node leads, and knows that the stateless VIP's owner serves it although that owner is silent or fenced. */
+bool core_is_served_by_absent_owner(const struct core *core, int vip);
 /* Returns the member that serves the VIP with this address while the cluster gives it no holder, or SLOT_NONE. */
 int core_get_link_holder(const struct core *core, const struct addr *addr);
 /* Returns the member to which the VIP's owner has ceded it, or SLOT_NONE. */

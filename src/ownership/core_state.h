@@ -199,6 +199,8 @@ struct probe_round
 struct early_watch
 {
     unsigned n_rounds;    /* those that are running */
+    bool has_answer;      /* Some host has answered one of those that were started together. */
+    bool lacks_answer;    /* The owner has not answered one of them. */
     time_ns next_at;      /* the earliest time for the next ones */
     time_ns failed_after; /* the time of the heartbeat after which the probes were unanswered, or 0 */
 };
@@ -564,10 +566,17 @@ struct core
         uint64_t owners;               /* the owners of `vips` */
         uint64_t missing;              /* those that are being probed, or have failed */
         uint64_t covered_owners;       /* as in struct stateless_report */
+        uint64_t answering_owners;     /* likewise */
         bool is_covered;               /* Every stateless VIP of this node has a successor that is ready. */
-        time_ns survey_at;             /* when these two are next updated */
+        time_ns survey_at;             /* when the coverage is next updated */
         struct early_watch of[NODES_MAX];
     } early;
+
+    struct /* continuation.c */
+    {
+        time_ns supported; /* the last value of lease.supported */
+        bool was_covered;  /* early.is_covered when that value was new */
+    } continuation;
 
     struct /* successor.c */
     {
@@ -753,6 +762,8 @@ struct core
         uint64_t doubts[NODES_MAX]; /* the set of checks that each node doubts */
         struct stopped_servers stopped[NODES_MAX]; /* as each node reports them */
         struct link_holdings link_holdings;
+        uint64_t absent_owners;                /* the owners of stateless VIPs that are silent or fenced */
+        uint64_t served_in_absence[BIT_WORDS]; /* the VIP slots that they still serve */
         uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
     } lead;
 

@@ -100,6 +100,7 @@ struct stateless_report
     struct slot_set held;    /* the VIPs that it holds, by its lease or by the link's decision */
     struct slot_set unfit;   /* the VIPs that it cannot serve, with the rest of their groups */
     uint64_t covered_owners; /* the owners from which it could take over early (holder/early_failover.c) */
+    uint64_t answering_owners; /* those of them that it does not hear, and whose kernels answer its probes */
     bool is_covered;         /* Each of its stateless VIPs has a successor that could take over early. */
     bool is_complete;        /* The node knows its table, and all slots fit. Otherwise the report is empty. */
     bool is_unrecorded;      /* Its table lacks the present state of its interfaces or required checks. */

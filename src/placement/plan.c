@@ -4,6 +4,7 @@
  *      1. A disabled VIP goes to nobody. A VIP whose last move is not settled stays (L3), whatever else is wished.
  *         A VIP whose move has failed at its provider or in its units belongs where it worked (plan_provider.c).
  *         A managed VIP whose only allowed node is drained goes there all the same (table/managed.h).
+ *         A stateless VIP stays with a silent or fenced owner that still serves it (plan_absent.c).
  *      2. Only nodes that are able come into question: admitted, no witness, staying (neither drained nor leaving), in
  *         the VIP's set of nodes, with an interface for the address that is up, and passing each check that the VIP
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has
@@ -117,6 +118,12 @@ static void put_on_drained_node(struct plan *plan, int unit)
     if (condition == CONDITION_NONE || condition_has_effect(condition, EFFECT_LAST_CHOICE)) {
         plan_put(plan, unit, node);
     }
+}
+
+static void put_with_owner(struct plan *plan, int unit)
+{
+    plan_put(plan, unit, plan->table->vips[unit].owner);
+    plan->scratch->aux[unit] |= PLAN_KEPT;
 }
 
 /* What no node can be given, nor keep, stays where it is: known before others are placed next to it. */
@@ -415,6 +422,9 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     for_undecided(ret, any, put_at_fallback_node);
     if (input->table->managed_index != 0) {
         for_undecided(ret, any, put_on_drained_node);
+    }
+    if (input->served_in_absence != NULL) {
+        for_undecided(ret, plan_stays_with_absent_owner, put_with_owner);
     }
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);

@@ -37,6 +37,7 @@ struct plan_input
     const int8_t *homes; /* by VIP slot: the node that it was on before the whole cluster was started and shall go back to, or
                           * SLOT_NONE; NULL = none has one */
     const struct link_holdings *link_holdings; /* the stateless VIPs that nodes serve without a quorum (table/stateless.h); NULL = none */
+    const uint64_t *served_in_absence; /* bit set over the stateless VIPs that a silent or fenced owner still serves; NULL = none */
     bool rebalance; /* VIPs that are well where they are may be moved for the sake of even loads */
     bool patient; /* A VIP that is new or on a drained node may wait for a better node whose first results are still missing. */
     const uint64_t *unsettled; /* bit set over VIP slots whose last move is not settled and that may not be moved now

@@ -19,7 +19,8 @@ static bool needs_last_resort(const struct plan *plan, int unit)
     if ((plan->scratch->aux[unit] & (PLAN_UNIT | PLAN_FIXED)) != PLAN_UNIT || !vip->settings.stateless) {
         return false;
     }
-    if ((plan->scratch->able[unit] & plan->open) != 0 || plan_home(plan, unit) != SLOT_NONE) {
+    if ((plan->scratch->able[unit] & plan->open) != 0 || plan_home(plan, unit) != SLOT_NONE ||
+        plan_stays_with_absent_owner(plan, unit)) {
         return false;
     }
     return stateless_applies_to_vip(plan->table, vip) && vip_is_announced(vip) &&

@@ -97,6 +97,9 @@ bool plan_outside(const struct plan *plan, int vip, int node);
 /* CONDITION_NONE, or that nobody in its subnet answers the node, while others are answered. */
 enum condition_kind plan_heard(const struct plan *plan, int vip, int node);
 
+/* Returns whether the unit's owner is silent or fenced but still serves all of it, and nothing else asks for a move. */
+bool plan_stays_with_absent_owner(const struct plan *plan, int unit);
+
 /* Returns the usable nodes that serve the stateless VIP by the link's decision. */
 uint64_t plan_find_link_holders(const struct plan *plan, int vip);
 

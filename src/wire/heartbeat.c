@@ -62,7 +62,8 @@ static FIELDS(STATELESS_REPORT,
     BOOL(stateless_report, is_covered),
     BYTES(stateless_report, held.bytes, held.n_bytes),
     BYTES(stateless_report, unfit.bytes, unfit.n_bytes),
-    UINT(stateless_report, covered_owners));
+    UINT(stateless_report, covered_owners),
+    UINT(stateless_report, answering_owners));
 
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),

@@ -101,6 +101,7 @@ add_test(NAME sim_stateless_early COMMAND sim --stateless --pair --auto --reach 
 # Clients judge the stateless VIPs.
 add_test(NAME sim_clients COMMAND sim --failing-servers --auto --answers --seeds 1..3)
 add_test(NAME sim_clients_fast_pair COMMAND sim --failing-servers --fast-failover --pair --seeds 1..10)
+add_test(NAME sim_clients_unheard_owner COMMAND sim --fast-failover --blows cable,kill,hang --seeds 1..3)
 add_test(NAME sim_clients_arp_limit COMMAND sim --arp-limit --auto --pair --blows power,idle-cable,room --seeds 3..4)
 add_test(NAME sim_clients_many_vips COMMAND sim --many-vips --auto --pair --blows room --seeds 1)
 # VIPs change their kind while hosts are cut off.

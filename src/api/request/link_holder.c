@@ -13,6 +13,9 @@ int api_get_link_holder(const struct api_view *view, int slot)
     if (node == SLOT_NONE) {
         node = core_get_holder_of_ceded_vip(view->daemon->holder, &vip->address.addr, view->now);
     }
+    if (node == SLOT_NONE && core_is_served_by_absent_owner(view->daemon->holder, slot)) {
+        node = (int)vip->owner;
+    }
     return node != SLOT_NONE && view->table->nodes[node].used ? node : SLOT_NONE;
 }
 

@@ -36,6 +36,7 @@ void early_failover_table_changed(struct core *core)
         link_probes_cancel_for_owner(core, owner);
     }
     core->early.missing &= core->early.owners;
+    core->early.answering_owners &= core->early.owners;
     core->early.survey_at = 0;
 }
 
@@ -199,7 +200,16 @@ static bool may_probe_owner(const struct core *core, int owner, time_ns now)
     if (is_lease_short || restart_is_announced(core, owner)) {
         return false;
     }
-    return is_able_to_replace(core, owner) && now < get_lease_end(core, owner) + LINK_SILENCE_NS;
+    return is_able_to_replace(core, owner) && (now < get_lease_end(core, owner) + LINK_SILENCE_NS ||
+                                               in_set(core->early.answering_owners, owner));
+}
+
+static void set_answering(struct core *core, int owner, bool is_answering)
+{
+    if (in_set(core->early.answering_owners, owner) != is_answering) {
+        core->early.answering_owners ^= UINT64_C(1) << owner;
+        core->due.heartbeat = true;
+    }
 }
 
 static void end_probes(struct core *core, int owner, time_ns next_at)
@@ -216,15 +226,20 @@ static void start_probes(struct core *core, int owner, time_ns now, struct actio
     bool must_wait = is_repeat && core->table->settings.announce_rate != 0 &&
                      !link_probes_has_room(core, ROUND_EARLY, now);
 
-    if (must_wait || !plan_probes(core, owner, &plan) || plan.n_rounds == 0 ||
-        core->probes.n_rounds + plan.n_rounds > ROUNDS_MAX) {
-        core->early.of[owner].next_at = now + REPEAT_NS;
+    core->early.of[owner].next_at = now + REPEAT_NS;
+    if (!plan_probes(core, owner, &plan) || plan.n_rounds == 0) {
+        set_answering(core, owner, false);
+        return;
+    }
+    if (must_wait || core->probes.n_rounds + plan.n_rounds > ROUNDS_MAX) {
         return;
     }
     FOR_FIRST(round, plan.rounds, plan.n_rounds) {
         link_probes_start(core, round, now, actions);
     }
     core->early.of[owner].n_rounds = plan.n_rounds;
+    core->early.of[owner].has_answer = false;
+    core->early.of[owner].lacks_answer = false;
 }
 
 static void step_owner(struct core *core, int owner, time_ns now, struct actions *actions)
@@ -242,6 +257,10 @@ static void step_owner(struct core *core, int owner, time_ns now, struct actions
     if (!may_probe || now < missing_at) {
         end_probes(core, owner, 0);
         core->early.missing &= ~bit;
+        /* The leader may hear an owner that returns with its VIPs later than this node does. */
+        if (now >= missing_at || hearing->last.link_holdings == 0) {
+            set_answering(core, owner, false);
+        }
         core_deadline(actions, may_probe ? missing_at : NEVER);
         return;
     }
@@ -275,32 +294,70 @@ void early_failover_step(struct core *core, time_ns now, struct actions *actions
     }
 }
 
+/* The kernel of an owner whose daemon hangs stops answering when the lease ends. The acks for its last
+ * heartbeats may have extended the lease that it has reported. */
+static time_ns get_next_probe_time(const struct core *core, int owner, time_ns now)
+{
+    time_ns lease_end = get_lease_end(core, owner) + HEARTBEAT_JITTER_NS;
+    /* Each of the other voters may be probing, and the owner's switch port carries all the answers. */
+    unsigned n_probers = (unsigned)__builtin_popcountll(core->table->voters & ~(UINT64_C(1) << owner));
+    time_ns repeat_ns = n_probers * REPEAT_NS;
+
+    for (int n_acks = 0; n_acks <= MISSED_HEARTBEATS; n_acks++) {
+        if (now < lease_end) {
+            return MIN(now + repeat_ns, lease_end);
+        }
+        lease_end += core_interval(core);
+    }
+    return now + (now < lease_end ? REPEAT_NS : 2 * repeat_ns);
+}
+
+static void end_round(struct core *core, int owner, time_ns now)
+{
+    struct early_watch *watch = &core->early.of[owner];
+
+    watch->n_rounds--;
+    if (watch->n_rounds > 0) {
+        return;
+    }
+    set_answering(core, owner, !watch->lacks_answer);
+    if (watch->has_answer) {
+        watch->next_at = get_next_probe_time(core, owner, now);
+        return;
+    }
+    watch->failed_after = core->hearing[owner].heard;
+    core->link.scan_at = now;
+}
+
 void early_failover_handle_silence(struct core *core, const struct probe_round *round, time_ns now)
 {
-    struct early_watch *watch = &core->early.of[round->owner];
-
     if (round->has_failed) {
+        set_answering(core, round->owner, false);
         end_probes(core, round->owner, now + REPEAT_NS);
         return;
     }
-    watch->n_rounds--;
-    if (watch->n_rounds == 0) {
-        watch->failed_after = core->hearing[round->owner].heard;
-        core->link.scan_at = now;
-    }
+    core->early.of[round->owner].lacks_answer = true;
+    end_round(core, round->owner, now);
 }
 
-void early_failover_record_answer(struct core *core, unsigned vip, time_ns now)
+void early_failover_handle_answer(struct core *core, const struct probe_round *round, int member, time_ns now)
+{
+    if (round->purpose != ROUND_EARLY) {
+        return;
+    }
+    core->early.of[round->owner].lacks_answer |= member != round->owner;
+    core->early.of[round->owner].has_answer = true;
+    end_round(core, round->owner, now);
+}
+
+void early_failover_record_claim(struct core *core, unsigned vip)
 {
     int owner = (int)core->table->vips[vip].owner;
 
-    if (!in_set(core->early.missing, owner) || !bit_get(core->early.inherited, vip)) {
-        return;
+    if (in_set(core->early.missing, owner) && bit_get(core->early.inherited, vip)) {
+        core->early.of[owner].has_answer = true;
+        core->early.of[owner].failed_after = 0;
     }
-    /* The kernel of an owner whose daemon hangs stops answering when the lease ends. */
-    time_ns lease_end = get_lease_end(core, owner);
-    core->early.of[owner].failed_after = 0;
-    end_probes(core, owner, now < lease_end ? MIN(now + REPEAT_NS, lease_end) : now + REPEAT_NS);
 }
 
 /* ---------------------------------------------------------------- The result */

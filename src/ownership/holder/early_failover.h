@@ -16,8 +16,12 @@ void early_failover_step(struct core *core, time_ns now, struct actions *actions
 /* Records that a round of these probes has had no answer. */
 void early_failover_handle_silence(struct core *core, const struct probe_round *round, time_ns now);
 
-/* Records that some host has answered for the VIP. */
-void early_failover_record_answer(struct core *core, unsigned vip, time_ns now);
+/* Records that `member`, which is SLOT_NONE for any other host, has answered a round of any purpose. */
+void early_failover_handle_answer(struct core *core, const struct probe_round *round, int member,
+                                  time_ns now);
+
+/* Records that some host has claimed the VIP, with or without a probe. */
+void early_failover_record_claim(struct core *core, unsigned vip);
 
 /* Returns whether `node` has been found to have failed since its last heartbeat. */
 bool early_failover_has_node_failed(const struct core *core, int node);

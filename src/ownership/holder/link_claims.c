@@ -293,8 +293,9 @@ static bool end_answered_rounds(struct core *core, unsigned vip, int member, tim
     bool is_answer = false;
 
     link_get_watch(core, vip)->answered_at = now;
-    early_failover_record_answer(core, vip, now);
+    early_failover_record_claim(core, vip);
     while (link_probes_take_answered_round(core, vip, &round)) {
+        early_failover_handle_answer(core, &round, member, now);
         holder_watch_handle_answer(core, &round, vip, member, now);
         is_answer = true;
     }

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "ownership/holder/continuation.h"
 #include "ownership/holder/early_failover.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/holder_watch.h"
@@ -104,17 +105,23 @@ void link_decision_table_changed(struct core *core)
 
 /* ---------------------------------------------------------------- From stage to stage */
 
+/* Returns whether the VIP's owner has failed, or is this node and keeps the VIP beyond its lease. */
+static bool needs_no_probe(const struct core *core, unsigned vip, time_ns now)
+{
+    return early_failover_may_take_vip(core, vip) || continuation_keeps_vip(core, vip, now);
+}
+
 static bool is_unattended(const struct core *core, unsigned vip, time_ns now)
 {
-    return early_failover_may_take_vip(core, vip) || bit_get(core->link.ceded, vip) ||
+    return needs_no_probe(core, vip, now) || bit_get(core->link.ceded, vip) ||
            link_is_vip_unattended(core, &core->table->vips[vip], now) ||
            link_reports_is_vip_neglected(core, vip, now);
 }
 
-/* Returns whether the VIP is free because its owner has failed, so that it skips the stages before that. */
-static bool is_abandoned(const struct core *core, unsigned vip)
+/* Returns whether the VIP skips the stages before LINK_FREE. */
+static bool is_free_at_once(const struct core *core, unsigned vip, time_ns now)
 {
-    return core->link.watches[vip].stage <= LINK_SILENT && early_failover_may_take_vip(core, vip);
+    return core->link.watches[vip].stage <= LINK_SILENT && needs_no_probe(core, vip, now);
 }
 
 static bool may_hold_vip(const struct core *core, unsigned vip)
@@ -131,7 +138,7 @@ static void survey_groups(const struct core *core, time_ns now, struct group_sur
         if (vip->group == SLOT_NONE) {
             continue;
         }
-        bool is_free = stage >= LINK_FREE || is_abandoned(core, slot);
+        bool is_free = stage >= LINK_FREE || is_free_at_once(core, slot, now);
         survey->lacks_candidate[vip->group] |= !link_is_candidate(core, vip);
         survey->is_excluded[vip->group] |= !may_hold_vip(core, slot);
         survey->is_unprobed[vip->group] |= !is_free && is_unattended(core, slot, now);
@@ -266,7 +273,7 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
         link_enter_stage(core, slot, LINK_IDLE, 0);
         return;
     }
-    if (is_abandoned(core, slot)) {
+    if (is_free_at_once(core, slot, now)) {
         link_enter_stage(core, slot, LINK_FREE, now);
     }
     end_cession_if_due(core, slot, now);
@@ -285,7 +292,7 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
 static bool has_work(const struct core *core, time_ns now)
 {
     if (core->link.n_active > 0 || core->link.has_announcements || !core->caught_up ||
-        core->early.missing != 0 || link_reports_need_scan(core, now)) {
+        core->early.missing != 0 || continuation_is_due(core, now) || link_reports_need_scan(core, now)) {
         return true;
     }
     if (core->link.has_vip_without_owner && !link_has_quorum_lease(core, now)) {
@@ -378,6 +385,7 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
     if (core->caught_up && !core->agent.awaits_fence) {
         early_failover_step(core, now, actions);
     }
+    continuation_step(core);
     step_probes(core, now, actions);
     if (core->link.n_governed > 0 && knows_table && !core->agent.awaits_fence && has_work(core, now)) {
         give_up_after_missed_deadline(core, now);

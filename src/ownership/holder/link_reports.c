@@ -144,6 +144,7 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
     report->is_drained = core->table->nodes[core->slot].draining;
     report->is_covered = core->early.is_covered;
     report->covered_owners = core->early.covered_owners;
+    report->answering_owners = core->early.answering_owners;
     bool is_open = agent_is_fence_open(core, now);
     for (unsigned word = 0; word < MIN(core->words, SLOT_SET_WORDS); word++) {
         uint64_t leased = is_open ? core->agent.present[word] & ~core->link.ceded[word] : 0;
@@ -232,7 +233,8 @@ static bool holds_vip_by_link(const struct core *core, int node, unsigned vip, t
 bool link_reports_is_held_elsewhere(const struct core *core, unsigned vip, time_ns now)
 {
     FOR_MEMBERS_OF(node, member, core) {
-        if (node != core->slot && holds_vip_by_link(core, node, vip, now)) {
+        if (node != core->slot && holds_vip_by_link(core, node, vip, now) &&
+            link_reports_is_heard_by(core, node)) {
             return true;
         }
     }

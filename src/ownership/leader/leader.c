@@ -33,6 +33,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
     }
     if (won || lost) {
         homes_forget(core);
+        absent_owners_forget(core);
     }
     core->lead.role = event->role.role;
     core->lead.term = event->role.term;
@@ -228,6 +229,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
         overview_unsettled(core, now, actions);
     }
     overview_lacking(core, now, actions);
+    absent_owners_step(core, now);
     if (make_next_decision(core, now, actions)) {
         return;
     }

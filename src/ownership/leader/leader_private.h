@@ -5,6 +5,12 @@
 
 #include "ownership/standing/standing_private.h"
 
+/* ---------------------------------------------------------------- absent_owners.c */
+
+/* Updates which stateless VIPs a silent or fenced owner still serves. */
+void absent_owners_step(struct core *core, time_ns now);
+void absent_owners_forget(struct core *core);
+
 /* ---------------------------------------------------------------- admission.c */
 
 /* L1, L2, L4; whether something was proposed */

@@ -88,7 +88,8 @@ static bool vip_had_holder(const struct vip *v)
 
 static bool has_link_holder(const struct core *core, int slot)
 {
-    return core_get_link_holder(core, &core->table->vips[slot].address.addr) != SLOT_NONE;
+    return core_get_link_holder(core, &core->table->vips[slot].address.addr) != SLOT_NONE ||
+           core_is_served_by_absent_owner(core, slot);
 }
 
 /* Returns the Unix time since which some node has served the VIP by the link's decision, or 0 if no node has

@@ -223,6 +223,7 @@ void overview_plan_input(const struct core *core, time_ns now, struct plan_input
     core_fill_plan_fitness(core, now, ret);
     ret->homes = core_homes(core);
     ret->link_holdings = &core->lead.link_holdings;
+    ret->served_in_absence = core->lead.absent_owners != 0 ? core->lead.served_in_absence : NULL;
 }
 
 /* Returns the nodes that are usable, or will be in a moment: a node has its lease with the first heartbeat after its admission, and a slow

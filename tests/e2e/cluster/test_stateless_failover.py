@@ -109,6 +109,31 @@ def test_three_nodes_move_nothing_for_a_stall_and_fail_over_early_after_it(addre
             assert len(set(witness.of(vip).nodes())) == 2
 
 
+@pytest.mark.release  # A stall of the owner's host would rightly move the VIP.
+def test_an_owner_whose_heartbeats_are_lost_keeps_only_its_stateless_vip():
+    exclusive_vip = "10.77.1.9"
+    with Cluster(3, profile=None) as cluster:
+        a, b, _ = cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--stateless", "yes")
+        cluster.move(VIP, a)
+        a.vipctl("vip", "set", VIP, "--unpin")
+        eventually(lambda: a.vipctl("status")["failover_ms"], lambda ms: ms < 60)
+        eventually(lambda: {row["name"]: row["promise_ms"] for row in b.rows("node", "list")}["a"], lambda ms: ms >= 500)
+        cluster.add_vip(f"{exclusive_vip}/16")
+        cluster.move(exclusive_vip, a)
+        with cluster.witness(VIP, exclusive_vip) as witness:
+            eventually(lambda: witness.answering(VIP), ["a"])
+            cluster.isolate("a")
+            eventually(lambda: witness.answering(exclusive_vip), lambda names: names in (["b"], ["c"]))
+            DaemonStage(cluster).play("wait 3")
+            row = cluster.vip(VIP, at=b)
+            assert (row["owner"], row["state"]) == ("a", "held")
+            cluster.heal()
+            cluster.wait_formed()
+            assert cluster.vip(VIP, at=b)["owner"] == "a"
+            assert set(witness.of(VIP).nodes()) == {"a"}
+
+
 @pytest.mark.release
 @pytest.mark.limit(BUILD_S + 120)
 @pytest.mark.parametrize("upgraded", ["a", "b"])

@@ -168,7 +168,7 @@ THREE_ROWS = {
         "cut_power ab; expect_alone c; pause c; expect_lasting_service c; boot ab; expect_served ab; resume c; expect_leased"
     ),
     "owner-cut-off": "port a off; expect_served bc; wait; port a on; expect_leased",
-    "owner-behind-firewall": "partition a; expect_served bc; wait; expect_served bc; heal; expect_leased",
+    "owner-behind-firewall": "partition a; wait; expect_served abc; heal; expect_leased",
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",
     "bystander-returns": "port c off; expect_by_link c; port c on; wait; expect_leased; expect_served a",
     "long-lease": "repair c; cut_power a; expect_served b; boot c; wait; expect_served bc",

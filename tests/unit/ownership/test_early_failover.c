@@ -80,11 +80,11 @@ static void receive_heartbeats(struct bed *bed)
     }
 }
 
-static void answer_probe(struct bed *bed)
+static void answer_probe_as(struct bed *bed, const uint8_t mac[MAC_SIZE])
 {
     struct event event = {.type = EV_FOREIGN, .foreign.addr = bed->table->vips[VIP].address.addr};
 
-    memcpy(event.foreign.mac, bed->table->nodes[OWNER].links[0].mac, MAC_SIZE);
+    memcpy(event.foreign.mac, mac, MAC_SIZE);
     bed_step(bed, event);
 }
 
@@ -98,7 +98,7 @@ static int observe_silence(struct bed *bed, bool does_kernel_answer, unsigned *r
         unsigned n_probes = bed_count(bed, ACT_PROBE);
         *ret_n_probes += n_probes;
         if (n_probes > 0 && does_kernel_answer) {
-            answer_probe(bed);
+            answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
         }
         if (core_holds_by_link(bed->core, VIP)) {
             return ms;
@@ -308,17 +308,38 @@ static void test_an_owner_without_a_tcp_connection_keeps_its_lease(void **state)
     bed_close(bed);
 }
 
+static void run_until_probe(struct bed *bed)
+{
+    for (int ms = 0; !core_asks_link(bed->core, VIP); ms++) {
+        assert_true(ms < OBSERVATION_MS);
+        bed->now += MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+    }
+}
+
+/* The leader would otherwise leave the VIP with a dead owner for which a router answers. */
+static void test_only_the_answer_of_the_owner_itself_is_reported(void **state)
+{
+    static const uint8_t STRANGER[MAC_SIZE] = {2, 0, 0, 0, 0, 99};
+    struct bed *bed = open_cluster(2);
+
+    receive_heartbeats(bed);
+    run_until_probe(bed);
+    answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
+    assert_true(in_set(bed->core->early.answering_owners, OWNER));
+    run_until_probe(bed);
+    answer_probe_as(bed, STRANGER);
+    assert_false(in_set(bed->core->early.answering_owners, OWNER));
+    bed_close(bed);
+}
+
 /* The answer may be waiting in the socket. */
 static void test_a_probe_during_which_this_node_stalls_is_no_evidence(void **state)
 {
     struct bed *bed = open_cluster(2);
 
     receive_heartbeats(bed);
-    for (int ms = 0; !core_asks_link(bed->core, VIP); ms++) {
-        assert_true(ms < EARLY_MS);
-        bed->now += MS;
-        bed_step(bed, (struct event){.type = EV_TIMER});
-    }
+    run_until_probe(bed);
     bed->now += 19 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_false(core_holds_by_link(bed->core, VIP));
@@ -334,6 +355,7 @@ int main(void)
         cmocka_unit_test(test_a_node_that_loses_all_others_at_once_takes_nothing_early),
         cmocka_unit_test(test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall),
         cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
+        cmocka_unit_test(test_only_the_answer_of_the_owner_itself_is_reported),
         cmocka_unit_test(test_a_probe_during_which_this_node_stalls_is_no_evidence),
     };
 
