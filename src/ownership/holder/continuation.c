@@ -36,6 +36,10 @@ bool continuation_keeps_vip(const struct core *core, unsigned slot, time_ns now)
     if (core->table->vips[slot].owner != core->slot || !bit_get(core->agent.present, slot)) {
         return false;
     }
+    /* Only the eBPF fence has gone on passing the VIP if a pause of this daemon has outlasted the lease. */
+    if (!core_is_leased(core, now) && core->request.has_exact_fence && core_outlasts_hang(core, (int)slot)) {
+        return true;
+    }
     return continuation_is_due(core, now) && continuation_suits_vip(core, slot) &&
            link_reports_get_fitness(core, core->slot, slot) == LINK_FIT;
 }

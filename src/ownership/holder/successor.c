@@ -5,6 +5,7 @@
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_candidates.h"
+#include "ownership/holder/link_reports.h"
 #include "table/last_resort.h"
 #include "table/stateless.h"
 #include "table/vip_texts.h"
@@ -36,9 +37,18 @@ void successor_record_frame(struct core *core, const struct event *event)
     }
 }
 
+/* A frame from about the time of the node's last heartbeat says nothing that the heartbeat does not. */
+static bool is_seen_only_on_link(const struct core *core, int slot, time_ns now)
+{
+    time_ns seen_until = core->successor.seen_until[slot];
+    time_ns heard = core->hearing[slot].heard;
+
+    return now < seen_until && (heard == 0 || seen_until > heard + core_suspect(core) + FRAME_VALID_NS);
+}
+
 static bool is_node_running(const struct core *core, int slot, time_ns now)
 {
-    if (now < core->successor.seen_until[slot]) {
+    if (is_seen_only_on_link(core, slot, now)) {
         return true;
     }
     if (core->has_stored_table) {
@@ -63,6 +73,21 @@ static uint64_t find_other_running_nodes(const struct core *core, time_ns now)
     return running;
 }
 
+/* Clients are better served by this node's kernel alone than by a node whose server has failed. */
+static uint64_t remove_failing_nodes(const struct core *core, unsigned vip, uint64_t nodes, time_ns now)
+{
+    if (link_reports_get_fitness(core, core->slot, vip) >= LINK_FAILING) {
+        return nodes;
+    }
+    FOR_BITS(node, nodes) {
+        if (link_reports_is_believed(core, node, now) &&
+            link_reports_get_fitness(core, node, vip) >= LINK_FAILING) {
+            nodes &= ~(UINT64_C(1) << node);
+        }
+    }
+    return nodes;
+}
+
 static bool lacks_successor(const struct core *core, unsigned vip, uint64_t running, time_ns now)
 {
     bool is_held = bit_get(core->link.governed, vip) && bit_get(core->agent.present, vip) &&
@@ -71,7 +96,8 @@ static bool lacks_successor(const struct core *core, unsigned vip, uint64_t runn
     if (!is_held || core->shutdown.has_begun || core->agent.awaits_fence) {
         return false;
     }
-    return !successor_exists(core->table, &core->table->vips[vip], running) &&
+    return !successor_exists(core->table, &core->table->vips[vip],
+                             remove_failing_nodes(core, vip, running, now)) &&
            core_may_hold(core, (int)vip, now);
 }
 
