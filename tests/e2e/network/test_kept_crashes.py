@@ -1,5 +1,6 @@
 """Tests when clients learn that the node with their connections has died (docs/design/kept-connections.md#the-grace)."""
 
+import contextlib
 import select
 import signal
 import time
@@ -112,7 +113,8 @@ def test_after_a_crash_only_the_grace_delays_the_resets(profile, role, fault, sa
             wait_until(lambda: b.has(VIP4) or c.has(VIP4), "another node has the VIP")
         for (_, _, style), client in clients.items():
             if style == "busy":
-                client.send(b"q")
+                with contextlib.suppress(ConnectionResetError):  # A tickle ACK may have had the client reset already.
+                    client.send(b"q")
         delays = measure_resets(clients, began_at)
         exclusive_s = delays[EXCLUSIVE_VIP, PORT, "idle"]
         say(f"exclusive: {exclusive_s} s, stateless: {max(delays.values())} s")
