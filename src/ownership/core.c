@@ -290,8 +290,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
         address_conflict_handle_claim(core, event, actions);
         return;
     case EV_PROBE:
-        address_conflict_handle_probe_end(core, event, actions);
-        link_probes_handle_result(core, event);
+        if (link_probes_handle_result(core, event)) {
+            address_conflict_handle_probe_end(core, event, actions);
+        }
         return;
     case EV_HEALTH:
         health_result(core, event, actions);

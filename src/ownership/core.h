@@ -272,8 +272,9 @@ uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *add
 uint32_t core_get_early_failover_ms(const struct core *core, int node);
 /* Returns when another node was last suspected of holding this node's stateless VIPs too, or 0. */
 time_ns core_get_second_holder_time(const struct core *core);
-/* Returns whether the link's decision needs the claims of other hosts for the VIP, and whether its probe is running. */
+/* Returns whether the claims of other hosts for the VIP matter, even if this node neither owns nor has it. */
 bool core_watches_link(const struct core *core, int vip);
+/* Returns whether any running round of probes asks for the VIP. */
 bool core_asks_link(const struct core *core, int vip);
 /* Whether it leaves this node as planned, and its address still answers here: nobody takes it before that is gone. */
 bool core_still_has(const struct core *core, int vip, time_ns now);
@@ -302,7 +303,7 @@ time_ns core_get_lease_end(const struct core *core, time_ns now);
 /* The before-take program that this node waits for before it takes the VIP; NULL: none. */
 const char *core_waits_for_hook(const struct core *core, int vip, time_ns now);
 
-/* Whether this node waits for the answer to a probe of the VIP. */
+/* Returns whether this node, as the VIP's owner, waits for the answer to a probe. */
 bool core_probing(const struct core *core, int vip);
 /* Returns whether another host's probe for the VIP concerns this node. */
 bool core_heeds_probes(const struct core *core, int vip);

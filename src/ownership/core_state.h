@@ -75,16 +75,12 @@ struct runout
     time_ns at;     /* and slew_wait() later */
 };
 
-/* The other host that has the address of a VIP, and the probes for such hosts (address_conflict.c). */
+/* The other host that has the address of a VIP (conflict_watch.c). */
 struct conflict_watch
 {
     struct conflict found;
-    bool is_probing;
     bool is_free;         /* The address need not be probed before it is added. */
-    bool seeks_rival;     /* The running probe was started because this node is returning (N8). */
-    time_ns unanswered_at; /* when the last probe without a reply ended, or 0 */
     time_ns seen_at;      /* when the other host last claimed the address */
-    time_ns probe_at;     /* when the running probe counts as lost, or else when the next one is due */
     time_ns defend_at;    /* The address is not announced in its defence before this time. */
 };
 
@@ -164,24 +160,30 @@ struct link_watch
     uint64_t found_on; /* the nodes on which this node has found the VIP as their clients do */
     time_ns holder_since;
     time_ns due; /* the end of SILENT and WAITING, the start of PROBING and FREE, or else the next probe */
-    time_ns answered_at; /* when another host last claimed the VIP, or 0 */
     time_ns attended_at; /* since when a held VIP has had a leased owner, or 0 */
     time_ns defended_at; /* when the VIP was last defended against another host, or 0 */
     time_ns announce_at; /* when the VIP is announced again after a conflict, or 0 */
 };
 
+/* What a round of probes asks. A later purpose takes precedence over an earlier one. */
 enum round_purpose
 {
-    ROUND_EARLY, /* Has an owner failed whose heartbeats are missing? */
-    ROUND_WATCH, /* Does a holder that is not heard still answer? */
-    ROUND_TURN,  /* Are the VIPs free that this node is about to take? */
+    ROUND_NONE,
+    /* The rules for stateless VIPs ask these. */
     ROUND_OWN,   /* Does another host have a VIP that this node holds? */
+    ROUND_WATCH, /* Does a holder that is not heard still answer? */
     ROUND_CHECK, /* Has another host given up a VIP that it has claimed? */
+    ROUND_TURN,  /* Are the VIPs free that this node is about to take? */
+    ROUND_EARLY, /* Has an owner failed whose heartbeats are missing? */
+    /* A VIP's owner asks these. */
+    ROUND_CONFLICT, /* Does a host outside the cluster have the address (N6)? */
+    ROUND_RIVAL,    /* Does another branch serve the VIP (N8)? */
+    ROUND_NOTICE,   /* The probes show a rival that this node is taking the VIP (N8). */
 };
 
-#define ROUNDS_MAX 32
+#define ROUNDS_MAX 32 /* for stateless VIPs */
 
-/* A series of probes for some VIPs of one holder (link_probes.c). */
+/* A series of probes for one VIP, or for some stateless VIPs of one holder (link_probes.c). */
 struct probe_round
 {
     enum round_purpose purpose;
@@ -193,6 +195,15 @@ struct probe_round
     bool is_extended; /* The wait for an answer has been extended, because the event loop was late. */
     time_ns started_at;
     time_ns due; /* when the next frame is sent, or when the round counts as unanswered */
+};
+
+/* What this node has asked and heard on the link about one VIP. Only link_probes.c writes it. */
+struct link_record
+{
+    struct probe_round round; /* the running round whose first sample is this VIP, or else ROUND_NONE */
+    time_ns probe_at;         /* when the owner's next round is due. A running one then counts as lost. */
+    time_ns unanswered_at;    /* when the owner's probes last found the address free, or 0 */
+    time_ns claimed_at;       /* when another host last claimed the stateless VIP, or 0 */
 };
 
 /* The probes of one owner whose heartbeats are missing (early_failover.c). */
@@ -538,7 +549,8 @@ struct core
 
     struct /* link_probes.c */
     {
-        struct probe_round rounds[ROUNDS_MAX];
+        struct link_record records[VIPS_MAX];
+        uint16_t rounds[ROUNDS_MAX]; /* the VIP slots whose records have a round for stateless VIPs */
         unsigned n_rounds;
         time_ns full_at; /* The probes' share of the ARP budget is unused from this time on. */
     } probes;

@@ -84,7 +84,7 @@ static void ask_other_nodes(const struct sim_node *node, int address)
 
 bool foreign_is_probe_wanted(const struct sim_node *node, int vip)
 {
-    return core_probing(node->core, vip) || core_asks_link(node->core, vip);
+    return core_asks_link(node->core, vip);
 }
 
 void foreign_end_probe(struct sim_node *node, int vip, uint64_t moved, bool failed)

@@ -194,15 +194,10 @@ void conflict_solicit(struct conflict_detector *detector, const char *dev, const
     }
 }
 
-static bool is_probing(const struct conflict_detector *detector, int vip)
-{
-    return core_probing(detector->context->core, vip) || core_asks_link(detector->context->core, vip);
-}
-
 static bool probe_wanted(void *ud, uint16_t vip)
 {
     struct conflict_detector *detector = ud;
-    return is_probing(detector, vip);
+    return core_asks_link(detector->context->core, vip);
 }
 
 static bool is_last_resort_probe(void *ud, uint16_t vip)
@@ -311,7 +306,7 @@ static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6
             return;
         }
     }
-    bool is_held_back = !probes && is_probing(detector, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
+    bool is_held_back = !probes && core_asks_link(detector->context->core, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
     bitset_assign(detector->judged.waiting, vip, is_held_back);
     if (!is_held_back) {
         tell_claim(detector, addr, mac, probes, false, is_last_resort);

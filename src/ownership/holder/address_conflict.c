@@ -14,6 +14,7 @@
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_claims.h"
+#include "ownership/holder/link_probes.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "table/vmac.h"
@@ -39,11 +40,6 @@ uint32_t core_probe_ms(const struct timing *timing, const struct vip *vip)
     return PROBES_N * get_probe_interval_ms(timing, vip);
 }
 
-bool core_probing(const struct core *core, int vip)
-{
-    return vip >= 0 && core->agent.tenures[vip].conflict.is_probing && tenure_is_current(core, (unsigned)vip);
-}
-
 bool address_conflict_blocks_vip(const struct core *core, unsigned vip)
 {
     return conflict_withholds_address(core->agent.tenures[vip].conflict.found.kind) &&
@@ -54,6 +50,8 @@ void address_conflict_reset(struct core *core, unsigned vip, const struct obstac
 {
     conflict_watch_set_kind(core, vip, known->conflict.kind);
     *conflict_watch_get(core, vip) = (struct conflict_watch){.found = known->conflict, .seen_at = now};
+    link_probes_schedule(core, vip, 0);
+    link_probes_forget_silence(core, vip);
 }
 
 void address_conflict_waive_probe(struct core *core, unsigned vip)
@@ -73,10 +71,10 @@ void address_conflict_handle_table_change(struct core *core, unsigned vip)
         (kind == CONFLICT_YIELDED && !row->settings.yield)) {
         conflict_watch_set_kind(core, vip,
                                 CONFLICT_NONE); /* The user wants the VIP to be taken nevertheless. */
-        watch->is_probing = false;
+        link_probes_stop(core, vip);
         watch->is_free = true;
-    } else if (kind == CONFLICT_DEFENDED && row->settings.yield && !watch->is_probing) {
-        watch->probe_at = 0; /* The VIP is released if the host is still there. */
+    } else if (kind == CONFLICT_DEFENDED && row->settings.yield && !core_probing(core, (int)vip)) {
+        link_probes_schedule(core, vip, 0); /* The VIP is released if the host is still there. */
         core->agent.watch_at = 0;
     }
 }
@@ -86,24 +84,24 @@ static bool is_mac_of_member(const struct core *core, const uint8_t mac[MAC_SIZE
     return conflict_watch_find_member(core, mac) != SLOT_NONE;
 }
 
+static void start_round(struct core *core, unsigned vip, enum round_purpose purpose, time_ns now,
+                        struct actions *actions)
+{
+    uint32_t interval_ms = conflict_watch_get_interval_ms(&core->table->timing);
+
+    if (purpose == ROUND_CONFLICT || conflict_watch_expects_stranger(core, vip)) {
+        interval_ms = get_probe_interval_ms(&core->table->timing, &core->table->vips[vip]);
+    }
+    link_probes_start_as_owner(core, vip, purpose, interval_ms, now, actions);
+    tenure_set_watched(core, vip, true);
+}
+
 static void start_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    const struct vip *row = &core->table->vips[vip];
-    struct conflict_watch *watch = conflict_watch_get(core, vip);
-    struct action *action = core_act(actions, ACT_PROBE, 0);
+    bool is_defended = conflict_watch_get(core, vip)->found.kind == CONFLICT_DEFENDED;
 
-    action->probe.vip = (uint16_t)vip;
-    action->probe.moved = row->moved;
-    action->probe.n_frames = PROBES_N;
-    action->probe.interval_ms = get_probe_interval_ms(&core->table->timing, row);
-    watch->is_probing = true;
-    watch->seeks_rival = roll_call_must_probe(core) && watch->found.kind != CONFLICT_DEFENDED;
-    if (watch->seeks_rival && !conflict_watch_needs_first_probe(core, vip) &&
-        (watch->found.kind == CONFLICT_NONE || watch->found.is_rival)) {
-        action->probe.interval_ms = conflict_watch_get_interval_ms(&core->table->timing);
-    }
-    watch->probe_at = now + core_probe_ms(&core->table->timing, row) * MS + TENURE_RESULT_TIMEOUT_NS;
-    tenure_set_watched(core, vip, true);
+    start_round(core, vip, roll_call_must_probe(core) && !is_defended ? ROUND_RIVAL : ROUND_CONFLICT, now,
+                actions);
 }
 
 /* ---------------------------------------------------------------- Claims of other hosts */
@@ -113,15 +111,14 @@ static bool record_claim(struct core *core, unsigned vip, const struct event *ev
 {
     struct conflict_watch *watch = conflict_watch_get(core, vip);
     bool yields = core->table->vips[vip].settings.yield;
-    bool was_probing = watch->is_probing;
+    bool was_probing = core_probing(core, (int)vip);
     bool is_undecided =
         watch->found.kind == CONFLICT_NONE || (yields && watch->found.kind == CONFLICT_DEFENDED);
     bool may_be_late = event->now - core->agent.tenures[vip].since < core_lease(core);
 
     watch->seen_at = event->now;
     if (was_probing) {
-        watch->is_probing = false;
-        watch->probe_at = event->now + PROBE_REPEAT_NS;
+        link_probes_schedule(core, vip, event->now + PROBE_REPEAT_NS);
         core->due.vips = true;
     }
     if (watch->found.kind == CONFLICT_NONE && was_probing) {
@@ -134,7 +131,7 @@ static bool record_claim(struct core *core, unsigned vip, const struct event *ev
         }
     }
     if (watch->found.kind == CONFLICT_DEFENDED) {
-        watch->probe_at = event->now + SILENCE_NS;
+        link_probes_schedule(core, vip, event->now + SILENCE_NS);
     }
     return watch->found.kind != CONFLICT_NONE;
 }
@@ -158,8 +155,7 @@ static bool handle_probe(struct core *core, unsigned vip, const struct event *ev
         return rival_is_vip_being_taken(core, vip);
     }
     /* Unlike an announcement, a probe needs no lease, and sends no client to a node without the address. */
-    start_probe(core, vip, event->now, actions);
-    conflict_watch_get(core, vip)->seeks_rival = false; /* The rival's next probes are no claims. */
+    start_round(core, vip, ROUND_NOTICE, event->now, actions);
     return false;
 }
 
@@ -183,7 +179,7 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
     }
     /* A rival may have taken the VIP since the last probe (rule N8). */
     if (!is_present) {
-        conflict_watch_get(core, vip)->unanswered_at = 0;
+        link_probes_forget_silence(core, vip);
     }
     bool is_known = is_mac_of_member(core, event->foreign.mac);
     /* The provider alone decides who has an attached VIP. */
@@ -253,31 +249,29 @@ static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns n
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions)
 {
     unsigned vip = event->probe.vip;
-    struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-    if (!core_probing(core, (int)vip) || core->agent.tenures[vip].moved != event->probe.moved) {
-        return; /* A host has replied, or the probe is about an earlier move. */
-    }
-    watch->is_probing = false;
     core->due.vips = true;
     if (event->probe.failed) {
-        watch->probe_at = event->now + PROBE_RETRY_NS;
+        link_probes_schedule(core, vip, event->now + PROBE_RETRY_NS);
         return;
     }
     if (may_host_be_pausing(core, vip, event->now)) {
-        watch->probe_at = event->now + PROBE_REPEAT_NS;
+        link_probes_schedule(core, vip, event->now + PROBE_REPEAT_NS);
         return;
     }
     conflict_watch_record_silence(core, vip, event->now, actions);
 }
 
 /* Returns when the running probe counts as lost, or else when the next one may start. */
-static time_ns get_due_time(const struct conflict_watch *watch)
+static time_ns get_due_time(const struct core *core, unsigned vip)
 {
-    if (watch->found.kind == CONFLICT_YIELDED && !watch->is_probing) {
-        return MAX(watch->seen_at + SILENCE_NS, watch->probe_at);
+    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
+    time_ns probe_at = link_probes_get_record(core, vip)->probe_at;
+
+    if (watch->found.kind == CONFLICT_YIELDED && !core_probing(core, (int)vip)) {
+        return MAX(watch->seen_at + SILENCE_NS, probe_at);
     }
-    return watch->probe_at;
+    return probe_at;
 }
 
 bool address_conflict_prepare_add(struct core *core, unsigned vip, unsigned *n_actions, time_ns now,
@@ -289,7 +283,7 @@ bool address_conflict_prepare_add(struct core *core, unsigned vip, unsigned *n_a
         !rival_needs_probe(core, vip, now)) {
         return true;
     }
-    if (!watch->is_probing && now >= get_due_time(watch)) {
+    if (!core_probing(core, (int)vip) && now >= get_due_time(core, vip)) {
         (*n_actions)++;
         start_probe(core, vip, now, actions);
     }
@@ -305,8 +299,6 @@ bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct 
         return false;
     }
     FOR_VIP_BITS(vip, core, core->agent.present[w]) {
-        const struct conflict_watch *watch = conflict_watch_get(core, vip);
-
         if (!rival_delays_adopted_vip(core, vip)) {
             continue;
         }
@@ -316,7 +308,7 @@ bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct 
             actions->more = true;
             return true;
         }
-        if (!watch->is_probing && now >= watch->probe_at) {
+        if (!core_probing(core, (int)vip) && now >= link_probes_get_record(core, vip)->probe_at) {
             n_probes++;
             start_probe(core, vip, now, actions);
         }
@@ -326,14 +318,15 @@ bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct 
 
 bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    struct conflict_watch *watch = conflict_watch_get(core, vip);
+    const struct conflict_watch *watch = conflict_watch_get(core, vip);
+    const struct link_record *record = link_probes_get_record(core, vip);
 
     rival_forget_if_due(core, vip, actions);
-    if (now >= watch->probe_at) {
-        watch->is_probing = false;
+    if (now >= record->probe_at) {
+        link_probes_stop(core, vip);
         if (watch->found.kind == CONFLICT_NONE) {
-            core->due.vips |= watch->probe_at != 0;
-            watch->probe_at = 0;
+            core->due.vips |= record->probe_at != 0;
+            link_probes_schedule(core, vip, 0);
             return false;
         }
         /* Silence does not prove that the other host is gone. A probe needs an open packet fence. */
@@ -342,7 +335,7 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
             start_probe(core, vip, now, actions);
         }
     }
-    time_ns due = get_due_time(watch);
+    time_ns due = get_due_time(core, vip);
     core->due.vips |= due <= now;
     tenure_set_deadline(due, now, actions);
     return true;

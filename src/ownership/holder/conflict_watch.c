@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_probes.h"
 
 #define PROBE_INTERVAL_MIN_MS 20
 #define PROBE_INTERVAL_MAX_MS 70
@@ -66,6 +67,13 @@ bool conflict_watch_needs_first_probe(const struct core *core, unsigned vip)
            RULE(N6_PROBE);
 }
 
+bool conflict_watch_expects_stranger(const struct core *core, unsigned vip)
+{
+    const struct conflict *found = &core->agent.tenures[vip].conflict.found;
+
+    return conflict_watch_needs_first_probe(core, vip) || (found->kind != CONFLICT_NONE && !found->is_rival);
+}
+
 void conflict_watch_begin(struct core *core, unsigned vip, enum conflict_kind kind, enum log_id id,
                           const struct event *event, struct actions *actions)
 {
@@ -89,12 +97,8 @@ void conflict_watch_end(struct core *core, unsigned vip, struct actions *actions
 
 void conflict_watch_record_silence(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    struct conflict_watch *watch = conflict_watch_get(core, vip);
-
-    watch->is_probing = false;
-    watch->is_free = true;
-    watch->unanswered_at = now;
-    watch->probe_at = 0;
+    link_probes_record_silence(core, vip, now);
+    conflict_watch_get(core, vip)->is_free = true;
     core->due.vips = true;
     conflict_watch_end(core, vip, actions);
 }

@@ -1,7 +1,7 @@
 #ifndef VIPD_OWNERSHIP_HOLDER_CONFLICT_WATCH_H
 #define VIPD_OWNERSHIP_HOLDER_CONFLICT_WATCH_H
 
-/* The state of a VIP's address conflict and of its probes, which address_conflict.c and rival.c share. In all
+/* The state of a VIP's address conflict, which address_conflict.c and rival.c share. In all
  * functions, `vip` is the slot of a VIP. */
 
 #include "ownership/core_state.h"
@@ -15,6 +15,9 @@ uint32_t conflict_watch_get_interval_ms(const struct timing *timing);
 
 /* Returns whether no node has held the VIP, and this node has yet to find its address free. */
 bool conflict_watch_needs_first_probe(const struct core *core, unsigned vip);
+
+/* Returns whether the owner's probes look for a host outside the cluster, even if this node is returning. */
+bool conflict_watch_expects_stranger(const struct core *core, unsigned vip);
 
 /* Returns the slot of the member that has an interface with this MAC address, or SLOT_NONE. */
 int conflict_watch_find_member(const struct core *core, const uint8_t mac[MAC_SIZE]);

@@ -65,7 +65,8 @@ static void add_samples(const struct core *core, struct probe_round *round)
             !can_stand_for(core, first, vip)) {
             continue;
         }
-        if (latest == first || watch->answered_at > get_watch(core, latest)->answered_at) {
+        if (latest == first || link_probes_get_record(core, vip)->claimed_at >
+                                   link_probes_get_record(core, latest)->claimed_at) {
             last = latest;
             latest = vip;
         } else {
@@ -82,7 +83,9 @@ static void add_samples(const struct core *core, struct probe_round *round)
 
 static bool has_running_turn(const struct core *core, unsigned vip)
 {
-    FOR_FIRST(round, core->probes.rounds, core->probes.n_rounds) {
+    for (unsigned i = 0; i < core->probes.n_rounds; i++) {
+        const struct probe_round *round = link_probes_get_round(core, i);
+
         if (round->purpose == ROUND_TURN && can_stand_for(core, round->samples[0], vip)) {
             return true;
         }
@@ -93,10 +96,18 @@ static bool has_running_turn(const struct core *core, unsigned vip)
 /* Without `announce.rate`, taking the VIPs of many links causes more frames at once than their probes do. */
 static bool may_start_turn(const struct core *core, unsigned vip, time_ns now)
 {
+    if (link_probes_is_busy(core, vip, ROUND_TURN)) {
+        return false;
+    }
     if (core->table->settings.announce_rate == 0 && get_watch(core, vip)->n_misses == 0) {
         return link_probes_has_free_round(core);
     }
     return link_probes_has_room(core, ROUND_TURN, now);
+}
+
+static bool may_start_check(const struct core *core, unsigned vip, time_ns now)
+{
+    return !link_probes_is_busy(core, vip, ROUND_CHECK) && link_probes_has_room(core, ROUND_CHECK, now);
 }
 
 /* Starts the rounds for which a VIP is waiting. */
@@ -110,7 +121,7 @@ static void start_urgent_rounds(struct core *core, time_ns now, struct actions *
             round.purpose = ROUND_TURN;
             add_samples(core, &round);
             link_probes_start(core, &round, now, actions);
-        } else if (watch->needs_check && now >= watch->due && link_probes_has_room(core, ROUND_CHECK, now)) {
+        } else if (watch->needs_check && now >= watch->due && may_start_check(core, vip, now)) {
             round.purpose = ROUND_CHECK;
             watch->needs_check = false;
             watch->due = now + LINK_WATCH_INTERVAL_NS;
@@ -129,15 +140,17 @@ static bool is_more_overdue(const struct core *core, const struct link_watch *wa
     return probed_at != other_probed_at ? probed_at < other_probed_at : watch->due < other->due;
 }
 
-/* Returns the slot of the VIP in that stage whose probe is the most overdue, or SLOT_NONE. */
-static int find_overdue_vip(const struct core *core, enum link_stage stage, time_ns now)
+/* Returns the slot of the VIP for which a round of that purpose is the most overdue, or SLOT_NONE. */
+static int find_overdue_vip(const struct core *core, enum round_purpose purpose, time_ns now)
 {
+    enum link_stage stage = purpose == ROUND_OWN ? LINK_HOLDING : LINK_WATCHING;
     int found = SLOT_NONE;
 
     FOR_VIP_BITS(vip, core, core->link.governed[w]) {
         const struct link_watch *watch = get_watch(core, vip);
 
-        if (watch->stage != stage || watch->due > now || is_holder_believed(core, vip, now)) {
+        if (watch->stage != stage || watch->due > now || is_holder_believed(core, vip, now) ||
+            link_probes_is_busy(core, vip, purpose)) {
             continue;
         }
         if (found == SLOT_NONE || is_more_overdue(core, watch, get_watch(core, (unsigned)found))) {
@@ -154,7 +167,7 @@ static bool start_routine_round(struct core *core, enum round_purpose purpose, t
     if (!link_probes_has_room(core, purpose, now)) {
         return false;
     }
-    int vip = find_overdue_vip(core, purpose == ROUND_OWN ? LINK_HOLDING : LINK_WATCHING, now);
+    int vip = find_overdue_vip(core, purpose, now);
     if (vip == SLOT_NONE) {
         return false;
     }

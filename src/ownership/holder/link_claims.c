@@ -292,7 +292,7 @@ static bool end_answered_rounds(struct core *core, unsigned vip, int member, tim
     struct probe_round round;
     bool is_answer = false;
 
-    link_get_watch(core, vip)->answered_at = now;
+    link_probes_record_claim(core, vip, now);
     early_failover_record_claim(core, vip);
     while (link_probes_take_answered_round(core, vip, &round)) {
         early_failover_handle_answer(core, &round, member, now);

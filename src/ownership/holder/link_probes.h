@@ -1,14 +1,51 @@
 #ifndef VIPD_OWNERSHIP_HOLDER_LINK_PROBES_H
 #define VIPD_OWNERSHIP_HOLDER_LINK_PROBES_H
 
-/* Sends all probes for the holders of stateless VIPs, and keeps them within their share of the ARP budget
- * (docs/design/stateless.md). A round is a series of frames for some of one holder's VIPs. It starts only
- * when the budget has room for all its frames, so no frame waits. The first answer ends it. */
+/* Keeps the record of each VIP, and sends all probes (docs/design/link-watcher.md). A VIP's record has one
+ * running round at most. In all functions, `vip` is the slot of a VIP. */
 
 #include "ownership/core_state.h"
 
 #define LINK_EARLY_INTERVAL_MS 3
 #define LINK_EARLY_ROUND_MS ((PROBES_N + 1) * LINK_EARLY_INTERVAL_MS)
+
+const struct link_record *link_probes_get_record(const struct core *core, unsigned vip);
+
+/* Handles EV_PROBE. Returns whether it ends the round of the VIP's owner. A round for stateless VIPs goes on,
+ * but is no evidence if a frame could not be sent. */
+bool link_probes_handle_result(struct core *core, const struct event *event);
+
+/* ---------------------------------------------------------------- The rounds of a VIP's owner */
+
+/* Starts a round, which replaces any other one. The daemon spaces its frames, and reports its end. */
+void link_probes_start_as_owner(struct core *core, unsigned vip, enum round_purpose purpose,
+                                uint32_t interval_ms, time_ns now, struct actions *actions);
+
+/* Ends the owner's round without a result, if one is running. */
+void link_probes_stop(struct core *core, unsigned vip);
+
+/* Does the same, and makes the next round due at that time. 0 stands for any time. */
+void link_probes_schedule(struct core *core, unsigned vip, time_ns at);
+
+/* Ends the owner's round, and records that the address is free. */
+void link_probes_record_silence(struct core *core, unsigned vip, time_ns now);
+
+/* Forgets that the address was free. */
+void link_probes_forget_silence(struct core *core, unsigned vip);
+
+/* ---------------------------------------------------------------- The rounds for stateless VIPs */
+
+/* These rounds keep to their share of the ARP budget (docs/design/stateless.md). One starts only when the
+ * budget has room for all its frames, so no frame waits. The first answer ends it. */
+
+/* Returns the running round with that index, which is less than `core->probes.n_rounds`. */
+const struct probe_round *link_probes_get_round(const struct core *core, unsigned index);
+
+/* Returns whether the VIP has a round that one of this purpose must not replace. */
+bool link_probes_is_busy(const struct core *core, unsigned vip, enum round_purpose purpose);
+
+/* Records that another host has claimed the VIP. */
+void link_probes_record_claim(struct core *core, unsigned vip, time_ns now);
 
 /* Returns whether a round of that purpose may start now. */
 bool link_probes_has_room(const struct core *core, enum round_purpose purpose, time_ns now);
@@ -16,7 +53,8 @@ bool link_probes_has_room(const struct core *core, enum round_purpose purpose, t
 /* Returns whether a round may start that need not keep to the budget. */
 bool link_probes_has_free_round(const struct core *core);
 
-/* Starts a round, of which the caller has set the purpose and the samples. */
+/* Starts a round, of which the caller has set the purpose and the samples. It replaces the round of its first
+ * sample. */
 void link_probes_start(struct core *core, const struct probe_round *round, time_ns now,
                        struct actions *actions);
 
@@ -29,9 +67,6 @@ bool link_probes_take_silent_round(struct core *core, time_ns now, struct probe_
 /* Removes a round that has sent a frame for the VIP, for which a host has answered. Returns false if there is
  * none. */
 bool link_probes_take_answered_round(struct core *core, unsigned vip, struct probe_round *ret);
-
-/* Handles EV_PROBE. A round with a frame that could not be sent is no evidence. */
-void link_probes_handle_result(struct core *core, const struct event *event);
 
 /* Ends the rounds for the VIP without a result, except those of an early failover. */
 void link_probes_cancel_for_vip(struct core *core, unsigned vip);

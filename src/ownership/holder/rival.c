@@ -4,6 +4,7 @@
 
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_probes.h"
 #include "ownership/holder/roll_call.h"
 
 /* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
@@ -22,7 +23,7 @@ uint32_t rival_get_probe_ms(const struct timing *timing)
 
 bool rival_needs_probe(const struct core *core, unsigned vip, time_ns now)
 {
-    time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
+    time_ns unanswered_at = link_probes_get_record(core, vip)->unanswered_at;
 
     if (!roll_call_must_probe(core) || vip_skips_probe(&core->table->vips[vip])) {
         return false;
@@ -32,13 +33,11 @@ bool rival_needs_probe(const struct core *core, unsigned vip, time_ns now)
 
 bool rival_may_have_vip(const struct core *core, unsigned vip)
 {
-    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
-
-    if (watch->found.is_rival) {
+    if (core->agent.tenures[vip].conflict.found.is_rival) {
         return true;
     }
     return roll_call_must_probe(core) && !vip_skips_probe(&core->table->vips[vip]) &&
-           watch->unanswered_at == 0;
+           link_probes_get_record(core, vip)->unanswered_at == 0;
 }
 
 bool rival_delays_adopted_vip(const struct core *core, unsigned vip)
@@ -51,7 +50,7 @@ bool rival_delays_adopted_vip(const struct core *core, unsigned vip)
     }
     const struct link *link = core_link_for(core, (int)vip);
     return link != NULL && link->up && !vip_skips_probe(&core->table->vips[vip]) &&
-           core->agent.tenures[vip].conflict.unanswered_at == 0;
+           link_probes_get_record(core, vip)->unanswered_at == 0;
 }
 
 static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_SIZE])
@@ -61,7 +60,7 @@ static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_
 
 bool rival_is_vip_being_taken(const struct core *core, unsigned vip)
 {
-    time_ns unanswered_at = core->agent.tenures[vip].conflict.unanswered_at;
+    time_ns unanswered_at = link_probes_get_record(core, vip)->unanswered_at;
 
     if (!roll_call_must_probe(core) || !tenure_is_current(core, vip) || unanswered_at == 0) {
         return false;
@@ -78,11 +77,14 @@ bool rival_must_answer_probe(const struct core *core, unsigned vip, const struct
            !is_mac_of_own_branch(core, event->foreign.mac);
 }
 
+static bool is_probing_for_rival(const struct core *core, unsigned vip)
+{
+    return link_probes_get_record(core, vip)->round.purpose == ROUND_RIVAL;
+}
+
 static bool is_looking_for_rival(const struct core *core, unsigned vip, const struct event *event)
 {
-    const struct conflict_watch *watch = &core->agent.tenures[vip].conflict;
-
-    if (watch->found.is_rival || (watch->is_probing && watch->seeks_rival)) {
+    if (core->agent.tenures[vip].conflict.found.is_rival || is_probing_for_rival(core, vip)) {
         return true;
     }
     return event->foreign.probes && !bit_get(core->agent.present, vip) && rival_is_vip_being_taken(core, vip);
@@ -95,9 +97,8 @@ bool rival_record_claim(struct core *core, unsigned vip, const struct event *eve
     if (!tenure_is_current(core, vip) || !is_looking_for_rival(core, vip, event)) {
         return false;
     }
-    bool is_ordinary_probe = conflict_watch_needs_first_probe(core, vip) ||
-                             (watch->found.kind != CONFLICT_NONE && !watch->found.is_rival);
-    if (is_ordinary_probe && conflict_watch_find_member(core, event->foreign.mac) == SLOT_NONE) {
+    if (conflict_watch_expects_stranger(core, vip) &&
+        conflict_watch_find_member(core, event->foreign.mac) == SLOT_NONE) {
         return false;
     }
     if (event->foreign.of_mac || is_mac_of_own_branch(core, event->foreign.mac)) {
@@ -108,9 +109,8 @@ bool rival_record_claim(struct core *core, unsigned vip, const struct event *eve
         return true;
     }
     watch->seen_at = event->now;
-    if (watch->is_probing || watch->found.kind == CONFLICT_NONE) {
-        watch->is_probing = false;
-        watch->probe_at = event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS;
+    if (core_probing(core, (int)vip) || watch->found.kind == CONFLICT_NONE) {
+        link_probes_schedule(core, vip, event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS);
     }
     if (watch->found.kind == CONFLICT_NONE) {
         conflict_watch_begin(core, vip, CONFLICT_TAKEN, LOG_RIVAL, event, actions);
@@ -124,9 +124,10 @@ void rival_expect_release(struct core *core, time_ns now)
     FOR_VIP_BITS(vip, core, core->agent.watched[w]) {
         struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-        if (watch->found.is_rival && !watch->is_probing) {
+        if (watch->found.is_rival && !core_probing(core, (int)vip)) {
             watch->seen_at = 0;
-            watch->probe_at = MIN(watch->probe_at, now + RIVAL_LEAVES_NS);
+            link_probes_schedule(core, vip,
+                                 MIN(link_probes_get_record(core, vip)->probe_at, now + RIVAL_LEAVES_NS));
             core->agent.watch_at = 0;
         }
     }
@@ -139,14 +140,12 @@ void rival_forget_if_due(struct core *core, unsigned vip, struct actions *action
 
     if (watch->found.is_rival && (!is_returning || is_mac_of_own_branch(core, watch->found.mac))) {
         conflict_watch_end(core, vip, actions);
-        watch->is_probing = false;
-        watch->probe_at = 0;
+        link_probes_schedule(core, vip, 0);
     }
     bool is_probe_needless =
         !is_returning && watch->found.kind == CONFLICT_NONE && !conflict_watch_needs_first_probe(core, vip);
-    if (watch->is_probing && watch->seeks_rival && is_probe_needless) {
-        watch->is_probing = false;
-        watch->probe_at = 0;
+    if (is_probing_for_rival(core, vip) && is_probe_needless) {
+        link_probes_schedule(core, vip, 0);
     }
 }
 

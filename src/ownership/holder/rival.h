@@ -3,7 +3,7 @@
 
 /* A returning node (roll_call.h) probes every VIP first (rule N8). Any host that replies then is a rival,
  * which may have taken over, unless it is a member that has responded in this node's branch.
- * address_conflict.c sends the probes. In all functions, `vip` is the slot of a VIP. */
+ * address_conflict.c requests the probes. In all functions, `vip` is the slot of a VIP. */
 
 #include "ownership/core_state.h"
 

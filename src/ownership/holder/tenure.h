@@ -80,8 +80,10 @@ void address_conflict_waive_probe(struct core *core, unsigned vip);
  * its result. */
 bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct actions *actions);
 
-/* These functions handle EV_FOREIGN and EV_PROBE. */
+/* Handles EV_FOREIGN. */
 void address_conflict_handle_claim(struct core *core, const struct event *event, struct actions *actions);
+
+/* Handles the EV_PROBE that has ended the owner's round. */
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions);
 
 /* Announces the addresses that other hosts have claimed. The packet fence must be open. */

@@ -192,7 +192,7 @@ static void test_somebody_asks_at_the_same_time(void **state)
     assert_null(bed_find(bed, ACT_ADDR_ADD));
     assert_int_equal(kind(bed, 0), CONFLICT_TAKEN);
     live(bed, 5200);
-    assert_true(bed->core->agent.tenures[0].conflict.is_probing); /* asked again */
+    assert_true(core_probing(bed->core, 0)); /* asked again */
     probed(bed, 0, bed->table->vips[0].moved, false);
     assert_non_null(bed_find(bed, ACT_ADDR_ADD));
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
