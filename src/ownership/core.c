@@ -2,7 +2,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/holder/link_decision.h"
-#include "ownership/holder/link_probes.h"
+#include "ownership/holder/link_watcher.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/holder/successor.h"
@@ -286,13 +286,10 @@ static void dispatch(struct core *core, const struct event *event, struct action
         request_change(core, event, actions);
         return;
     case EV_FOREIGN:
-        successor_record_frame(core, event);
-        address_conflict_handle_claim(core, event, actions);
+        link_watcher_handle_frame(core, event, actions);
         return;
     case EV_PROBE:
-        if (link_probes_handle_result(core, event)) {
-            address_conflict_handle_probe_end(core, event, actions);
-        }
+        link_watcher_handle_result(core, event, actions);
         return;
     case EV_HEALTH:
         health_result(core, event, actions);

@@ -9,15 +9,11 @@
  * A claim by a member, or within one lease of the VIP's move, is a late packet. It only closes the fence.
  */
 
-#include <string.h>
-
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/link_claims.h"
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
-#include "table/vmac.h"
 
 #define PROBE_RETRY_NS (200 * MS) /* after a probe that could not be sent */
 #define SILENCE_NS (30000 * MS)
@@ -79,11 +75,6 @@ void address_conflict_handle_table_change(struct core *core, unsigned vip)
     }
 }
 
-static bool is_mac_of_member(const struct core *core, const uint8_t mac[MAC_SIZE])
-{
-    return conflict_watch_find_member(core, mac) != SLOT_NONE;
-}
-
 static void start_round(struct core *core, unsigned vip, enum round_purpose purpose, time_ns now,
                         struct actions *actions)
 {
@@ -107,31 +98,32 @@ static void start_probe(struct core *core, unsigned vip, time_ns now, struct act
 /* ---------------------------------------------------------------- Claims of other hosts */
 
 /* Records the claim of a host outside the cluster. Returns whether the VIP has a conflict afterwards. */
-static bool record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
+static bool record_claim(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
+    unsigned vip = frame->vip;
     struct conflict_watch *watch = conflict_watch_get(core, vip);
     bool yields = core->table->vips[vip].settings.yield;
     bool was_probing = core_probing(core, (int)vip);
     bool is_undecided =
         watch->found.kind == CONFLICT_NONE || (yields && watch->found.kind == CONFLICT_DEFENDED);
-    bool may_be_late = event->now - core->agent.tenures[vip].since < core_lease(core);
+    bool may_be_late = frame->now - core->agent.tenures[vip].since < core_lease(core);
 
-    watch->seen_at = event->now;
+    watch->seen_at = frame->now;
     if (was_probing) {
-        link_probes_schedule(core, vip, event->now + PROBE_REPEAT_NS);
+        link_probes_schedule(core, vip, frame->now + PROBE_REPEAT_NS);
         core->due.vips = true;
     }
     if (watch->found.kind == CONFLICT_NONE && was_probing) {
-        conflict_watch_begin(core, vip, CONFLICT_TAKEN, LOG_TAKEN, event, actions);
+        conflict_watch_begin(core, frame, CONFLICT_TAKEN, LOG_TAKEN, actions);
     } else if (is_undecided && bit_get(core->agent.present, vip) && !may_be_late) {
         if (yields) {
-            conflict_watch_begin(core, vip, CONFLICT_YIELDED, LOG_YIELDED, event, actions);
+            conflict_watch_begin(core, frame, CONFLICT_YIELDED, LOG_YIELDED, actions);
         } else if (core->agent.n_defended < DEFENDED_MAX) {
-            conflict_watch_begin(core, vip, CONFLICT_DEFENDED, LOG_DEFENDED, event, actions);
+            conflict_watch_begin(core, frame, CONFLICT_DEFENDED, LOG_DEFENDED, actions);
         }
     }
     if (watch->found.kind == CONFLICT_DEFENDED) {
-        link_probes_schedule(core, vip, event->now + SILENCE_NS);
+        link_probes_schedule(core, vip, frame->now + SILENCE_NS);
     }
     return watch->found.kind != CONFLICT_NONE;
 }
@@ -146,62 +138,41 @@ static void close_fence_until_acked(struct core *core, time_ns now)
     core->due.vips = true;
 }
 
-/* Handles another host's probe while this node is not probing. Returns whether it counts as a claim. That is
- * the case only if both hosts are about to take the address (RFC 5227, 2.1.1). */
-static bool handle_probe(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
+/* Unlike an announcement, a probe needs no lease, and sends no client to a node without the address. */
+void address_conflict_answer_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    link_claims_handle_probe(core, vip, event, actions);
-    if (!rival_must_answer_probe(core, vip, event)) {
-        return rival_is_vip_being_taken(core, vip);
-    }
-    /* Unlike an announcement, a probe needs no lease, and sends no client to a node without the address. */
-    start_round(core, vip, ROUND_NOTICE, event->now, actions);
-    return false;
+    start_round(core, vip, ROUND_NOTICE, now, actions);
 }
 
-void address_conflict_handle_claim(struct core *core, const struct event *event, struct actions *actions)
+void address_conflict_handle_claim(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
-    int slot = table_vip_by_addr(core->table, &event->foreign.addr);
-    if (slot == SLOT_NONE) {
-        return;
-    }
-    unsigned vip = (unsigned)slot;
-    if (event->foreign.probes && !core_probing(core, slot) && !handle_probe(core, vip, event, actions)) {
-        return;
-    }
-    bool is_rival = rival_record_claim(core, vip, event, actions);
-    if (link_claims_handle_claim(core, vip, event, actions) || is_rival) {
-        return;
-    }
+    unsigned vip = frame->vip;
     bool is_present = bit_get(core->agent.present, vip);
-    if (event->foreign.probes && is_present) {
-        return;
-    }
+    bool is_known = frame->sender == SENDER_MEMBER;
+
     /* A rival may have taken the VIP since the last probe (rule N8). */
     if (!is_present) {
         link_probes_forget_silence(core, vip);
     }
-    bool is_known = is_mac_of_member(core, event->foreign.mac);
     /* The provider alone decides who has an attached VIP. */
     if (!is_known && tenure_is_current(core, vip) && !vip_is_attached(&core->table->vips[vip])) {
-        is_known = record_claim(core, vip, event, actions);
+        is_known = record_claim(core, frame, actions);
     }
-    if (event->foreign.of_mac || !is_present) {
+    if (frame->kind == FRAME_ROUTER || !is_present) {
         return; /* Only one of the two hosts has the IP address. */
     }
     bit_put(core->agent.claimed, vip, true);
     core->agent.defend_at = 0;
-    if (is_mac_of_member(core, event->foreign.mac) ||
-        vmac_belongs_to_vip(&core->table->vips[vip], event->foreign.mac)) {
+    if (frame->sender == SENDER_MEMBER || frame->sender == SENDER_VIRTUAL_MAC) {
         lease_record_claim_by_member(core);
     }
     if (core->lease.foreign != 0) {
         return;
     }
-    close_fence_until_acked(core, event->now);
-    if (!is_known && event->now >= core->agent.told_at) {
-        core->agent.told_at = event->now + LATE_CLAIM_LOG_INTERVAL_NS;
-        conflict_watch_log_host(core, LOG_FOREIGN, vip, event->foreign.mac, actions);
+    close_fence_until_acked(core, frame->now);
+    if (!is_known && frame->now >= core->agent.told_at) {
+        core->agent.told_at = frame->now + LATE_CLAIM_LOG_INTERVAL_NS;
+        conflict_watch_log_host(core, LOG_FOREIGN, vip, frame->mac, actions);
     }
 }
 

@@ -74,15 +74,15 @@ bool conflict_watch_expects_stranger(const struct core *core, unsigned vip)
     return conflict_watch_needs_first_probe(core, vip) || (found->kind != CONFLICT_NONE && !found->is_rival);
 }
 
-void conflict_watch_begin(struct core *core, unsigned vip, enum conflict_kind kind, enum log_id id,
-                          const struct event *event, struct actions *actions)
+void conflict_watch_begin(struct core *core, const struct link_frame *frame, enum conflict_kind kind,
+                          enum log_id id, struct actions *actions)
 {
-    struct conflict *found = &conflict_watch_get(core, vip)->found;
+    struct conflict *found = &conflict_watch_get(core, frame->vip)->found;
 
-    memcpy(found->mac, event->foreign.mac, MAC_SIZE);
-    found->answers_all = kind == CONFLICT_TAKEN && event->foreign.has_all;
-    conflict_watch_set_kind(core, vip, kind);
-    conflict_watch_log_host(core, id, vip, found->mac, actions);
+    memcpy(found->mac, frame->mac, MAC_SIZE);
+    found->answers_all = kind == CONFLICT_TAKEN && frame->sender == SENDER_PROXY;
+    conflict_watch_set_kind(core, frame->vip, kind);
+    conflict_watch_log_host(core, id, frame->vip, found->mac, actions);
 }
 
 void conflict_watch_end(struct core *core, unsigned vip, struct actions *actions)

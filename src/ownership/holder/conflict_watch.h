@@ -4,7 +4,7 @@
 /* The state of a VIP's address conflict, which address_conflict.c and rival.c share. In all
  * functions, `vip` is the slot of a VIP. */
 
-#include "ownership/core_state.h"
+#include "ownership/holder/link_watcher.h"
 
 #define PROBE_REPEAT_NS (5000 * MS) /* between two probes of an address that another host has */
 
@@ -29,9 +29,9 @@ void conflict_watch_log_host(const struct core *core, enum log_id id, unsigned v
 /* Changes the kind of the VIP's conflict, and has it reported. */
 void conflict_watch_set_kind(struct core *core, unsigned vip, enum conflict_kind kind);
 
-/* Begins a conflict with the host of an EV_FOREIGN, and logs the message `id`. */
-void conflict_watch_begin(struct core *core, unsigned vip, enum conflict_kind kind, enum log_id id,
-                          const struct event *event, struct actions *actions);
+/* Begins a conflict with the frame's sender, and logs the message `id`. */
+void conflict_watch_begin(struct core *core, const struct link_frame *frame, enum conflict_kind kind,
+                          enum log_id id, struct actions *actions);
 
 /* Ends the VIP's conflict, if it has one. */
 void conflict_watch_end(struct core *core, unsigned vip, struct actions *actions);

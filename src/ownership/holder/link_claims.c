@@ -11,9 +11,7 @@
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/holder/link_stages.h"
-#include "ownership/holder/rival.h"
 #include "ownership/holder/second_holders.h"
-#include "table/vmac.h"
 
 #define ACTIONS_PER_STEP_MAX 192
 
@@ -117,15 +115,15 @@ static bool gives_way_to_bid(const struct core *core, unsigned vip, int member, 
 }
 
 /* The bidder probes only a few VIPs, but is as fit for all others that have the same checks. */
-static void give_way_to_bid(struct core *core, unsigned probed, int member, const struct event *event,
-                            struct actions *actions)
+static void give_way_to_bid(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
+    unsigned probed = frame->vip;
     const struct table *table = core->table;
-    const struct taker taker = {.member = member,
-                                .mac = event->foreign.mac,
-                                .probe_at = event->now + BID_NS + core->link.n_governed * BID_NS_PER_VIP};
+    const struct taker taker = {.member = frame->member,
+                                .mac = frame->mac,
+                                .probe_at = frame->now + BID_NS + core->link.n_governed * BID_NS_PER_VIP};
 
-    give_way_with_group(core, probed, &taker, event->now, actions);
+    give_way_with_group(core, probed, &taker, frame->now, actions);
     FOR_VIP_BITS(slot, core, core->link.governed[w]) {
         const struct vip *vip = &table->vips[slot];
         bool is_alike = vip->group == SLOT_NONE &&
@@ -133,34 +131,10 @@ static void give_way_to_bid(struct core *core, unsigned probed, int member, cons
                         table_checks_of(table, vip) == table_checks_of(table, &table->vips[probed]) &&
                         core_link_for(core, (int)slot) == core_link_for(core, (int)probed);
 
-        if (is_alike && gives_way_to_bid(core, slot, member, event->now)) {
-            give_way(core, slot, &taker, event->now, actions);
+        if (is_alike && gives_way_to_bid(core, slot, frame->member, frame->now)) {
+            give_way(core, slot, &taker, frame->now, actions);
         }
     }
-}
-
-void link_claims_handle_probe(struct core *core, unsigned vip, const struct event *event,
-                              struct actions *actions)
-{
-    if (!bit_get(core->link.governed, vip) || event->foreign.cannot_serve) {
-        return;
-    }
-    int member = conflict_watch_find_member(core, event->foreign.mac);
-    if (gives_way_to_bid(core, vip, member, event->now)) {
-        give_way_to_bid(core, vip, member, event, actions);
-    }
-}
-
-bool core_heeds_probes(const struct core *core, int vip)
-{
-    if (vip < 0) {
-        return false;
-    }
-    if (core_probing(core, vip) || rival_is_vip_being_taken(core, (unsigned)vip)) {
-        return true;
-    }
-    return bit_get(core->link.governed, (unsigned)vip) &&
-           (core->table->vips[vip].owner == core->slot || bit_get(core->agent.present, (unsigned)vip));
 }
 
 /* ---------------------------------------------------------------- Defending */
@@ -302,54 +276,85 @@ static bool end_answered_rounds(struct core *core, unsigned vip, int member, tim
     return is_answer;
 }
 
-static bool handle_claim_of_attended_vip(struct core *core, unsigned vip, int member,
-                                         const struct event *event, struct actions *actions)
+static void handle_probe(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
-    const struct taker taker = {member, event->foreign.mac, event->now + LINK_WATCH_INTERVAL_NS};
-
-    if (member == SLOT_NONE) {
-        return false;
+    if (!frame->cannot_serve && !core_probing(core, (int)frame->vip) &&
+        gives_way_to_bid(core, frame->vip, frame->member, frame->now)) {
+        give_way_to_bid(core, frame, actions);
     }
-    if (gives_way_to_bid(core, vip, member, event->now)) {
-        give_way_with_group(core, vip, &taker, event->now, actions);
-    } else {
-        reclaim_vip(core, vip, member, event->now, actions);
-    }
-    return true;
 }
 
-bool link_claims_handle_claim(struct core *core, unsigned vip, const struct event *event,
-                              struct actions *actions)
+static void give_way_to_sender(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
-    if (!bit_get(core->link.governed, vip)) {
+    const struct taker taker = {frame->member, frame->mac, frame->now + LINK_WATCH_INTERVAL_NS};
+
+    give_way_with_group(core, frame->vip, &taker, frame->now, actions);
+}
+
+static void handle_claim_of_attended_vip(struct core *core, const struct link_frame *frame,
+                                         struct actions *actions)
+{
+    if (gives_way_to_bid(core, frame->vip, frame->member, frame->now)) {
+        give_way_to_sender(core, frame, actions);
+    } else if (frame->sender == SENDER_MEMBER) {
+        reclaim_vip(core, frame->vip, frame->member, frame->now, actions);
+    }
+}
+
+/* Returns whether the frame shows that its sender serves the VIP. A VIP has `probe: no` if a proxy answers.
+ */
+static bool is_frame_of_holder(const struct core *core, const struct link_frame *frame)
+{
+    if (frame->kind == FRAME_ROUTER || frame->sender == SENDER_PROXY) {
         return false;
     }
-    const struct vip *row = &core->table->vips[vip];
+    return frame->sender != SENDER_STRANGER || !core->table->vips[frame->vip].settings.no_probe;
+}
+
+static void handle_claim(struct core *core, const struct link_frame *frame, struct actions *actions)
+{
+    unsigned vip = frame->vip;
     const struct link_watch *watch = link_get_watch(core, vip);
-    if (event->foreign.probes) {
-        return watch->stage > LINK_SILENT;
+
+    if (watch->stage > LINK_SILENT && (!is_frame_of_holder(core, frame) || !RULE(S3))) {
+        return;
     }
-    int member = conflict_watch_find_member(core, event->foreign.mac);
-    bool is_stranger = member == SLOT_NONE && !vmac_belongs_to_vip(row, event->foreign.mac);
-    bool is_proxy = is_stranger && (event->foreign.has_all || row->settings.no_probe);
-    if (watch->stage > LINK_SILENT && (event->foreign.of_mac || is_proxy || !RULE(S3))) {
-        return true;
-    }
-    bool is_answer = end_answered_rounds(core, vip, member, event->now);
+    bool is_answer = end_answered_rounds(core, vip, frame->member, frame->now);
     if (watch->stage <= LINK_SILENT) {
-        return handle_claim_of_attended_vip(core, vip, member, event, actions);
+        handle_claim_of_attended_vip(core, frame, actions);
+        return;
     }
-    if (watch->stage == LINK_HOLDING && defend_vip(core, vip, member, is_answer, event->now, actions)) {
-        return true;
+    if (watch->stage == LINK_HOLDING &&
+        defend_vip(core, vip, frame->member, is_answer, frame->now, actions)) {
+        return;
     }
     /* The heartbeats of a believed holder decide whether this node goes on to take the VIP from it. */
     if (watch->stage == LINK_UNFIT ||
-        (watch->stage != LINK_HOLDING && link_reports_holds_vip(core, member, vip, event->now))) {
-        return true;
+        (watch->stage != LINK_HOLDING && link_reports_holds_vip(core, frame->member, vip, frame->now))) {
+        return;
     }
-    const struct taker taker = {member, event->foreign.mac, event->now + LINK_WATCH_INTERVAL_NS};
-    give_way_with_group(core, vip, &taker, event->now, actions);
-    return true;
+    give_way_to_sender(core, frame, actions);
+}
+
+bool link_claims_settles_frame(const struct core *core, const struct link_frame *frame)
+{
+    if (!bit_get(core->link.governed, frame->vip)) {
+        return false;
+    }
+    return core->link.watches[frame->vip].stage > LINK_SILENT ||
+           (frame->kind != FRAME_PROBE && frame->sender == SENDER_MEMBER);
+}
+
+void link_claims_handle_frame(struct core *core, const struct link_frame *frame, struct actions *actions)
+{
+    if (!bit_get(core->link.governed, frame->vip)) {
+        return;
+    }
+    if (frame->kind == FRAME_PROBE) {
+        handle_probe(core, frame, actions);
+    } else {
+        handle_claim(core, frame, actions);
+    }
 }
 
 /* ---------------------------------------------------------------- Claims in heartbeats */

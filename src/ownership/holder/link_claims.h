@@ -5,15 +5,14 @@
  * each other do so by their heartbeats, and all other hosts by ARP. In all functions, `vip` is the slot of a
  * VIP. */
 
-#include "ownership/core_state.h"
+#include "ownership/holder/link_watcher.h"
 
-/* Handles EV_FOREIGN. Returns whether the claim is settled, so that it is no address conflict. */
-bool link_claims_handle_claim(struct core *core, unsigned vip, const struct event *event,
-                              struct actions *actions);
+/* Returns whether these rules settle the frame, so that it is no address conflict. */
+bool link_claims_settles_frame(const struct core *core, const struct link_frame *frame);
 
-/* Handles an EV_FOREIGN that is only a probe. A node gives way to a fitter one that probes for the VIP. */
-void link_claims_handle_probe(struct core *core, unsigned vip, const struct event *event,
-                              struct actions *actions);
+/* Defends a stateless VIP against the frame's sender, or gives way to it. A node also gives way to a fitter
+ * one that only probes for the VIP. */
+void link_claims_handle_frame(struct core *core, const struct link_frame *frame, struct actions *actions);
 
 /* Gives way to a node whose heartbeats say that it holds the VIP too, if that node wins. Announces the VIP
  * again after a conflict that this node has won. */

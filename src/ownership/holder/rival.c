@@ -53,11 +53,6 @@ bool rival_delays_adopted_vip(const struct core *core, unsigned vip)
            link_probes_get_record(core, vip)->unanswered_at == 0;
 }
 
-static bool is_mac_of_own_branch(const struct core *core, const uint8_t mac[MAC_SIZE])
-{
-    return roll_call_is_accounted_for(core, conflict_watch_find_member(core, mac));
-}
-
 bool rival_is_vip_being_taken(const struct core *core, unsigned vip)
 {
     time_ns unanswered_at = link_probes_get_record(core, vip)->unanswered_at;
@@ -71,10 +66,10 @@ bool rival_is_vip_being_taken(const struct core *core, unsigned vip)
     return core->last_now < unanswered_at + UNANSWERED_VALID_NS;
 }
 
-bool rival_must_answer_probe(const struct core *core, unsigned vip, const struct event *event)
+bool rival_must_answer_probe(const struct core *core, const struct link_frame *frame)
 {
-    return bit_get(core->agent.late, vip) && rival_is_vip_being_taken(core, vip) &&
-           !is_mac_of_own_branch(core, event->foreign.mac);
+    return bit_get(core->agent.late, frame->vip) && rival_is_vip_being_taken(core, frame->vip) &&
+           !roll_call_is_accounted_for(core, frame->member);
 }
 
 static bool is_probing_for_rival(const struct core *core, unsigned vip)
@@ -82,41 +77,41 @@ static bool is_probing_for_rival(const struct core *core, unsigned vip)
     return link_probes_get_record(core, vip)->round.purpose == ROUND_RIVAL;
 }
 
-static bool is_looking_for_rival(const struct core *core, unsigned vip, const struct event *event)
+bool rival_judges_frame(const struct core *core, const struct link_frame *frame)
 {
+    unsigned vip = frame->vip;
+
+    if (!tenure_is_current(core, vip) ||
+        (frame->sender != SENDER_MEMBER && conflict_watch_expects_stranger(core, vip))) {
+        return false;
+    }
     if (core->agent.tenures[vip].conflict.found.is_rival || is_probing_for_rival(core, vip)) {
         return true;
     }
-    return event->foreign.probes && !bit_get(core->agent.present, vip) && rival_is_vip_being_taken(core, vip);
+    return frame->kind == FRAME_PROBE && !bit_get(core->agent.present, vip) &&
+           rival_is_vip_being_taken(core, vip);
 }
 
-bool rival_record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions)
+void rival_record_claim(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
+    unsigned vip = frame->vip;
     struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-    if (!tenure_is_current(core, vip) || !is_looking_for_rival(core, vip, event)) {
-        return false;
+    if (frame->kind == FRAME_ROUTER || roll_call_is_accounted_for(core, frame->member)) {
+        return;
     }
-    if (conflict_watch_expects_stranger(core, vip) &&
-        conflict_watch_find_member(core, event->foreign.mac) == SLOT_NONE) {
-        return false;
+    if (frame->sender == SENDER_PROXY) { /* No node answers for every address. */
+        conflict_watch_record_silence(core, vip, frame->now, actions);
+        return;
     }
-    if (event->foreign.of_mac || is_mac_of_own_branch(core, event->foreign.mac)) {
-        return true;
-    }
-    if (event->foreign.has_all) { /* No node answers for every address. */
-        conflict_watch_record_silence(core, vip, event->now, actions);
-        return true;
-    }
-    watch->seen_at = event->now;
+    watch->seen_at = frame->now;
     if (core_probing(core, (int)vip) || watch->found.kind == CONFLICT_NONE) {
-        link_probes_schedule(core, vip, event->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS);
+        link_probes_schedule(core, vip, frame->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS);
     }
     if (watch->found.kind == CONFLICT_NONE) {
-        conflict_watch_begin(core, vip, CONFLICT_TAKEN, LOG_RIVAL, event, actions);
+        conflict_watch_begin(core, frame, CONFLICT_TAKEN, LOG_RIVAL, actions);
         watch->found.is_rival = true;
     }
-    return true;
 }
 
 void rival_expect_release(struct core *core, time_ns now)
@@ -133,12 +128,17 @@ void rival_expect_release(struct core *core, time_ns now)
     }
 }
 
+static bool has_rival_joined_branch(const struct core *core, const struct conflict_watch *watch)
+{
+    return roll_call_is_accounted_for(core, conflict_watch_find_member(core, watch->found.mac));
+}
+
 void rival_forget_if_due(struct core *core, unsigned vip, struct actions *actions)
 {
     struct conflict_watch *watch = conflict_watch_get(core, vip);
     bool is_returning = roll_call_must_probe(core);
 
-    if (watch->found.is_rival && (!is_returning || is_mac_of_own_branch(core, watch->found.mac))) {
+    if (watch->found.is_rival && (!is_returning || has_rival_joined_branch(core, watch))) {
         conflict_watch_end(core, vip, actions);
         link_probes_schedule(core, vip, 0);
     }

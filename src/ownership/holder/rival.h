@@ -5,7 +5,7 @@
  * which may have taken over, unless it is a member that has responded in this node's branch.
  * address_conflict.c requests the probes. In all functions, `vip` is the slot of a VIP. */
 
-#include "ownership/core_state.h"
+#include "ownership/holder/link_watcher.h"
 
 /* Returns how long a returning node probes a VIP. */
 uint32_t rival_get_probe_ms(const struct timing *timing);
@@ -25,10 +25,13 @@ bool rival_is_vip_being_taken(const struct core *core, unsigned vip);
 
 /* Returns whether the sender of this probe may be a rival, and this node has already asked its kernel for the
  * address. It cannot withdraw that request, so it must show the rival that the VIP is taken. */
-bool rival_must_answer_probe(const struct core *core, unsigned vip, const struct event *event);
+bool rival_must_answer_probe(const struct core *core, const struct link_frame *frame);
 
-/* Handles an EV_FOREIGN while this node looks for a rival. Returns false if the claim is an ordinary one. */
-bool rival_record_claim(struct core *core, unsigned vip, const struct event *event, struct actions *actions);
+/* Returns whether this node looks for a rival, so that the frame is no ordinary claim. */
+bool rival_judges_frame(const struct core *core, const struct link_frame *frame);
+
+/* Applies rule N8 to such a frame. */
+void rival_record_claim(struct core *core, const struct link_frame *frame, struct actions *actions);
 
 /* Returns whether a conflict with a rival outlasts a probe that has got no reply. */
 bool rival_may_be_pausing(const struct conflict_watch *watch, time_ns now);

@@ -2,7 +2,6 @@
 
 #include "ownership/holder/successor.h"
 
-#include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_candidates.h"
 #include "ownership/holder/link_reports.h"
@@ -28,12 +27,10 @@ bool successor_exists(const struct table *table, const struct vip *vip, uint64_t
     return running != 0 && (running & last_resort_find_nodes(table, vip, 0)) != 0;
 }
 
-void successor_record_frame(struct core *core, const struct event *event)
+void successor_record_frame(struct core *core, int member, time_ns now)
 {
-    int member = core->link.n_governed > 0 ? conflict_watch_find_member(core, event->foreign.mac) : SLOT_NONE;
-
-    if (member != SLOT_NONE) {
-        core->successor.seen_until[member] = event->now + FRAME_VALID_NS;
+    if (member != SLOT_NONE && core->link.n_governed > 0) {
+        core->successor.seen_until[member] = now + FRAME_VALID_NS;
     }
 }
 

@@ -9,8 +9,8 @@
 /* Returns whether one of the nodes in the set `running` could take the VIP over. */
 bool successor_exists(const struct table *table, const struct vip *vip, uint64_t running);
 
-/* Handles EV_FOREIGN. A member that probes or claims a VIP is running. */
-void successor_record_frame(struct core *core, const struct event *event);
+/* Records that `member` has probed or claimed a VIP, and so is running. It may be SLOT_NONE. */
+void successor_record_frame(struct core *core, int member, time_ns now);
 
 /* Finds the VIPs without a successor, and returns ACT_SUCCESSORS if they have changed. */
 void successor_step(struct core *core, time_ns now, struct actions *actions);

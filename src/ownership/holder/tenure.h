@@ -11,6 +11,8 @@
 
 #include "ownership/core.h"
 
+struct link_frame;
+
 #define TENURE_RESULT_TIMEOUT_NS (2000 * MS) /* A probe's or program's result that is so late is lost. */
 
 /* ---------------------------------------------------------------- tenure.c */
@@ -80,8 +82,12 @@ void address_conflict_waive_probe(struct core *core, unsigned vip);
  * its result. */
 bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct actions *actions);
 
-/* Handles EV_FOREIGN. */
-void address_conflict_handle_claim(struct core *core, const struct event *event, struct actions *actions);
+/* Applies rule N6 to a frame by which another host may have the address. */
+void address_conflict_handle_claim(struct core *core, const struct link_frame *frame,
+                                   struct actions *actions);
+
+/* Shows a rival that probes for the VIP that this node is taking it. */
+void address_conflict_answer_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions);
 
 /* Handles the EV_PROBE that has ended the owner's round. */
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions);

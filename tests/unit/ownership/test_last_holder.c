@@ -36,10 +36,7 @@ static void run_beside_peer(struct bed *bed, bool can_peer_serve)
 
 static void receive_frame_of_peer(struct bed *bed)
 {
-    struct event event = {.type = EV_FOREIGN, .now = bed->now};
-
-    memcpy(event.foreign.mac, bed->table->nodes[PEER].links[0].mac, MAC_SIZE);
-    successor_record_frame(bed->core, &event);
+    successor_record_frame(bed->core, PEER, bed->now);
 }
 
 static void test_a_node_whose_server_has_failed_is_no_successor(void **state)

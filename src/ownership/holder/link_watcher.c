@@ -1,0 +1,115 @@
+/* Passes frames and the results of probes to the rules. See link_watcher.h. */
+
+#include "ownership/holder/link_watcher.h"
+
+#include "ownership/holder/conflict_watch.h"
+#include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_claims.h"
+#include "ownership/holder/link_probes.h"
+#include "ownership/holder/rival.h"
+#include "ownership/holder/successor.h"
+#include "table/vmac.h"
+
+/* What a frame means for the right to hold the VIP under a lease. */
+enum frame_meaning
+{
+    MEANS_NOTHING,
+    MEANS_LATE_RIVAL, /* A rival probes for an address that this node has already requested (N8). */
+    MEANS_RIVAL,      /* Another branch may have the VIP (N8). */
+    MEANS_CONFLICT,   /* Another host may have the address (N6). */
+};
+
+static enum frame_kind classify_kind(const struct event *event)
+{
+    if (event->foreign.probes) {
+        return FRAME_PROBE;
+    }
+    return event->foreign.of_mac ? FRAME_ROUTER : FRAME_CLAIM;
+}
+
+static enum frame_sender classify_sender(const struct vip *vip, int member, const struct event *event)
+{
+    if (member != SLOT_NONE) {
+        return SENDER_MEMBER;
+    }
+    if (vmac_belongs_to_vip(vip, event->foreign.mac)) {
+        return SENDER_VIRTUAL_MAC;
+    }
+    return event->foreign.has_all ? SENDER_PROXY : SENDER_STRANGER;
+}
+
+static enum frame_meaning find_meaning(const struct core *core, const struct link_frame *frame)
+{
+    /* A probe counts as a claim only if both hosts are about to take the address (RFC 5227, 2.1.1). */
+    if (frame->kind == FRAME_PROBE && !core_probing(core, (int)frame->vip)) {
+        if (rival_must_answer_probe(core, frame)) {
+            return MEANS_LATE_RIVAL;
+        }
+        if (!rival_is_vip_being_taken(core, frame->vip)) {
+            return MEANS_NOTHING;
+        }
+    }
+    if (rival_judges_frame(core, frame)) {
+        return MEANS_RIVAL;
+    }
+    if (link_claims_settles_frame(core, frame) ||
+        (frame->kind == FRAME_PROBE && bit_get(core->agent.present, frame->vip))) {
+        return MEANS_NOTHING;
+    }
+    return MEANS_CONFLICT;
+}
+
+void link_watcher_handle_frame(struct core *core, const struct event *event, struct actions *actions)
+{
+    int slot = table_vip_by_addr(core->table, &event->foreign.addr);
+    int member = conflict_watch_find_member(core, event->foreign.mac);
+
+    successor_record_frame(core, member, event->now);
+    if (slot == SLOT_NONE) {
+        return;
+    }
+    const struct link_frame frame = {
+        .vip = (unsigned)slot,
+        .kind = classify_kind(event),
+        .sender = classify_sender(&core->table->vips[slot], member, event),
+        .member = member,
+        .mac = event->foreign.mac,
+        .cannot_serve = event->foreign.cannot_serve,
+        .now = event->now,
+    };
+    enum frame_meaning meaning = find_meaning(core, &frame);
+
+    link_claims_handle_frame(core, &frame, actions);
+    switch (meaning) {
+    case MEANS_NOTHING:
+        break;
+    case MEANS_LATE_RIVAL:
+        address_conflict_answer_probe(core, frame.vip, frame.now, actions);
+        break;
+    case MEANS_RIVAL:
+        rival_record_claim(core, &frame, actions);
+        break;
+    case MEANS_CONFLICT:
+        address_conflict_handle_claim(core, &frame, actions);
+        break;
+    }
+}
+
+void link_watcher_handle_result(struct core *core, const struct event *event, struct actions *actions)
+{
+    if (link_probes_handle_result(core, event)) {
+        address_conflict_handle_probe_end(core, event, actions);
+    }
+}
+
+bool core_heeds_probes(const struct core *core, int vip)
+{
+    if (vip < 0) {
+        return false;
+    }
+    if (core_probing(core, vip) || rival_is_vip_being_taken(core, (unsigned)vip)) {
+        return true;
+    }
+    return bit_get(core->link.governed, (unsigned)vip) &&
+           (core->table->vips[vip].owner == core->slot || bit_get(core->agent.present, (unsigned)vip));
+}
