@@ -264,8 +264,8 @@ bool core_outlasts_hang(const struct core *core, int vip);
 bool core_is_served_by_absent_owner(const struct core *core, int vip);
 /* Returns the member that serves the VIP with this address while the cluster gives it no holder, or SLOT_NONE. */
 int core_get_link_holder(const struct core *core, const struct addr *addr);
-/* Returns the member to which the VIP's owner has ceded it, or SLOT_NONE. */
-int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *addr, time_ns now);
+/* Returns the fitter member that serves the VIP in place of its leased owner, or SLOT_NONE. */
+int core_get_stand_in(const struct core *core, const struct addr *addr, time_ns now);
 /* Returns for how long the member that holds a VIP by the link's decision is known to have served the VIP. */
 uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now);
 /* Returns how long the early failover of all stateless VIPs of `node` would take, or 0 if some would wait for its lease. */

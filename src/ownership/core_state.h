@@ -525,9 +525,8 @@ struct core
         uint64_t holdings;  /* `granted`, as in struct heartbeat */
         uint64_t nodes;     /* the owners and previous owners of the governed VIPs */
         bool has_vip_without_owner;
-        uint64_t ceded[BIT_WORDS]; /* the VIP slots that this node owns, but leaves to a fitter node */
-        uint64_t cessions;         /* `ceded`, as in struct heartbeat */
-        uint8_t ceded_to;          /* likewise */
+        uint64_t stand_in_vips;    /* as in struct heartbeat, from the last scan */
+        uint8_t stand_in;          /* likewise */
         bool has_announcements;    /* Some VIP has an `announce_at`. */
         bool have_grants_changed; /* The daemon has yet to learn of a change of `granted`. */
         time_ns deadline;         /* the end of the kernel's permission for the granted VIPs, or 0 */

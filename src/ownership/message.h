@@ -186,8 +186,8 @@ struct heartbeat
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
     int64_t revised_ms; /* With `takeover_number`, the time of the configuration's last change; or 0 (DATED_BRANCH_FORMAT) */
     uint64_t link_holdings; /* the stateless VIPs that it holds by the link's decision (stateless_is_in_holdings()) */
-    uint64_t ceded_vips;    /* the stateless VIPs that it owns but cedes (link_claims.c), in the same form */
-    uint8_t ceded_to;       /* one more than the slot of the node to which it has ceded one last, or 0 */
+    uint64_t stand_in_vips; /* the stateless VIPs that it owns, but leaves to a fitter node, in the same form */
+    uint8_t stand_in;       /* one more than the slot of such a node, or 0 */
     uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
     /* Since format 9: */
     bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */

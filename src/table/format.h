@@ -74,7 +74,7 @@
  * - `managed-by` for VIPs, services and checks, and the index of the last change of a managed object
  *   (changes.md).
  * - `ports` for VIPs.
- * - A heartbeat says which VIPs the node cedes, and to which node.
+ * - A heartbeat says which of its VIPs the node leaves to a fitter one, and to which.
  * - One list of items for all kinds of object in `COMMAND_APPLY`.
  * - A code for BIRD's error in the report of a BGP session.
  * A node's own store also has the keys `abandoned-epoch`, `inherited-lease`, `lost-alerts`,

@@ -11,7 +11,7 @@ int api_get_link_holder(const struct api_view *view, int slot)
     }
     int node = core_get_link_holder(view->daemon->holder, &vip->address.addr);
     if (node == SLOT_NONE) {
-        node = core_get_holder_of_ceded_vip(view->daemon->holder, &vip->address.addr, view->now);
+        node = core_get_stand_in(view->daemon->holder, &vip->address.addr, view->now);
     }
     if (node == SLOT_NONE && core_is_served_by_absent_owner(view->daemon->holder, slot)) {
         node = (int)vip->owner;

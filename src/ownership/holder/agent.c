@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/link_claims.h"
 #include "ownership/holder/link_decision.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/holder/release.h"
@@ -310,7 +311,7 @@ static bool announce_kept(struct core *core, time_ns now, struct actions *action
 /* Requests what precedes the address of a VIP that the table gives to this node, and counts that in `n`. Returns whether the address may be added. */
 static bool prepare_owned_add(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions)
 {
-    if (roll_call_delays_vip(core, vip) || link_decision_blocks_vip(core, vip)) {
+    if (roll_call_delays_vip(core, vip) || link_decision_blocks_vip(core, vip, now)) {
         return false;
     }
     if (link_decision_delays_vip(core, vip, now)) {
@@ -387,7 +388,7 @@ static void add_missing(struct core *core, int first, time_ns now, struct action
 /* The leader can give such a VIP to the node that is serving it only if its last move is complete. */
 static bool is_served_by_link_holder(const struct core *core, unsigned vip, time_ns now)
 {
-    if (link_decision_is_vip_ceded(core, vip)) {
+    if (link_claims_find_stand_in(core, vip, now) != SLOT_NONE) {
         return true;
     }
     return link_decision_delays_vip(core, vip, now) && link_reports_is_held_elsewhere(core, vip, now);

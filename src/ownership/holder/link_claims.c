@@ -41,9 +41,27 @@ static bool is_leased_owner(const struct core *core, unsigned vip, time_ns now)
            link_has_quorum_lease(core, now);
 }
 
-static bool is_fitter(const struct core *core, int node, unsigned vip)
+/* A member that is not heard counts as able to serve. */
+static bool is_fitter(const struct core *core, int member, unsigned vip, time_ns now)
 {
-    return link_reports_get_fitness(core, node, vip) < link_reports_get_fitness(core, core->slot, vip);
+    if (!link_reports_is_believed(core, member, now)) {
+        return link_yields_to_prober(core, &core->table->vips[vip], member);
+    }
+    return link_reports_get_fitness(core, member, vip) < link_reports_get_fitness(core, core->slot, vip);
+}
+
+int link_claims_find_stand_in(const struct core *core, unsigned vip, time_ns now)
+{
+    const struct link_watch *watch = &core->link.watches[vip];
+    int holder = watch->presumed.node - 1;
+
+    if (watch->stage < LINK_WATCHING || watch->stage >= LINK_FREE || !watch->is_confirmed) {
+        return SLOT_NONE;
+    }
+    if (core->table->vips[vip].owner != core->slot || !link_has_quorum_lease(core, now)) {
+        return SLOT_NONE;
+    }
+    return holder != core->slot && is_fitter(core, holder, vip, now) ? holder : SLOT_NONE;
 }
 
 /* ---------------------------------------------------------------- Giving way */
@@ -60,15 +78,11 @@ static void give_way(struct core *core, unsigned vip, const struct taker *taker,
                      struct actions *actions)
 {
     struct link_watch *watch = link_get_watch(core, vip);
-    bool is_owner = is_leased_owner(core, vip, now);
 
     if (watch->stage == LINK_HOLDING) {
         conflict_watch_log_host(core, LOG_LINK_YIELD, vip, taker->mac, actions);
     }
     link_enter_stage(core, vip, LINK_WATCHING, taker->probe_at);
-    if (is_owner) {
-        link_set_ceded(core, vip, taker->member);
-    }
     link_record_holder(core, vip, taker->member, now);
     if (taker->member == SLOT_NONE) {
         memcpy(watch->presumed.mac, taker->mac, MAC_SIZE);
@@ -108,10 +122,7 @@ static bool gives_way_to_bid(const struct core *core, unsigned vip, int member, 
     if (is_owner && core->table->nodes[member].status == NODE_ADMITTED && !core->link_reports.is_unrecorded) {
         return false; /* The leader gives the VIP to that node if it should have it. */
     }
-    if (link_reports_is_believed(core, member, now)) {
-        return is_fitter(core, member, vip);
-    }
-    return link_yields_to_prober(core, &core->table->vips[vip], member);
+    return is_fitter(core, member, vip, now);
 }
 
 /* The bidder probes only a few VIPs, but is as fit for all others that have the same checks. */
@@ -286,8 +297,11 @@ static void handle_probe(struct core *core, const struct link_frame *frame, stru
 
 static void give_way_to_sender(struct core *core, const struct link_frame *frame, struct actions *actions)
 {
-    const struct taker taker = {frame->member, frame->mac, frame->now + LINK_WATCH_INTERVAL_NS};
+    struct taker taker = {frame->member, frame->mac, frame->now + LINK_WATCH_INTERVAL_NS};
 
+    if (frame->sender == SENDER_VIRTUAL_MAC) { /* Only its probes have shown which member this is. */
+        taker.member = link_claims_find_stand_in(core, frame->vip, frame->now);
+    }
     give_way_with_group(core, frame->vip, &taker, frame->now, actions);
 }
 
@@ -364,7 +378,7 @@ static bool must_give_way(const struct core *core, unsigned vip, int holder, tim
     const struct link_watch *watch = &core->link.watches[vip];
 
     if (watch->stage != LINK_HOLDING) {
-        return is_fitter(core, holder, vip) && link_reports_is_held_elsewhere(core, vip, now);
+        return is_fitter(core, holder, vip, now) && link_reports_is_held_elsewhere(core, vip, now);
     }
     time_ns contact_at = MAX(watch->holder_since, core->link_reports.believed_since[holder]);
     return link_reports_does_node_win(core, holder, vip, now) && link_reports_is_heard_by(core, holder) &&

@@ -18,6 +18,9 @@ void link_claims_handle_frame(struct core *core, const struct link_frame *frame,
  * again after a conflict that this node has won. */
 void link_claims_step_vip(struct core *core, unsigned vip, time_ns now, struct actions *actions);
 
+/* Returns the fitter member to which this node, as the VIP's leased owner, leaves the VIP, or SLOT_NONE. */
+int link_claims_find_stand_in(const struct core *core, unsigned vip, time_ns now);
+
 /* Has the VIP announced again at that time, if this node then still holds it. */
 void link_claims_schedule_announcement(struct core *core, unsigned vip, time_ns at);
 

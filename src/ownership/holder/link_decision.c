@@ -111,9 +111,14 @@ static bool needs_no_probe(const struct core *core, unsigned vip, time_ns now)
     return early_failover_may_take_vip(core, vip) || continuation_keeps_vip(core, vip, now);
 }
 
+static bool has_stand_in(const struct core *core, unsigned vip, time_ns now)
+{
+    return link_claims_find_stand_in(core, vip, now) != SLOT_NONE;
+}
+
 static bool is_unattended(const struct core *core, unsigned vip, time_ns now)
 {
-    return needs_no_probe(core, vip, now) || bit_get(core->link.ceded, vip) ||
+    return needs_no_probe(core, vip, now) || has_stand_in(core, vip, now) ||
            link_is_vip_unattended(core, &core->table->vips[vip], now) ||
            link_reports_is_vip_neglected(core, vip, now);
 }
@@ -250,17 +255,6 @@ static void step_unattended_vip(struct core *core, unsigned vip, const struct gr
     }
 }
 
-/* An owner takes a VIP back when it is fit again, or when the other node has gone. */
-static void end_cession_if_due(struct core *core, unsigned vip, time_ns now)
-{
-    bool is_leased_owner = core->table->vips[vip].owner == core->slot && link_has_quorum_lease(core, now);
-
-    if (!is_leased_owner || link_get_watch(core, vip)->stage == LINK_FREE ||
-        link_reports_get_fitness(core, core->slot, vip) == LINK_FIT) {
-        link_set_ceded(core, vip, SLOT_NONE);
-    }
-}
-
 static void step_vip(struct core *core, unsigned slot, const struct group_survey *survey, time_ns now,
                      struct actions *actions)
 {
@@ -276,11 +270,10 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
     if (is_free_at_once(core, slot, now)) {
         link_enter_stage(core, slot, LINK_FREE, now);
     }
-    end_cession_if_due(core, slot, now);
     bool lacks_holder = is_unattended(core, slot, now);
     bool is_due = watch->stage > LINK_SILENT || (watch->stage == LINK_SILENT && now >= watch->due);
     bool is_excluded = has_group ? survey->is_excluded[vip->group] : !may_hold_vip(core, slot);
-    if (is_due && is_excluded && !bit_get(core->link.ceded, slot)) {
+    if (is_due && is_excluded && !has_stand_in(core, slot, now)) {
         link_enter_stage(core, slot, lacks_holder ? LINK_UNFIT : LINK_IDLE, 0);
     } else if (lacks_holder) {
         step_unattended_vip(core, slot, survey, now, actions);
@@ -306,6 +299,24 @@ static bool has_work(const struct core *core, time_ns now)
     return false;
 }
 
+/* The other nodes may not hear a stand-in, so the owner's heartbeats name it. */
+static void summarise_stand_ins(struct core *core, time_ns now)
+{
+    uint64_t vips = 0;
+
+    core->link.stand_in = 0;
+    FOR_VIP_BITS(vip, core, core->link.governed[w]) {
+        int member = link_claims_find_stand_in(core, vip, now);
+
+        if (member != SLOT_NONE) {
+            vips |= stateless_get_holdings_bit(vip);
+            core->link.stand_in = (uint8_t)(member + 1);
+        }
+    }
+    core->due.heartbeat |= vips != core->link.stand_in_vips;
+    core->link.stand_in_vips = vips;
+}
+
 static void scan_vips(struct core *core, time_ns now, struct actions *actions)
 {
     struct group_survey survey = {0};
@@ -316,6 +327,7 @@ static void scan_vips(struct core *core, time_ns now, struct actions *actions)
     FOR_VIP_BITS(vip, core, core->link.governed[w]) {
         step_vip(core, vip, &survey, now, actions);
     }
+    summarise_stand_ins(core, now);
     holder_watch_start_rounds(core, now, actions);
 }
 
@@ -436,7 +448,7 @@ int core_get_link_holder(const struct core *core, const struct addr *addr)
     return watch->stage == LINK_WATCHING && watch->holder != core->slot + 1 ? watch->holder - 1 : SLOT_NONE;
 }
 
-int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *addr, time_ns now)
+int core_get_stand_in(const struct core *core, const struct addr *addr, time_ns now)
 {
     int vip = core->link.n_governed > 0 ? table_vip_by_addr(core->table, addr) : SLOT_NONE;
 
@@ -445,17 +457,17 @@ int core_get_holder_of_ceded_vip(const struct core *core, const struct addr *add
     }
     int owner = (int)core->table->vips[vip].owner;
     if (owner == core->slot) {
-        return link_decision_is_vip_ceded(core, (unsigned)vip) ? core->link.ceded_to - 1 : SLOT_NONE;
+        return link_claims_find_stand_in(core, (unsigned)vip, now);
     }
     if (owner == SLOT_NONE || core_silent(core, owner, now) ||
         link_reports_holds_vip(core, owner, (unsigned)vip, now)) {
         return SLOT_NONE;
     }
     const struct heartbeat *last = &core->hearing[owner].last;
-    if (!stateless_is_in_holdings(last->ceded_vips, (unsigned)vip) || last->ceded_to > NODES_MAX) {
+    if (!stateless_is_in_holdings(last->stand_in_vips, (unsigned)vip) || last->stand_in > NODES_MAX) {
         return SLOT_NONE;
     }
-    return last->ceded_to - 1;
+    return last->stand_in - 1;
 }
 
 uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *addr, time_ns now)
@@ -473,18 +485,13 @@ bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now)
     return now < core->link.deadline && core_holds_by_link(core, (int)vip);
 }
 
-bool link_decision_is_vip_ceded(const struct core *core, unsigned vip)
-{
-    return bit_get(core->link.ceded, vip) && core->table->vips[vip].owner == core->slot;
-}
-
-bool link_decision_blocks_vip(const struct core *core, unsigned vip)
+bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now)
 {
     if (core->link.n_active == 0) {
         return false;
     }
     enum link_stage stage = core->link.watches[vip].stage;
-    return link_decision_is_vip_ceded(core, vip) ||
+    return has_stand_in(core, vip, now) ||
            (stage > LINK_SILENT && stage < LINK_HOLDING && core->link.leased_since == 0);
 }
 

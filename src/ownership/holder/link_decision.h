@@ -19,12 +19,9 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
 /* Returns whether this node may hold the VIP by the link's decision, and the deadline has not passed. */
 bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now);
 
-/* Returns whether this node owns the VIP and has a lease, but leaves the VIP to a fitter node. */
-bool link_decision_is_vip_ceded(const struct core *core, unsigned vip);
-
-/* Returns whether this node must not hold the VIP under its lease, because it has ceded the VIP. Under a
- * lease that it continues alone, that is also so if it may not hold the VIP or has yielded it. */
-bool link_decision_blocks_vip(const struct core *core, unsigned vip);
+/* Returns whether this node must not hold the VIP under its lease, because it leaves it to a fitter node.
+ * Under a lease that it continues alone, that is also so if it may not hold the VIP or has yielded it. */
+bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now);
 
 /* Returns whether this node, as the VIP's owner, leaves the VIP for now to a node that may be serving it by
  * the link's decision. The leader then gives the VIP to that node. */

@@ -133,8 +133,10 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
     struct stateless_report *report = &beat->stateless;
 
     beat->link_holdings = core->link.holdings;
-    beat->ceded_vips = core->link.cessions;
-    beat->ceded_to = core->link.cessions != 0 ? core->link.ceded_to : 0;
+    if (core->link.n_active > 0) {
+        beat->stand_in_vips = core->link.stand_in_vips;
+        beat->stand_in = core->link.stand_in;
+    }
     if (core->link.n_governed == 0 || !core->caught_up || core->agent.awaits_fence ||
         !do_all_slots_fit(core)) {
         return;
@@ -147,7 +149,7 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
     report->answering_owners = core->early.answering_owners;
     bool is_open = agent_is_fence_open(core, now);
     for (unsigned word = 0; word < MIN(core->words, SLOT_SET_WORDS); word++) {
-        uint64_t leased = is_open ? core->agent.present[word] & ~core->link.ceded[word] : 0;
+        uint64_t leased = is_open ? core->agent.present[word] : 0;
 
         put_word(&report->held, word, core->link.governed[word] & (leased | core->link.granted[word]));
         put_word(&report->unfit, word, core->link.governed[word] & core->link_reports.unfit[word]);

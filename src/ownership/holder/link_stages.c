@@ -48,7 +48,6 @@ void link_enter_stage(struct core *core, unsigned vip, enum link_stage stage, ti
         core->link.n_active++;
     }
     if (stage == LINK_IDLE) {
-        link_set_ceded(core, vip, SLOT_NONE);
         watch->holder = 0;
         core->link.n_active--;
     }
@@ -85,21 +84,4 @@ void link_record_holder(struct core *core, unsigned vip, int node, time_ns now)
     watch->presumed = (struct link_host){.node = watch->holder};
     watch->is_confirmed = true;
     watch->n_misses = 0;
-}
-
-void link_set_ceded(struct core *core, unsigned vip, int node)
-{
-    if (node == SLOT_NONE && !bit_get(core->link.ceded, vip)) {
-        return;
-    }
-    if (node != SLOT_NONE) {
-        core->link.ceded_to = (uint8_t)(node + 1);
-    }
-    bit_put(core->link.ceded, vip, node != SLOT_NONE);
-    core->link.cessions = 0;
-    for (unsigned word = 0; word < core->words; word++) {
-        core->link.cessions |= core->link.ceded[word];
-    }
-    core->due.vips = true;
-    core->due.heartbeat = true;
 }

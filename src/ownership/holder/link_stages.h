@@ -21,7 +21,4 @@ void link_wait_for_turn(struct core *core, unsigned vip, time_ns now);
 /* Records that `node` is known to hold the VIP. SLOT_NONE stands for a host that is not recognised. */
 void link_record_holder(struct core *core, unsigned vip, int node, time_ns now);
 
-/* Makes this node, which owns the VIP and has a lease, leave it to `node`. SLOT_NONE ends that. */
-void link_set_ceded(struct core *core, unsigned vip, int node);
-
 #endif

@@ -31,7 +31,7 @@ bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 
 bool right_allowed(const struct core *core, unsigned vip, time_ns now)
 {
-    return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip) && !link_decision_blocks_vip(core, vip);
+    return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip) && !link_decision_blocks_vip(core, vip, now);
 }
 
 bool right_has_unleased_address(const struct core *core, time_ns now)

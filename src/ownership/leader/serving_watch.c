@@ -131,9 +131,9 @@ static void add_dns_mute_vips(const struct core *core, uint64_t faulty[VIPS_MAX 
 }
 
 /* The faults of its owner do not concern the clients of such a VIP. */
-static bool is_ceded(const struct core *core, int slot, time_ns now)
+static bool has_stand_in(const struct core *core, int slot, time_ns now)
 {
-    return core_get_holder_of_ceded_vip(core, &core->table->vips[slot].address.addr, now) != SLOT_NONE;
+    return core_get_stand_in(core, &core->table->vips[slot].address.addr, now) != SLOT_NONE;
 }
 
 /* Notes since when each VIP has had a fault, or has been waiting for a start that may yet fail. That time
@@ -150,7 +150,7 @@ static void update_fault_times(struct core *core, time_ns now)
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         const struct vip *vip = &core->table->vips[slot];
         time_ns *since = &core->serving.faulty_since[slot];
-        bool is_faulty = bitset_test(core->serving.faulty, slot) && !is_ceded(core, slot, now);
+        bool is_faulty = bitset_test(core->serving.faulty, slot) && !has_stand_in(core, slot, now);
 
         if (*since == 0) {
             if ((is_faulty || awaits_first_start(core, slot)) && state_held(core, slot, now)) {
@@ -213,7 +213,7 @@ static bool has_recovered(const struct core *core, int slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    if (!vip->settings.enabled || is_ceded(core, slot, now)) {
+    if (!vip->settings.enabled || has_stand_in(core, slot, now)) {
         return true;
     }
     bool is_long =
@@ -236,7 +236,7 @@ int64_t serving_watch_find_downtime_start(const struct core *core, int slot, tim
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    if (core->table->format < SERVING_FORMAT || is_ceded(core, slot, now)) {
+    if (core->table->format < SERVING_FORMAT || has_stand_in(core, slot, now)) {
         return 0;
     }
     if (vip->unserved_since_ms != 0) {

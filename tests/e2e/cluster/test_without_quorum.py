@@ -360,7 +360,7 @@ def fetch(cluster, url):
 
 
 @pytest.mark.parametrize("is_group", [True, False], ids=["group", "single"])
-def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off(is_group):
+def test_an_owner_whose_check_fails_gives_up_the_vips_to_a_node_that_is_cut_off(is_group):
     with Cluster(3, CALM) as cluster:
         cluster.start().wait_formed()
         stage = Outage(cluster)
@@ -383,7 +383,7 @@ def test_an_owner_whose_check_fails_cedes_the_vips_to_a_node_that_is_cut_off(is_
 
 
 @pytest.mark.parametrize("frozen", [pytest.param("a", marks=pytest.mark.release), "b"])
-def test_an_owner_whose_check_fails_cedes_the_vips_while_a_disk_hangs(frozen):
+def test_an_owner_whose_check_fails_gives_up_the_vips_while_a_disk_hangs(frozen):
     """A node with a hanging disk does not resign here, because each node has a VIP that only it can hold."""
     with Cluster(2, CALM) as cluster:
         if cluster.own_disk(cluster[frozen]) is None:

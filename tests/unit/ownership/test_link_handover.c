@@ -1,5 +1,5 @@
-/* Tests who gets a stateless VIP when a node that has served it without a quorum is heard again
- * (link_decision.c, moves.c). */
+/* Tests who gets a stateless VIP when its leased owner meets a node that serves it without a quorum
+ * (link_decision.c, link_claims.c, moves.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,6 +11,7 @@
 #include "core_bed.h"
 #include "ownership/holder/link_decision.h"
 #include "table/stateless.h"
+#include "table/vmac.h"
 
 #define VIP 0
 #define NODE_A 0
@@ -99,6 +100,74 @@ static void test_the_owner_of_a_pinned_vip_does_not_wait(void **state)
     assert_false(link_decision_delays_vip(bed->core, VIP, bed->now));
 }
 
+static void run_with_lease(struct bed *bed, int n_beats)
+{
+    for (int i = 0; i < n_beats; i++) {
+        bed_at(bed, (bed->now - bed->start) / MS + bed->table->timing.interval_ms);
+        bed_acked(bed, NODE_B);
+    }
+}
+
+static int get_stand_in(const struct bed *bed)
+{
+    return core_get_stand_in(bed->core, &bed->table->vips[VIP].address.addr, bed->now);
+}
+
+/* Node a is drained, and c is cut off and probes for the VIP. */
+static void give_way_to_c(struct bed *bed)
+{
+    struct event probe = {.type = EV_FOREIGN,
+                          .foreign = {.addr = bed->table->vips[VIP].address.addr, .probes = true}};
+
+    bed_drain(bed, NODE_A, true);
+    bed_fence(bed, NODE_C);
+    bed_applied(bed);
+    run_with_lease(bed, HALF_A_SECOND_IN_BEATS);
+    bed_kernel(bed, VIP, true);
+    assert_true(core_may_hold(bed->core, VIP, bed->now));
+
+    memcpy(probe.foreign.mac, bed->table->nodes[NODE_C].links[0].mac, MAC_SIZE);
+    bed_step(bed, probe);
+    bed_kernel(bed, VIP, false);
+    run_with_lease(bed, HALF_A_SECOND_IN_BEATS);
+    assert_int_equal(get_stand_in(bed), NODE_C);
+    assert_false(core_may_hold(bed->core, VIP, bed->now));
+}
+
+static void test_an_owner_takes_the_vip_back_from_a_silent_stand_in(void **state)
+{
+    struct bed *bed = *state;
+
+    give_way_to_c(bed);
+    assert_int_equal(bed->core->beat.told.stand_in, NODE_C + 1);
+    run_with_lease(bed, 2 * HANDOVER_IN_BEATS);
+    assert_int_equal(bed->core->beat.told.stand_in, 0);
+    assert_true(core_may_hold(bed->core, VIP, bed->now));
+}
+
+static void test_an_owner_takes_the_vip_back_from_a_node_that_is_as_unfit(void **state)
+{
+    struct bed *bed = *state;
+
+    give_way_to_c(bed);
+    bed_drain(bed, NODE_C, true);
+    bed_applied(bed);
+    run_with_lease(bed, 1);
+    assert_true(core_may_hold(bed->core, VIP, bed->now));
+}
+
+static void test_a_stand_in_may_answer_from_the_virtual_mac_address(void **state)
+{
+    struct bed *bed = *state;
+    struct event claim = {.type = EV_FOREIGN, .foreign.addr = bed->table->vips[VIP].address.addr};
+
+    bed->table->vips[VIP].settings.vmac = 1;
+    give_way_to_c(bed);
+    vmac_compute_address(&claim.foreign.addr, 1, claim.foreign.mac);
+    bed_step(bed, claim);
+    assert_int_equal(get_stand_in(bed), NODE_C);
+}
+
 static int set_up_owner_of_stateless_vip(void **state)
 {
     struct bed *bed = bed_open_up(3);
@@ -128,6 +197,9 @@ int main(void)
         OWNER_TEST(test_an_owner_that_has_kept_the_vip_goes_before_a_node_that_was_cut_off),
         OWNER_TEST(test_an_owner_waits_for_the_move_to_the_serving_node),
         OWNER_TEST(test_the_owner_of_a_pinned_vip_does_not_wait),
+        OWNER_TEST(test_an_owner_takes_the_vip_back_from_a_silent_stand_in),
+        OWNER_TEST(test_an_owner_takes_the_vip_back_from_a_node_that_is_as_unfit),
+        OWNER_TEST(test_a_stand_in_may_answer_from_the_virtual_mac_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
