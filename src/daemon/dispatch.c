@@ -174,6 +174,9 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
     case ACT_DEFEND:
         addresses_defend_vip(modules->addresses, action->vip);
         break;
+    case ACT_CHALLENGE:
+        addresses_challenge_host(modules->addresses, action->challenge.vip, action->challenge.mac);
+        break;
     case ACT_HOOK:
         run_hook(modules, action);
         break;

@@ -35,6 +35,7 @@ enum action_type
     ACT_LOG,           /* tell people */
     ACT_LINK_DEADLINE, /* let the kernel pass the VIPs of core_holds_by_link(), and no others, until link.deadline */
     ACT_SUCCESSORS, /* the result of core_outlasts_hang() has changed for some VIP */
+    ACT_CHALLENGE,     /* announce a held VIP once, and only to the host `challenge.mac` */
     ACT_EXIT,          /* orderly shutdown is complete */
 };
 
@@ -73,6 +74,11 @@ struct action
             uint32_t interval_ms; /* between the frames, and after the last one: then nobody answered */
             uint8_t n_frames;
         } probe;
+        struct
+        {
+            uint16_t vip;
+            uint8_t mac[MAC_SIZE];
+        } challenge;
         struct
         {
             uint16_t vip;

@@ -285,6 +285,9 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
     case ACT_SILENCE:
         node->announcing[action->vip].on = false;
         break;
+    case ACT_CHALLENGE:
+        foreign_challenge(node, action);
+        break;
     case ACT_DEFEND:
         act_defend(node, action->vip);
         break;

@@ -82,6 +82,21 @@ static void ask_other_nodes(const struct sim_node *node, int address)
     }
 }
 
+/* Only the challenged host receives this claim, so no client learns from it. */
+void foreign_challenge(const struct sim_node *node, const struct action *action)
+{
+    int address = address_index(&stateless_get_vip_table(node)->vips[action->challenge.vip].address.addr);
+
+    for (int host = 0; host < world.n; host++) {
+        uint8_t mac[MAC_SIZE];
+
+        foreign_mac(host, address, mac);
+        if (memcmp(mac, action->challenge.mac, MAC_SIZE) == 0 && kernel_holds(node, address) && net_is_link_open(node->slot, host)) {
+            net_claim(node->slot, host, address);
+        }
+    }
+}
+
 bool foreign_is_probe_wanted(const struct sim_node *node, int vip)
 {
     return core_asks_link(node->core, vip);

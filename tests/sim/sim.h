@@ -844,6 +844,7 @@ void foreign_mac(int who, int address, uint8_t ret[MAC_SIZE]); /* -1: the strang
 void foreign_comes(int address, uint64_t for_ns);
 void foreign_timer(int address, uint64_t number);
 void foreign_probe(struct sim_node *node, const struct action *action);
+void foreign_challenge(const struct sim_node *node, const struct action *action);
 bool foreign_probe_due(struct sim_node *node, uint64_t own); /* whether there was something */
 bool foreign_is_probe_wanted(const struct sim_node *node, int vip);
 void foreign_end_probe(struct sim_node *node, int vip, uint64_t moved, bool failed);

@@ -80,6 +80,9 @@ NODISCARD int announce_start(struct announce *announce, uint16_t key, const char
  * 2.4). Nothing happens when there is none. */
 void announce_once(struct announce *announce, uint16_t key);
 
+/* Does the same, but sends the frame only to the host with this MAC address. */
+void announce_to_host(struct announce *announce, uint16_t key, const uint8_t mac[6]);
+
 /* Ends it; nothing happens when there is none. */
 void announce_stop(struct announce *announce, uint16_t key);
 

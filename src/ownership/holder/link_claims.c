@@ -218,12 +218,25 @@ static void await_yield(struct core *core, unsigned vip, time_ns now)
     schedule_group_announcements(core, vip, now + YIELD_NS + CHECK_NS);
 }
 
+/* A better node whose kernel has only replied to a probe does not know of this holder, and would leave this
+ * holder's clients with outdated caches. A claim that only that node receives makes it announce the VIP. */
+static void challenge_sender(const struct link_frame *frame, struct actions *actions)
+{
+    struct action *action = core_act(actions, ACT_CHALLENGE, 0);
+
+    action->challenge.vip = (uint16_t)frame->vip;
+    memcpy(action->challenge.mac, frame->mac, MAC_SIZE);
+}
+
 /* Returns whether this node keeps a VIP that it holds by the link's decision. ARP does not show whether the
  * sender has a lease, or another table. So this node defends the VIP once against a worse node, and yields if
  * that has no effect. It yields to a stranger that answers a probe. */
-static bool defend_vip(struct core *core, unsigned vip, int member, bool is_answer, time_ns now,
+static bool defend_vip(struct core *core, const struct link_frame *frame, bool is_answer,
                        struct actions *actions)
 {
+    unsigned vip = frame->vip;
+    int member = frame->member;
+    time_ns now = frame->now;
     const struct link_watch *watch = link_get_watch(core, vip);
     bool is_in_contact =
         link_reports_holds_vip(core, member, vip, now) && link_reports_is_heard_by(core, member);
@@ -235,17 +248,15 @@ static bool defend_vip(struct core *core, unsigned vip, int member, bool is_answ
     if (watch->defended_at != 0 && now < watch->defended_at + CONFLICT_NS) {
         return is_first && now < watch->defended_at + YIELD_NS;
     }
-    /* A better node whose kernel has only replied to a probe does not know of this holder, and would leave
-     * this holder's clients with outdated caches. The announcement makes it announce the VIP in turn. */
     if (!is_first && (!is_answer || member == SLOT_NONE)) {
         return false;
     }
     await_yield(core, vip, now);
-    if (member != SLOT_NONE) {
-        core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
-    }
     if (member != SLOT_NONE && is_first) {
+        core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
         second_holders_record_claim(core, member, now);
+    } else if (member != SLOT_NONE) {
+        challenge_sender(frame, actions);
     }
     return true;
 }
@@ -338,8 +349,7 @@ static void handle_claim(struct core *core, const struct link_frame *frame, stru
         handle_claim_of_attended_vip(core, frame, actions);
         return;
     }
-    if (watch->stage == LINK_HOLDING &&
-        defend_vip(core, vip, frame->member, is_answer, frame->now, actions)) {
+    if (watch->stage == LINK_HOLDING && defend_vip(core, frame, is_answer, actions)) {
         return;
     }
     /* The heartbeats of a believed holder decide whether this node goes on to take the VIP from it. */

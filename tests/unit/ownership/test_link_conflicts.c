@@ -93,15 +93,18 @@ static void test_a_holder_yields_at_once_to_the_announcement_of_a_better_node(vo
     assert_false(core_holds_by_link(bed->core, VIP));
 }
 
-/* The better node does not notice a reply of its own kernel. The announcement makes it announce in turn. */
-static void test_a_holder_that_finds_a_better_node_announces_once_before_it_yields(void **state)
+/* The better node does not notice a reply of its own kernel. The challenge makes it announce the VIP. */
+static void test_a_holder_that_finds_a_better_node_challenges_only_that_node(void **state)
 {
     struct bed *bed = *state;
 
     hold_group_by_link(bed, NODE_B);
     wait_until_probing_is(bed, true);
     receive_claim_of_b(bed);
-    assert_int_equal(list_announced_vips(bed), 1u << VIP);
+    assert_int_equal(list_announced_vips(bed), 0);
+    assert_int_equal(bed_count(bed, ACT_CHALLENGE), 1);
+    assert_memory_equal(bed_find(bed, ACT_CHALLENGE)->challenge.mac, bed->table->nodes[NODE_B].links[0].mac,
+                        MAC_SIZE);
     assert_true(core_holds_by_link(bed->core, VIP));
     receive_claim_of_b(bed);
     assert_false(core_holds_by_link(bed->core, VIP));
@@ -259,7 +262,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CORE_TEST(test_a_holder_yields_at_once_to_the_announcement_of_a_better_node),
-        CORE_TEST(test_a_holder_that_finds_a_better_node_announces_once_before_it_yields),
+        CORE_TEST(test_a_holder_that_finds_a_better_node_challenges_only_that_node),
         CORE_TEST(test_the_remaining_holder_announces_the_whole_group),
         CORE_TEST(test_a_holder_announces_when_it_becomes_the_leased_owner),
         CORE_TEST(test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node),
