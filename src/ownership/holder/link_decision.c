@@ -13,6 +13,7 @@
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/holder/link_stages.h"
+#include "ownership/holder/rival.h"
 #include "ownership/holder/second_holders.h"
 #include "table/stateless.h"
 
@@ -118,8 +119,7 @@ static bool has_stand_in(const struct core *core, unsigned vip, time_ns now)
 
 static bool is_unattended(const struct core *core, unsigned vip, time_ns now)
 {
-    return needs_no_probe(core, vip, now) || has_stand_in(core, vip, now) ||
-           link_is_vip_unattended(core, &core->table->vips[vip], now) ||
+    return needs_no_probe(core, vip, now) || has_stand_in(core, vip, now) || rival_has_vip(core, vip) ||
            link_reports_is_vip_neglected(core, vip, now);
 }
 
@@ -269,6 +269,9 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
     }
     if (is_free_at_once(core, slot, now)) {
         link_enter_stage(core, slot, LINK_FREE, now);
+    }
+    if (watch->stage >= LINK_FREE && rival_has_vip(core, slot)) {
+        rival_forget(core, slot, actions);
     }
     bool lacks_holder = is_unattended(core, slot, now);
     bool is_due = watch->stage > LINK_SILENT || (watch->stage == LINK_SILENT && now >= watch->due);

@@ -5,6 +5,7 @@
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_probes.h"
+#include "ownership/holder/link_stages.h"
 #include "ownership/holder/roll_call.h"
 
 /* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
@@ -112,6 +113,22 @@ void rival_record_claim(struct core *core, const struct link_frame *frame, struc
         conflict_watch_begin(core, frame, CONFLICT_TAKEN, LOG_RIVAL, actions);
         watch->found.is_rival = true;
     }
+    /* A stateless VIP need not outlast a failover in the rival's branch, so it is watched like any unattended
+     * one. */
+    if (bit_get(core->link.governed, vip) && link_get_watch(core, vip)->stage == LINK_IDLE) {
+        link_enter_stage(core, vip, LINK_SILENT, frame->now);
+    }
+}
+
+bool rival_has_vip(const struct core *core, unsigned vip)
+{
+    return core->agent.tenures[vip].conflict.found.is_rival && tenure_is_current(core, vip);
+}
+
+void rival_forget(struct core *core, unsigned vip, struct actions *actions)
+{
+    conflict_watch_end(core, vip, actions);
+    link_probes_schedule(core, vip, 0);
 }
 
 void rival_expect_release(struct core *core, time_ns now)
@@ -119,8 +136,11 @@ void rival_expect_release(struct core *core, time_ns now)
     FOR_VIP_BITS(vip, core, core->agent.watched[w]) {
         struct conflict_watch *watch = conflict_watch_get(core, vip);
 
-        if (watch->found.is_rival && !core_probing(core, (int)vip)) {
-            watch->seen_at = 0;
+        if (!watch->found.is_rival) {
+            continue;
+        }
+        watch->seen_at = 0;
+        if (!core_probing(core, (int)vip)) {
             link_probes_schedule(core, vip,
                                  MIN(link_probes_get_record(core, vip)->probe_at, now + RIVAL_LEAVES_NS));
             core->agent.watch_at = 0;
@@ -139,8 +159,7 @@ void rival_forget_if_due(struct core *core, unsigned vip, struct actions *action
     bool is_returning = roll_call_must_probe(core);
 
     if (watch->found.is_rival && (!is_returning || has_rival_joined_branch(core, watch))) {
-        conflict_watch_end(core, vip, actions);
-        link_probes_schedule(core, vip, 0);
+        rival_forget(core, vip, actions);
     }
     bool is_probe_needless =
         !is_returning && watch->found.kind == CONFLICT_NONE && !conflict_watch_needs_first_probe(core, vip);

@@ -36,7 +36,13 @@ void rival_record_claim(struct core *core, const struct link_frame *frame, struc
 /* Returns whether a conflict with a rival outlasts a probe that has got no reply. */
 bool rival_may_be_pausing(const struct conflict_watch *watch, time_ns now);
 
-/* Lets the next probe end each conflict with a rival, because another branch has just lost. */
+/* Returns whether this node owns the VIP, and leaves it to a rival. */
+bool rival_has_vip(const struct core *core, unsigned vip);
+
+/* Ends such a conflict. A node that is still returning probes the VIP once more before it takes it. */
+void rival_forget(struct core *core, unsigned vip, struct actions *actions);
+
+/* Lets the running or the next probe end each conflict with a rival, because another branch has just lost. */
 void rival_expect_release(struct core *core, time_ns now);
 
 /* Ends the search for a rival once this node is confirmed, or the rival has joined its branch. */

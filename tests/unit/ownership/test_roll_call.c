@@ -332,6 +332,38 @@ static void test_a_rival_that_has_lost_is_probed_again_at_once(void **state)
     assert_true(site->is_added);
 }
 
+static void test_a_rival_that_loses_during_a_probe_needs_no_second_one(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    site->answerer = STRANGER;
+    start(site, false);
+    run_for(site, 100);
+    site->answerer = NULL;
+    for (int i = 0; !site->is_probing; i++) {
+        assert_true(i < 1000);
+        run_for(site, STEP_MS);
+    }
+    step(site, (struct event){.type = EV_EPOCH, .epoch.news = EPOCH_RIVAL_REFUSED});
+    run_for(site, 1000);
+    assert_true(site->is_added);
+}
+
+static void test_a_stateless_vip_does_not_wait_long_for_a_silent_rival(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    site->bed->table->vips[VIP].settings.stateless = true;
+    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    start(site, false);
+    run_for(site, 12000);
+    assert_true(site->bed->core->agent.tenures[VIP].conflict.found.is_rival);
+    assert_false(site->is_added);
+    site->answerer = NULL;
+    run_for(site, 2000);
+    assert_true(site->is_added);
+}
+
 static void test_only_a_branch_that_starts_without_a_member_may_lack_members(void **state)
 {
     struct site *site = open_site(3, state);
@@ -423,6 +455,8 @@ int main(void)
         cmocka_unit_test_teardown(test_serving_unopposed_confirms_until_the_lease_is_lost, close_site),
         cmocka_unit_test_teardown(test_a_takeover_probes_and_only_force_overrules_a_member, close_site),
         cmocka_unit_test_teardown(test_a_rival_that_has_lost_is_probed_again_at_once, close_site),
+        cmocka_unit_test_teardown(test_a_rival_that_loses_during_a_probe_needs_no_second_one, close_site),
+        cmocka_unit_test_teardown(test_a_stateless_vip_does_not_wait_long_for_a_silent_rival, close_site),
         cmocka_unit_test_teardown(test_only_a_branch_that_starts_without_a_member_may_lack_members,
                                   close_site),
         cmocka_unit_test_teardown(test_a_probe_is_answered_while_the_kernel_adds_the_address, close_site),
