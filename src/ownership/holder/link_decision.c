@@ -120,6 +120,7 @@ static bool has_stand_in(const struct core *core, unsigned vip, time_ns now)
 static bool is_unattended(const struct core *core, unsigned vip, time_ns now)
 {
     return needs_no_probe(core, vip, now) || has_stand_in(core, vip, now) || rival_has_vip(core, vip) ||
+           link_is_vip_unattended(core, &core->table->vips[vip], now) ||
            link_reports_is_vip_neglected(core, vip, now);
 }
 
