@@ -175,9 +175,9 @@ static int start_web_server(const struct web_settings *settings)
             "the web server could not drop its privileges; start it as a user in the group vipd");
     }
     if (err == RIGHTS_STILL_ROOT) {
-        fputs("vipctl: the web server runs as root, because no other user can enter the directory of the "
-              "daemon's socket\n"
-              "        chmod a+x on that directory lets it run as the user nobody\n",
+        fputs("vipctl: the web server runs as root, because no other user may use the daemon's socket\n"
+              "        to run it as the user nobody, create the group vipd, and let all users enter the "
+              "socket's directory\n",
               stderr);
     }
     bool uses_tls = resources.certificate_pem != NULL;

@@ -18,7 +18,7 @@
 
 /*
  * Returns the group that owns the daemon's socket. If the socket does not exist yet, it returns the group
- * CONTROL_GROUP_NAME, or NOBODY_ID if there is no such group.
+ * that the daemon gives it by default: CONTROL_GROUP_NAME, or 0 if there is no such group.
  */
 static gid_t get_socket_group(const char *socket)
 {
@@ -28,7 +28,7 @@ static gid_t get_socket_group(const char *socket)
         return status.st_gid;
     }
     const struct group *group = getgrnam(CONTROL_GROUP_NAME);
-    return group != NULL ? group->gr_gid : NOBODY_ID;
+    return group != NULL ? group->gr_gid : 0;
 }
 
 static bool set_effective_ids_to_nobody(gid_t group)

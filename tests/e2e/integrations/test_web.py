@@ -144,6 +144,15 @@ def test_concurrent_web_requests_reach_the_daemon_one_at_a_time(cluster, tmp_pat
     assert answers == [200] * 60 and counted.most == 1
 
 
+def test_web_server_that_starts_before_the_daemon_can_use_its_socket():
+    with Cluster(1) as cluster:
+        node = cluster["a"]
+        cluster.folder.chmod(0o711)
+        with scenes.Web(VIPCTL, node.control) as web:
+            cluster.start().wait_formed()
+            wait_until(lambda: web.get("/api/status")[0] == 200, "the web server reaches the daemon")
+
+
 def test_web_server_drops_root_or_warns_that_it_cannot(capfd):
     """The server keeps running as root only if no other user can open the control socket's folder, or if
     no group may use that socket."""
