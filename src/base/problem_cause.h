@@ -121,7 +121,6 @@ enum problem_cause
 #define ALERT_NAME_PROBLEM "VipdProblem"
 #define ALERT_NAME_NODE_DOWN "VipdNodeDown"
 #define ALERT_NAME_VIP_DOWN "VipdVipDown"
-#define ALERT_NAME_CONFLICT "VipdAddressConflict"
 
 enum alert_source
 {

@@ -328,7 +328,6 @@ static const char *get_subject_label(enum alert_subject kind)
 static struct value *make_labels_of_stored_alert(const struct api_call *call, const struct alert *alert)
 {
     const char *label = get_subject_label(alert->subject_kind);
-    enum severity severity = streq(alert->name, ALERT_NAME_CONFLICT) ? SEVERITY_CRITICAL : alert->severity;
     struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s?", alert->name,
                                      call->table->cluster, alert->node);
 
@@ -336,7 +335,8 @@ static struct value *make_labels_of_stored_alert(const struct api_call *call, co
         value_put_string(call->arena, labels, label, alert->subject);
     }
     return value_fill(call->arena, labels, "backend %s?, cause %s?, severity %s", alert->backend,
-                      streq(alert->name, ALERT_NAME_PROBLEM) ? alert->cause : NULL, severity_text(severity));
+                      streq(alert->name, ALERT_NAME_PROBLEM) ? alert->cause : NULL,
+                      severity_text(alert->severity));
 }
 
 static struct value *make_stored_alert(const struct api_call *call, const struct notice *notice,

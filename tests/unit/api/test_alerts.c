@@ -355,6 +355,19 @@ static void test_alertmanager_gets_the_true_times_of_a_short_outage(void **state
                                             start, start, end));
 }
 
+static void test_alertmanager_gets_a_defended_address_as_a_warning(void **state)
+{
+    struct story *story = *state;
+    struct buffer json = buffer_from_array(second.json, sizeof second.json);
+
+    story_tell(story, "defend c web; wait 3s");
+    assert_true(story_begin_message(story));
+    const struct api_view view = cluster_view(story->cluster);
+    AUTO_FREE struct notice *notice = notice_compose_message(&view, &story->cluster->table->receivers[0]);
+    notice_write_json(notice, true, &json);
+    assert_matches(second.json, "*VipdAddressConflict*\"severity\": \"warning\"*");
+}
+
 static void test_announced_outage_pages_once_if_alarms_are_basic(void **state)
 {
     struct story *story = *state;
@@ -511,6 +524,7 @@ int main(void)
         STORY_TEST(test_open_page_about_the_quorum_hides_no_later_outage),
         STORY_TEST(test_node_that_starts_after_a_clean_stop_has_not_failed),
         STORY_TEST(test_alertmanager_gets_the_true_times_of_a_short_outage),
+        STORY_TEST(test_alertmanager_gets_a_defended_address_as_a_warning),
         STORY_TEST(test_announced_outage_pages_once_if_alarms_are_basic),
         STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
         STORY_TEST(test_alerts_of_a_removed_node_do_not_end_as_a_repair),
