@@ -81,6 +81,7 @@ struct conflict_watch
     struct conflict found;
     bool is_free;         /* The address need not be probed before it is added. */
     time_ns seen_at;      /* when the other host last claimed the address */
+    time_ns repeats_since; /* when that host began to claim it more often than it can be defended */
     time_ns defend_at;    /* The address is not announced in its defence before this time. */
 };
 

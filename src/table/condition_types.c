@@ -514,6 +514,7 @@ const struct condition_type CONDITION_TYPES[] = {
         .code = "address-conflict",
         .in[VIEW_ADDRESS] = {"Address conflict: host {detail} also announces the address. {node} defends "
                              "it by announcing it again."},
+        .in[VIEW_SERVING] = {"another host keeps announcing its address, so clients do not reach {node}"},
         CONFLICT_PROBLEM("announces the address (vipd defends it)"),
     },
     [CONDITION_NO_QUORUM] = {

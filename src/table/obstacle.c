@@ -46,6 +46,9 @@ struct obstacles obstacles_fit_to_format(const struct obstacles *obstacles, uint
     if (fitted.conflict.kind != CONFLICT_TAKEN || format < BRANCH_FORMAT) {
         fitted.conflict.is_rival = false;
     }
+    if (fitted.conflict.kind != CONFLICT_DEFENDED || format < PERSISTENT_CONFLICT_FORMAT) {
+        fitted.conflict.is_persistent = false;
+    }
     if (format < OBSTACLES_FORMAT) {
         keep_most_important(&fitted);
     }
@@ -64,6 +67,7 @@ bool obstacles_differ_from_table(const struct table *table, const struct vip *vi
     }
     return fitted.conflict.kind != known->conflict.kind ||
            fitted.conflict.is_rival != known->conflict.is_rival ||
+           fitted.conflict.is_persistent != known->conflict.is_persistent ||
            !refusals_equal(&fitted.refusal, &known->refusal) || fitted.provider != known->provider;
 }
 

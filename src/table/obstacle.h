@@ -37,6 +37,7 @@ struct conflict
     enum conflict_kind kind;
     bool answers_all;      /* The host replies for unused addresses too, as some gateways do. */
     bool is_rival;         /* The owner is returning, and the host may have taken over meanwhile (rule N8). */
+    bool is_persistent;    /* The host keeps announcing a defended address, so clients send to that host. */
     uint8_t mac[MAC_SIZE]; /* of the host that was seen first */
 };
 

@@ -71,6 +71,9 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
                 .kind = CONDITION_CHECK_FAILS, .detail = check->spec.name, .is_role = check->spec.role};
         }
     }
+    if (vip->obstacles.conflict.is_persistent) {
+        return (struct fault){.kind = CONDITION_ADDRESS_DEFENDED, .detail = ""};
+    }
     if (bgp_is_vip_unannounced(table, vip)) {
         return (struct fault){.kind = CONDITION_NO_BGP_ROUTER, .detail = ""};
     }

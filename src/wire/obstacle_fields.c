@@ -121,7 +121,8 @@ FIELDS(OBSTACLES_FIELDS,
     UINT_UPTO(obstacles, refusal.program.end, PROGRAM_REPAIRED, .since = 7),
     UINT(obstacles, refusal.program.exit_code, .since = 7),
     UINT_UPTO(obstacles, provider, PROVIDER_STATES_N - 1, .since = 7),
-    BOOL(obstacles, conflict.is_rival, .since = 8));
+    BOOL(obstacles, conflict.is_rival, .since = 8),
+    BOOL(obstacles, conflict.is_persistent, .since = 9));
 
 FIELDS(VIP_OBSTACLES_FIELDS,
     PART(vip, obstacles, OBSTACLES_FIELDS),

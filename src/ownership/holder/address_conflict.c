@@ -17,7 +17,6 @@
 
 #define PROBE_RETRY_NS (200 * MS) /* after a probe that could not be sent */
 #define SILENCE_NS (30000 * MS)
-#define DEFEND_INTERVAL_NS (10000 * MS) /* RFC 5227, 1.1 */
 #define LATE_CLAIM_LOG_INTERVAL_NS (1000 * MS)
 
 /* VRRP and CARP routers send once a second, so probes at this interval find one with the same virtual MAC. */
@@ -45,7 +44,8 @@ bool address_conflict_blocks_vip(const struct core *core, unsigned vip)
 void address_conflict_reset(struct core *core, unsigned vip, const struct obstacles *known, time_ns now)
 {
     conflict_watch_set_kind(core, vip, known->conflict.kind);
-    *conflict_watch_get(core, vip) = (struct conflict_watch){.found = known->conflict, .seen_at = now};
+    *conflict_watch_get(core, vip) =
+        (struct conflict_watch){.found = known->conflict, .seen_at = now, .repeats_since = now};
     link_probes_schedule(core, vip, 0);
     link_probes_forget_silence(core, vip);
 }
@@ -108,7 +108,7 @@ static bool record_claim(struct core *core, const struct link_frame *frame, stru
         watch->found.kind == CONFLICT_NONE || (yields && watch->found.kind == CONFLICT_DEFENDED);
     bool may_be_late = frame->now - core->agent.tenures[vip].since < core_lease(core);
 
-    watch->seen_at = frame->now;
+    conflict_watch_record_claim_time(core, vip, frame->now);
     if (was_probing) {
         link_probes_schedule(core, vip, frame->now + PROBE_REPEAT_NS);
         core->due.vips = true;
@@ -293,6 +293,7 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
     const struct link_record *record = link_probes_get_record(core, vip);
 
     rival_forget_if_due(core, vip, actions);
+    conflict_watch_expire_persistence(core, vip, now, actions);
     if (now >= record->probe_at) {
         link_probes_stop(core, vip);
         if (watch->found.kind == CONFLICT_NONE) {

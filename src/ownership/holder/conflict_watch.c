@@ -33,6 +33,39 @@ void conflict_watch_set_kind(struct core *core, unsigned vip, enum conflict_kind
     core->agent.n_defended -= found->kind == CONFLICT_DEFENDED;
     found->kind = kind;
     found->is_rival = false;
+    found->is_persistent = false;
+    tenure_mark_changed(core, vip);
+}
+
+void conflict_watch_record_claim_time(struct core *core, unsigned vip, time_ns now)
+{
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
+    bool is_repeated = watch->found.kind == CONFLICT_DEFENDED && now - watch->seen_at < DEFEND_INTERVAL_NS;
+
+    watch->seen_at = now;
+    if (!is_repeated) {
+        watch->repeats_since = now;
+        return;
+    }
+    if (!watch->found.is_persistent && now - watch->repeats_since >= DEFEND_INTERVAL_NS) {
+        watch->found.is_persistent = true;
+        tenure_mark_changed(core, vip);
+        core->agent.watch_at = 0;
+    }
+}
+
+void conflict_watch_expire_persistence(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
+
+    if (!watch->found.is_persistent) {
+        return;
+    }
+    if (now < watch->seen_at + DEFEND_INTERVAL_NS) {
+        tenure_set_deadline(watch->seen_at + DEFEND_INTERVAL_NS, now, actions);
+        return;
+    }
+    watch->found.is_persistent = false;
     tenure_mark_changed(core, vip);
 }
 

@@ -8,6 +8,8 @@
 
 #define PROBE_REPEAT_NS (5000 * MS) /* between two probes of an address that another host has */
 
+#define DEFEND_INTERVAL_NS (10000 * MS) /* RFC 5227, 1.1 */
+
 struct conflict_watch *conflict_watch_get(struct core *core, unsigned vip);
 
 /* Returns the interval between the frames of a probe that looks only for ARP or ND replies. */
@@ -21,6 +23,14 @@ bool conflict_watch_expects_stranger(const struct core *core, unsigned vip);
 
 /* Returns the slot of the member that has an interface with this MAC address, or SLOT_NONE. */
 int conflict_watch_find_member(const struct core *core, const uint8_t mac[MAC_SIZE]);
+
+/* Notes that the other host has claimed the address. The conflict becomes persistent when its claims have
+ * outlasted a whole interval between two defences, which a single burst of announcements does not. */
+void conflict_watch_record_claim_time(struct core *core, unsigned vip, time_ns now);
+
+/* Ends the persistence once the other host has been silent for so long that a defence has followed its last
+ * claim. */
+void conflict_watch_expire_persistence(struct core *core, unsigned vip, time_ns now, struct actions *actions);
 
 /* Logs the message `id` about the VIP and the host with this MAC address. */
 void conflict_watch_log_host(const struct core *core, enum log_id id, unsigned vip,

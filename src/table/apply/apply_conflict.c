@@ -42,6 +42,7 @@ static void record_conflict(const struct apply *apply, struct vip *vip, const st
     }
     if (kind == vip->obstacles.conflict.kind) {
         vip->obstacles.conflict.is_rival = reported->conflict.is_rival;
+        vip->obstacles.conflict.is_persistent = reported->conflict.is_persistent;
         return;
     }
     if (kind != CONFLICT_NONE || proves_end(apply, reported)) {

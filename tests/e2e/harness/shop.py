@@ -129,8 +129,8 @@ class Shop(DaemonStage):
 
     @verb
     def conflict(self, state):
-        """While it is on, a host outside the cluster announces the address of web."""
+        """While it is on, a host outside the cluster announces the address of web, but so rarely that the defence succeeds."""
         if state == "on":
-            self.other_hosts.enter_context(Rogue(self.network).announces(WEB_ADDRESS))
+            self.other_hosts.enter_context(Rogue(self.network).announces(WEB_ADDRESS, 12000))
         else:
             self.other_hosts.close()

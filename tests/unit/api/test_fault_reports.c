@@ -126,6 +126,9 @@ static const struct report_case CASES[] = {
      .notification = "warning: [prod] address conflict on VIP web: host 02:66:00:00:00:01 announces the address; c defends it, "
                      "but clients may reach the wrong host",
      .replies = {{"explain vip web", {"hosts=*02:66:00:00:00:01"}}}},
+    {"another host keeps announcing a VIP", "defend_in_vain c web; wait 20s", .causes = "vip-not-serving address-conflict",
+     .problems = {"VIP web is held, but not serving since *another host keeps announcing its address", "host 02:66:00:00:00:01"},
+     .notification = "critical: [prod] VIP web is held, but is not serving its clients, and 1 more"},
     {"the owner has no return route", "probe c no-route; " WEB_IS_SILENT, .causes = "vip-unreachable",
      .problems = {"VIP web is held, but unreachable: c has no route back", "vipctl explain vip web"},
      .notification = UNREACHABLE,

@@ -318,6 +318,37 @@ static void test_a_claim_is_defended(void **state)
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
 }
 
+static bool is_persistent(const struct bed *bed)
+{
+    return core_get_vip_obstacles(bed->core, 0).conflict.is_persistent;
+}
+
+static void claim_every_second(struct bed *bed, uint64_t from_ms, uint64_t to_ms)
+{
+    for (uint64_t ms = from_ms; ms <= to_ms; ms += 1000) {
+        live(bed, ms);
+        foreign(bed, 0, STRANGER);
+    }
+}
+
+static void test_a_conflict_is_persistent_while_claims_outlast_the_defence(void **state)
+{
+    struct bed *bed = *state;
+
+    held(bed);
+    claim_every_second(bed, 1000, 7000);
+    claim_every_second(bed, 18000, 27000);
+    assert_int_equal(kind(bed, 0), CONFLICT_DEFENDED);
+    assert_false(is_persistent(bed));
+    claim_every_second(bed, 28000, 30000);
+    assert_true(is_persistent(bed));
+    live(bed, 39900);
+    assert_true(is_persistent(bed));
+    live(bed, 40100);
+    assert_false(is_persistent(bed));
+    assert_int_equal(kind(bed, 0), CONFLICT_DEFENDED);
+}
+
 static void test_a_claim_is_yielded_to(void **state)
 {
     struct bed *bed = *state;
@@ -432,6 +463,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_gate_closes_until_a_majority_speaks, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_recorded_while_a_unit_fails, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_defended, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_conflict_is_persistent_while_claims_outlast_the_defence, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_yielded_to, setup, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_no_conflict, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_right_after_the_move, setup, teardown),

@@ -358,14 +358,17 @@ static inline void story_accept_second_key(struct story *story, int slot, const 
     story->cluster->daemon.n_keys = 2;
 }
 
-static inline void story_defend(struct story *story, int slot, const struct story_step *step)
+static inline void story_report_defence(struct story *story, int slot, const struct story_step *step,
+                                        bool is_persistent)
 {
     const struct table *table = story->cluster->table;
     int vip = table_vip_by_name(table, step->object);
     struct conflict_item item = {
         .vip = (uint16_t)vip,
         .moved = table->vips[vip].moved,
-        .obstacles.conflict = {.kind = CONFLICT_DEFENDED, .mac = {0x02, 0x66, 0, 0, 0, 0x01}},
+        .obstacles.conflict = {.kind = CONFLICT_DEFENDED,
+                               .is_persistent = is_persistent,
+                               .mac = {0x02, 0x66, 0, 0, 0, 0x01}},
     };
     struct command command = {.type = COMMAND_CONFLICT};
 
@@ -374,6 +377,16 @@ static inline void story_defend(struct story *story, int slot, const struct stor
     command.conflict.n_items = 1;
     command.conflict.items = &item;
     story_commit(story, &command);
+}
+
+static inline void story_defend(struct story *story, int slot, const struct story_step *step)
+{
+    story_report_defence(story, slot, step, false);
+}
+
+static inline void story_defend_in_vain(struct story *story, int slot, const struct story_step *step)
+{
+    story_report_defence(story, slot, step, true);
 }
 
 static inline void story_probe(struct story *story, int slot, const struct story_step *step)
@@ -446,6 +459,7 @@ static const struct
     {"fill_disk", story_fill_disk},
     {"accept_second_key", story_accept_second_key},
     {"defend", story_defend},                       /* "defend c web": another host announces c's VIP. */
+    {"defend_in_vain", story_defend_in_vain},       /* That host keeps announcing it. */
     {"probe", story_probe},                         /* "probe ab silent": that is their result for web. */
     {"limit", story_limit},                         /* "limit bc web": only these nodes may hold the VIP. */
     {"fail_maintenance", story_fail_maintenance},   /* The command of the node's maintenance fails. */
