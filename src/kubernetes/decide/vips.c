@@ -108,6 +108,20 @@ static void warn_of_misplaced_pods(struct planner *planner, const struct claim *
     }
 }
 
+static void warn_of_pool_without_nodes(struct planner *planner, const struct claim *claim)
+{
+    if (claim->vip == NULL) {
+        warn_holders(planner, claim, "no member has the names and labels that its pool demands");
+        return;
+    }
+    for (size_t i = 0; i < claim->n_holders; i++) {
+        planner_warn(
+            planner, claim->holders[i], REASON_NO_ELIGIBLE_NODE,
+            "%s stays on its former nodes, because no member has the names and labels that its pool demands",
+            ADDR_TEXT(&claim->addr));
+    }
+}
+
 /* Plans the balancers of the address's Services, and returns which of `permitted` the others leave. */
 static struct eligibility follow_pods(struct planner *planner, struct balancers *balancers,
                                       const struct claim *claim, uint64_t permitted)
@@ -153,7 +167,7 @@ static uint64_t choose_nodes(struct planner *planner, struct balancers *balancer
     uint64_t current = claim->vip != NULL ? claim->vip->nodes & permitted : 0;
 
     if (permitted == 0) {
-        warn_holders(planner, claim, "no member has the names and labels that its pool demands");
+        warn_of_pool_without_nodes(planner, claim);
         return 0;
     }
     const struct eligibility eligible = follow_pods(planner, balancers, claim, permitted);

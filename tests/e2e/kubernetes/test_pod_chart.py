@@ -94,6 +94,8 @@ MISTAKES = {"nodeselector": {}, "pools": {**POOLS, "wrong": {"addresses": ["10.7
 
 def test_a_new_installation_refuses_mistakes_and_so_do_its_upgrades(lab):
     assert "pools.wrong.avoidBuggyIPs is unknown" in lab.helm_try(**MISTAKES)
+    assert "No Node has the labels" in lab.helm_try(nodeSelector={"kubernetes.io/os": "linx"})
+    assert lab.helm_try(nodeSelector={"kubernetes.io/os": "linux", "kubernetes.io/hostname": "b"}) is None
     lab.helm_uninstall()
     assert "nodeselector is unknown" in lab.helm_try(**MISTAKES)
     assert lab.helm_try(anchors=[]) is None

@@ -584,6 +584,10 @@ static void test_a_pool_chooses_its_nodes_by_labels(void **state)
     set_nodes(world, "---");
     assert_string_equal(describe(world, "web"), "10.0.1.1 NoEligibleNode");
     assert_int_equal(find_vip(world, "ns.web")->nodes, 2);
+
+    CLEANUP(plan_clear) struct plan plan;
+    make_plan(world, true, &plan);
+    assert_non_null(strstr(plan.warnings[0].message, "10.0.1.1 stays on its former nodes"));
 }
 
 static void test_an_address_outside_the_subnets_gets_the_nodes_interface(void **state)

@@ -23,6 +23,23 @@ The value {{ $.prefix }}{{ $key }} is unknown. The keys there are: {{ join ", " 
 {{- end }}
 {{- end }}
 
+{{/* Returns a line if the value nodeSelector would end all pods that run now. */}}
+{{- define "vipd.emptySelection" -}}
+{{- $daemons := lookup "apps/v1" "DaemonSet" .Release.Namespace "vipd" }}
+{{- if and (kindIs "map" .Values.nodeSelector) .Values.nodeSelector (dig "status" "desiredNumberScheduled" 0 $daemons) }}
+{{- $isEmpty := true }}
+{{- range $node := (lookup "v1" "Node" "" "").items }}
+{{- $labels := $node.metadata.labels | default dict }}
+{{- if deepEqual (mergeOverwrite (deepCopy $labels) $.Values.nodeSelector) $labels }}
+{{- $isEmpty = false }}
+{{- end }}
+{{- end }}
+{{- if $isEmpty }}
+No Node has the labels of the value nodeSelector, so all addresses go down.
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "vipd.valueNames" -}}
 pools image imagePullSecrets classOnly kubeProxy raiseLimits daemon cluster node metrics nodeSelector affinity tolerations podAnnotations resources global
 {{- end }}
@@ -31,6 +48,7 @@ pools image imagePullSecrets classOnly kubeProxy raiseLimits daemon cluster node
 {{- define "vipd.mistakes" -}}
 {{- include "vipd.misspellings" (dict "prefix" "" "given" .Values "known" (include "vipd.valueNames" . | splitList " ")) }}
 {{- include "vipd.misspellings" (dict "prefix" "image." "given" .Values.image "known" (list "repository" "tag" "pullPolicy")) }}
+{{- include "vipd.emptySelection" . }}
 {{- $metricsKeys := list "enabled" "port" "podMonitor" "rules" "labels" "cluster" }}
 {{- include "vipd.unknownKeys" (dict "prefix" "metrics." "given" .Values.metrics "known" $metricsKeys) }}
 {{- $poolKeys := list "addresses" "auto" "balance" "namespaces" "nodeSelector" "prefix-length" "vip" }}
