@@ -525,7 +525,10 @@ void quorum_alert_poll(struct quorum_alert *alert)
     const struct context *context = alert->context;
     uint64_t now_ms = daemon_now_ms();
 
-    if (now_ms < alert->next_poll_ms || context->core == NULL || context->phase == PHASE_SHUTTING_DOWN ||
+    if (context->core == NULL || context->netlink == NULL) {
+        return; /* A node that has not joined yet has no quorum to lose. */
+    }
+    if (now_ms < alert->next_poll_ms || context->phase == PHASE_SHUTTING_DOWN ||
         context_is_stopping(context)) {
         return;
     }

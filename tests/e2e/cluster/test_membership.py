@@ -6,6 +6,7 @@ import subprocess
 
 import control
 from cluster import CALM, CONFLICT, NO_QUORUM, PATIENCE_S, UNSAFE, UNWANTED, USAGE, VIPD, Cluster, ip, wait_until
+from waits import after, stays
 
 
 def row(cluster, name, but=()):
@@ -161,6 +162,7 @@ def test_a_node_that_cannot_join_says_why():
         wait_until(lambda: "node d was not added to the cluster: run vipctl node add" in d.log_text(), "a reason in its log")
         said = d.vipctl_raw("status")
         assert said.returncode == NO_QUORUM and "has not joined yet" in said.stderr, said
+        stays(lambda: d.running, True, "d is running", until=after(6))  # Its periodic tasks run, without the modules of a member.
         a.vipctl("node", "add", "d", "10.77.0.99:7400")
         wait_until(lambda: f"connect to it at {d.endpoint}" in d.vipctl_raw("status", "-o", "json").stdout, "where it waits")
         a.vipctl("node", "set", "d", "--address", d.endpoint, "--wait")
