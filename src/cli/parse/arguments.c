@@ -303,6 +303,22 @@ static bool is_choice(const char *args, const char *word)
     }
 }
 
+/* An option such as --stateless may stand alone, and so may have taken the missing argument as its value. */
+static int refuse_missing_argument(struct cli *cli)
+{
+    const struct command *command = cli->command;
+
+    FOR_FIRST(given, cli->given, cli->n_given) {
+        const struct option_spec *option = given->option;
+
+        if (option->value != NULL && streq(option->value, "yes|no") && strpbrk(given->value, ".:") != NULL) {
+            return refuse(cli, get_command_name(cli), "--%s takes yes or no, not \"%s\": write --%s yes before the address", option->name,
+                          given->value, option->name);
+        }
+    }
+    return refuse(cli, get_command_name(cli), "vipctl %s needs %s", command->words, command->args);
+}
+
 static int check_words(struct cli *cli)
 {
     const struct command *command = cli->command;
@@ -320,7 +336,7 @@ static int check_words(struct cli *cli)
         return refuse(cli, get_command_name(cli), "unexpected argument \"%s\" for vipctl %s", cli->args[command->args_max], command->words);
     }
     if (cli->n_args < command->args_min) {
-        return refuse(cli, get_command_name(cli), "vipctl %s needs %s", command->words, command->args);
+        return refuse_missing_argument(cli);
     }
     if (strstr(command->args, " | ") != NULL && !is_choice(command->args, cli->args[0])) {
         return refuse(cli, get_command_name(cli), "vipctl %s needs %s, not \"%s\"", command->words, command->args, cli->args[0]);

@@ -62,6 +62,7 @@ AMBIGUOUS_LINES = [
 
 INVALID_LINES = [
     "vip add 10.77.1.9/16 --name none",
+    "vip add --stateless 10.77.1.9/16",
     "node add all 10.77.0.99:7400",
     "notify add more --webhook http://hooks.example:70000/x",
     "check set alive --name site",
