@@ -138,10 +138,11 @@ struct draft_service
 
 struct draft
 {
-    const char *cluster;    /* cluster name for the nodes' files, or NULL if these files are not wanted */
-    const char *origin;     /* name of the program whose configuration is imported, such as "keepalived" */
-    bool no_probe;          /* Every VIP gets `probe: false`. */
-    bool prefers_stateless; /* Every VIP for which that is allowed becomes stateless. */
+    const char *cluster;     /* cluster name for the nodes' files, or NULL if these files are not wanted */
+    const char *origin;      /* name of the program whose configuration is imported, such as "keepalived" */
+    bool no_probe;           /* Every VIP gets `probe: false`. */
+    bool prefers_stateless;  /* Every VIP for which that is allowed becomes stateless. */
+    bool writes_only_checks; /* The document has no other section than `checks`. */
     struct draft_node nodes[NODES_MAX];
     int n_nodes;
     struct addr

@@ -440,6 +440,10 @@ void draft_write_document(struct import *import)
                        "(see `vipctl export`).\n"
                        "\n",
                        import->draft.origin);
+    if (import->draft.writes_only_checks) {
+        write_checks_section(import);
+        return;
+    }
     write_settings_section(import);
     write_checks_section(import);
     write_groups_section(import);

@@ -28,6 +28,11 @@ void import_disable_probes(struct import *import)
     import->draft.no_probe = true;
 }
 
+void import_write_only_checks(struct import *import)
+{
+    import->draft.writes_only_checks = true;
+}
+
 void import_prefer_stateless(struct import *import)
 {
     import->draft.prefers_stateless = true;

@@ -75,6 +75,9 @@ void import_free(struct import *import);
 /* Gives every VIP of the document the attribute `probe: false`. */
 void import_disable_probes(struct import *import);
 
+/* Leaves everything but the health checks out of the document. */
+void import_write_only_checks(struct import *import);
+
 /* Gives the attribute `stateless: true` to every VIP for which that is allowed. */
 void import_prefer_stateless(struct import *import);
 

@@ -302,6 +302,9 @@ static int import_and_print_document(struct cli *cli, struct import *import,
     if (has_option(cli, "no-probe")) {
         import_disable_probes(import);
     }
+    if (has_option(cli, "only-checks")) {
+        import_write_only_checks(import);
+    }
     if (has_option(cli, "stateless")) {
         import_prefer_stateless(import);
     }

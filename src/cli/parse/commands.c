@@ -171,6 +171,7 @@ static const struct option_spec member_options[] = {
 static const struct option_spec import_options[] = {
     {"nodes", 0, "DIR", "write the node configuration files, and the programs for checks and hooks, to this directory"},
     {"no-probe", 0, NULL, "set probe: false, so that VIPs are taken without probing for an address conflict while you switch to vipd"},
+    {"only-checks", 0, NULL, "print only the health checks, so that they can run before you switch to vipd"},
     {"stateless", 0, NULL, "make the VIPs stateless where that is allowed; use it if their servers may run on several nodes at once"},
     {"cluster", 0, "NAME", "the cluster name in the node configuration files (default: prod)"},
     { 0 },

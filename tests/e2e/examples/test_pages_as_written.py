@@ -32,7 +32,7 @@ protocol bgp { local as 65000; neighbor range 10.1.0.0/24 external; ipv4 { impor
 """
 
 KEEPALIVED_CONF = """\
-vrrp_script alive {{
+vrrp_script chk_haproxy {{
     script "/usr/bin/test -d /run"
     interval 1
 }}
@@ -45,7 +45,7 @@ vrrp_instance web {{
         10.1.0.50/24
     }}
     track_script {{
-        alive
+        chk_haproxy
     }}
 }}
 """
@@ -162,7 +162,7 @@ def test_steps_of_the_switch_from_keepalived():
             machine.path("/etc/keepalived").mkdir()
             machine.path("/etc/keepalived/keepalived.conf").write_text(KEEPALIVED_CONF.format(state=state, priority=priority))
             machine.shell("systemctl enable keepalived; systemctl start keepalived")
-        for host, machine in (("lb1", a), ("lb2", b)):
+        for host, machine in (("a", a), ("b", b)):
             shutil.copy(machine.path("/etc/keepalived/keepalived.conf"), machines.folder / f"{host}.conf")
         a.put_program("scp", SCP.format(folder=machines.folder))
 
@@ -173,7 +173,7 @@ def test_steps_of_the_switch_from_keepalived():
         wait_until(lambda: VIP in str(a.vipctl("node show a")["links"]), "the cluster knows that")
 
         # Step 2
-        conversion, switch = re.findall(r"```\n.*?```", page, re.DOTALL)
+        conversion, preparation, switch = re.findall(r"```\n.*?```", page, re.DOTALL)
         for command, _ in list_code_lines(conversion):
             done = a.shell(command)
         assert "+ vip web" in done.stdout and f"node a has {VIP} now" in done.stderr, done
@@ -184,7 +184,13 @@ def test_steps_of_the_switch_from_keepalived():
                 machine.path(f"/etc/vipd/{program.parent.name}").mkdir(exist_ok=True)
                 shutil.copy(program, machine.path(f"/etc/vipd/{program.parent.name}"))
 
-        # Step 4: the comments say where each line is typed. The lines of one node are typed into one shell.
+        # Step 4. The example has no services.
+        for command, comment in list_code_lines(preparation):
+            if "only for services" not in comment:
+                a.shell(command)
+        wait_until(lambda: a.vipctl("vip show spare")["state"] == "held", "the check has passed before the switch")
+
+        # Step 5: the comments say where each line is typed. The lines of one node are typed into one shell.
         on_master = []
         lines = list_code_lines(switch)
         for command, comment in lines:

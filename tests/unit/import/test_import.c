@@ -4,6 +4,7 @@
  *     --- NAME, --- NODE=NAME   an input file that is passed to the importer
  *     --- &NAME                 a file that the input files may include
  *     --- stateless             an empty section that stands for the option --stateless
+ *     --- only-checks           an empty section that stands for the option --only-checks
  *     --- notes                 the expected notes, each as "file:line: keyword: severity"
  *     --- document              the expected document, without comments other than rows for the user to
  *                               complete
@@ -315,13 +316,17 @@ static struct import *import_example_file(const char *file)
     if (find_example_section(&current_example, "stateless") != NULL) {
         import_prefer_stateless(import);
     }
+    if (find_example_section(&current_example, "only-checks") != NULL) {
+        import_write_only_checks(import);
+    }
     for (int i = 0; i < current_example.n; i++) {
         char *name = current_example.sections[i].name;
         char *equals = strchr(name, '=');
         const char *node = NULL;
         const char *path = name;
 
-        if (name[0] == '&' || word_list_contains("notes document programs phrases stateless", name)) {
+        if (name[0] == '&' ||
+            word_list_contains("notes document programs phrases stateless only-checks", name)) {
             continue;
         }
         if (equals != NULL) {
