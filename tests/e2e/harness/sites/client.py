@@ -68,6 +68,7 @@ class Client:
         self.vip, self.clock = vip, clock
         self.successes = 0
         self.outages = [(clock.now, clock.now)]  # Each has the times of its first and its last failure.
+        self.wall_outages = [(time.time(), time.time())]  # These are the same outages on the wall clock.
         self.served_at = -1.0  # The last attempt that succeeded outside an outage began at this time.
         self.ended = threading.Event()
         self.thread = threading.Thread(target=kernel.inside, args=(netns, self._request), daemon=True)
@@ -83,7 +84,7 @@ class Client:
 
     def _request(self):
         while not self.ended.wait(self.EVERY_S):
-            start = self.clock.now
+            start, wall_start = self.clock.now, time.time()
             if self._fetch_all_pages():
                 self.successes += 1
                 if self.is_served:
@@ -91,8 +92,10 @@ class Client:
                 continue
             if self.is_served:
                 self.outages.append((start, self.clock.now))
+                self.wall_outages.append((wall_start, time.time()))
             else:
                 self.outages[-1] = (self.outages[-1][0], self.clock.now)
+                self.wall_outages[-1] = (self.wall_outages[-1][0], time.time())
             self.successes = 0
 
     @property

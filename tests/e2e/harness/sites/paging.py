@@ -3,30 +3,37 @@
 Pages take two ways: from vipd to a webhook, and from Prometheus through Alertmanager to a webhook. Prometheus and Alertmanager use the
 files of cluster-examples/monitoring, and scrape `vipctl web` over the site's network."""
 
+import datetime
 import json
-import math
 import re
 import shutil
 import sys
 import threading
+import time
 
 import inbox
 from cluster import BIN, TOP, run, wait_until
 from pairs import GATEWAY
+from sites.pages import ALL_VIPS, TOLERANCE_S, Length, Outage, Page, judge_length, judge_pages
 from sites.rules import Referee
 from sites.site import Site
 
 EXAMPLE = TOP / "cluster-examples" / "monitoring"
-OUTAGE_S, PAGE_S = 15, 30  # A longer outage than the first must be paged within the second.
+LATE_PAGE_S = 15  # A scrape, an evaluation and Alertmanager's interval take this long together.
 RESOLUTION_S = 150  # After many messages, vipd gathers for a minute, and an announcement may come first.
 SAMPLE_S = 0.2
 WEB_PORT, PAGER_PORT, UNUSED_SMTP_PORT = 7480, 5001, 5002
 RECORDS = {"VipdMoved", "VipdOutage", "VipdEvent", "VipdTest", "VipdSplitBrain", "VipdChangesSaved"}  # They expire, and have no end.
+OUTAGE_ALERTS = {"VipdVipDown", "VipdVipNotServing", "VipdVipUnreached"}  # Their resolutions state a length.
 WEB_UNIT = """[Service]
 ExecStart=/opt/vipd/bin/vipctl web --listen {address}:{port} --certificate /etc/site/web.pem --key /etc/site/web.key \\
     --passwords /etc/site/web.users
 Restart=always
 """
+
+
+def parse_time(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
 
 
 class Pager:
@@ -35,8 +42,10 @@ class Pager:
     def __init__(self, name, file, severity):
         self.name, self.file, self.severity = name, file, severity
         self.n_read = 0
-        self.pages = []  # Each is a dict with an alert's labels, and the times at which it began, named each VIP, and ended.
-        self.open_groups = set()
+        self.pages = []
+        self.open_pages = {}  # The keys are those of the messages' groups.
+        self.lengths = set()
+        self.transcript = []
 
     def read_new_messages(self, now):
         lines = self.file.read_text().split("\n")[1:-1]  # The first line is no message, and the last one may be incomplete.
@@ -46,25 +55,32 @@ class Pager:
 
     def _read_message(self, message, now):
         alerts = [alert for alert in message["alerts"] if alert["labels"]["severity"] == self.severity]
-        alerts = [alert for alert in alerts if alert["labels"]["alertname"] not in RECORDS]
-        if message["status"] == "resolved":
-            self.open_groups.discard(message["groupKey"])
-        elif alerts:
-            self.open_groups.add(message["groupKey"])
+        names = (f"{alert['labels']['alertname']} {alert['labels'].get('vip', '')} {alert['status']}" for alert in alerts)
+        self.transcript.append(f"{now:.0f} s, {message['status']}: {message.get('title', '')} [{', '.join(names)}]")
         for alert in alerts:
-            page = next((page for page in self.pages if page["labels"] == alert["labels"] and page["end"] == math.inf), None)
-            if alert["status"] == "firing" and page is None:
-                page = {"labels": alert["labels"], "start": now, "end": math.inf, "vips": {}}
-                self.pages.append(page)
             if alert["status"] == "firing":
-                for vip in [alert["labels"].get("vip"), *alert["annotations"].get("vips", "").split(", ")]:
-                    page["vips"].setdefault(vip, now)
-            elif page is not None:
-                page["end"] = now
+                self._read_firing_alert(alert, message["groupKey"], now)
+            else:
+                self._read_length(alert)
+        if message["status"] == "resolved" and message["groupKey"] in self.open_pages:
+            self.open_pages.pop(message["groupKey"]).end = now
 
-    def has_paged(self, vip, start, end):
-        """Returns whether a page about the VIP was open at some time between the two."""
-        return any(page["vips"].get(str(vip), math.inf) <= end and page["end"] >= start for page in self.pages)
+    def _read_firing_alert(self, alert, key, now):
+        name = alert["labels"]["alertname"]
+        if name in RECORDS:
+            if name == "VipdOutage" and key not in self.open_pages and not any(page.start == now for page in self.pages):
+                self.pages.append(Page(name, now, now, {ALL_VIPS: now}))
+            return
+        if key not in self.open_pages:
+            self.open_pages[key] = Page(name, now)
+            self.pages.append(self.open_pages[key])
+        vips = [alert["labels"].get("vip"), *alert["annotations"].get("vips", "").split(", ")]
+        for vip in [ALL_VIPS] if name == "VipdClusterSilent" else filter(None, vips):
+            self.open_pages[key].vips.setdefault(vip, now)
+
+    def _read_length(self, alert):
+        if alert["labels"]["alertname"] in OUTAGE_ALERTS and "vip" in alert["labels"]:
+            self.lengths.add(Length("a resolution", alert["labels"]["vip"], parse_time(alert["startsAt"]), parse_time(alert["endsAt"])))
 
 
 class MonitoredSite(Site):
@@ -79,7 +95,8 @@ class MonitoredSite(Site):
         self.console.vipctl("notify", "add", "alerts", "--webhook", f"http://{GATEWAY}:9093")
         wait_until(lambda: self.query("sum(vipd_quorum)") == [len(self.members)], "Prometheus scrapes every node", every=0.5)
         self.pagers = [Pager("the webhook", self.inbox, "critical"), Pager("Alertmanager", folder / "pages", "page")]
-        self.mute_times = [self.clock.now]  # At these times, no node could have reached the receivers.
+        self.monitored_at, self.wall_monitored_at = self.clock.now, time.time()
+        self.mute_times = []  # At these times, no node could have reached the receivers.
         ended = threading.Event()
         thread = threading.Thread(target=self._sample, args=(ended,), daemon=True)
         thread.start()
@@ -139,33 +156,46 @@ class PagingReferee(Referee):
     """Adds the rule `paging`. It is judged when everything is mended, before the daemons are stopped."""
 
     def _check_stopped_hosts(self):
+        webhook, alertmanager = self.site.pagers
+        self._wait_for_late_pages(self._list_outages())
         self._check_nothing_fires()
-        for pager in self.site.pagers:
-            for vip in self.site.plan.all_vips:
-                self._check_outages_are_paged(pager, vip)
-            self._check_pages_have_reasons(pager)
-            pages = (f"{page['labels']['alertname']} {page['labels'].get('vip', '')} at {page['start']:.0f} s" for page in pager.pages)
-            print(f"  pages of {pager.name}: {', '.join(pages) or 'none'}")
+        outages = self._list_outages()
+        lengths = [*self._list_recorded_lengths(), *webhook.lengths]
+        self._print_timeline(outages, lengths)
+        for pager, mute_times in ((webhook, self.site.mute_times), (alertmanager, [])):
+            for text in judge_pages(pager.pages, outages, mute_times):
+                self._report("paging", None, f"{pager.name} got {text}")
+        for text in filter(None, (judge_length(length, outages) for length in lengths)):
+            self._report("paging", None, text)
         super()._check_stopped_hosts()
 
-    def _check_outages_are_paged(self, pager, vip):
-        for first, last in self.site.clients[vip].outages:
-            start = max([first, *(at for at in self.site.mute_times if at < last)])
-            if last - start <= OUTAGE_S:
-                continue
-            print(f"  {vip} was down from {start:.0f} s to {last:.0f} s")
-            if not self.clock.wait(lambda at=start: pager.has_paged(vip, at, at + PAGE_S), start + PAGE_S - self.clock.now):
-                self._report("paging", vip, f"{pager.name} got no page for the outage of {vip} from {start:.0f} s to {last:.0f} s")
+    def _list_outages(self):
+        clients = {str(vip): self.site.clients[vip] for vip in self.site.plan.all_vips}
+        pairs = ((vip, pair) for vip, client in clients.items() for pair in zip(client.outages, client.wall_outages, strict=False))
+        return [Outage(vip, *times, *wall_times) for vip, (times, wall_times) in pairs if times[1] > self.site.monitored_at]
 
-    def _check_pages_have_reasons(self, pager):
-        has_lost_quorum = self.site.query("min_over_time(max(vipd_quorum)[1h:1s]) == 0")
-        for page in pager.pages:
-            labels = page["labels"]
-            vips = [vip for vip in self.site.plan.all_vips if labels.get("vip") in (None, str(vip))]
-            outages = [outage for vip in vips for outage in self.site.clients[vip].outages]
-            was_down = any(first <= page["start"] <= last + PAGE_S for first, last in outages if last > self.site.mute_times[0])
-            if not was_down and not has_lost_quorum:
-                self._report("paging", None, f"{pager.name} got the page {labels} at {page['start']:.0f} s, but the client was served")
+    def _list_recorded_lengths(self):
+        rows = [row for row in self.site.console.vipctl("history", "--limit", "0") if row["kind"] == "outage"]
+        return [
+            Length("the history", row["subject"] if row["vips"] == 1 else ALL_VIPS, row["from"] / 1000, row["until"] / 1000)
+            for row in rows
+            if row["from"] / 1000 > self.site.wall_monitored_at
+        ]
+
+    def _wait_for_late_pages(self, outages):
+        """A page may follow the end of its outage, and so may the event in the history."""
+        last = max([0, *(outage.last for outage in outages if outage.wall_length_s > TOLERANCE_S)])
+        self.clock.wait(lambda: False, last + LATE_PAGE_S - self.clock.now)
+
+    def _print_timeline(self, outages, lengths):
+        for outage in outages:
+            if outage.wall_length_s > TOLERANCE_S:
+                print(f"  the client had {outage}: {outage.wall_length_s:.1f} s from {time.strftime('%T', time.gmtime(outage.wall_first))}")
+        for length in lengths:
+            print(f"  {length.source} has {length.seconds:.1f} s for {length.vip} from {time.strftime('%T', time.gmtime(length.wall_first))}")
+        for pager in self.site.pagers:
+            for line in pager.transcript:
+                print(f"  {pager.name} at {line}")
 
     def _check_nothing_fires(self):
         def list_open():
@@ -174,7 +204,7 @@ class PagingReferee(Referee):
             if "gateway_failure" in status.get("pair", {}):  # No repair makes a redundant gateway fit to be the arbiter.
                 causes.add("no-arbiter")
             alerts = [labels for labels in self.site.list_firing_alerts() if labels.get("cause") not in causes]
-            return [*alerts, *(group for pager in self.site.pagers for group in pager.open_groups)]
+            return [*alerts, *(group for pager in self.site.pagers for group in pager.open_pages)]
 
         if not self.clock.wait(lambda: not list_open(), RESOLUTION_S):
             self._report("paging", None, f"everything is mended, but this still fires: {list_open()}")

@@ -6,7 +6,7 @@ import random
 import time
 import traceback
 
-from sites import refusals, returns, single_faults
+from sites import long_faults, refusals, returns, single_faults
 from sites.excuses import excuse_lapsed_lease, excuse_late_move, excuse_long_stall, excuse_lost_lease
 from sites.paging import MonitoredSite, PagingReferee
 from sites.plan import Plan, ReturnsPlan, SingleFaultsPlan
@@ -53,7 +53,10 @@ class Options:
     has_paging: bool = False
 
     def draw(self, seed):
-        return draw(seed, self.has_keepalived, self.has_keepalived and not self.has_one_vip)
+        plan, story = draw(seed, self.has_keepalived, self.has_keepalived and not self.has_one_vip)
+        if self.has_paging:
+            long_faults.add_fault(random.Random(f"{seed}/paging"), plan, story)
+        return plan, story
 
     def list_words(self):
         flags = {"--strict": self.is_strict, "--keepalived": self.has_keepalived, "--one-vip": self.has_one_vip,

@@ -1,0 +1,116 @@
+"""Compares the pages and the reported lengths of a story with the outages of its client. Nothing here touches the machine.
+
+Times are those of sites.client.Clock, unless their names say that they are on the wall clock."""
+
+import dataclasses
+import math
+
+OUTAGE_S, PAGE_S = 15, 30  # A longer outage than the first must be paged within the second.
+TOLERANCE_S = 3
+GRACE_S = 10
+PAGED_OUTAGE_MIN_S = GRACE_S - TOLERANCE_S  # vipd must decide before it knows the length, so an outage from here to OUTAGE_S may page.
+ALL_VIPS = "*"
+
+
+@dataclasses.dataclass(frozen=True)
+class Outage:
+    vip: str
+    first: float
+    last: float
+    wall_first: float
+    wall_last: float
+
+    @property
+    def wall_length_s(self):
+        return self.wall_last - self.wall_first
+
+    def __str__(self):
+        return f"the outage of {self.vip} from {self.first:.0f} s to {self.last:.0f} s"
+
+
+@dataclasses.dataclass
+class Page:
+    """One incident at a pager. It wakes a person once, however many alerts join it while it is open."""
+
+    title: str
+    start: float
+    end: float = math.inf
+    vips: dict = dataclasses.field(default_factory=dict)  # It has the time at which the page first named each VIP, or ALL_VIPS.
+
+    def find_naming_time(self, vip):
+        return min(self.vips.get(vip, math.inf), self.vips.get(ALL_VIPS, math.inf))
+
+    def announces(self, outage):
+        return outage.first <= self.find_naming_time(outage.vip) <= outage.last + PAGE_S
+
+    def is_still_open_in(self, outage):
+        """A page for an earlier outage also serves for this one, if it stays open for as long as a new page might take."""
+        return self.find_naming_time(outage.vip) < outage.first and self.end >= min(outage.last, outage.first + PAGE_S)
+
+    def __str__(self):
+        return f"the page '{self.title}' from {self.start:.0f} s to {self.end:.0f} s"
+
+
+@dataclasses.dataclass(frozen=True)
+class Length:
+    """What vipd has reported about an outage that is over."""
+
+    source: str
+    vip: str  # This is ALL_VIPS if the report has only the number of its VIPs.
+    wall_first: float
+    wall_last: float
+
+    @property
+    def seconds(self):
+        return self.wall_last - self.wall_first
+
+
+def assign_pages(pages, outages):
+    """Returns the first page of each outage that has one, and the pages that are the first of no outage."""
+    unpaged = sorted((outage for outage in outages if outage.wall_length_s >= PAGED_OUTAGE_MIN_S), key=lambda outage: outage.first)
+    first_pages, needless = {}, []
+    for page in sorted(pages, key=lambda page: page.start):
+        announced = {outage.vip: outage for outage in reversed(unpaged) if page.announces(outage)}
+        if not any(outage.first <= page.start for outage in announced.values()):
+            needless.append(page)
+        for outage in [*announced.values(), *filter(page.is_still_open_in, unpaged)]:
+            first_pages[outage] = page
+            unpaged.remove(outage)
+    return first_pages, needless
+
+
+def find_deadline(outage, mute_times):
+    """Returns when the page is due. A pager that depends on the nodes can get nothing at the `mute_times`."""
+    return max([outage.first, *(at for at in mute_times if at < outage.last)]) + PAGE_S
+
+
+def judge_pages(pages, outages, mute_times=()):
+    """Returns a sentence for each page that is missing, late, repeated or without a reason."""
+    first_pages, needless = assign_pages(pages, outages)
+    texts = []
+    for outage in outages:
+        if outage.last - outage.first <= OUTAGE_S:
+            continue
+        if outage not in first_pages:
+            texts.append(f"no page for {outage}")
+        elif first_pages[outage].find_naming_time(outage.vip) > find_deadline(outage, mute_times):
+            texts.append(f"{first_pages[outage]} too late for {outage}")
+    for page in needless:
+        repeated = next((outage for outage in first_pages if page.announces(outage) and first_pages[outage] is not page), None)
+        texts.append(f"{page} as a second one for {repeated}" if repeated else f"{page} without an outage")
+    return texts
+
+
+def judge_length(length, outages):
+    """Returns a sentence if the client has had no outage of that length at that time, and otherwise None."""
+    candidates = [outage for outage in outages if length.vip in (outage.vip, ALL_VIPS)]
+    overlapping = [each for each in candidates if each.wall_first <= length.wall_last and length.wall_first <= each.wall_last + TOLERANCE_S]
+    if any(abs(outage.wall_length_s - length.seconds) <= TOLERANCE_S for outage in overlapping):
+        return None
+    if not overlapping and length.seconds <= TOLERANCE_S:
+        return None
+    seen = ", ".join(
+        f"{outage.wall_length_s:.1f} s in {outage} (the report begins {length.wall_first - outage.wall_first:+.1f} s from it)"
+        for outage in overlapping
+    )
+    return f"{length.source} reports {length.seconds:.1f} s for {length.vip}, but the client had {seen or 'no outage'}"
