@@ -59,6 +59,7 @@ struct service_silence
     int64_t since_ms;    /* the Unix time since which the VIPs in `silent` have had no backend that answers */
     uint32_t silent;
     uint32_t unreported; /* This node lacks a current report of the VIP's owner. */
+    uint32_t unproven;   /* The VIP was in `silent`, and its present owner has seen no backend answer yet. */
 };
 
 enum epoch_news

@@ -25,13 +25,15 @@ struct api_backend_report
 {
     struct endpoint at;
     enum api_backend_health verdict;
-    int64_t since_ms;        /* Unix time at which `verdict` last changed, or 0 if unknown */
-    bool failing;            /* true if the last check failed, so that `verdict` may change soon */
-    uint32_t open;           /* open connections through the reporting node */
-    uint32_t rate;           /* new connections per second */
-    uint32_t unanswered;     /* open connections without a response from the backend, if there are many */
-    bool lacks_route;        /* In mode dnat, the backend's replies do not come to the reporting node. */
-    int64_t silent_since_ms; /* the Unix time since which the backend has answered no client, or 0 */
+    int64_t since_ms;         /* Unix time at which `verdict` last changed, or 0 if unknown */
+    bool failing;             /* true if the last check failed, so that `verdict` may change soon */
+    uint32_t open;            /* open connections through the reporting node */
+    uint32_t rate;            /* new connections per second */
+    uint32_t unanswered;      /* open connections without a response from the backend, if there are many */
+    bool lacks_route;         /* In mode dnat, the backend's replies do not come to the reporting node. */
+    int64_t silent_since_ms;  /* the Unix time since which the backend has answered no client, or 0 */
+    bool is_silence_doubtful; /* The unanswered clients may just be those that its firewall should block. */
+    bool is_unproven;         /* It has established no TCP connection since this node began to use it. */
     char why[API_BACKEND_WHY_SIZE]; /* the output of the backend's last health check */
 };
 

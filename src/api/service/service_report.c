@@ -77,14 +77,36 @@ int64_t api_find_service_silence_ms(const struct service *service, const struct 
     uint32_t used = service_select_backends_for_new_flows(service, &health, NULL) &
                     service_get_backends_of_family(service, family);
     int64_t since_ms = 0;
+    bool is_conclusive = false;
 
     if ((used & ~health.silent) != 0) {
         return 0;
     }
     FOR_BITS(i, used) {
-        since_ms = MAX(since_ms, api_find_backend_report(report, &service->backends[i].at)->silent_since_ms);
+        const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
+
+        since_ms = MAX(since_ms, backend->silent_since_ms);
+        is_conclusive |= !backend->is_silence_doubtful;
     }
-    return since_ms;
+    return is_conclusive ? since_ms : 0;
+}
+
+bool api_service_awaits_first_answer(const struct service *service, const struct api_service_report *report,
+                                     unsigned family)
+{
+    const struct service_health health = api_get_service_health(service, report);
+
+    if (service->protocol == SERVICE_UDP || service_all_backends_failed(service, &health, family)) {
+        return false;
+    }
+    FOR_BITS(i, service_get_backends_of_family(service, family)) {
+        const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
+
+        if (backend != NULL && !backend->is_unproven) {
+            return false;
+        }
+    }
+    return true;
 }
 
 const struct value *api_encode_service_report(struct value_arena *arena, const char *name,
@@ -102,14 +124,15 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
         value_put_bool(arena, args, "from_backend", true);
     }
     FOR_FIRST(backend, report->backends, report->n) {
-        value_push(arena, rows,
-                   value_row(arena,
-                             "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
-                             "lacks_route %d, silent_since_ms %jd, why %s",
-                             service_format_endpoint(&backend->at, endpoint), backend->verdict,
-                             backend->since_ms, backend->failing, backend->open, backend->rate,
-                             backend->unanswered, backend->lacks_route, backend->silent_since_ms,
-                             backend->why));
+        value_push(
+            arena, rows,
+            value_row(arena,
+                      "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
+                      "lacks_route %d, silent_since_ms %jd, silence_doubtful %d?, unproven %d?, why %s",
+                      service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
+                      backend->failing, backend->open, backend->rate, backend->unanswered,
+                      backend->lacks_route, backend->silent_since_ms, backend->is_silence_doubtful,
+                      backend->is_unproven, backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
@@ -141,6 +164,8 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     int64_t older_since_ms =
         ret->lacks_route && ret->verdict == API_BACKEND_PASSES ? API_SILENT_SINCE_UNKNOWN : 0;
     ret->silent_since_ms = value_get_int(row, "silent_since_ms", older_since_ms);
+    ret->is_silence_doubtful = value_get_bool(row, "silence_doubtful", false);
+    ret->is_unproven = value_get_bool(row, "unproven", false);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
     return service_parse_endpoint(value_get_string(row, "at", ""), &ret->at);
 }

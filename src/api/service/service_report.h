@@ -28,4 +28,9 @@ bool api_is_backend_only_node_unready(const struct api_call *call, int slot, con
 int64_t api_find_service_silence_ms(const struct service *service, const struct api_service_report *report,
                                     unsigned family);
 
+/* Returns whether only a client's connection can show that the backends of that family answer, and none has
+ * shown it yet. `report` may be NULL. */
+bool api_service_awaits_first_answer(const struct service *service, const struct api_service_report *report,
+                                     unsigned family);
+
 #endif

@@ -90,7 +90,7 @@ static void add_problem_of_held_vips(const struct api_call *call, const struct v
     const struct vip *vip = &call->table->vips[list->first];
     struct condition fault = {.kind = CONDITION_UNITS_STARTING, .node = vip->owner, .vip = list->first};
     struct finding finding = {.cause = PROBLEM_VIP_NOT_SERVING};
-    const char *why = "its checks or units have not shown yet that it works again";
+    const char *why = "its checks, units or backends have not shown yet that it works again";
 
     if (api_find_serving_fault(call, list->first, &fault) ||
         core_units_are_starting(call->core, list->first)) {

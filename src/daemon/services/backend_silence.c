@@ -28,6 +28,7 @@ void backend_silence_update(struct backend_silence *silence, const struct balanc
         /* A UDP server need not reply, so only the route probes are evidence. */
         silence->since_s = silence->is_silent ? silence->since_s : now_s;
         silence->is_silent = count->lacks_route;
+        silence->is_conclusive = true;
         return;
     }
     if (evidence->answered_s != silence->answered_s) {
@@ -36,8 +37,15 @@ void backend_silence_update(struct backend_silence *silence, const struct balanc
     }
     if (!silence->is_silent && proves_silence(evidence, now_s)) {
         silence->is_silent = true;
+        silence->is_conclusive = false;
         silence->since_s = evidence->first_s;
     }
+    silence->is_conclusive |= evidence->is_conclusive;
+}
+
+bool backend_silence_has_answered(const struct backend_silence *silence)
+{
+    return !silence->is_silent && silence->answered_s != 0 && silence->answered_s >= silence->excused_until_s;
 }
 
 void backend_silence_excuse(struct backend_silence *silence, uint32_t now_s)

@@ -9,6 +9,7 @@
 struct backend_silence
 {
     bool is_silent;
+    bool is_conclusive;       /* of a silent backend: see struct balance_silence */
     uint32_t since_s;         /* when the first client of a silent backend got no reply */
     uint32_t answered_s;      /* when the backend last established a connection, or 0 */
     uint32_t excused_until_s; /* Clients before this time prove nothing, because the backend was down. */
@@ -17,6 +18,9 @@ struct backend_silence
 /* Updates the verdict with the result of a scan. */
 void backend_silence_update(struct backend_silence *silence, const struct balance_count *count, bool is_udp,
                             uint32_t now_s);
+
+/* Returns whether the backend has established a connection since it was last excused. */
+bool backend_silence_has_answered(const struct backend_silence *silence);
 
 /* Ends the verdict, and discards the evidence until now. */
 void backend_silence_excuse(struct backend_silence *silence, uint32_t now_s);

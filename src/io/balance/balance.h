@@ -326,6 +326,7 @@ struct balance_silence
     uint32_t n_connections; /* the later connections that it should have answered, and has not */
     uint32_t first_s;       /* the time of the oldest of these */
     bool lacks_route;       /* For one of these, the backend has not replied to the route probes either. */
+    bool is_conclusive;     /* A firewall that rightly blocks certain clients does not explain these. */
 };
 
 /*

@@ -26,6 +26,7 @@ static __noinline void record_handshake_step(struct work *work, struct flow_valu
     /* All CPUs share the entry, so it is written only once a second. */
     if (last && last->at_s != work->now_s) {
         last->port = work->packet.target_port;
+        last->client = tuple_hash_client(&work->packet);
         last->at_s = work->now_s;
     }
 }

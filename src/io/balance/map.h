@@ -292,10 +292,16 @@ struct traffic
 /* The value of the map `handshakes`: the last TCP connection that a backend has established. */
 struct handshake
 {
-    __u32 at_s; /* CLOCK_BOOTTIME, or 0 if there has been none */
-    __u16 port; /* the VIP's port, in network order */
-    __u16 unused;
+    __u32 at_s;   /* CLOCK_BOOTTIME, or 0 if there has been none */
+    __u16 port;   /* the VIP's port, in network order */
+    __u16 client; /* the result of tuple_hash_client() */
 };
+
+/* Returns a short hash of the source address, by which to recognise a client. */
+static inline __u16 tuple_hash_client(const struct tuple *tuple)
+{
+    return (__u16)((tuple->source[0] + tuple->source[1] * 31) * 0x9e3779b97f4a7c15ull >> 48);
+}
 
 /* The value of the map `flows`. The key is the tuple of the client's packets. */
 struct flow_value

@@ -274,12 +274,17 @@ void inject_route_probe(const struct balance *balance, const struct tuple *key);
 void inject_client_challenge(const struct balance *balance, const struct tuple *key,
                              const struct flow_value *flow);
 
+/* Fewer unanswered clients than this may just be those that the backend's firewall is meant to block. */
+#define SILENCE_CLIENTS_MIN 3
+
 /* The search for one backend's unanswered connections during one pass over the flow map. */
 struct silence_pass
 {
     struct balance_count *count;
     struct handshake last_handshake;
     unsigned n_challenges;
+    unsigned n_clients;
+    uint16_t clients[SILENCE_CLIENTS_MIN]; /* the hashes of different clients that got no answer */
 };
 
 /* Begins that search for the backend with this id, and clears its results in `count`. */

@@ -70,6 +70,32 @@ static void challenge_client_if_due(const struct keepalive_pass *scan, const str
     inject_client_challenge(scan->balance, key, flow);
 }
 
+static void note_unanswered_client(struct silence_pass *pass, uint16_t client)
+{
+    FOR_FIRST(other, pass->clients, pass->n_clients) {
+        if (*other == client) {
+            return;
+        }
+    }
+    if (pass->n_clients < LENGTH(pass->clients)) {
+        pass->clients[pass->n_clients] = client;
+        pass->n_clients++;
+    }
+}
+
+/* Returns whether the backend is expected to accept this client. With SNAT, it cannot tell clients apart. */
+static bool is_client_welcome(const struct silence_pass *pass, const struct tuple *key,
+                              const struct flow_value *flow)
+{
+    if (flow->kind == FLOW_NAT) {
+        return true;
+    }
+    if (pass->last_handshake.at_s != 0) {
+        return tuple_hash_client(key) == pass->last_handshake.client;
+    }
+    return has_failed_route_probes(flow);
+}
+
 void silence_count_flow(const struct keepalive_pass *scan, const struct tuple *key,
                         const struct flow_value *flow, struct silence_pass *pass)
 {
@@ -89,6 +115,10 @@ void silence_count_flow(const struct keepalive_pass *scan, const struct tuple *k
     }
     silence->first_s = silence->n_connections == 0 ? flow->seen_s : MIN(silence->first_s, flow->seen_s);
     silence->n_connections++;
+    note_unanswered_client(pass, tuple_hash_client(key));
+    if (is_client_welcome(pass, key, flow) || pass->n_clients == SILENCE_CLIENTS_MIN) {
+        silence->is_conclusive = true;
+    }
     if (has_failed_route_probes(flow)) {
         silence->lacks_route = true;
     }

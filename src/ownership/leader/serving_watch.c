@@ -80,7 +80,8 @@ static int64_t find_silence_start_ms(const struct core *core, int slot)
     return 0;
 }
 
-/* A recorded outage ends only on evidence, so it lasts while the owner's report is missing. */
+/* A recorded outage ends only on evidence, so it lasts while the owner's report is missing, and after a
+ * move until a backend answers. */
 static void add_vips_with_silent_backends(const struct core *core, uint64_t faulty[VIPS_MAX / 64])
 {
     for (int i = 0; i < core->table->services_end; i++) {
@@ -90,7 +91,7 @@ static void add_vips_with_silent_backends(const struct core *core, uint64_t faul
         for (int member = 0; member < service->n_vips; member++) {
             int slot = service->vips[member];
             bool is_outdated = silence->changed != 0 && silence->changed != service->changed;
-            bool is_unknown = is_outdated || has_bit(silence->unreported, member);
+            bool is_unknown = is_outdated || has_bit(silence->unreported | silence->unproven, member);
 
             if (is_unknown ? core->table->vips[slot].unserved_since_ms != 0
                            : has_bit(silence->silent, member)) {

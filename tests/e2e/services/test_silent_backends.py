@@ -12,9 +12,11 @@ import pytest
 from backend_hosts import BackendHost
 from cluster import CALM, Cluster, ip_batch, wait_until
 from receivers import WEB, run_inbox
+from stories import cut_power
 from waits import after, eventually, stays
 
 VIP, GATEWAY, CLIENT = "10.77.1.1", "10.80.0.100", "10.77.0.250"
+STRANGER = "10.77.0.249"
 NUMBERS = (201, 202)
 CONNECT_TIMEOUT_S = 0.3  # Such a client gives up before it repeats its SYN.
 FILTERED_PORT = 81
@@ -61,13 +63,17 @@ class Site:
     def list_outages(self):
         return [row for row in self.node.rows("history") if row["kind"] == "outage"]
 
-    def connect(self, port=80):
+    def connect(self, port=80, source=CLIENT):
         """Returns whether a new connection is established."""
         try:
-            kernel.inside(self.cluster.client, lambda: socket.create_connection((VIP, port), CONNECT_TIMEOUT_S)).close()
+            kernel.inside(self.cluster.client, lambda: socket.create_connection((VIP, port), CONNECT_TIMEOUT_S, (source, 0))).close()
         except (TimeoutError, ConnectionRefusedError):
             return False
         return True
+
+    def use_until_all_backends_have_answered(self):
+        """Each connection goes to a random backend, so this many reach both."""
+        eventually(lambda: all(self.connect() for _ in range(40)))
 
     def use_until(self, condition, what):
         def use_and_test():
@@ -122,7 +128,7 @@ def test_a_service_with_only_silent_backends_pages_and_has_the_clients_outage(mo
 
         site.node.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
         site.cluster.move(VIP, next(node for node in site.cluster if node is not site.cluster.leader()))
-        eventually(site.connect)
+        site.use_until_all_backends_have_answered()
         began = time.monotonic()
         for server in site.servers:
             silence(server)
@@ -138,6 +144,49 @@ def test_a_service_with_only_silent_backends_pages_and_has_the_clients_outage(mo
         recorded_s = (outage["until"] - outage["from"]) / 1000
         say(f"{mode}: paged after {paged_s:.1f} s; the client was down for {lasted_s:.1f} s, and the history has {recorded_s:.1f} s")
         assert abs(recorded_s - lasted_s) < 3
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("loses_leader", [False, True])
+def test_a_move_does_not_end_the_outage_of_silent_backends(loses_leader):
+    with run_site("nat", n_nodes=3) as site:
+        owner = site.cluster.leader()
+        site.node = next(node for node in site.cluster if node is not owner)
+        site.cluster.move(VIP, owner)
+        site.node.vipctl("vip", "set", "web", "--unpin")
+        for server in site.servers:
+            silence(server)
+        site.use_until(lambda: site.node.vipctl("vip", "show", "web")["outage"], "the outage")
+        if loses_leader:
+            cut_power([owner])
+            site.cluster.wait_held("web", but=[owner])
+        else:
+            site.cluster.move(VIP, site.node)
+        stays(site.is_served, False, until=after(8))
+
+        for server in site.servers:
+            repair(server)
+        site.use_until(site.is_served, "a client's connection ends the outage")
+        eventually(site.list_outages)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("mode", ["dnat", "direct"])
+def test_a_firewall_that_blocks_a_stranger_is_no_outage(mode):
+    """The stranger is the only client for a while."""
+    with run_site(mode) as site:
+        ip_batch([f"addr add {STRANGER}/16 dev eth0"], site.cluster.client)
+        for server in site.servers:
+            filter_input(server, f"ip saddr {STRANGER} drop")
+        site.use_until_all_backends_have_answered()
+
+        def are_all_silent():
+            site.connect(source=STRANGER)
+            return all(backend.get("cause") in ("unanswered", "backend-route-missing") for backend in site.list_backends())
+
+        wait_until(are_all_silent, "no backend answers the stranger", every=0.02)
+        stays(lambda: site.connect(source=STRANGER) or site.is_served(), until=after(8))
+        assert site.list_outages() == []
 
 
 def make_syn(source, source_port):
