@@ -6,10 +6,19 @@
 
 #include "daemon/vip/host.h"
 #include "io/check/check.h"
+#include "io/net/conntrack.h"
 #include "io/net/sockaddr.h"
 #include "table/target.h"
 
 #define FAILURES_MIN 2 /* A VIP is reported after this many failed tests in a row. */
+
+/* A NAT rule for incoming packets may bring the clients' queries to the server, and not the node's own. */
+struct nat_search
+{
+    struct job job;
+    struct conntrack_udp_clients clients;
+    bool is_tracked; /* The host tracks connections, so it may have such a rule. */
+};
 
 /* The tests of one check. A test asks the VIP, and without an answer also the node's own address. */
 struct dns_test
@@ -23,6 +32,7 @@ struct dns_test
     struct addr vip;
     struct addr own;
     unsigned n_failures;
+    struct nat_search search;
 };
 
 struct dns_at_vips
@@ -54,6 +64,7 @@ void dns_at_vips_close(struct dns_at_vips *tester)
         if (*test != NULL) {
             check_abandon(&(*test)->at_vip);
             check_abandon(&(*test)->at_own);
+            worker_cancel(tester->context->workers[WORKER_TABLES], &(*test)->search.job);
         }
     }
 }
@@ -122,6 +133,38 @@ static void start_query(struct dns_test *test, struct check_run **run, const str
     (void)!check_start(run, test->tester->context->loop, &job, ops, test);
 }
 
+/* Runs on the worker's thread. After an error, the search has found no clients, and so decides nothing. */
+static void search_for_nat(void *data)
+{
+    struct nat_search *search = data;
+
+    search->is_tracked = !conntrack_is_empty();
+    if (search->is_tracked) {
+        (void)!conntrack_find_udp_clients(&search->clients);
+    }
+}
+
+static void on_nat_search_done(void *ud)
+{
+    const struct dns_test *test = ud;
+    const struct nat_search *search = &test->search;
+
+    if (search->clients.has_translated || !netlink_has(test->tester->context->netlink, &test->vip)) {
+        set_mute(test->tester, test->slot, false);
+    } else if (search->clients.has_plain || !search->is_tracked) {
+        set_mute(test->tester, test->slot, true);
+    }
+}
+
+static void start_nat_search(struct dns_test *test)
+{
+    test->search = (struct nat_search){
+        .job = {.work = search_for_nat, .data = &test->search, .done = on_nat_search_done, .ud = test},
+        .clients = {.destination = {.addr = test->vip, .port = test->port}, .own = test->own},
+    };
+    worker_queue(test->tester->context->workers[WORKER_TABLES], &test->search.job);
+}
+
 static void on_result_at_own_address(void *ud, const struct check_result *result)
 {
     struct dns_test *test = ud;
@@ -132,9 +175,14 @@ static void on_result_at_own_address(void *ud, const struct check_result *result
         return;
     }
     test->n_failures++;
-    if (test->n_failures == FAILURES_MIN) {
-        test->n_failures = 0;
-        set_mute(test->tester, test->slot, !is_source_for_remote_clients(&test->vip));
+    if (test->n_failures < FAILURES_MIN) {
+        return;
+    }
+    test->n_failures = 0;
+    if (is_source_for_remote_clients(&test->vip)) {
+        set_mute(test->tester, test->slot, false);
+    } else {
+        start_nat_search(test);
     }
 }
 
@@ -193,7 +241,7 @@ void dns_at_vips_test_next(struct dns_at_vips *tester, int check)
         tester->tests[check] = HEAP_NEW(struct dns_test, 1);
     }
     struct dns_test *test = tester->tests[check];
-    if (test == NULL || test->at_vip != NULL || test->at_own != NULL) {
+    if (test == NULL || test->at_vip != NULL || test->at_own != NULL || job_is_pending(&test->search.job)) {
         return;
     }
     test->tester = tester;

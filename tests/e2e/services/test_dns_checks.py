@@ -2,11 +2,13 @@
 
 import contextlib
 import shutil
+import socket
 
+import kernel
 import pytest
 from backend_hosts import BackendHost
 from cluster import CALM, USAGE, Cluster, run
-from waits import eventually
+from waits import after, eventually, stays
 from witness import spawn
 
 ANSWERS, REFUSES, HAS_NO_SERVER = "10.77.0.201", "10.77.0.202", "10.77.0.203"
@@ -87,3 +89,25 @@ def test_a_name_server_that_replies_from_another_address_does_not_serve_the_vip(
 
         start_server("10.77.1.1")
         eventually(lambda: a.vipctl("vip", "show", "resolver")["served"], True, every=0.2)
+
+
+@pytest.mark.release
+def test_a_name_server_behind_a_nat_rule_serves_the_vip():
+    rule = "table ip own {{ chain in {{ type nat hook prerouting priority dstnat; ip daddr 10.77.1.1 udp dport 53 dnat to {}; }}; }}"
+    with Cluster(1, CALM) as cluster, contextlib.ExitStack() as stack:
+        (a,) = cluster.start().wait_formed()
+        server = stack.enter_context(spawn(["ip", "netns", "exec", a.netns, *DNSMASQ, "--local=/test/", "--bind-interfaces",
+                                            f"--listen-address=127.0.0.1,{a.ip4}"]))  # fmt: skip
+        stack.callback(server.kill)
+        a.exec("nft", rule.format(a.ip4))
+        a.vipctl("check", "add", "dns", "--dns", "www.test", "--every", "1s", "--fall", "5")
+        cluster.add_vip("10.77.1.1/16", "--name", "resolver", "--require", "dns")
+
+        def ask_and_read_verdict():
+            with kernel.inside(cluster.client, lambda: socket.socket(type=socket.SOCK_DGRAM)) as client:
+                client.sendto(b"any datagram makes a conntrack entry", ("10.77.1.1", 53))
+            return a.vipctl("vip", "show", "resolver")["served"]
+
+        stays(ask_and_read_verdict, until=after(8), every=0.2)
+        a.exec("nft", "flush chain ip own in; add rule ip own in ct state new counter")
+        eventually(ask_and_read_verdict, False, every=0.2)
