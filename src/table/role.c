@@ -59,10 +59,10 @@ bool role_can_move_vip(const struct table *table, const struct vip *vip, uint64_
     return false;
 }
 
-int role_get_maintenance_round(const struct table *table, int node, bool is_leader)
+int role_get_maintenance_round(const struct table *table, int node, enum turn_rank rank)
 {
     if (role_find_check_held_by(table, node) != NULL) {
-        return 2;
+        return TURN_OF_ROLE;
     }
-    return is_leader ? 1 : 0;
+    return rank;
 }

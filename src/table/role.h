@@ -21,10 +21,18 @@ const struct check *role_find_check_held_by(const struct table *table, int node)
  * role check. */
 bool role_can_move_vip(const struct table *table, const struct vip *vip, uint64_t nodes);
 
-#define ROLE_MAINTENANCE_ROUNDS 3
+/* The rounds of a rolling maintenance, in their order. */
+enum turn_rank
+{
+    TURN_ORDINARY,
+    TURN_OF_LEADER,
+    TURN_OF_RUNNER, /* The command reboots the host on which the maintenance runs. */
+    TURN_OF_ROLE,
+};
+#define ROLE_MAINTENANCE_ROUNDS (TURN_OF_ROLE + 1)
 
-/* Returns the round of a rolling maintenance in which a node is maintained: 2 if the node passes a role check
- * (for example as a database's primary), else 1 if it is the leader, else 0. */
-int role_get_maintenance_round(const struct table *table, int node, bool is_leader);
+/* Returns the round in which a node is maintained: TURN_OF_ROLE if the node passes a role check (for example
+ * as a database's primary), and otherwise `rank`. */
+int role_get_maintenance_round(const struct table *table, int node, enum turn_rank rank);
 
 #endif

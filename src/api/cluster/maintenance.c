@@ -43,11 +43,23 @@ static void all_by_name(const struct table *table, struct turns *turns)
     }
 }
 
+/* A reboot of the host on which the maintenance runs would pause it, so that host goes after the leader too. */
+static int get_round(const struct api_call *call, int node)
+{
+    const struct node *n = &call->table->nodes[node];
+    const char *asked = call->view->asked != NULL ? call->view->asked : call->daemon->node;
+    enum turn_rank rank = n->id == core_leader(call->core) ? TURN_OF_LEADER : TURN_ORDINARY;
+
+    if (value_as_bool(api_get_arg(call, "reboot"), false) && streq(n->name, asked)) {
+        rank = TURN_OF_RUNNER;
+    }
+    return role_get_maintenance_round(call->table, node, rank);
+}
+
 /* As named, else by name; the leader and the holders of roles last, as the core will have it. False after the refusal. */
 static bool read_turns(const struct api_call *call, struct turns *ret)
 {
     const struct value *nodes = api_get_arg(call, "nodes");
-    uint64_t leader = core_leader(call->core);
     struct turns turns = { 0 };
     uint64_t seen = 0;
 
@@ -73,7 +85,7 @@ static bool read_turns(const struct api_call *call, struct turns *ret)
     ret->n = 0;
     for (int pass = 0; pass < ROLE_MAINTENANCE_ROUNDS; pass++) {
         for (int i = 0; i < turns.n; i++) {
-            if (role_get_maintenance_round(call->table, turns.nodes[i], call->table->nodes[turns.nodes[i]].id == leader) == pass) {
+            if (get_round(call, turns.nodes[i]) == pass) {
                 ret->nodes[ret->n++] = turns.nodes[i];
             }
         }

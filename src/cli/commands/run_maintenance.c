@@ -148,6 +148,7 @@ static int maintenance_plan(struct cli *cli)
     AUTO_REPLY struct vipd_reply *reply = NULL;
 
     put_nodes(cli, args);
+    args_bool(args, "reboot", has_option(cli, "reboot"));
     int r = cli_call(cli, "maintenance.plan", args, &reply);
     if (r != 0) {
         return r;

@@ -481,6 +481,21 @@ static bool judge_runner(struct core *core, time_ns now, struct actions *actions
 
 /* ---------------------------------------------------------------- steps */
 
+/* With reboots, the order was planned so that the runner's host is the last one without a role. */
+static enum turn_rank rank_step(const struct core *core, int step)
+{
+    const struct maintenance *m = &core->table->maintenance;
+    bool is_last = m->reboot;
+
+    for (int later = step + 1; later < m->n_steps; later++) {
+        is_last &= role_find_check_held_by(core->table, m->steps[later].node) != NULL;
+    }
+    if (is_last) {
+        return TURN_OF_RUNNER;
+    }
+    return m->steps[step].node == core->slot ? TURN_OF_LEADER : TURN_ORDINARY;
+}
+
 /* As named, but this leader after the others, whoever led when it began, and the holders of roles last: leadership and roles move once. */
 static int next_step(const struct core *core)
 {
@@ -490,7 +505,7 @@ static int next_step(const struct core *core)
         for (int i = 0; i < m->n_steps; i++) {
             int8_t node = m->steps[i].node;
 
-            if (m->steps[i].state == STEP_WAITING && role_get_maintenance_round(core->table, node, node == core->slot) == round) {
+            if (m->steps[i].state == STEP_WAITING && role_get_maintenance_round(core->table, node, rank_step(core, i)) == round) {
                 return i;
             }
         }

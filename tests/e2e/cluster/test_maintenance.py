@@ -313,6 +313,8 @@ def test_this_very_host(scene):
     assert f"this host is {node.name}: if it restarts" in shown
     shown = leader.vipctl_raw("maintenance", "run", "--restart", "--dry-run", "--", "true").stdout
     assert "this host is" not in shown
+    plan = node.vipctl("maintenance", "run", "--reboot", "--dry-run", "--", "true")
+    assert plan["nodes"][-1]["name"] == node.name
 
 
 # ---------------------------------------------------------------------------------------------------- on a terminal
