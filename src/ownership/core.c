@@ -274,6 +274,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         agent_kernel(core, event, actions);
         return;
     case EV_LINKS:
+        outage_record_links(core, event->report, event->now);
         report_copy(&core->agent.report, event->report);
         core->agent.report.leaving |= core->shutdown.has_begun; /* The daemon's report does not have this flag. */
         core->agent.has_report = core->due.vips = true;

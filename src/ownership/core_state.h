@@ -648,7 +648,7 @@ struct core
         time_ns lost;              /* when this node's lease ended; 0: it is running */
         int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
         time_ns first_leased;      /* when this process first had a lease, or 0 */
-        time_ns lapsed;            /* when its lease last ended, or 0 */
+        time_ns lapsed;            /* when its lease last ended or an interface of its VIPs went down, or 0 */
         time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
         uint64_t link_vips;        /* the holdings that it has had since its lease last ended */
         time_ns link_since, link_until; /* when it first and last had any */
@@ -799,7 +799,7 @@ struct core
             int64_t lost_ms;    /* when it lost its holder, if the history is yet to get that; or 0 */
             int64_t held_ms;    /* when it last got a holder again during this outage, or 0 */
             bool lacked_quorum; /* The outage includes a time without a quorum. */
-            bool is_presumed;   /* This node was not running when the outage is supposed to have begun. */
+            bool is_presumed;   /* This node had no contact with the owner when the outage is supposed to have begun. */
         } vips[VIPS_MAX];
         struct ended_outage
         {

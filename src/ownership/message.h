@@ -113,7 +113,7 @@ struct stateless_report
 struct lease_history
 {
     uint32_t leased_s; /* the seconds since the process first had a lease, rounded down */
-    uint32_t lapsed_s; /* the seconds since its lease last ended, rounded up; 0 if it never has */
+    uint32_t lapsed_s; /* the seconds since its lease or a link of its VIPs was last lost, rounded up; 0 if never */
 };
 
 /* Shows the next leader which stateless VIPs a node has served without a quorum. It is zero otherwise, and from

@@ -163,6 +163,35 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
     }
 }
 
+static bool is_link_up_in(const struct report *report, const char *name)
+{
+    FOR_FIRST(link, report->links, report->n_links) {
+        if (streq(link->name, name)) {
+            return link->up;
+        }
+    }
+    return false;
+}
+
+/* A long lease outlasts the loss of a cable, but the clients of the node's VIPs are not served meanwhile.
+ * `report` is about to replace this node's present one. */
+void outage_record_links(struct core *core, const struct report *report, time_ns now)
+{
+    if (core->slot == SLOT_NONE || core->table->long_lease.phase == LONG_LEASE_NONE) {
+        return;
+    }
+    FOR_VIPS(slot, vip, core->table) {
+        const struct link *link =
+            vip->owner == core->slot ? table_link_for(core->table, core->slot, vip) : NULL;
+
+        if (link != NULL && is_link_up_in(&core->agent.report, link->name) &&
+            !is_link_up_in(report, link->name)) {
+            core->outage.lapsed = now;
+            return;
+        }
+    }
+}
+
 struct lease_history outage_get_lease_history(const struct core *core, time_ns now)
 {
     struct lease_history history = {0};

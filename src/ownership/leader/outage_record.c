@@ -22,7 +22,8 @@
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
 #define OUTAGE_GROUPING_MS 1000
-/* While an event waits to be committed, it takes no outage whose end differs by more than this. */
+/* While an event waits to be committed, it takes no outage whose start or end differs by more. */
+#define SAME_START_MS 5000
 #define SAME_END_MS 2000
 /* The event for a lost holder includes a fault before and after that loss, unless the fault lasts longer. */
 #define ADJACENT_FAULT_MAX_MS 60000
@@ -144,7 +145,8 @@ static void note_outage_without_majority(struct core *core, int slot, int64_t al
         return;
     }
     outage->unheld_ms = vip->owner == SLOT_NONE && vip->moved_ms < alone_ms ? vip->moved_ms : alone_ms;
-    outage->is_presumed = outage->start_ms == 0 && alone_ms < convert_to_unix_ms(core, core->started, now);
+    bool was_down = alone_ms < convert_to_unix_ms(core, core->started, now);
+    outage->is_presumed = outage->start_ms == 0 && (was_down || vip->owner != core->slot);
     begin_outage_by(outage, outage->unheld_ms);
     if (vip->owner == SLOT_NONE || vip->owner == core->slot) {
         return;
@@ -185,12 +187,19 @@ static void start_tracking_outages(struct core *core, time_ns now)
     }
 }
 
-/* One event has one end for all its VIPs. */
-static bool fits_pending_event(const struct core *core, int64_t until_ms)
+static bool is_within(int64_t distance_ms, int64_t max_ms)
 {
-    int64_t distance_ms = until_ms - core->outage_record.until_ms;
+    return distance_ms >= -max_ms && distance_ms <= max_ms;
+}
 
-    return core->outage_record.n_back == 0 || (distance_ms >= -SAME_END_MS && distance_ms <= SAME_END_MS);
+/* One event has one start and one end for all its VIPs. */
+static bool fits_pending_event(const struct core *core, const struct ended_outage *ended)
+{
+    if (core->outage_record.n_back == 0) {
+        return true;
+    }
+    return is_within(ended->from_ms - core->outage_record.from_ms, SAME_START_MS) &&
+           is_within(ended->until_ms - core->outage_record.until_ms, SAME_END_MS);
 }
 
 /* Notes that the history is to get a VIP's outage until `until_ms`. */
@@ -213,8 +222,7 @@ static void add_ended_outage_to_event(struct core *core, int slot)
 {
     const struct ended_outage ended = core->outage_record.ended[slot];
 
-    if (ended.until_ms == 0 || core->outage_record.n_back == VIPS_MAX ||
-        !fits_pending_event(core, ended.until_ms)) {
+    if (ended.until_ms == 0 || core->outage_record.n_back == VIPS_MAX || !fits_pending_event(core, &ended)) {
         return;
     }
     core->outage_record.ended[slot].until_ms = 0;
@@ -266,13 +274,15 @@ static uint64_t find_nodes_that_run_hooks(const struct core *core, time_ns now)
     return nodes;
 }
 
-/* Under a long lease, an owner may have served for some or all of the time in which this node was down. */
+/* Under a long lease, an owner may have served for some or all of the time in which this node was down or
+ * cut off. Only a current heartbeat shows that. */
 static void correct_presumed_outage(struct core *core, int slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
     struct vip_outage *outage = &core->outage_record.vips[slot];
 
-    if (!outage->is_presumed || vip->owner == SLOT_NONE || vip->moved_ms > outage->unheld_ms) {
+    if (!outage->is_presumed || vip->owner == SLOT_NONE || vip->moved_ms > outage->unheld_ms ||
+        core_silent(core, vip->owner, now)) {
         return;
     }
     const struct hearing *owner = &core->hearing[vip->owner];

@@ -22,6 +22,7 @@ pytestmark = [pytest.mark.release, pytest.mark.weight(2), pytest.mark.xdist_grou
 VIP, PORT = "10.77.1.1", 5432
 TOLERANCE_S = 3
 FAULT_S = 15
+BLACKOUT_S = 6  # The history leaves out an outage that is no longer than a failover.
 # Like a database that recovers its log, this server takes longer to start than the grace of a move.
 SLOW_UNIT = f"""[Service]
 ExecStartPre=/bin/sleep 12
@@ -149,6 +150,23 @@ def test_an_owner_that_serves_under_a_long_lease_has_no_outage():
         pytest.skip("b has never won the election")
 
 
+def test_a_leader_that_was_cut_off_records_no_outage_of_an_owner_with_a_long_lease():
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a")
+        Pair.power_off(c)
+        for _ in range(8):
+            wait_until(lambda: a.vipctl("status")["long_leases"], "a has a long lease", every=0.1)
+            b.link("down")
+            stays(lambda: a.has(VIP), until=after(BLACKOUT_S))
+            b.link("up")
+            wait_until(lambda: b.vipctl_raw("history").returncode == 0, "the quorum is back")
+            stays(lambda: list_recorded_lengths(a.rows("history")), [], until=after(3))
+            if cluster.leader(a) is b:
+                return
+        pytest.skip("b has never won the election")
+
+
 def test_a_stateless_vip_that_was_served_without_a_quorum_has_only_the_outage_of_its_client(say):
     """All hosts lose power. One returns, and serves alone for a while before the quorum is back."""
     with Cluster(3, CALM) as cluster, contextlib.ExitStack() as stack:
@@ -159,7 +177,7 @@ def test_a_stateless_vip_that_was_served_without_a_quorum_has_only_the_outage_of
         with measure_gaps(cluster) as gaps:
             for node in cluster:
                 Pair.power_off(node)
-            time.sleep(6)
+            stays(lambda: can_connect(cluster), False, until=after(BLACKOUT_S))
             Pair.power_on(a)
             eventually(lambda: gaps)
             stays(lambda: len(gaps), 1, until=after(FAULT_S))
