@@ -20,6 +20,7 @@
 #define PROPOSE_INTERVAL_MS 1000
 #define REPORT_ARENA_BYTES 4096
 /* The leader looks for problems at this interval, which grows by SCAN_INTERVAL_PER_VIP_US for each VIP. */
+#define SCAN_GAP_MAX_MS 5000u
 #define SCAN_INTERVAL_MS 500u
 #define SCAN_INTERVAL_PER_VIP_US 100u
 #define AWAITED_SCANS_MAX 2 /* The changes of one scan are in the table by the next. */
@@ -175,6 +176,10 @@ static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
     }
     if (now_ms < notifications->next_scan_ms) {
         return false;
+    }
+    /* A leader that has stood still knows as little as a new one. */
+    if (notifications->watch != NULL && now_ms >= notifications->next_scan_ms + SCAN_GAP_MAX_MS) {
+        alert_watch_reset(notifications->watch);
     }
     notifications->next_scan_ms =
         now_ms + SCAN_INTERVAL_MS + (uint64_t)table->vips_end * SCAN_INTERVAL_PER_VIP_US / 1000;
