@@ -6,8 +6,16 @@ groups:
   - name: vipd
     rules:
       # The metric waits for an ordinary failover itself, so this rule needs no "for".
+      # If the quorum or all nodes are lost next, the second part keeps the page open until the rules for that have fired.
       - alert: VipOutage
-        expr: max by (cluster, vip) (vipd_vip_outage) == 1
+        expr: |
+          max by (cluster, vip) (vipd_vip_outage) == 1
+          or (
+            max by (cluster, vip) (ALERTS{alertname="VipOutage", alertstate="firing"})
+            and on (cluster, vip) last_over_time(vipd_vip_outage[1m])
+            unless on (cluster, vip) vipd_vip_outage
+            unless on (cluster) vipd_quorum == 1
+          )
         labels: {severity: page}
         annotations:
           summary: "The clients of VIP {{ $labels.vip }} are not served"
@@ -45,10 +53,18 @@ groups:
           summary: "VIP {{ $labels.vip }} is held, but its systemd unit is not running"
           action: "vipctl doctor; journalctl -u vipd on the VIP's node"
 
-      # The second part keeps the alert firing if the last node fails too, so that the page stays open.
+      # Nobody is paged while every enabled VIP is held, which stateless VIPs and long leases allow.
+      # The last part keeps the alert firing if the last node fails too, so that the page stays open.
       - alert: VipdNoMajority
         expr: |
-          (max by (cluster) (vipd_quorum) == 0 unless max by (cluster) (vipd_served_without_quorum) == 1)
+          (
+            max by (cluster) (vipd_quorum) == 0
+            unless max by (cluster) (vipd_served_without_quorum) == 1
+            unless (
+              count by (cluster) (vipd_vip_held == 1)
+              unless count by (cluster) (max by (cluster, vip) (vipd_vip_held) == 0 unless max by (cluster, vip) (vipd_vip_outage))
+            )
+          )
           or (count by (cluster) (ALERTS{alertname="VipdNoMajority", alertstate="firing"}) unless on (cluster) vipd_quorum)
         for: 5s
         labels: {severity: page}
@@ -78,15 +94,15 @@ groups:
           action: "vipctl status on any node"
 
       - alert: VipdServedWithoutQuorum
-        expr: max by (cluster) (vipd_quorum) == 0 and max by (cluster) (vipd_served_without_quorum) == 1
+        expr: max by (cluster) (vipd_quorum) == 0 unless on (cluster) ALERTS{alertname="VipdNoMajority"}
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has no quorum, but its stateless VIPs are served"
+          summary: "Cluster {{ $labels.cluster }} has no quorum, but its VIPs are still held"
           action: "vipctl status on any node; start the nodes that are down, or repair the network between them"
 
       - alert: VipdNoLeader
-        expr: max by (cluster) (vipd_leader) == 0 unless max by (cluster) (vipd_served_without_quorum) == 1
+        expr: max by (cluster) (vipd_leader) == 0 unless on (cluster) ALERTS{alertname="VipdServedWithoutQuorum"}
         for: 1m
         labels: {severity: page}
         annotations:

@@ -110,6 +110,37 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{alertname="VipdServedWithoutQuorum", severity="ticket"}', value: 1}]
 
+  - name: the majority is lost; a keeps db under a long lease for ten minutes, and old is disabled
+    interval: 15s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x4 0x60'}
+      - {series: 'vipd_leader{cluster="p", instance="a"}', values: '1x4 0x60'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="db"}', values: '1x44 0x20'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="db"}', values: '0x44 stale'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="old"}', values: '0x65'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="old"}', values: '0x65'}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="VipdServedWithoutQuorum", severity="ticket"}', value: 1}]
+      - expr: count by (severity) (ALERTS{alertstate="firing", alertname=~"VipdNoMajority|VipdServedWithoutQuorum"})
+        eval_time: 14m
+        exp_samples: [{labels: '{severity="page"}', value: 1}]
+
+  - name: db is down, and then all hosts lose power; some page is open all the time
+    interval: 15s
+    input_series:
+      - {series: 'vipd_up{cluster="p", instance="a"}', values: '1x8 stale'}
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x8 stale'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="db"}', values: '1x8 stale'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m15s
+        exp_samples: [{labels: '{alertname="VipOutage"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="VipdClusterSilent"}', value: 1}]
+
   - name: the move of web does not end
     interval: 15s
     input_series:
