@@ -134,8 +134,9 @@ static const struct problem_cause_row CAUSES[] = {
     /** A setting has the [default of an earlier version](../changelog.md#defaults-that-have-changed).
      * This is a note. */
     [PROBLEM_EARLIER_DEFAULT] = {"earlier-default", "settings", SILENT},
-    /** A VIP has never answered a probe, although its owner's own address does. This is a note. */
-    [PROBLEM_VIP_NEVER_ANSWERED] = {"vip-never-answered", "reached", SILENT},
+    /** A VIP has never answered a probe, although its owner's own address does. This is a problem for an
+     * IPv6 VIP with `--vmac`, and otherwise a note. */
+    [PROBLEM_VIP_NEVER_ANSWERED] = {"vip-never-answered", "reached", WARNING(120)},
     /** No node can hold all the VIPs of a group. */
     [PROBLEM_GROUP_SPLIT] = {"group-split", "groups", WARNING(120)},
     /** The cluster has only two voters, and loses its quorum if either fails. It cannot work as a pair,

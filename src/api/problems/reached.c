@@ -226,7 +226,15 @@ static void add_unreachable_vips_problem(const struct api_call *call, int node, 
                     });
 }
 
-/* This is only a note, because a firewall may drop the probes on purpose, and pass the clients. */
+/* firewalld's default rules drop all packets for such a VIP. */
+static bool is_exposed_to_rpfilter(const struct vip *vip)
+{
+    return vip->address.addr.family == 6 && vip->settings.vmac != 0;
+}
+
+/* For other VIPs this is only a note, because a firewall may drop the probes on purpose, and pass the
+ * clients.
+ */
 static void note_vips_that_never_answered(const struct api_call *call)
 {
     const struct vip *first = NULL;
@@ -234,7 +242,7 @@ static void note_vips_that_never_answered(const struct api_call *call)
 
     FOR_VIPS(slot, vip, call->table) {
         if (!vip->settings.bgp && core_has_vip_never_answered(call->core, slot)) {
-            first = n_vips == 0 ? vip : first;
+            first = first == NULL || is_exposed_to_rpfilter(vip) ? vip : first;
             n_vips++;
         }
     }
@@ -243,14 +251,14 @@ static void note_vips_that_never_answered(const struct api_call *call)
     }
     const char *owner = call->table->nodes[first->owner].name;
     const char *others = n_vips > 1 ? api_format(call, " (and %u more)", n_vips - 1) : "";
-    bool may_be_rpfilter = first->address.addr.family == 6 && first->settings.vmac != 0;
+    bool may_be_rpfilter = is_exposed_to_rpfilter(first);
     api_add_finding(
         call,
         api_format(call, "VIP %s%s has never answered a probe, although the own address of %s does",
                    first->name, others, owner),
         &(struct finding){
             .cause = PROBLEM_VIP_NEVER_ANSWERED,
-            .ok = true,
+            .ok = !may_be_rpfilter || call->table->settings.has_basic_alarms,
             .node = owner,
             .vip = first->name,
             .effect = "a firewall drops the probes, and may drop the clients too",

@@ -141,6 +141,6 @@ def test_doctor_names_firewallds_filter_for_a_vip_that_has_never_answered():
         add_firewall_rules(a, "icmpv6 type { nd-router-advert, nd-neighbor-solicit } accept",
                            "meta nfproto ipv6 fib saddr . mark . iif oif missing drop", hook="prerouting")  # fmt: skip
         a.vipctl("vip", "add", VIPS["six"], "--name", "six", "--nodes", "a", "--vmac", "yes", "--wait")
-        eventually(lambda: "IPv6_rpfilter" in str(list_findings(a, "vip-never-answered", "doctor")), every=0.5)
+        eventually(lambda: "IPv6_rpfilter" in str(a.vipctl("status")["problems"]), every=0.5)
         a.exec("nft", "delete", "table", "inet", "late")
         eventually(lambda: list_findings(a, "vip-never-answered", "doctor"), [], every=0.5)
