@@ -1,5 +1,7 @@
 """Faults that test the pager. Each strikes a site that is whole, lasts for a drawn time, and is mended within its step."""
 
+import concurrent.futures
+
 from sites.plan import State, draw_weighted
 from sites.story import Step
 
@@ -11,6 +13,12 @@ SILENCE_RULES = """table ip silence {{
 }}
 """
 SLOW_START = "/etc/systemd/system/{unit}.d/slow.conf"
+
+
+def load_rules(nodes, rules):
+    """All nodes get the rules at once, because a client's outage begins with the first silent backend, and vipd's with the last."""
+    with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
+        list(pool.map(lambda node: node.exec("nft", "-f", "-", input=rules), nodes))
 
 
 class LongFault(Step):
@@ -78,11 +86,9 @@ class SilentBackends(LongFault):
     def perform(self, site):
         addresses = ", ".join(node.ip4 for node in site.network)
         nodes = [site.network[name] for name in self.list_targets(site)]
-        for node in nodes:
-            node.exec("nft", "-f", "-", input=SILENCE_RULES.format(nodes=addresses, port=self.vip.server_port))
+        load_rules(nodes, SILENCE_RULES.format(nodes=addresses, port=self.vip.server_port))
         self.endure(site)
-        for node in nodes:
-            node.exec("nft", "delete table ip silence")
+        load_rules(nodes, "delete table ip silence")
 
 
 class SilentBackendsAndMove(SilentBackends):

@@ -36,6 +36,10 @@ def parse_time(text):
     return datetime.datetime.fromisoformat(text).timestamp()
 
 
+def format_time(wall_s):
+    return time.strftime("%T", time.gmtime(wall_s))
+
+
 class Pager:
     """Follows the messages that reach one webhook."""
 
@@ -60,7 +64,7 @@ class Pager:
         for alert in alerts:
             if alert["status"] == "firing":
                 self._read_firing_alert(alert, message["groupKey"], now)
-            else:
+            elif "has ended after" in message.get("text", ""):  # The losing side of a takeover states no length.
                 self._read_length(alert)
         if message["status"] == "resolved" and message["groupKey"] in self.open_pages:
             self.open_pages.pop(message["groupKey"]).end = now
@@ -190,9 +194,9 @@ class PagingReferee(Referee):
     def _print_timeline(self, outages, lengths):
         for outage in outages:
             if outage.wall_length_s > TOLERANCE_S:
-                print(f"  the client had {outage}: {outage.wall_length_s:.1f} s from {time.strftime('%T', time.gmtime(outage.wall_first))}")
+                print(f"  the client had {outage}: {outage.wall_length_s:.1f} s from {format_time(outage.wall_first)}")
         for length in lengths:
-            print(f"  {length.source} has {length.seconds:.1f} s for {length.vip} from {time.strftime('%T', time.gmtime(length.wall_first))}")
+            print(f"  {length.source} has {length.seconds:.1f} s for {length.vip} from {format_time(length.wall_first)}")
         for pager in self.site.pagers:
             for line in pager.transcript:
                 print(f"  {pager.name} at {line}")

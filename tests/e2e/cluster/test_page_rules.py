@@ -1,0 +1,45 @@
+"""Tests the rule `paging` of the nemesis with made-up pages and outages."""
+
+import math
+
+import pytest
+
+from sites.pages import ALL_VIPS, Length, Outage, Page, judge_length, judge_pages
+
+
+def outage(vip, first, last):
+    return Outage(vip, first, last, first, last)
+
+
+def page(vip, start, end=math.inf):
+    return Page("test", start, end, {vip: start})
+
+
+# Each case has the outages, the pages, the times at which no node could send, and a part of the only complaint.
+CASES = {
+    "one page": ([outage("db", 0, 40)], [page("db", 12, 45)], [], None),
+    "no page": ([outage("db", 0, 16)], [], [], "no page"),
+    "a short outage needs none": ([outage("db", 0, 14)], [], [], None),
+    "a late page": ([outage("db", 0, 60)], [page("db", 31)], [], "too late"),
+    "a page after a power cut": ([outage("db", 0, 60)], [page(ALL_VIPS, 62, 62)], [55], None),
+    "a page without an outage": ([], [page("db", 5)], [], "without an outage"),
+    "a page for a failover": ([outage("db", 0, 3)], [page("db", 2)], [], "without an outage"),
+    "a page for another VIP": ([outage("db", 0, 12)], [page("web", 11)], [], "without an outage"),
+    "two pages": ([outage("db", 0, 60)], [page("db", 12, 30), page("db", 40)], [], "a second one"),
+    "a further VIP fails": ([outage("db", 0, 90), outage("web", 40, 90)], [page("db", 12), page(ALL_VIPS, 52)], [], None),
+    "two outages in a row": ([outage("db", 0, 16), outage("db", 18, 50)], [page("db", 19, 25), page("db", 35)], [], None),
+    "one page stays open for both": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65)], [], None),
+}
+
+
+@pytest.mark.parametrize(("outages", "pages", "mute_times", "complaint"), CASES.values(), ids=CASES)
+def test_each_long_outage_has_one_page(outages, pages, mute_times, complaint):
+    assert [complaint in text for text in judge_pages(pages, outages, mute_times)] == ([True] if complaint else [])
+
+
+@pytest.mark.parametrize(("vip", "first", "last", "is_right"), [
+    ("db", 2, 40, True), (ALL_VIPS, 5, 43, True), ("db", 4, 40, False), ("db", 0, 44, False), ("web", 0, 40, False),
+    ("db", 100, 140, False),
+])  # fmt: skip
+def test_a_length_must_be_the_clients(vip, first, last, is_right):
+    assert (judge_length(Length("test", vip, first, last), [outage("db", 0, 40)]) is None) == is_right
