@@ -136,6 +136,7 @@ struct api_daemon
     uint64_t free_bytes, disk_bytes;
     struct api_pair pair;
     uint64_t unconnected; /* the other members, by slot, with which this node has no connection */
+    uint64_t running_hosts; /* without a quorum: the members, by slot, whose hosts answer on the link */
     const struct core *holder; /* the core that holds this node's VIPs, even in a view of the stored state; or NULL */
     bool is_election_overdue; /* This node has had no leader for longer than an election takes. */
     const void *reports_ud;

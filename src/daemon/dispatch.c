@@ -539,6 +539,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);
         poll_arbiter_trials(dispatcher);
+        host_survey_poll(modules->host_survey, modules->vip_context->table);
         keeper_poll(modules->keeper);
         move_cleanup_poll(modules->move_cleanup);
         update_kept_count(dispatcher);

@@ -325,6 +325,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
 
     presence_handle_message(modules->presence, message, dev);
     gateway_trial_handle_message(modules->gateway_trial, message, dev);
+    host_survey_handle_message(modules->host_survey, modules->vip_context->table, message);
     holder_survey_handle_message(modules->holder_survey, modules->vip_context->table, message);
 }
 
@@ -632,6 +633,7 @@ static void create_control_modules(struct modules *modules)
                                                      .datagrams = modules->datagrams,
                                                      .fence = modules->fence,
                                                      .prober = modules->prober,
+                                                     .host_survey = modules->host_survey,
                                                      .addresses = modules->addresses,
                                                      .routes = modules->routes,
                                                      .kernel = modules->kernel,
@@ -672,6 +674,7 @@ void modules_create(struct modules *modules, const struct context *context, cons
     create_cluster_modules(modules);
     create_vip_modules(modules);
     modules->prober = prober_new(context, modules->own_report, modules->conflict);
+    modules->host_survey = host_survey_new(context, modules->conflict);
     create_pair_modules(modules);
     create_service_modules(modules);
     create_control_modules(modules);
@@ -701,6 +704,7 @@ void modules_free(struct modules *modules)
     owed_claim_free(modules->owed_claim);
     gateway_group_free(modules->gateway_group);
     presence_free(modules->presence);
+    host_survey_free(modules->host_survey);
     prober_free(modules->prober);
     refused_clients_free(modules->refused_clients);
     health_free(modules->health);

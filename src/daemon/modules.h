@@ -27,6 +27,7 @@
 #include "daemon/pair/gateway_group.h"
 #include "daemon/pair/presence.h"
 #include "daemon/programs/audit.h"
+#include "daemon/reach/host_survey.h"
 #include "daemon/reach/prober.h"
 #include "daemon/services/alarms.h"
 #include "daemon/services/backends.h"
@@ -115,6 +116,7 @@ struct modules
     struct health_checks *health;
     struct refused_clients *refused_clients;
     struct prober *prober;
+    struct host_survey *host_survey;
     struct presence *presence;
     struct gateway_group *gateway_group;
     struct owed_claim *owed_claim;

@@ -272,6 +272,15 @@ static const char *get_limiting_node_name(const struct api_call *call)
     return node != SLOT_NONE && is_slowed(call, node) ? api_get_node_name(call->table, node) : NULL;
 }
 
+static const char *advise_on_late_host(const struct settings *settings)
+{
+    if (timing_is_auto(settings)) {
+        return "reduce the load on that host: its delays exceed what the setting timing.slowest allows";
+    }
+    return "reduce the load on that host, or let vipd choose a slower timing with vipctl settings set "
+           "timing=auto";
+}
+
 void api_add_timing_finding(const struct api_call *call)
 {
     const struct table *table = call->table;
@@ -290,9 +299,7 @@ void api_add_timing_finding(const struct api_call *call)
     bool can_slow_down = is_auto && timing_can_bridge(table, delay.ms);
     if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
         api_add_problem(
-            call, PROBLEM_TIMING_TOO_FAST,
-            "reduce the load on that host, or let vipd choose a slower timing with vipctl settings set "
-            "timing=auto",
+            call, PROBLEM_TIMING_TOO_FAST, advise_on_late_host(&table->settings),
             "%s, and was late %u times within a minute: the timing (%s) is too fast for this host",
             describe_delay(call, &delay, ""), delay.times, timing);
     } else if (is_auto) {

@@ -171,17 +171,54 @@ static const char *advise_on_starting_nodes(const struct api_call *call, const s
     return api_format(call, "Start %s.", nodes);
 }
 
-const char *api_advise_on_quorum_wait(const struct api_call *call, const struct quorum_wait *wait,
-                                      bool is_only_for_changes)
+/* Returns the missing nodes whose hosts are running, unless the cluster refuses them. */
+static uint64_t find_running_hosts(const struct api_call *call, const struct quorum_wait *wait)
 {
-    const char *start = advise_on_starting_nodes(call, wait);
+    const char *const *refusals = call->daemon->refusals;
+    uint64_t nodes = 0;
 
-    if (wait->takeover == NULL) {
-        return start;
+    FOR_BITS(slot, wait->missing & call->daemon->running_hosts) {
+        if (refusals == NULL || refusals[slot] == NULL) {
+            nodes |= 1ull << slot;
+        }
     }
-    return api_format(call, "%s If %s switched off%s, run:", start,
-                      __builtin_popcountll(wait->missing) == 1 ? "it is" : "they are all",
-                      is_only_for_changes ? " and you need to make changes" : "");
+    return nodes;
+}
+
+static struct quorum_remedy advise_on_running_hosts(const struct api_call *call, uint64_t running)
+{
+    const struct node *first = &call->table->nodes[__builtin_ctzll(running)];
+    bool is_one = __builtin_popcountll(running) == 1;
+
+    return (struct quorum_remedy){
+        .advice =
+            api_format(call,
+                       "%s %s %s switched on, so either vipd is not running there, or a firewall blocks "
+                       "port %u (TCP and UDP). Next, run:",
+                       is_one ? "Host" : "Hosts", api_join_node_names(call, running, LISTED_SILENT_NODES_MAX),
+                       is_one ? "is" : "are", first->at.port),
+        .command = api_format(call, "systemctl status vipd  # on %s", first->name),
+    };
+}
+
+struct quorum_remedy api_advise_on_quorum_wait(const struct api_call *call, const struct quorum_wait *wait,
+                                               bool is_only_for_changes)
+{
+    uint64_t running = find_running_hosts(call, wait);
+
+    if (running != 0 && __builtin_popcountll(running) >= wait->n_needed) {
+        return advise_on_running_hosts(call, running);
+    }
+    const char *start = advise_on_starting_nodes(call, wait);
+    if (wait->takeover == NULL) {
+        return (struct quorum_remedy){.advice = start};
+    }
+    return (struct quorum_remedy){
+        .advice = api_format(call, "%s If %s switched off%s, run:", start,
+                             __builtin_popcountll(wait->missing) == 1 ? "it is" : "they are all",
+                             is_only_for_changes ? " and you need to make changes" : ""),
+        .command = wait->takeover,
+    };
 }
 
 /* Says what the loss of the quorum means for the VIPs that need one. Unless it is connected to them by TCP,
@@ -405,8 +442,9 @@ void api_name_missing_nodes(const struct api_view *view, struct value_arena *are
     refusal->error = api_format(&call, "no quorum: %s %s unreachable, so nothing can be changed now",
                                 api_join_node_names(&call, wait.missing, LISTED_SILENT_NODES_MAX),
                                 __builtin_popcountll(wait.missing) == 1 ? "is" : "are");
-    refusal->hint = api_advise_on_quorum_wait(&call, &wait, false);
-    if (wait.takeover != NULL) {
-        refusal->hint = api_format(&call, "%s %s", refusal->hint, wait.takeover);
+    const struct quorum_remedy remedy = api_advise_on_quorum_wait(&call, &wait, false);
+    refusal->hint = remedy.advice;
+    if (remedy.command != NULL) {
+        refusal->hint = api_format(&call, "%s %s", remedy.advice, remedy.command);
     }
 }

@@ -20,9 +20,14 @@ struct quorum_wait
 /* Returns what this node waits for. It must have no quorum. */
 struct quorum_wait api_find_quorum_wait(const struct api_call *call);
 
-/* Returns advice such as "Start a or b. If they are off, run:", which `wait->takeover` continues.
- * `is_only_for_changes` is true if no VIP needs the takeover. */
-const char *api_advise_on_quorum_wait(const struct api_call *call, const struct quorum_wait *wait,
-                                      bool is_only_for_changes);
+struct quorum_remedy
+{
+    const char *advice;  /* such as "Start a or b. If they are off, run:" */
+    const char *command; /* It continues `advice`, and may be NULL. */
+};
+
+/* Returns how to end the wait. `is_only_for_changes` is true if no VIP needs a takeover. */
+struct quorum_remedy api_advise_on_quorum_wait(const struct api_call *call, const struct quorum_wait *wait,
+                                               bool is_only_for_changes);
 
 #endif

@@ -187,6 +187,33 @@ static void advise_on_outage(const struct api_call *call, const struct listed_fi
 
 /* ---------------------------------------------------------------- With a quorum */
 
+/* Returns the first problem of a node that runs, but does not get the packets of others, or NULL. */
+static const struct listed_finding *find_network_fault(const struct listed_finding *problems)
+{
+    for (const struct listed_finding *problem = problems; problem != NULL; problem = problem->next) {
+        enum problem_cause cause = problem->details.cause;
+
+        if (cause == PROBLEM_NODE_CANNOT_RECEIVE || cause == PROBLEM_PATH_BROKEN) {
+            return problem;
+        }
+    }
+    return NULL;
+}
+
+static void summarise_network_fault(const struct api_call *call, const struct listed_finding *problem,
+                                    struct summary *summary)
+{
+    const char *clause = problem->message;
+
+    if (problem->details.cause == PROBLEM_NODE_CANNOT_RECEIVE) {
+        clause = api_format(call, "node %s receives no heartbeats", problem->details.node);
+    }
+    append_clause(call, summary, clause);
+    if (summary->advice == NULL) {
+        summary->advice = api_format(call, "Next: %s", problem->details.advice);
+    }
+}
+
 static struct summary summarise_with_quorum(const struct api_call *call,
                                             const struct listed_finding *problems,
                                             const struct vip_verdicts *verdicts)
@@ -212,6 +239,10 @@ static struct summary summarise_with_quorum(const struct api_call *call,
         advise_on_outage(call, problems, verdicts->down.named[0], &summary);
     }
     append_clause_about_nodes(call, &summary, down_nodes, "down");
+    const struct listed_finding *network_fault = find_network_fault(problems);
+    if (network_fault != NULL) {
+        summarise_network_fault(call, network_fault, &summary);
+    }
     if (verdicts->n_enabled > 0 && verdicts->served.n == verdicts->n_enabled) {
         append_clause(call, &summary, "every VIP is served");
     }
@@ -288,9 +319,10 @@ static void advise_without_quorum(const struct api_call *call, const struct list
         advise_on_outage(call, problems, verdicts->down.named[0], summary); /* A quorum would not help. */
     } else if (wait.missing != 0) {
         bool is_only_for_changes = !verdicts->down.has_exclusive && !verdicts->unknown.has_exclusive;
+        const struct quorum_remedy remedy = api_advise_on_quorum_wait(call, &wait, is_only_for_changes);
 
-        summary->advice = api_advise_on_quorum_wait(call, &wait, is_only_for_changes);
-        summary->command = wait.takeover;
+        summary->advice = remedy.advice;
+        summary->command = remedy.command;
     } else {
         summary->advice = "On each of the other nodes, run:";
         summary->command = "vipctl status";

@@ -55,6 +55,21 @@ def test_the_last_of_three_hosts_names_the_vip_that_is_down():
         ])  # fmt: skip
 
 
+def test_a_firewall_between_the_nodes_is_no_reason_for_a_takeover():
+    with Pair() as pair:
+        a, _ = pair.form()
+        pair.block("a", "b")
+        eventually(lambda: read_first_lines(a)[1], lambda line: line.startswith("Host b is switched on") and "takeover" not in line)
+
+
+@pytest.mark.release
+def test_a_node_that_receives_no_udp_is_named_with_a_next_step():
+    with Cluster(3) as cluster:
+        a, b, _ = cluster.start().wait_formed()
+        a.exec("nft", "table inet own { chain input { type filter hook input priority 0; udp dport 7400 drop; }; }")
+        eventually(lambda: read_first_lines(b), lambda lines: "node a receives no heartbeats" in lines[0] and "UDP" in lines[1])
+
+
 @pytest.mark.release
 def test_vips_on_two_nodes_do_not_read_as_a_split_brain():
     with Pair() as pair:

@@ -85,10 +85,26 @@ static void test_a_rejected_node_is_not_to_be_started(void **state)
     story_close(&story);
 }
 
+static void test_no_takeover_is_advised_from_running_hosts(void **state)
+{
+    struct story story = {0};
+
+    story_open(&story);
+    story_tell(&story, "kill bc");
+    story.cluster->daemon.running_hosts = 1u << 2;
+    const struct value *summary = value_get(report_ask(&story, "status"), "summary");
+    assert_string_equal(value_get_string(summary, "advice", ""),
+                        "Host c is switched on, so either vipd is not running there, or a firewall blocks "
+                        "port 7400 (TCP and UDP). Next, run:");
+    assert_string_equal(value_get_string(summary, "command", ""), "systemctl status vipd  # on c");
+    story_close(&story);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_summaries),
+        cmocka_unit_test(test_no_takeover_is_advised_from_running_hosts),
         cmocka_unit_test(test_a_rejected_node_is_not_to_be_started),
         cmocka_unit_test(test_a_refused_change_names_the_missing_nodes),
     };
