@@ -148,7 +148,8 @@ void api_add_notification_findings(const struct api_call *call)
         n_receivers++;
     }
     if (n_receivers > 0 && n_healthy == n_receivers) {
-        api_add_ok_finding(call, "notifications", "%u notification%s, none lost a message in the last day",
-                           n_receivers, plural(n_receivers));
+        api_add_ok_finding(call, CATEGORY_NOTIFICATIONS,
+                           "%u notification%s, none lost a message in the last day", n_receivers,
+                           plural(n_receivers));
     }
 }

@@ -305,10 +305,10 @@ void api_add_timing_finding(const struct api_call *call)
     } else if (is_auto) {
         enum timing_cause cause;
 
-        api_add_ok_finding(call, "timing", "the timing is auto, now %s: %s", timing,
+        api_add_ok_finding(call, CATEGORY_TIMING, "the timing is auto, now %s: %s", timing,
                            explain_automatic_timing(call, &cause));
     } else {
-        api_add_ok_finding(call, "timing", "the hosts are fast enough for the timing (%s)", timing);
+        api_add_ok_finding(call, CATEGORY_TIMING, "the hosts are fast enough for the timing (%s)", timing);
     }
 }
 

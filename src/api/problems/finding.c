@@ -11,47 +11,51 @@
 #include "base/buffer.h"
 #include "wire/value.h"
 
-/* This table lists the categories of findings in the order of output. Findings of other categories come
- * last. */
 /* clang-format off */
 static const struct
 {
     const char *check;
     const char *ok_message; /* what `vipctl doctor` prints if the category has no finding, or NULL */
 } CATEGORIES[] = {
-    { "serving", NULL },
-    { "founding", NULL },
-    { "address", NULL },
-    { "interfaces", NULL },
-    { "quorum", "this node has a quorum" },
-    { "leader", "the cluster has a leader" },
-    { "node", NULL },
-    { "links", NULL },
-    { "bgp", NULL },
-    { "disk", "the disks of all nodes are responding" },
-    { "room", NULL },
-    { "clock", "no node's clock is being slewed" },
-    { "foreign", "no VIP has an address conflict" },
-    { "checks", "no health check is failing" },
-    { "drain", NULL },
-    { "maintenance", NULL },
-    { "routes", NULL },
-    { "reached", "no VIP is known to be unreachable" },
-    { "held", "no VIP is unheld" },
-    { "up-to-date", "this node has the latest cluster state" },
-    { "versions", "all nodes run the same version" },
-    { "services", NULL },
+    [CATEGORY_SERVING] = { "serving", NULL },
+    [CATEGORY_FOUNDING] = { "founding", NULL },
+    [CATEGORY_ADDRESS] = { "address", NULL },
+    [CATEGORY_INTERFACES] = { "interfaces", NULL },
+    [CATEGORY_QUORUM] = { "quorum", "this node has a quorum" },
+    [CATEGORY_LEADER] = { "leader", "the cluster has a leader" },
+    [CATEGORY_NODE] = { "node", NULL },
+    [CATEGORY_LINKS] = { "links", NULL },
+    [CATEGORY_BGP] = { "bgp", NULL },
+    [CATEGORY_DISK] = { "disk", "the disks of all nodes are responding" },
+    [CATEGORY_ROOM] = { "room", NULL },
+    [CATEGORY_CLOCK] = { "clock", "no node's clock is being slewed" },
+    [CATEGORY_FOREIGN] = { "foreign", "no VIP has an address conflict" },
+    [CATEGORY_CHECKS] = { "checks", "no health check is failing" },
+    [CATEGORY_DRAIN] = { "drain", NULL },
+    [CATEGORY_MAINTENANCE] = { "maintenance", NULL },
+    [CATEGORY_ROUTES] = { "routes", NULL },
+    [CATEGORY_REACHED] = { "reached", "no VIP is known to be unreachable" },
+    [CATEGORY_HELD] = { "held", "no VIP is unheld" },
+    [CATEGORY_UP_TO_DATE] = { "up-to-date", "this node has the latest cluster state" },
+    [CATEGORY_VERSIONS] = { "versions", "all nodes run the same version" },
+    [CATEGORY_SERVICES] = { "services", NULL },
+    [CATEGORY_NOTIFICATIONS] = { "notifications", NULL },
+    [CATEGORY_TIMING] = { "timing", NULL },
+    [CATEGORY_HOOKS] = { "hooks", NULL },
+    [CATEGORY_CONNECTIONS] = { "connections", NULL },
+    [CATEGORY_KEY] = { "key", NULL },
+    [CATEGORY_FENCE] = { "fence", NULL },
+    [CATEGORY_ARBITER] = { "arbiter", NULL },
 };
 /* clang-format on */
-_Static_assert(LENGTH(CATEGORIES) + 1 == FINDING_CATEGORIES_N,
-               "struct findings has a list for each category");
+_Static_assert(LENGTH(CATEGORIES) == CATEGORY_ARBITER + 1, "each category has a row");
 
-/* Returns the index of the category `check` in CATEGORIES, or the table's length for an unlisted category. */
+/* Returns the index of the list for the category with this word, which may come from another node. */
 static size_t find_category_index(const char *check)
 {
     size_t i = 0;
 
-    while (i < LENGTH(CATEGORIES) && !streq(CATEGORIES[i].check, check)) {
+    while (i < CATEGORY_FIRST_UNORDERED && !streq(CATEGORIES[i].check, check)) {
         i++;
     }
     return i;
@@ -112,27 +116,27 @@ void api_add_problem(const struct api_call *call, enum problem_cause cause, cons
     api_add_finding(call, message, &(struct finding){.cause = cause, .advice = advice});
 }
 
-void api_add_ok_finding(const struct api_call *call, const char *check, const char *format, ...)
+void api_add_ok_finding(const struct api_call *call, enum finding_category category, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     const char *message = api_vformat(call, format, args);
     va_end(args);
-    api_add_finding(call, message, &(struct finding){.check = check, .ok = true});
+    api_add_finding(call, message, &(struct finding){.check = CATEGORIES[category].check, .ok = true});
 }
 
-struct listed_finding *api_get_first_problem(const struct api_call *call, const char *check)
+struct listed_finding *api_get_first_problem(const struct api_call *call, enum finding_category category)
 {
-    return call->findings->lists[false][find_category_index(check)].first;
+    return call->findings->lists[false][MIN(category, CATEGORY_FIRST_UNORDERED)].first;
 }
 
 void api_add_default_ok_findings(const struct api_call *call)
 {
-    for (size_t i = 0; i < LENGTH(CATEGORIES); i++) {
+    for (enum finding_category i = 0; i < CATEGORY_FIRST_UNORDERED; i++) {
         if (CATEGORIES[i].ok_message != NULL && call->findings->lists[false][i].first == NULL &&
             call->findings->lists[true][i].first == NULL) {
-            api_add_ok_finding(call, CATEGORIES[i].check, "%s", CATEGORIES[i].ok_message);
+            api_add_ok_finding(call, i, "%s", CATEGORIES[i].ok_message);
         }
     }
 }

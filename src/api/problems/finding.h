@@ -6,8 +6,42 @@
 
 #include "api/problems/problem.h"
 
-/* There is one category for each row of CATEGORIES in finding.c, and a last one for all other findings. */
-#define FINDING_CATEGORIES_N 23
+/* The categories of findings, in the order of output. */
+enum finding_category
+{
+    CATEGORY_SERVING,
+    CATEGORY_FOUNDING,
+    CATEGORY_ADDRESS,
+    CATEGORY_INTERFACES,
+    CATEGORY_QUORUM,
+    CATEGORY_LEADER,
+    CATEGORY_NODE,
+    CATEGORY_LINKS,
+    CATEGORY_BGP,
+    CATEGORY_DISK,
+    CATEGORY_ROOM,
+    CATEGORY_CLOCK,
+    CATEGORY_FOREIGN,
+    CATEGORY_CHECKS,
+    CATEGORY_DRAIN,
+    CATEGORY_MAINTENANCE,
+    CATEGORY_ROUTES,
+    CATEGORY_REACHED,
+    CATEGORY_HELD,
+    CATEGORY_UP_TO_DATE,
+    CATEGORY_VERSIONS,
+    CATEGORY_SERVICES,
+    CATEGORY_NOTIFICATIONS,
+    CATEGORY_TIMING,
+    CATEGORY_HOOKS,
+    CATEGORY_CONNECTIONS,
+    CATEGORY_KEY,
+    CATEGORY_FENCE,
+    CATEGORY_ARBITER,
+};
+/* This category, the later ones and unknown ones share the last list. */
+#define CATEGORY_FIRST_UNORDERED CATEGORY_NOTIFICATIONS
+#define FINDING_CATEGORIES_N (CATEGORY_FIRST_UNORDERED + 1)
 
 /* The details of one finding. Members that are NULL or 0 are left out of the finding's row. */
 struct finding
@@ -59,11 +93,12 @@ void api_add_finding(const struct api_call *call, const char *message, const str
 void api_add_problem(const struct api_call *call, enum problem_cause cause, const char *advice,
                      const char *format, ...) PRINTF(4, 5);
 
-/* Adds a finding with a formatted message which confirms that the category `check` is in order. */
-void api_add_ok_finding(const struct api_call *call, const char *check, const char *format, ...) PRINTF(3, 4);
+/* Adds a finding with a formatted message which confirms that the category is in order. */
+void api_add_ok_finding(const struct api_call *call, enum finding_category category, const char *format, ...)
+    PRINTF(3, 4);
 
-/* Returns the first problem in the category `check`, or NULL if the category has no problem. */
-struct listed_finding *api_get_first_problem(const struct api_call *call, const char *check);
+/* Returns the first problem in the category, or NULL if the category has no problem. */
+struct listed_finding *api_get_first_problem(const struct api_call *call, enum finding_category category);
 
 /*
  * Confirms that a category is in order, for each category that has no finding yet and has an `ok_message` in

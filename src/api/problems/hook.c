@@ -161,6 +161,6 @@ void api_add_hook_findings(const struct api_call *call)
                         "some hooks were skipped in the last ten minutes, because too many were queued (%ju skipped since vipd started)", hooks->dropped);
     }
     if (seen.vips > 0 && seen.failed == 0 && seen.unfit == 0 && !hooks->dropped_lately) {
-        api_add_ok_finding(call, "hooks", "the hooks of %u VIP%s can be run here", seen.vips, plural(seen.vips));
+        api_add_ok_finding(call, CATEGORY_HOOKS, "the hooks of %u VIP%s can be run here", seen.vips, plural(seen.vips));
     }
 }

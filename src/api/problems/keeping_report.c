@@ -91,11 +91,11 @@ static void diagnose_unlimited_vips(const struct api_call *call, const struct li
         return;
     }
     if (taking_routes->n == 0) {
-        api_add_ok_finding(call, "connections", "open connections outlive a move of %s " CONDITION_TEXT,
-                           names);
+        api_add_ok_finding(call, CATEGORY_CONNECTIONS,
+                           "open connections outlive a move of %s " CONDITION_TEXT, names);
         return;
     }
-    api_add_ok_finding(call, "connections",
+    api_add_ok_finding(call, CATEGORY_CONNECTIONS,
                        "open connections outlive a move of %s " CONDITION_TEXT
                        ", and unless routes leave this node too, with %s",
                        names, format_names(call, taking_routes));

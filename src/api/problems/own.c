@@ -47,7 +47,7 @@ static void diagnose_disk_space(const struct api_call *call)
                             .command = api_format(call, "df -h %s", daemon->data),
                         });
     } else {
-        api_add_ok_finding(call, "room", "the disk has enough free space for %s", daemon->data);
+        api_add_ok_finding(call, CATEGORY_ROOM, "the disk has enough free space for %s", daemon->data);
     }
 }
 
@@ -60,7 +60,7 @@ static void diagnose_unfinished_key_rotation(const struct api_call *call)
                         "rotate, then remove the old key from the key file on every node",
                         "this node accepts two cluster keys");
     } else {
-        api_add_ok_finding(call, "key", "this node accepts one cluster key");
+        api_add_ok_finding(call, CATEGORY_KEY, "this node accepts one cluster key");
     }
 }
 
@@ -75,7 +75,7 @@ static void diagnose_connection_reset_support(const struct api_call *call)
             continue;
         }
         if (call->daemon->no_reset == NULL) {
-            api_add_ok_finding(call, "connections",
+            api_add_ok_finding(call, CATEGORY_CONNECTIONS,
                                "this node can reset a VIP's connections in a planned move");
         } else {
             api_add_problem(call, PROBLEM_RESET_UNSUPPORTED,

@@ -66,9 +66,9 @@ void api_diagnose_packet_fence(const struct api_call *call)
                         "vipd retries every second; run nft list tables to see its tables", "%s",
                         call->daemon->fence_error);
     } else if (streq(call->daemon->fence, "nftables")) {
-        api_add_ok_finding(call, "fence", "the packet fence uses nftables (%s)", why);
+        api_add_ok_finding(call, CATEGORY_FENCE, "the packet fence uses nftables (%s)", why);
     } else if (streq(call->daemon->fence, "kernel") && why == NULL) {
-        api_add_ok_finding(call, "fence", "the packet fence is active");
+        api_add_ok_finding(call, CATEGORY_FENCE, "the packet fence is active");
     } else {
         api_add_problem(call, PROBLEM_PACKET_FENCE,
                         "if vipd hangs, its VIPs stay up until their address lifetime (valid_lft) expires; "

@@ -247,7 +247,7 @@ static void add_gateway_finding(const struct api_call *call, const struct addr *
     api_add_heartbeat_link_problem(call);
     if (api_get_own_trial_state(call, ADDR_TEXT(gateway)) != API_TRIAL_FAILED) {
         api_add_ok_finding(
-            call, "arbiter",
+            call, CATEGORY_ARBITER,
             "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
             "each other's ARP packets",
             ADDR_TEXT(gateway));
@@ -272,7 +272,7 @@ static void add_arbiter_program_finding(const struct api_call *call, const char 
     } else if (trial == API_TRIAL_FAILED && api_has_quorum(call->view)) {
         add_failed_trial_problem(call, "arbiter");
     } else if (trial == API_TRIAL_PASSED && api_has_quorum(call->view)) {
-        api_add_ok_finding(call, "arbiter", "the arbiter %s has passed its last trial", program);
+        api_add_ok_finding(call, CATEGORY_ARBITER, "the arbiter %s has passed its last trial", program);
     } else if (pair->state == API_ARBITER_FAILED && pair->age_ms < FAILURE_SHOWN_MS &&
                api_has_quorum(call->view)) {
         add_arbiter_problem(
@@ -281,7 +281,7 @@ static void add_arbiter_program_finding(const struct api_call *call, const char 
     } else if (trial == API_TRIAL_UNSUPPORTED) {
         add_untried_program_note(call, program);
     } else {
-        api_add_ok_finding(call, "arbiter", "the arbiter %s can be run here", program);
+        api_add_ok_finding(call, CATEGORY_ARBITER, "the arbiter %s can be run here", program);
     }
 }
 

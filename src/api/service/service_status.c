@@ -207,8 +207,8 @@ void api_add_service_findings(const struct api_call *call)
             diagnose_unanswered_connections(call, slot);
         }
     }
-    if (call->table->services_end > 0 && api_get_first_problem(call, "services") == NULL) {
-        api_add_ok_finding(call, "services",
+    if (call->table->services_end > 0 && api_get_first_problem(call, CATEGORY_SERVICES) == NULL) {
+        api_add_ok_finding(call, CATEGORY_SERVICES,
                            "services work on this node, and each has a backend that accepts connections");
     }
 }

@@ -328,7 +328,7 @@ static void find_role(const struct api_call *call, int slot, enum problem_cause 
         problem.effect = "if this persists, it is a split brain: each of these nodes may accept writes that the others do not get";
         api_add_finding(call, api_format(call, "check %s: %s have the role that only one node should have", name, nodes), &problem);
     } else if (nodes[0] != '\0') {
-        api_add_ok_finding(call, "checks", "check %s: only node %s has the role", name, nodes);
+        api_add_ok_finding(call, CATEGORY_CHECKS, "check %s: only node %s has the role", name, nodes);
     }
 }
 

@@ -56,7 +56,7 @@ static int find_node_of_problem(const struct api_call *call, const struct listed
 }
 
 /* Returns the first problem of the category that keeps a helpful node out of service, or NULL. */
-static struct listed_finding *find_cause_of_risk(const struct api_call *call, const char *category,
+static struct listed_finding *find_cause_of_risk(const struct api_call *call, enum finding_category category,
                                                  const struct risk *risk)
 {
     for (struct listed_finding *problem = api_get_first_problem(call, category); problem != NULL;
@@ -90,7 +90,7 @@ static struct listed_finding *find_drain_that_withholds_votes(const struct api_c
     if (__builtin_popcountll(call->table->voters) != 1 || __builtin_popcountll(candidates) < 3) {
         return NULL;
     }
-    for (struct listed_finding *drain = api_get_first_problem(call, "drain"); drain != NULL;
+    for (struct listed_finding *drain = api_get_first_problem(call, CATEGORY_DRAIN); drain != NULL;
          drain = drain->next) {
         int node = find_node_of_problem(call, drain);
 
@@ -104,18 +104,18 @@ static struct listed_finding *find_drain_that_withholds_votes(const struct api_c
 /* Makes the risk the effect of the problem that causes it. Returns false if there is no such problem. */
 static bool attach_to_cause(const struct api_call *call, const struct risk *risk, const char *effect)
 {
-    struct listed_finding *problem = find_cause_of_risk(call, "node", risk);
+    struct listed_finding *problem = find_cause_of_risk(call, CATEGORY_NODE, risk);
 
     /* A node that is drained, or has no interface, still votes. */
     if (problem == NULL && risk->keeps_quorum) {
-        problem = find_cause_of_risk(call, "links", risk);
+        problem = find_cause_of_risk(call, CATEGORY_LINKS, risk);
     }
     if (problem != NULL) {
         problem->details.effect = api_format(call, "until the node is back, %s", effect);
         return true;
     }
-    problem =
-        risk->keeps_quorum ? find_cause_of_risk(call, "drain", risk) : find_drain_that_withholds_votes(call);
+    problem = risk->keeps_quorum ? find_cause_of_risk(call, CATEGORY_DRAIN, risk)
+                                 : find_drain_that_withholds_votes(call);
     if (problem == NULL) {
         return false;
     }
