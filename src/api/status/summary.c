@@ -168,9 +168,12 @@ static enum remedy_rank rank_remedy(const struct api_call *call, const struct li
     return REMEDY_NONE;
 }
 
-static void advise_on_outage(const struct api_call *call, const struct listed_finding *problems,
-                             const struct vip *vip, struct summary *summary)
+/* Returns the problem whose command it advises, or NULL. */
+static const struct listed_finding *advise_on_outage(const struct api_call *call,
+                                                     const struct listed_finding *problems,
+                                                     const struct vip *vip, struct summary *summary)
 {
+    const struct listed_finding *best = NULL;
     enum remedy_rank best_rank = REMEDY_NONE;
 
     summary->advice = "Next, run:";
@@ -180,37 +183,41 @@ static void advise_on_outage(const struct api_call *call, const struct listed_fi
 
         if (rank > best_rank && problem->details.command != NULL) {
             best_rank = rank;
+            best = problem;
             summary->command = problem->details.command;
         }
     }
+    return best;
 }
 
 /* ---------------------------------------------------------------- With a quorum */
 
-/* Returns the first problem of a node that runs, but does not get the packets of others, or NULL. */
-static const struct listed_finding *find_network_fault(const struct listed_finding *problems)
+/* Returns the first problem that has taken neither a VIP nor a node down, but disturbs them, or NULL. */
+static const struct listed_finding *find_disturbance(const struct listed_finding *problems)
 {
     for (const struct listed_finding *problem = problems; problem != NULL; problem = problem->next) {
         enum problem_cause cause = problem->details.cause;
 
-        if (cause == PROBLEM_NODE_CANNOT_RECEIVE || cause == PROBLEM_PATH_BROKEN) {
+        if (cause == PROBLEM_NODE_CANNOT_RECEIVE || cause == PROBLEM_PATH_BROKEN ||
+            cause == PROBLEM_VIP_FLAPPING) {
             return problem;
         }
     }
     return NULL;
 }
 
-static void summarise_network_fault(const struct api_call *call, const struct listed_finding *problem,
-                                    struct summary *summary)
+static void summarise_disturbance(const struct api_call *call, const struct listed_finding *problem,
+                                  struct summary *summary)
 {
-    const char *clause = problem->message;
+    struct listed_finding brief = *problem;
 
     if (problem->details.cause == PROBLEM_NODE_CANNOT_RECEIVE) {
-        clause = api_format(call, "node %s receives no heartbeats", problem->details.node);
+        brief.message = api_format(call, "node %s receives no heartbeats", problem->details.node);
+        brief.details.command = NULL; /* Its advice names the repair. */
     }
-    append_clause(call, summary, clause);
+    append_clause(call, summary, brief.message);
     if (summary->advice == NULL) {
-        summary->advice = api_format(call, "Next: %s", problem->details.advice);
+        advise_as_problem(call, &brief, summary);
     }
 }
 
@@ -236,12 +243,16 @@ static struct summary summarise_with_quorum(const struct api_call *call,
     if (verdicts->down.n > 0) {
         append_clause(call, &summary,
                       api_format(call, "%s down", format_vips_with_verb(call, &verdicts->down)));
-        advise_on_outage(call, problems, verdicts->down.named[0], &summary);
+        const struct listed_finding *cause =
+            advise_on_outage(call, problems, verdicts->down.named[0], &summary);
+        if (cause != NULL && cause->details.cause == PROBLEM_NODE_DRAINED) {
+            append_clause(call, &summary, api_format(call, "node %s is drained", cause->details.node));
+        }
     }
     append_clause_about_nodes(call, &summary, down_nodes, "down");
-    const struct listed_finding *network_fault = find_network_fault(problems);
-    if (network_fault != NULL) {
-        summarise_network_fault(call, network_fault, &summary);
+    const struct listed_finding *disturbance = find_disturbance(problems);
+    if (disturbance != NULL) {
+        summarise_disturbance(call, disturbance, &summary);
     }
     if (verdicts->n_enabled > 0 && verdicts->served.n == verdicts->n_enabled) {
         append_clause(call, &summary, "every VIP is served");

@@ -16,7 +16,7 @@ static const struct summary_case CASES[] = {
     {"kill c", "node c is down; every VIP is served", "Next, run: journalctl -u vipd  # on c"},
     {"limit c web; stop c", "VIP web is down; node c is down", "Next, run: systemctl start vipd  # on c"},
     {"fill_disk b; limit c web; kill c", "VIP web is down; node c is down", "Next, run: journalctl -u vipd  # on c"},
-    {"limit bc web; drain b; kill c", "VIP web is down; node c is down", "Next, run: vipctl undrain b"},
+    {"limit bc web; drain b; kill c", "VIP web is down; node b is drained; node c is down", "Next, run: vipctl undrain b"},
     {"limit c web; drain a; kill c", "VIP web is down; node c is down", "Next, run: journalctl -u vipd  # on c"},
     {"fail_check abc; wait 20s", "VIP web is down", "Next, run: vipctl check show shop"},
     {"limit c web; probe ab silent; wait 2s", "VIP web is down", "Next, run: vipctl explain vip web"},
