@@ -79,7 +79,7 @@ groups:
         expr: |
           (count by (cluster) (up{job="vipd"} or last_over_time(vipd_up[1d])) unless on (cluster) vipd_up == 1)
           or (count by (cluster) (ALERTS{alertname="VipdClusterSilent", alertstate="firing"}) unless on (cluster) vipd_up offset 20s == 1)
-        for: 15s
+        for: 5s
         labels: {severity: page}
         annotations:
           summary: "No node of cluster {{ $labels.cluster }} reports: all VIPs may be down"
