@@ -160,7 +160,8 @@ def test_both_masters_over(say):
             say("away for " + ", ".join(f"{witness.of(vip).ping_outage_ms():.0f}" for vip in vips) + " ms")
             pair[b].process.wait(PATIENCE_S)
             pair[b].start()
-            wait_until(lambda: b.has(vips[0]), "keepalived takes what it does not hear of")
+            # vipd removes the address within a millisecond, so only its log shows that it was there.
+            wait_until(lambda: "intruder:" in b.log_text(), "keepalived takes what it does not hear of")
             pings = witness.of(vips[0]).pings
             since = len(pings)
             wait_until(lambda: len(pings) > since + 200, "the client has 200 answers more")
