@@ -188,6 +188,16 @@ static void read_trouble(const struct vipd_value *row, struct cluster_vip *vip)
     }
 }
 
+static uint64_t find_failing_members(const struct cluster *cluster, const char *check_name)
+{
+    FOR_FIRST(check, cluster->checks, cluster->n_checks) {
+        if (streq(check->name, check_name)) {
+            return check->failing_members;
+        }
+    }
+    return 0;
+}
+
 static void read_managed_vip(const struct cluster *cluster, const struct vipd_value *row,
                              struct cluster_vip *vip)
 {
@@ -203,6 +213,7 @@ static void read_managed_vip(const struct cluster *cluster, const struct vipd_va
     }
     FOR_VALUES(item, vipd_get(row, "require")) {
         vip->checks_digest += cluster_digest_text(vipd_text(item, ""));
+        vip->failing_members |= find_failing_members(cluster, vipd_text(item, ""));
     }
     vip->ports = must_copy(bytes);
     int owner = cluster_find_member(cluster, daemon_get_text(row, "owner"));
@@ -328,7 +339,20 @@ static enum proxy_check read_proxy_check(const struct cluster *cluster, const st
     return PROXY_CHECK_UNPASSED;
 }
 
-static bool inspect_proxy_check(struct cluster *cluster)
+static struct cluster_check read_check(const struct cluster *cluster, const struct vipd_value *row)
+{
+    struct cluster_check check = {0};
+
+    TEXT_COPY(check.name, daemon_get_text(row, "name"));
+    for (size_t i = 0; i < cluster->n_members; i++) {
+        if (!streq(daemon_get_text(vipd_get(row, "nodes"), cluster->members[i].name), "passes")) {
+            check.failing_members |= UINT64_C(1) << i;
+        }
+    }
+    return check;
+}
+
+static bool inspect_checks(struct cluster *cluster)
 {
     AUTO_REPLY struct vipd_reply *reply = read_from_leader("check.list", NULL);
 
@@ -336,7 +360,11 @@ static bool inspect_proxy_check(struct cluster *cluster)
         return false;
     }
     cluster->proxy_check = PROXY_CHECK_ABSENT;
+    cluster->n_checks = 0;
     FOR_VALUES(row, get_rows(reply)) {
+        if (cluster->n_checks < LENGTH(cluster->checks)) {
+            cluster->checks[cluster->n_checks++] = read_check(cluster, row);
+        }
         if (streq(daemon_get_text(row, "name"), PROXY_CHECK_NAME)) {
             cluster->proxy_check = read_proxy_check(cluster, row);
         }
@@ -347,8 +375,7 @@ static bool inspect_proxy_check(struct cluster *cluster)
 bool inspect_objects(struct cluster *cluster)
 {
     cluster_clear_objects(cluster);
-    return inspect_vips(cluster, read_from_leader) && inspect_balancers(cluster) &&
-           inspect_proxy_check(cluster);
+    return inspect_checks(cluster) && inspect_vips(cluster, read_from_leader) && inspect_balancers(cluster);
 }
 
 bool inspect_local_vips(struct cluster *cluster)

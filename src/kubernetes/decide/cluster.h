@@ -41,6 +41,7 @@ struct cluster_vip
     bool is_stateless;
     uint64_t nodes;            /* Bit i stands for member i. With no bit, all members are allowed. */
     uint64_t owner;            /* the bit of the member that holds it, or 0 */
+    uint64_t failing_members;  /* the members on which one of its required checks does not pass */
     uint64_t moved;            /* It changes with each move. */
     char *ports;               /* its open ports, separated by commas; NULL unless it is managed */
     uint64_t checks_digest;    /* the sum of cluster_digest_text() over its required checks */
@@ -75,6 +76,12 @@ enum proxy_check
     PROXY_CHECK_UNPASSED, /* It is required, and passes on no member. */
 };
 
+struct cluster_check
+{
+    char name[NAME_SIZE];
+    uint64_t failing_members; /* They fail it, or have no verdict yet. */
+};
+
 struct cluster
 {
     struct member members[NODES_MAX];
@@ -85,6 +92,8 @@ struct cluster
     struct balancer *balancers;
     size_t n_balancers;
     enum proxy_check proxy_check;
+    struct cluster_check checks[CHECKS_MAX];
+    size_t n_checks;
 };
 
 uint64_t cluster_digest_text(const char *text);

@@ -254,7 +254,9 @@ static uint64_t convert_to_attribute(const struct planner *planner, uint64_t mem
  */
 static void prefer_fit_members(struct planner *planner, struct vip_change *wanted, uint64_t allowed)
 {
-    uint64_t preferred = nodes_get_preferred_members(planner, allowed);
+    /* The daemon would accept a member that fails a check, as the last resort of a stateless VIP. */
+    uint64_t failing = wanted->vip != NULL ? wanted->vip->failing_members & ~wanted->vip->owner : 0;
+    uint64_t preferred = nodes_get_preferred_members(planner, allowed & ~failing);
     struct vip_change confined = *wanted;
 
     confined.nodes = convert_to_attribute(planner, preferred);

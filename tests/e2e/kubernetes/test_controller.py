@@ -178,6 +178,7 @@ def test_an_address_leaves_an_excluded_node_only_for_one_that_can_hold_it():
         with listen_for_check(bed.node):
             bed.serve("web")
             eventually(lambda: bed.node.has("10.77.16.1"), every=0.1)
+            eventually(lambda: bed.node.vipctl("check", "show", "own")["nodes"], {"a": "passes", "b": "fails", "c": "fails"}, every=0.1)
             bed.api.put("Node", "", "a", {"metadata": {"labels": EXCLUDED}})
             stays(lambda: bed.node.has("10.77.16.1"), True, until=after(6))
             with listen_for_check(bed.cluster["c"]):
