@@ -35,7 +35,7 @@ def test_the_last_host_of_a_pair_says_nothing_about_exclusive_vips():
         ])  # fmt: skip
         explanation = a.vipctl_raw("explain", "vip", "web").stdout
         assert "is held by a without a quorum" in explanation and "leader" not in explanation, explanation
-        refusal = a.vipctl_raw("vip", "add", "10.77.1.9/16", "--timeout", "1s")
+        refusal = a.vipctl_raw("vip", "add", "10.77.1.9/16")
         assert refusal.returncode == NO_QUORUM and "no quorum: b is unreachable" in refusal.stderr, refusal.stderr
         texts = [a.vipctl_raw("status").stdout, a.vipctl_raw("doctor").stdout, explanation, refusal.stderr]
         for text in texts:
