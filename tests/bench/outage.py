@@ -28,6 +28,8 @@ PRIORITIES = [150, 100, 50]  # With closer priorities, both backups of keepalive
 POWER_LOSSES = {"power, IPv6": 1, "power": 3, "leader too": 3, "stalling host": 1, "after a stall": 2}
 CALM_POWER_LOSSES = ["power, IPv6", "power", "leader too"]  # The benchmark causes no stall before these.
 CALM_FAILOVER_MAX_MS = 100  # vipd expects a longer failover of a stateless VIP only if it must wait for a lease.
+LOST_HEARTBEATS = ["firewall", "deaf"]  # The owner's kernel still answers the other nodes' probes.
+STAY_S = 1.5  # A VIP that has not moved after three leases stays where it is.
 DISTURBANCES_MAX = 3  # stalls of the machine, each of which disturbs all clusters of a pool
 
 PARTITION = """\
@@ -56,6 +58,10 @@ class System:
 
     def require_calm(self, _fault, _owner):
         """Raises Disturbed if the round would measure an earlier stall of the machine."""
+
+    def may_keep_vip(self, _fault):
+        """Returns whether the VIP may rightly stay on its owner."""
+        return False
 
     def partition(self, node):
         """The switch passes no frame between the node and the other nodes, not even ARP. The client still reaches all of them."""
@@ -141,6 +147,9 @@ class Vipd(System):
             return
         if self.cluster.leader().vipctl("status")["failover_ms"] > CALM_FAILOVER_MAX_MS:
             raise Disturbed(f"a stall of the machine makes a failover from {owner.name} wait for its lease")
+
+    def may_keep_vip(self, fault):
+        return self.is_stateless and fault in LOST_HEARTBEATS
 
     def move_away(self, owner):
         self.cluster.move(self.vip, self.cluster.any(but=[owner.name]))
@@ -268,6 +277,17 @@ def measure_handover_ms(pings, owner, since):
     return (first - last) / 1e6
 
 
+def watch_outage_ms(system, fault, witness, vip, owner, since):
+    """Waits for the fault's effect. If the VIP stays on its owner, the outage is the longest time between two replies."""
+    if system.may_keep_vip(fault):
+        time.sleep(STAY_S)
+        if not taken_over(witness, vip, owner, since) and alone(witness, vip, owner):
+            return witness.of(vip).ping_outage_ms(since)
+    clusters.wait_until(lambda: taken_over(witness, vip, owner, since), "another answers", every=0.05)
+    time.sleep(AFTER_S)
+    return measure_handover_ms(witness.of(vip).pings, owner, since)
+
+
 def one_round(system, fault):
     """(outage, held twice) in milliseconds."""
     owner = system.ready(fault)
@@ -278,9 +298,7 @@ def one_round(system, fault):
         clusters.wait_until(lambda: alone(witness, vip, owner), "the owner alone answers", every=0.05)
         since = time.monotonic_ns()
         system.strike(fault, owner)
-        clusters.wait_until(lambda: taken_over(witness, vip, owner, since), "another answers", every=0.05)
-        time.sleep(AFTER_S)
-        outage = measure_handover_ms(witness.of(vip).pings, owner, since)
+        outage = watch_outage_ms(system, fault, witness, vip, owner, since)
         twice = witness.double_ms()
     system.cluster.witnesses.remove(witness)
     system.heal()

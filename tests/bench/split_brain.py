@@ -28,8 +28,9 @@ def measure_fault(system, fault):
         time.sleep(max(0, FAULT_S - (time.monotonic_ns() - start_ns) / 1e9))  # This is the length of the fault.
         answering = observer.answering(vip)
         split_ms = observer.double_ms() - earlier_ms
-        # Without a failover, a result of zero would prove nothing.
-        assert set(answering) - {owner.name}, f"no other node has taken over within {FAULT_S} s"
+        # A result of zero would prove nothing if the VIP were down, or had not failed over although it must.
+        expected = set(answering) if system.may_keep_vip(fault) else set(answering) - {owner.name}
+        assert expected, f"no other node has taken over within {FAULT_S} s"
     system.cluster.witnesses.remove(observer)
     system.heal()
     return split_ms, len(answering) > 1
