@@ -443,7 +443,7 @@ def test_nothing_changes_while_the_api_server_misbehaves(lab, say):
         lab.delete("services", "web")
         lab.expose("new", loadBalancerIP="10.77.1.60")
         stays(lambda: read_moves(lab), moves, until=after(3))
-        api.set_fault(lambda _: time.sleep(3))
+        api.set_fault(lambda _: time.sleep(3))  # The API server delays each reply.
         lab.wait_answer(lab.wait_addresses("new")[0])
         eventually(lambda: set(lab.rows("vip")), {"default.new"})
         peak_mb = read_peak_mb(lab, lab.find_controller())
