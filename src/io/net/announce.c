@@ -73,6 +73,7 @@ struct vip_entry
     char dev[DEV_SIZE];
     struct addr addr;
     struct announce_burst burst;
+    uint64_t arrival;              /* Of two entries with the same `due_ms`, the one with the lower number goes first. */
     uint64_t due_ms;               /* loop time, or AT_ONCE, or SOON */
     uint64_t refresh_ms, doubt_ms; /* loop time of both, once the burst is over */
     uint64_t follow_up_ms;         /* loop time of the next follow-up, or UINT64_MAX */
@@ -101,6 +102,7 @@ struct announce
         uint64_t queried_ms; /* loop time */
         int forwards; /* its switch of IPv6; 0: not read yet */
     } device;
+    uint64_t n_arrivals;
     int heap_n;
     uint16_t heap[VIPS_MAX]; /* keys, by due_ms */
     struct /* This ring has the keys that wait for the budget, each at most once. A key stays in it when its VIP is stopped. */
@@ -157,7 +159,13 @@ static void remove_entry(struct announce *an, uint16_t key)
 
 static bool earlier(struct announce *an, int a, int b)
 {
-    return entry_of(an, an->heap[a])->due_ms < entry_of(an, an->heap[b])->due_ms;
+    const struct vip_entry *first = entry_of(an, an->heap[a]);
+    const struct vip_entry *second = entry_of(an, an->heap[b]);
+
+    if (first->due_ms != second->due_ms) {
+        return first->due_ms < second->due_ms;
+    }
+    return first->arrival < second->arrival;
 }
 
 static void place(struct announce *an, int position, uint16_t key)
@@ -637,6 +645,16 @@ void announce_close(struct announce *an)
     handles_close(an);
 }
 
+/* A VIP that still waits for its first announcement keeps its place, so that new bursts cannot starve it. */
+static uint64_t get_arrival(struct announce *an, uint16_t key)
+{
+    if (is_announced(an, key) && entry_of(an, key)->queued && entry_of(an, key)->due_ms == AT_ONCE) {
+        return entry_of(an, key)->arrival;
+    }
+    an->n_arrivals++;
+    return an->n_arrivals;
+}
+
 int announce_start(struct announce *an, uint16_t key, const char *dev, const struct addr *addr,
                    const struct announce_burst *burst)
 {
@@ -644,8 +662,10 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
         burst->count == 0 || burst->interval_ms == 0) {
         return -EINVAL;
     }
+    uint64_t arrival = get_arrival(an, key);
     announce_stop(an, key);
-    struct vip_entry *vip = add_entry(an, &(struct vip_entry){.key = key, .addr = *addr, .burst = *burst, .follow_up_ms = UINT64_MAX});
+    struct vip_entry *vip =
+        add_entry(an, &(struct vip_entry){.key = key, .addr = *addr, .burst = *burst, .arrival = arrival, .follow_up_ms = UINT64_MAX});
     vip->left = burst_count(vip);
     vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->handles.loop) + FIRST_DOUBT_MS : UINT64_MAX;
     TEXT_COPY(vip->dev, dev);
