@@ -230,6 +230,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
     }
     overview_lacking(core, now, actions);
     absent_owners_step(core, now);
+    moves_collect_link_holdings(core, now);
     if (make_next_decision(core, now, actions)) {
         return;
     }

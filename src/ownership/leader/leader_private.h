@@ -77,6 +77,8 @@ bool maintenance_refuses(struct core *core, const struct maintenance_command *be
 /* ---------------------------------------------------------------- moves.c */
 
 /* Whether something was proposed */
+/* Notes which nodes serve stateless VIPs by the link's decision. Every plan reads that, also the one of a fence. */
+void moves_collect_link_holdings(struct core *core, time_ns now);
 bool moves_step(struct core *core, time_ns now, struct actions *actions);
 bool moves_purge(struct core *core, struct actions *actions); /* deleted VIPs that nobody has any more */
 /* Evening out can wait until nothing has changed for a while; without that, a row of changes, or a node that comes and goes,

@@ -69,13 +69,12 @@ static void add_holding_owners(const struct core *core, time_ns now, struct link
     }
 }
 
-/* Notes which nodes serve stateless VIPs by the link's decision. Returns whether that has changed. */
-static bool collect_link_holdings(struct core *core, time_ns now)
+void moves_collect_link_holdings(struct core *core, time_ns now)
 {
     uint64_t nodes = link_reports_find_link_holders(core, now);
 
     if (nodes == 0 && core->lead.link_holdings.nodes == 0) {
-        return false;
+        return;
     }
     struct link_holdings holdings = {.nodes = nodes};
     FOR_BITS(node, nodes) {
@@ -84,9 +83,10 @@ static bool collect_link_holdings(struct core *core, time_ns now)
         }
     }
     add_holding_owners(core, now, &holdings);
-    bool has_changed = memcmp(&holdings, &core->lead.link_holdings, sizeof holdings) != 0;
-    core->lead.link_holdings = holdings;
-    return has_changed;
+    if (memcmp(&holdings, &core->lead.link_holdings, sizeof holdings) != 0) {
+        core->lead.link_holdings = holdings;
+        core->due.plan = true;
+    }
 }
 
 /* Whether there is reason to plan anew. */
@@ -105,9 +105,6 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
     }
     core->lead.rebalances = input->rebalance;
     if (doubt_collect_from_nodes(core, now)) {
-        core->due.plan = true;
-    }
-    if (collect_link_holdings(core, now)) {
         core->due.plan = true;
     }
     homes_step(core, now);
