@@ -160,17 +160,20 @@ static int find_overdue_vip(const struct core *core, enum round_purpose purpose,
     return found;
 }
 
-/* Starts the round for a watched or held VIP. Returns whether one was due. */
+/* Starts the round for a watched or held VIP, if one is due. Returns false if it must wait for the budget. */
 static bool start_routine_round(struct core *core, enum round_purpose purpose, time_ns now,
                                 struct actions *actions)
 {
+    time_ns *next_at = purpose == ROUND_OWN ? &core->holder_watch.own_at : &core->holder_watch.watch_at;
+    int vip = now >= *next_at ? find_overdue_vip(core, purpose, now) : SLOT_NONE;
+
+    if (vip == SLOT_NONE) {
+        return true;
+    }
     if (!link_probes_has_room(core, purpose, now)) {
         return false;
     }
-    int vip = find_overdue_vip(core, purpose, now);
-    if (vip == SLOT_NONE) {
-        return false;
-    }
+    *next_at = now + (purpose == ROUND_OWN ? OWN_SPACING_NS : WATCH_SPACING_NS);
     struct link_watch *watch = link_get_watch(core, (unsigned)vip);
     struct probe_round round = {.purpose = purpose, .samples = {(uint16_t)vip}, .n_samples = 1};
     if (purpose == ROUND_WATCH && watch->n_misses == 0) {
@@ -188,11 +191,10 @@ void holder_watch_start_rounds(struct core *core, time_ns now, struct actions *a
         return;
     }
     start_urgent_rounds(core, now, actions);
-    if (now >= core->holder_watch.watch_at && start_routine_round(core, ROUND_WATCH, now, actions)) {
-        core->holder_watch.watch_at = now + WATCH_SPACING_NS;
-    }
-    if (now >= core->holder_watch.own_at && start_routine_round(core, ROUND_OWN, now, actions)) {
-        core->holder_watch.own_at = now + OWN_SPACING_NS;
+    /* The purpose that has waited longer goes first, so that the other one cannot use the budget up. */
+    bool is_watch_first = core->holder_watch.watch_at <= core->holder_watch.own_at;
+    if (start_routine_round(core, is_watch_first ? ROUND_WATCH : ROUND_OWN, now, actions)) {
+        (void)start_routine_round(core, is_watch_first ? ROUND_OWN : ROUND_WATCH, now, actions);
     }
 }
 
