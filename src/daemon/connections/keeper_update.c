@@ -34,13 +34,13 @@ uint64_t keeper_measure_duration_ms(uint64_t *since_ms, bool is_true, uint64_t n
 static void update_lost_nodes(struct keeper *keeper, uint64_t now_ms)
 {
     const struct context *context = keeper->context;
-    /* While this node has no lease, the table may be out of date, and the others probably have none. */
-    bool has_lease = core_is_leased(context->core, daemon_now());
+    /* Without a quorum, the table does not show who has failed, however long this node's own lease lasts. */
+    bool has_quorum = core_has_quorum(context->core, daemon_now());
     uint64_t lost_nodes = 0;
 
     for (int node = 0; node < NODES_MAX; node++) {
         const struct node *member = &context->table->nodes[node];
-        bool is_absent = !has_lease || !member->used || member->status != NODE_ADMITTED;
+        bool is_absent = !has_quorum || !member->used || member->status != NODE_ADMITTED;
         if (!is_absent && keeper->absent_since_ms[node] != 0) {
             keeper->returned_ms[node] = now_ms;
         }
