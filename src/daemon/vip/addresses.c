@@ -8,6 +8,7 @@
 #include "daemon/vip/interim.h"
 #include "io/net/announce.h"
 #include "table/arbiter.h"
+#include "table/pair.h"
 #include "table/vmac.h"
 
 #define BATCH_MAX NETLINK_RENEW_MAX
@@ -32,6 +33,8 @@
  * more VIPs than PACED_VIPS_MAX, the first announcements alone exceed that limit. */
 #define TAKEOVER_FRAMES_PER_S 5
 #define TAKEOVER_PACING_MS 10000
+/* The gateway must answer for the length of its promise, and the first announcements may cost it a round. */
+#define PENDING_TAKEOVER_PACING_MS 2500
 #define PACED_VIPS_MAX 4
 
 struct addresses
@@ -184,6 +187,17 @@ static bool should_pace_after_takeover(const struct context *context)
     return arbiter_is_auto(&table->settings) || streq(table->settings.arbiter, PAIR_GATEWAY_ARBITER);
 }
 
+/* Returns how long the repeats of the VIP's announcement must leave room for the probes of the gateway, or 0.
+ */
+static uint32_t get_pacing_ms(const struct context *context, uint16_t slot)
+{
+    if (pair_get_arbiter_kind(&context->table->pair) == ARBITER_GATEWAY &&
+        core_holds_by_link(context->core, slot)) {
+        return PENDING_TAKEOVER_PACING_MS;
+    }
+    return should_pace_after_takeover(context) ? TAKEOVER_PACING_MS : 0;
+}
+
 void addresses_announce(struct addresses *addresses, uint16_t slot)
 {
     const struct context *context = addresses->context;
@@ -201,9 +215,9 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
                                    .interval_ms = settings->announce_interval_ms,
                                    .refresh_ms = settings->announce_refresh_ms,
                                    .per_s = settings->announce_rate};
-    if (burst.per_s == 0 && should_pace_after_takeover(context)) {
-        burst.per_s = TAKEOVER_FRAMES_PER_S;
-        burst.soft_ms = TAKEOVER_PACING_MS;
+    if (burst.per_s == 0) {
+        burst.soft_ms = get_pacing_ms(context, slot);
+        burst.per_s = burst.soft_ms != 0 ? TAKEOVER_FRAMES_PER_S : 0;
     }
     int err = announce_start(addresses->announce, slot, item.dev, &vip->address.addr, &burst);
     if (err < 0) {

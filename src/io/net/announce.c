@@ -582,7 +582,7 @@ static void arm(struct announce *an, uint64_t least_ms)
         return;
     }
     if (is_limited(an)) {
-        due = MAX(due, an->free_us / 1000);
+        due = MAX(due, MIN(an->free_us / 1000, an->limit_until_ms));
     }
     (void)uv_timer_start(&an->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
 }

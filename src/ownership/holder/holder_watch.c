@@ -7,6 +7,7 @@
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/holder/link_stages.h"
+#include "table/pair.h"
 
 #define WATCH_SPACING_NS (250 * MS) /* between two rounds for watched VIPs */
 #define OWN_SPACING_NS (200 * MS)   /* between two probes of held VIPs */
@@ -185,12 +186,21 @@ static bool start_routine_round(struct core *core, enum round_purpose purpose, t
     return true;
 }
 
+/* Returns whether this node of a pair probes its gateway, and the other node shows no sign of life there. */
+static bool awaits_takeover_by_gateway(const struct core *core, time_ns now)
+{
+    return core->pair.solicited_at != 0 && now > core->pair.peer_replied_to + 2 * (PAIR_PROBE_ROUND_MS * MS);
+}
+
 void holder_watch_start_rounds(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->link.n_active == 0) {
         return;
     }
     start_urgent_rounds(core, now, actions);
+    if (awaits_takeover_by_gateway(core, now) && core->link.n_granted > 0) {
+        return; /* A switch that limits ARP must pass the probes on which the takeover depends. */
+    }
     /* The purpose that has waited longer goes first, so that the other one cannot use the budget up. */
     bool is_watch_first = core->holder_watch.watch_at <= core->holder_watch.own_at;
     if (start_routine_round(core, is_watch_first ? ROUND_WATCH : ROUND_OWN, now, actions)) {

@@ -6,6 +6,7 @@ import pytest
 
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from pairs import Pair
 
 MANY_VIPS = pytest.param(50, 200, marks=pytest.mark.release)
 
@@ -84,3 +85,18 @@ def test_a_drain_with_an_announcement_rate_stays_within_the_limit(n_nodes):
         a.vipctl("drain", "a", "--wait")
         wait_until(lambda: are_all_reached_on("b"), "all VIPs are reached on b", every=0.5)
         assert count_dropped_frames(cluster) == 0
+
+
+@pytest.mark.release
+def test_stateless_vips_leave_room_for_the_takeover_by_the_gateway():
+    """Node b announces the stateless VIPs long before it may take the exclusive one."""
+    with Pair("gateway", profile=None) as pair:
+        a, b = pair.form()
+        exclusive, stateless = pair.vip4(0), [f"10.77.2.{1 + number}" for number in range(30)]
+        pair.add_vip(exclusive)
+        a.vipctl("vip", "add", *(f"{vip}/16" for vip in stateless), "--stateless", "yes", "--wait")
+        a.vipctl("vip", "move", exclusive, *stateless, "--to", "a", "--wait")
+        wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), "b has found all VIPs", every=0.5)
+        limit_arp(pair, 15)
+        pair.power_off(a)
+        wait_until(lambda: b.has(exclusive), "b has the exclusive VIP")
