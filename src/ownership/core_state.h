@@ -80,6 +80,7 @@ struct conflict_watch
 {
     struct conflict found;
     bool is_free;         /* The address need not be probed before it is added. */
+    uint8_t n_doubted;    /* the unanswered probes since `seen_at` that a switch may have dropped (rival.c) */
     time_ns seen_at;      /* when the other host last claimed the address */
     time_ns repeats_since; /* when that host began to claim it more often than it can be defended */
     time_ns defend_at;    /* The address is not announced in its defence before this time. */
@@ -512,6 +513,8 @@ struct core
         uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
         time_ns ends_at;      /* of the wait; 0 until the network is up */
         time_ns lapses_at;    /* when the confirmation ends if this node has no lease */
+        int claimant;         /* the last member that has claimed a VIP before it had responded (rival.c) */
+        time_ns claimed_at;   /* when it did so, or 0 */
         time_ns backlog_until; /* Until then, datagrams may be from before a pause, and confirm nothing. */
         time_ns serving_since;       /* since when the branch has served, or last had a rival; or 0 */
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
@@ -579,7 +582,8 @@ struct core
         uint64_t missing;              /* those that are being probed, or have failed */
         uint64_t covered_owners;       /* as in struct stateless_report */
         uint64_t answering_owners;     /* likewise */
-        bool is_covered;               /* Every stateless VIP of this node has a successor that is ready. */
+        uint64_t replaceable_owners;   /* the owners whose stateless VIPs all have a successor that is ready */
+        bool is_covered;               /* This node is such an owner. */
         time_ns survey_at;             /* when the coverage is next updated */
         struct early_watch of[NODES_MAX];
     } early;

@@ -226,6 +226,9 @@ void address_conflict_handle_probe_end(struct core *core, const struct event *ev
         link_probes_schedule(core, vip, event->now + PROBE_RETRY_NS);
         return;
     }
+    if (rival_repeat_doubtful_probe(core, vip, event->now)) {
+        return;
+    }
     if (may_host_be_pausing(core, vip, event->now)) {
         link_probes_schedule(core, vip, event->now + PROBE_REPEAT_NS);
         return;

@@ -79,6 +79,7 @@ void link_watcher_handle_frame(struct core *core, const struct event *event, str
     };
     enum frame_meaning meaning = find_meaning(core, &frame);
 
+    rival_note_frame(core, &frame);
     link_claims_handle_frame(core, &frame, actions);
     switch (meaning) {
     case MEANS_NOTHING:

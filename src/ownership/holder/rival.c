@@ -16,6 +16,10 @@
 #define RIVAL_JITTER_MS 1000
 /* A returning node takes a VIP within this time of its probe, or probes it again. */
 #define UNANSWERED_VALID_NS (2000 * MS)
+/* A switch that limits ARP has room again after this time. */
+#define DOUBT_REPEAT_NS (500 * MS)
+#define DOUBT_SPREAD_MS 500
+#define DOUBTS_MAX 3
 
 uint32_t rival_get_probe_ms(const struct timing *timing)
 {
@@ -78,6 +82,44 @@ static bool is_probing_for_rival(const struct core *core, unsigned vip)
     return link_probes_get_record(core, vip)->round.purpose == ROUND_RIVAL;
 }
 
+static bool is_claim_of_absent_member(const struct core *core, const struct link_frame *frame)
+{
+    return frame->kind == FRAME_CLAIM && frame->sender == SENDER_MEMBER && roll_call_must_probe(core) &&
+           !roll_call_is_accounted_for(core, frame->member) && frame->member != core->slot;
+}
+
+void rival_note_frame(struct core *core, const struct link_frame *frame)
+{
+    if (is_claim_of_absent_member(core, frame)) {
+        core->roll_call.claimant = frame->member;
+        core->roll_call.claimed_at = frame->now;
+    }
+}
+
+static bool is_absent_member_on_link(const struct core *core, time_ns now)
+{
+    if (core->roll_call.claimed_at == 0 || now >= core->roll_call.claimed_at + PROBE_REPEAT_NS) {
+        return false;
+    }
+    return roll_call_must_probe(core) && !roll_call_is_accounted_for(core, core->roll_call.claimant);
+}
+
+/* A member that answers for other VIPs may have this one too, and the probes of those VIPs may have used up
+ * the switch's limit. So a single round is no evidence, and the rounds of many VIPs are spread out. */
+bool rival_repeat_doubtful_probe(struct core *core, unsigned vip, time_ns now)
+{
+    struct conflict_watch *watch = conflict_watch_get(core, vip);
+
+    if (!is_absent_member_on_link(core, now) || bit_get(core->link.governed, vip) ||
+        watch->n_doubted >= DOUBTS_MAX) {
+        return false;
+    }
+    watch->n_doubted++;
+    uint64_t spread_ms = (core->run + (vip + 1) * (now / MS)) % DOUBT_SPREAD_MS;
+    link_probes_schedule(core, vip, now + DOUBT_REPEAT_NS + spread_ms * MS);
+    return true;
+}
+
 bool rival_judges_frame(const struct core *core, const struct link_frame *frame)
 {
     unsigned vip = frame->vip;
@@ -89,8 +131,12 @@ bool rival_judges_frame(const struct core *core, const struct link_frame *frame)
     if (core->agent.tenures[vip].conflict.found.is_rival || is_probing_for_rival(core, vip)) {
         return true;
     }
-    return frame->kind == FRAME_PROBE && !bit_get(core->agent.present, vip) &&
-           rival_is_vip_being_taken(core, vip);
+    /* This node's probe has missed that member, which has had the VIP first. */
+    if (bit_get(core->agent.present, vip)) {
+        return is_claim_of_absent_member(core, frame) && core_is_leased(core, frame->now) &&
+               !core_holds_by_link(core, (int)vip) && !core->roll_call.has_taken_over;
+    }
+    return frame->kind == FRAME_PROBE && rival_is_vip_being_taken(core, vip);
 }
 
 void rival_record_claim(struct core *core, const struct link_frame *frame, struct actions *actions)
@@ -106,6 +152,7 @@ void rival_record_claim(struct core *core, const struct link_frame *frame, struc
         return;
     }
     watch->seen_at = frame->now;
+    watch->n_doubted = 0;
     if (core_probing(core, (int)vip) || watch->found.kind == CONFLICT_NONE) {
         link_probes_schedule(core, vip, frame->now + PROBE_REPEAT_NS + core->run % RIVAL_JITTER_MS * MS);
     }
@@ -140,6 +187,7 @@ void rival_expect_release(struct core *core, time_ns now)
             continue;
         }
         watch->seen_at = 0;
+        watch->n_doubted = DOUBTS_MAX;
         if (!core_probing(core, (int)vip)) {
             link_probes_schedule(core, vip,
                                  MIN(link_probes_get_record(core, vip)->probe_at, now + RIVAL_LEAVES_NS));

@@ -33,6 +33,13 @@ bool rival_judges_frame(const struct core *core, const struct link_frame *frame)
 /* Applies rule N8 to such a frame. */
 void rival_record_claim(struct core *core, const struct link_frame *frame, struct actions *actions);
 
+/* Notes a frame of any meaning, which may show that an absent member is on the link. */
+void rival_note_frame(struct core *core, const struct link_frame *frame);
+
+/* Handles a probe that has got no reply. Returns whether a switch may have dropped it, and schedules the next
+ * one in that case. */
+bool rival_repeat_doubtful_probe(struct core *core, unsigned vip, time_ns now);
+
 /* Returns whether a conflict with a rival outlasts a probe that has got no reply. */
 bool rival_may_be_pausing(const struct conflict_watch *watch, time_ns now);
 

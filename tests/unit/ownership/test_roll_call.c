@@ -438,10 +438,66 @@ static void test_a_probe_during_the_hook_leaves_the_vip_to_the_rival(void **stat
     assert_false(site->is_added);
 }
 
+static void hear_claim_of_c(struct site *site, int vip)
+{
+    struct event event = {.type = EV_FOREIGN, .foreign.addr = site->bed->table->vips[vip].address.addr};
+
+    memcpy(event.foreign.mac, site->bed->table->nodes[NODE_C].links[0].mac, MAC_SIZE);
+    step(site, event);
+}
+
+static void test_a_lost_probe_is_repeated_if_an_absent_member_has_another_vip(void **state)
+{
+    struct site *site = open_site(3, state);
+    int other_vip = bed_vip(site->bed, VIP + 1);
+
+    start(site, false);
+    hear_claim_of_c(site, other_vip);
+    run_for(site, 400);
+    assert_int_equal(site->n_probes, 1);
+    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    run_for(site, 1000);
+    assert_true(has_rival(site));
+    assert_false(site->is_added);
+}
+
+/* Such a member may only be serving stateless VIPs without a quorum. */
+static void test_an_absent_member_with_another_vip_delays_this_one_only_briefly(void **state)
+{
+    struct site *site = open_site(3, state);
+    int other_vip = bed_vip(site->bed, VIP + 1);
+
+    start(site, false);
+    for (int i = 0; i < 32; i++) {
+        hear_claim_of_c(site, other_vip);
+        run_for(site, 100);
+    }
+    assert_true(site->is_added);
+}
+
+static void test_a_returning_node_gives_way_to_a_rival_that_its_probe_has_missed(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    start(site, false);
+    run_for(site, 100);
+    bed_kernel(site->bed, VIP, true);
+    hear_claim_of_c(site, VIP);
+    run_for(site, 100);
+    assert_true(has_rival(site));
+    assert_true(site->n_removals > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_confirmed_member_spares_the_probe, close_site),
+        cmocka_unit_test_teardown(test_a_lost_probe_is_repeated_if_an_absent_member_has_another_vip,
+                                  close_site),
+        cmocka_unit_test_teardown(test_an_absent_member_with_another_vip_delays_this_one_only_briefly,
+                                  close_site),
+        cmocka_unit_test_teardown(test_a_returning_node_gives_way_to_a_rival_that_its_probe_has_missed,
+                                  close_site),
         cmocka_unit_test_teardown(test_all_members_spare_the_probe_unless_one_was_removed, close_site),
         cmocka_unit_test_teardown(test_a_rival_must_be_silent_for_two_probes, close_site),
         cmocka_unit_test_teardown(test_a_rival_that_joins_the_branch_frees_the_vip_at_once, close_site),
