@@ -206,6 +206,13 @@ static bool goes_first(const struct core *core, unsigned vip, int member, time_n
            link_goes_before(core->table, link_get_ranking_vip(core, vip), core->slot, member);
 }
 
+/* Returns whether the member is known to be less fit. It then gives way to the very probe that it answers. */
+static bool yields_to_probe(const struct core *core, unsigned vip, int member, time_ns now)
+{
+    return link_reports_is_believed(core, member, now) &&
+           link_reports_get_fitness(core, core->slot, vip) < link_reports_get_fitness(core, member, vip);
+}
+
 /* Gives the other host time to yield, and then probes whether it has. The VIP is announced only afterwards,
  * so that a holder that must yield after all has not drawn the clients to itself. */
 static void await_yield(struct core *core, unsigned vip, time_ns now)
@@ -216,6 +223,14 @@ static void await_yield(struct core *core, unsigned vip, time_ns now)
     watch->needs_check = true;
     watch->due = now + YIELD_NS;
     schedule_group_announcements(core, vip, now + YIELD_NS + CHECK_NS);
+}
+
+/* If the budget has no room for this frame, the announcement that the caller has scheduled must do. */
+static void answer_claim(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    if (link_probes_charge_defence(core, now)) {
+        core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
+    }
 }
 
 /* A better node whose kernel has only replied to a probe does not know of this holder, and would leave this
@@ -246,16 +261,16 @@ static bool defend_vip(struct core *core, const struct link_frame *frame, bool i
         return is_in_contact && is_first;
     }
     if (watch->defended_at != 0 && now < watch->defended_at + CONFLICT_NS) {
-        return is_first && now < watch->defended_at + YIELD_NS;
+        return is_first && (now < watch->defended_at + YIELD_NS || yields_to_probe(core, vip, member, now));
     }
     if (!is_first && (!is_answer || member == SLOT_NONE)) {
         return false;
     }
     await_yield(core, vip, now);
     if (member != SLOT_NONE && is_first) {
-        core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
+        answer_claim(core, vip, now, actions);
         second_holders_record_claim(core, member, now);
-    } else if (member != SLOT_NONE) {
+    } else if (member != SLOT_NONE && link_probes_charge_defence(core, now)) {
         challenge_sender(frame, actions);
     }
     return true;
@@ -274,7 +289,7 @@ static void reclaim_vip(struct core *core, unsigned vip, int member, time_ns now
         schedule_group_announcements(core, vip, now + RECLAIM_NS);
     }
     watch->n_reclaims++;
-    core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
+    answer_claim(core, vip, now, actions);
     if (core->table->nodes[member].status != NODE_ADMITTED) {
         second_holders_record_claim(core, member, now);
     }

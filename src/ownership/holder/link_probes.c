@@ -80,13 +80,38 @@ bool link_probes_has_free_round(const struct core *core)
     return core->probes.n_rounds < ROUNDS_MAX;
 }
 
+static bool has_room_for_frames(const struct core *core, unsigned n_frames, time_ns now)
+{
+    return core->probes.full_at <= now + (BURST_FRAMES - n_frames) * get_frame_ns(core);
+}
+
 bool link_probes_has_room(const struct core *core, enum round_purpose purpose, time_ns now)
 {
     bool is_routine = purpose == ROUND_WATCH || purpose == ROUND_OWN;
     unsigned n_frames = count_frames(purpose) + (is_routine ? RESERVED_FRAMES : 0);
 
-    return link_probes_has_free_round(core) &&
-           core->probes.full_at <= now + (BURST_FRAMES - n_frames) * get_frame_ns(core);
+    return link_probes_has_free_round(core) && has_room_for_frames(core, n_frames, now);
+}
+
+/* Without `announce.rate`, frames beyond the budget leave no debt, because they may have been dropped. */
+static void charge_frames(struct core *core, unsigned n_frames, time_ns now)
+{
+    core->probes.full_at = MAX(core->probes.full_at, now) + n_frames * get_frame_ns(core);
+    if (core->table->settings.announce_rate == 0) {
+        core->probes.full_at = MIN(core->probes.full_at, now + BURST_FRAMES * get_frame_ns(core));
+    }
+}
+
+bool link_probes_charge_defence(struct core *core, time_ns now)
+{
+    if (core->table->settings.announce_rate == 0) {
+        return true;
+    }
+    if (!has_room_for_frames(core, 1, now)) {
+        return false;
+    }
+    charge_frames(core, 1, now);
+    return true;
 }
 
 static void remove_round(struct core *core, unsigned index)
@@ -137,11 +162,10 @@ void link_probes_start(struct core *core, const struct probe_round *round, time_
                        struct actions *actions)
 {
     struct probe_round *started = replace_round(core, round, now);
-    time_ns full_at = MAX(core->probes.full_at, now) + count_frames(round->purpose) * get_frame_ns(core);
 
     core->probes.rounds[core->probes.n_rounds] = round->samples[0];
     core->probes.n_rounds++;
-    core->probes.full_at = MIN(full_at, now + BURST_FRAMES * get_frame_ns(core));
+    charge_frames(core, count_frames(round->purpose), now);
     send_frame(core, started, now, actions);
 }
 

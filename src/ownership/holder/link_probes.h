@@ -50,6 +50,9 @@ void link_probes_record_claim(struct core *core, unsigned vip, time_ns now);
 /* Returns whether a round of that purpose may start now. */
 bool link_probes_has_room(const struct core *core, enum round_purpose purpose, time_ns now);
 
+/* Counts a frame that answers a claim at once. Returns false if `announce.rate` leaves no room for it. */
+bool link_probes_charge_defence(struct core *core, time_ns now);
+
 /* Returns whether a round may start that need not keep to the budget. */
 bool link_probes_has_free_round(const struct core *core);
 
