@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/holder/early_failover.h"
 #include "ownership/holder/link_decision.h"
 #include "ownership/holder/link_watcher.h"
 #include "ownership/holder/release.h"
@@ -248,6 +249,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_ANSWER:
         lease_answer(core, event->answer, event->now);
+        early_failover_record_answer(core, event->answer);
         roll_call_record_answer(core, event->answer);
         resignation_record_answer(core, event->answer);
         return;

@@ -228,6 +228,7 @@ struct answer
     uint32_t silence_ms; /* Since format 7: how late one of the receiver's last heartbeats came, or 0 (delay.c). */
     bool is_returning;   /* Since format 8: as in struct heartbeat. */
     uint64_t resigned_number; /* Since format 8: the pair's terms under which the voter has resigned (P6), or 0. */
+    bool is_covered; /* Since format 9: each stateless VIP of the receiver has a successor that could take over early. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

@@ -30,7 +30,7 @@
  *   name the servers that have stopped listening.
  * - The setting `input-filter` (ports.md).
  * - A heartbeat says which stateless VIPs (stateless.md) the node holds and cannot serve, and from which
- *   owners it could take over early.
+ *   owners it could take over early. An answer says whether the receiver's VIPs all have such a successor.
  * - The datagrams of flows have a flag for a flow that began in a drain (services.md).
  * - A node's report says whether it lacks the eBPF packet fence.
  * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).

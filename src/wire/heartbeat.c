@@ -188,7 +188,8 @@ static FIELDS(ANSWER_HEAD,
     UINT_UPTO(answer, epoch, EPOCH_MAX, .since = 7),
     UINT(answer, silence_ms, .since = 7),
     BOOL(answer, is_returning, .since = 8),
-    UINT(answer, resigned_number, .since = 8));
+    UINT(answer, resigned_number, .since = 8),
+    BOOL(answer, is_covered, .since = 9));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

@@ -103,6 +103,11 @@ add_test(NAME sim_clients COMMAND sim --failing-servers --auto --answers --seeds
 add_test(NAME sim_clients_fast_pair COMMAND sim --failing-servers --fast-failover --pair --seeds 1..10)
 add_test(NAME sim_clients_unheard_owner COMMAND sim --fast-failover --blows cable,kill,hang --seeds 1..3)
 add_test(NAME sim_clients_arp_limit COMMAND sim --arp-limit --auto --pair --blows power,idle-cable,room --seeds 3..4)
+add_test(NAME sim_clients_owner_without_vote COMMAND sim --fast-failover --failing-servers --seeds 7027)
+add_test(NAME sim_clients_leader_again COMMAND sim --fast-failover --failing-servers --seeds 7059)
+add_test(NAME sim_clients_first_announcements COMMAND sim --arp-limit --failing-servers --auto --seeds 7351)
+add_test(NAME sim_clients_several_dead_owners COMMAND sim --arp-limit --failing-servers --auto --seeds 7362)
+add_test(NAME sim_clients_deaf_owner COMMAND sim --arp-limit --failing-servers --auto --pair --seeds 7185)
 add_test(NAME sim_clients_many_vips COMMAND sim --many-vips --auto --pair --blows room --seeds 1)
 # VIPs change their kind while hosts are cut off.
 add_test(NAME sim_kinds COMMAND sim --kinds --faults 30 --seeds 1..80)

@@ -124,17 +124,20 @@ static bool is_able_to_replace(const struct core *core, int owner)
            !in_set(core->hearing[owner].last.unreachable, core->slot);
 }
 
-static bool does_node_cover_this_one(const struct core *core, int node, time_ns now)
+static bool does_node_cover_owner(const struct core *core, int node, int owner, time_ns now)
 {
+    if (node == core->slot) {
+        return in_set(core->early.covered_owners, owner);
+    }
     return node != SLOT_NONE && !core_silent(core, node, now) &&
-           in_set(core->hearing[node].last.stateless.covered_owners, core->slot);
+           in_set(core->hearing[node].last.stateless.covered_owners, owner);
 }
 
 /* Finds the VIPs that this node would take. Those of an owner that is being probed stay as they are. */
 static void survey_successors(struct core *core, time_ns now)
 {
     struct succession_survey survey;
-    bool is_covered = in_set(core->early.owners, core->slot);
+    uint64_t replaceable = core->early.owners;
 
     record_found_vips(core);
     succession_survey_nodes(core, now, &survey);
@@ -149,11 +152,23 @@ static void survey_successors(struct core *core, time_ns now)
             successor = succession_choose_node(core, &survey, slot);
         }
         bit_put(core->early.inherited, slot, successor == core->slot);
-        if (owner == core->slot && !does_node_cover_this_one(core, successor, now)) {
-            is_covered = false;
+        if (in_set(replaceable, owner) && !does_node_cover_owner(core, successor, owner, now)) {
+            replaceable &= ~(UINT64_C(1) << owner);
         }
     }
-    core->early.is_covered = is_covered;
+    core->early.replaceable_owners =
+        (replaceable & ~core->early.missing) | (core->early.replaceable_owners & core->early.missing);
+    if (core->voted) {
+        core->early.is_covered = in_set(replaceable, core->slot);
+    }
+}
+
+/* A node that does not vote receives no heartbeats, so it relies on the leader's survey. */
+void early_failover_record_answer(struct core *core, const struct answer *answer)
+{
+    if (!core->voted && answer->from == core->lead.leader && answer->run == core->run) {
+        core->early.is_covered = answer->is_covered && in_set(core->early.owners, core->slot);
+    }
 }
 
 static void survey_coverage(struct core *core, time_ns now)
@@ -222,9 +237,8 @@ static void end_probes(struct core *core, int owner, time_ns next_at)
 static void start_probes(struct core *core, int owner, time_ns now, struct actions *actions)
 {
     struct probe_plan plan = {0};
-    bool is_repeat = core->early.of[owner].next_at != 0;
-    bool must_wait = is_repeat && core->table->settings.announce_rate != 0 &&
-                     !link_probes_has_room(core, ROUND_EARLY, now);
+    bool must_wait =
+        core->table->settings.announce_rate != 0 && !link_probes_has_room(core, ROUND_EARLY, now);
 
     core->early.of[owner].next_at = now + REPEAT_NS;
     if (!plan_probes(core, owner, &plan) || plan.n_rounds == 0) {
@@ -283,6 +297,7 @@ void early_failover_step(struct core *core, time_ns now, struct actions *actions
     }
     if (core->early.owners == 0) {
         core->early.covered_owners = 0;
+        core->early.replaceable_owners = 0;
         core->early.is_covered = false;
         return;
     }
@@ -388,14 +403,14 @@ bool early_failover_may_have_replaced_this_node(const struct core *core, time_ns
 {
     time_ns heard = 0;
 
-    if (!in_set(core->early.owners, core->slot) || !core->voted) {
+    if (!in_set(core->early.owners, core->slot)) {
         return false;
     }
     FOR_BITS(voter, core->table->voters) {
         const struct node *node = &core->table->nodes[voter];
 
         if (voter != core->slot && !node->witness && node->status == NODE_ADMITTED) {
-            heard = MAX(heard, core->hearing[voter].heard);
+            heard = MAX(heard, core->voted ? core->hearing[voter].heard : core->replies.replied_at[voter]);
         }
     }
     return heard != 0 && now > heard + MISSED_HEARTBEATS * core_interval(core) &&

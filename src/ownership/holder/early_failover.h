@@ -13,6 +13,9 @@ void early_failover_table_changed(struct core *core);
 /* Starts the probes of the owners whose heartbeats are missing. */
 void early_failover_step(struct core *core, time_ns now, struct actions *actions);
 
+/* Learns from a voter's answer to a heartbeat whether this node's successors are ready. */
+void early_failover_record_answer(struct core *core, const struct answer *answer);
+
 /* Records that a round of these probes has had no answer. */
 void early_failover_handle_silence(struct core *core, const struct probe_round *round, time_ns now);
 
