@@ -7,6 +7,19 @@
 #include "table/arbiter.h"
 #include "table/attribute/type.h"
 #include "table/format.h"
+#include "table/timing.h"
+
+/* Programs expect the plain word `auto` for the default bounds, so a comment shows these two settings. */
+static void put_implied_bounds(const struct settings *settings, struct cluster_text *text)
+{
+    const struct timing_range implied = timing_range_default();
+
+    if (settings->range.fastest_ms != implied.fastest_ms || settings->range.slowest_ms != implied.slowest_ms) {
+        return;
+    }
+    buffer_print(&text->to, "\n  # auto is short for {fastest: %s, slowest: %s}", timing_get_step_name(implied.fastest_ms),
+                 timing_get_step_name(implied.slowest_ms));
+}
 
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)
@@ -16,6 +29,9 @@ static void put_settings(const struct table *table, struct cluster_text *text)
         if (table->format >= row->since) {
             buffer_print(&text->to, "\n  %s: ", row->name);
             cluster_put_value(text, row, &table->settings);
+        }
+        if (table->format >= row->since && row->type == &ATTRIBUTE_TIMING) {
+            put_implied_bounds(&table->settings, text);
         }
     }
     buffer_append(&text->to, "\nvoters: ");

@@ -59,6 +59,16 @@ def test_settings_and_export_list_every_setting(node):
     assert expected - shown - {name.partition(".")[0] for name in shown} == set()
 
 
+def test_an_export_shows_the_bounds_of_the_automatic_timing():
+    with Cluster(1, profile=None) as cluster:
+        (a,) = cluster.start().wait_formed()
+        text = a.vipctl_raw("export").stdout
+        shown = a.vipctl("settings")["timing"]
+
+        assert yaml.safe_load(text)["settings"]["timing"] == "auto"
+        assert f"{{fastest: {shown['fastest']}, slowest: {shown['slowest']}}}" in text
+
+
 def test_dry_run_warns_if_no_node_of_the_vip_can_forward():
     with Cluster(3, profile=CALM) as cluster:
 
