@@ -102,7 +102,7 @@ static const struct problem_cause_row CAUSES[] = {
     /** A node serves a stateless VIP [without a quorum](../configure/stateless.md#without-a-quorum). That is
      * a warning, and no outage. */
     [PROBLEM_SERVED_WITHOUT_QUORUM] = {"served-without-quorum", "serving", WARNING(10)},
-    /** A stateless VIP was [made exclusive](../configure/stateless.md#make-a-vip-exclusive-again), but some
+    /** A stateless VIP was [made exclusive](../configure/vips.md#make-a-vip-exclusive-again), but some
      * node may not know that yet. */
     [PROBLEM_VIP_NOT_YET_EXCLUSIVE] = {"vip-not-yet-exclusive", "exclusive", WARNING(30)},
     /** VIPs cannot fail over until a fenced node's [long lease](without-quorum.md#long-leases) expires. If
@@ -269,7 +269,7 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_KEY_ROTATION_UNFINISHED] = {"key-rotation-unfinished", "key", WARNING(3600)},
     /** A node's kernel cannot reset connections. */
     [PROBLEM_RESET_UNSUPPORTED] = {"reset-unsupported", "connections", WARNING(120)},
-    /** A node [cannot keep the connections](../configure/stateless.md#connections-that-are-not-kept) of some
+    /** A node [cannot keep the connections](../configure/connections.md#connections-that-are-not-kept) of some
        stateless VIPs at a move. The message names them, and the reason. This is a note. */
     [PROBLEM_KEEPING_UNSUPPORTED] = {"keeping-unsupported", "connections", SILENT},
     /** In the last hour, many VIPs have replied to the node's probes only late, as behind [a switch that

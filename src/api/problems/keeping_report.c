@@ -136,6 +136,6 @@ void api_diagnose_keeping(const struct api_call *call)
                  api_format(call, "a move of %s from this node keeps no open connections, because %s",
                             format_names(call, &by_limit[limit]),
                             keeping_describe_limit((enum keeping_limit)limit)),
-                 "clients must reconnect after a move; see docs/configure/stateless.md");
+                 "clients must reconnect after a move; see docs/configure/connections.md");
     }
 }

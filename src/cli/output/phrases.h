@@ -18,6 +18,6 @@ const char *phrase_for_conflict_outcome(const struct vipd_value *conflict);
 /* What a drain says after its timeout. The arguments are a uintmax_t and its plural suffix. */
 #define RESET_CONNECTIONS_FORMAT                                                                             \
     "reset %ju connection%s that had not ended within drain-timeout; raise that setting, or let "            \
-    "the server end keep-alive connections (docs/configure/stateless.md)"
+    "the server end keep-alive connections (docs/configure/connections.md)"
 
 #endif

@@ -210,7 +210,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"min-lease", 0, &ATTRIBUTE_WORD, MEMBER(settings, min_lease), .since = 7, .words = {"auto", "timing", "patient"},
      .standard = MIN_LEASE_PATIENT, .standard_since = PATIENT_LEASE_FORMAT,
      .help = "how the shortest lease of the automatic timing depends on a node's VIPs"},
-    /** With `on`, a stateless VIP [leaves a server that has stopped listening](../configure/stateless.md#restart-a-server)
+    /** With `on`, a stateless VIP [leaves a server that has stopped listening](../configure/health.md#restart-a-server)
      * without waiting for `fall` runs of its check. */
     {"move-on-refusal", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_refused_clients), .since = 9, .words = {"on", "off"},
      .help = "whether the first refused client starts the required checks of a stateless VIP"},
