@@ -767,6 +767,7 @@ struct core
         } maintenance;
         struct move planned[VIPS_MAX]; /* the rest of a plan, of which the last entry made a part; as long as nothing else changes */
         uint32_t n_planned, portion;   /* ... and how many go at a time */
+        time_ns announced_at; /* when `announce.rate` lets the last planned moves have been announced (move_pace.c) */
         time_ns planned_by; /* new owners are waited for until then; 0 = there is no rest */
         struct move moves[VIPS_MAX];
         struct conflict_item conflicts[CONFLICTS_MAX];

@@ -5,6 +5,7 @@
 #include "ownership/holder/link_candidates.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/leader/leader_private.h"
+#include "ownership/leader/move_pace.h"
 #include "table/stateless.h"
 
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
@@ -204,8 +205,9 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
         }
     }
     uint32_t left = core->lead.n_planned;
-    uint32_t n = plan_portion(core->table, &core->lead.scratch, core->lead.planned, &left,
-                              moving ? 0 : core->lead.portion, core->lead.moves);
+    bool is_paced = move_pace_applies_to_plan(core);
+    uint32_t portion = is_paced ? move_pace_get_portion(core, now, actions) : core->lead.portion;
+    uint32_t n = plan_portion(core->table, &core->lead.scratch, core->lead.planned, &left, moving ? 0 : portion, core->lead.moves);
     if (left == 0) {
         core->lead.planned_by = 0;
     } else if (!moving) {
@@ -213,6 +215,9 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
     }
     if (!n) {
         return false;
+    }
+    if (is_paced) {
+        move_pace_record_moves(core, n, now);
     }
     homes_moves(core, n);
     struct command *command = leader_command(core, COMMAND_MOVE);

@@ -100,3 +100,27 @@ def test_stateless_vips_leave_room_for_the_takeover_by_the_gateway():
         limit_arp(pair, 15)
         pair.power_off(a)
         wait_until(lambda: b.has(exclusive), "b has the exclusive VIP")
+
+
+@pytest.mark.release
+def test_a_drain_moves_vips_no_faster_than_they_are_announced():
+    """A VIP is down for the client while its cache has the address of a node without that VIP."""
+    vips = {f"10.77.2.{1 + number}" for number in range(30)}
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        a, b, _ = cluster.start().wait_formed()
+        a.vipctl("settings", "set", "announce.rate=5")
+        a.vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--nodes", "a,b", "--prefer", "a=100", "--wait")
+        wait_until(lambda: a.addresses() >= vips, "a has all VIPs")
+        old_mac = a.mac()
+        ip_batch([f"neigh replace {vip} lladdr {old_mac} dev eth0 nud stale" for vip in vips], cluster.client)
+        counts = []
+
+        def has_client_followed():
+            moved = b.addresses() & vips
+            cached = {line.split()[0] for line in ip("-n", cluster.client, "neigh").stdout.splitlines() if old_mac in line}
+            counts.append(len(moved & cached))
+            return moved == vips and not cached & vips
+
+        a.vipctl("drain", "a")
+        wait_until(has_client_followed, "the client knows the new owner of all VIPs", every=0.1)
+        assert max(counts) <= 3, counts
