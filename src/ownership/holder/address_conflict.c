@@ -138,6 +138,18 @@ static void close_fence_until_acked(struct core *core, time_ns now)
     core->due.vips = true;
 }
 
+void address_conflict_handle_rival(struct core *core, const struct link_frame *frame)
+{
+    if (frame->kind != FRAME_CLAIM || !bit_get(core->agent.present, frame->vip) ||
+        !agent_is_fence_open(core, frame->now)) {
+        return;
+    }
+    lease_record_claim_by_member(core);
+    if (core->lease.foreign == 0) {
+        close_fence_until_acked(core, frame->now);
+    }
+}
+
 /* Unlike an announcement, a probe needs no lease, and sends no client to a node without the address. */
 void address_conflict_answer_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {

@@ -88,6 +88,7 @@ void link_watcher_handle_frame(struct core *core, const struct event *event, str
         address_conflict_answer_probe(core, frame.vip, frame.now, actions);
         break;
     case MEANS_RIVAL:
+        address_conflict_handle_rival(core, &frame);
         rival_record_claim(core, &frame, actions);
         break;
     case MEANS_CONFLICT:

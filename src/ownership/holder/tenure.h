@@ -89,6 +89,9 @@ void address_conflict_handle_claim(struct core *core, const struct link_frame *f
 /* Shows a rival that probes for the VIP that this node is taking it. */
 void address_conflict_answer_probe(struct core *core, unsigned vip, time_ns now, struct actions *actions);
 
+/* Closes the packet fence (N6) if a rival claims an address that this node has. The VIP is not defended. */
+void address_conflict_handle_rival(struct core *core, const struct link_frame *frame);
+
 /* Handles the EV_PROBE that has ended the owner's round. */
 void address_conflict_handle_probe_end(struct core *core, const struct event *event, struct actions *actions);
 
