@@ -50,7 +50,7 @@ struct fence_ops
 
     /* This function writes the VIPs that are not filtered once the daemon is gone, and returns like those
      * above. It is NULL without a fence. */
-    int (*replace_stateless_vips)(struct fence_backend *backend, const struct addr *vips, size_t n);
+    int (*replace_expiring_vips)(struct fence_backend *backend, const struct fence_expiring_vips *vips);
 
     /* packet_fence.h describes this function. It is NULL without a fence. */
     void (*set_address_lifetime)(struct fence_backend *backend, uint64_t lifetime_ms);

@@ -115,11 +115,11 @@ static int replace_port_rules(struct fence_backend *backend, const struct port_r
     return fence_replace_port_rules(ebpf->fence, rules);
 }
 
-static int replace_stateless_vips(struct fence_backend *backend, const struct addr *vips, size_t n)
+static int replace_expiring_vips(struct fence_backend *backend, const struct fence_expiring_vips *vips)
 {
     struct ebpf *ebpf = (struct ebpf *)backend;
 
-    return fence_replace_stateless_vips(ebpf->fence, vips, n);
+    return fence_replace_expiring_vips(ebpf->fence, vips);
 }
 
 static void set_address_lifetime(struct fence_backend *backend, uint64_t lifetime_ms)
@@ -173,7 +173,7 @@ static const struct fence_ops EBPF_OPS = {
     .set_here = set_here,
     .set_vip_links = set_vip_links,
     .replace_port_rules = replace_port_rules,
-    .replace_stateless_vips = replace_stateless_vips,
+    .replace_expiring_vips = replace_expiring_vips,
     .set_address_lifetime = set_address_lifetime,
     .set_kernel_state = set_kernel_state,
     .set_link = set_link,

@@ -423,6 +423,11 @@ void fence_map_use_stored_table(struct fence_map *map, struct table *stored)
     (void)follow_table(map);
 }
 
+const struct table *fence_map_get_stored_table(const struct fence_map *map)
+{
+    return map->stored;
+}
+
 bool fence_map_table_changed(struct fence_map *map)
 {
     bool was_stored = map->stored != NULL;

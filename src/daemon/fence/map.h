@@ -36,6 +36,9 @@ uint32_t fence_map_count_ipv6(const struct fence_map *map);
 /* Makes the map follow `stored` until the next fence_map_table_changed(). The map frees that table. */
 void fence_map_use_stored_table(struct fence_map *map, struct table *stored);
 
+/* Returns the table of fence_map_use_stored_table() while the map follows it, and otherwise NULL. */
+const struct table *fence_map_get_stored_table(const struct fence_map *map);
+
 /* Writes the table's VIPs into the map. Returns whether any of them is new. */
 bool fence_map_table_changed(struct fence_map *map);
 

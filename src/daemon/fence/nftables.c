@@ -299,11 +299,13 @@ static int replace_port_rules(struct fence_backend *backend, const struct port_r
     return tolerate_suspension(nftables, nft_fence_replace_port_rules(nftables->fence, rules));
 }
 
-static int replace_stateless_vips(struct fence_backend *backend, const struct addr *vips, size_t n)
+/* netfilter does not see the announcements of other programs, so exclusive VIPs stay filtered. */
+static int replace_expiring_vips(struct fence_backend *backend, const struct fence_expiring_vips *vips)
 {
     struct nftables *nftables = (struct nftables *)backend;
 
-    return tolerate_suspension(nftables, nft_fence_replace_stateless_vips(nftables->fence, vips, n));
+    return tolerate_suspension(
+        nftables, nft_fence_replace_stateless_vips(nftables->fence, vips->items, vips->n_stateless));
 }
 
 /* The daemon may renew an address just before the next check would restart its timer. */
@@ -339,7 +341,7 @@ static const struct fence_ops NFTABLES_OPS = {
     .set_here = set_here,
     .set_vip_links = set_vip_links,
     .replace_port_rules = replace_port_rules,
-    .replace_stateless_vips = replace_stateless_vips,
+    .replace_expiring_vips = replace_expiring_vips,
     .set_address_lifetime = set_address_lifetime,
     .poll_drops = poll_drops,
 };

@@ -108,12 +108,13 @@ void packet_fence_set_link_deadline(struct packet_fence *fence, time_ns end)
     }
 }
 
-int packet_fence_replace_stateless_vips(const struct packet_fence *fence, const struct addr *vips, size_t n)
+int packet_fence_replace_expiring_vips(const struct packet_fence *fence,
+                                       const struct fence_expiring_vips *vips)
 {
     if (!packet_fence_exists(fence)) {
         return 0;
     }
-    return fence->backend->ops->replace_stateless_vips(fence->backend, vips, n);
+    return fence->backend->ops->replace_expiring_vips(fence->backend, vips);
 }
 
 void packet_fence_set_address_lifetime(const struct packet_fence *fence, uint64_t lifetime_ms)

@@ -95,8 +95,8 @@ const char *packet_fence_get_last_error(const struct packet_fence *fence);
 
 /* Sets the VIPs that the fence stops filtering once the daemon and their addresses are gone. Returns 0, or a
  * negative errno that fence_error() describes. */
-NODISCARD int packet_fence_replace_stateless_vips(const struct packet_fence *fence, const struct addr *vips,
-                                                  size_t n);
+NODISCARD int packet_fence_replace_expiring_vips(const struct packet_fence *fence,
+                                                 const struct fence_expiring_vips *vips);
 
 /* Tells the fence after which time the addresses that are added or renewed now will have expired. */
 void packet_fence_set_address_lifetime(const struct packet_fence *fence, uint64_t lifetime_ms);

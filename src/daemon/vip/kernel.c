@@ -108,6 +108,7 @@ static void fence_stored_vips(struct kernel *kernel)
     }
     kernel->fenced_changed = UINT64_MAX;
     fence_map_use_stored_table(kernel->deps.map, stored);
+    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence, kernel->deps.map);
     if (!context_is_stopping(kernel->context)) {
         packet_fence_attach(kernel->deps.fence);
     }
@@ -341,7 +342,7 @@ static void on_check(void *ud)
     fence_map_prune_strays(kernel->deps.map);
     fence_map_poll_interfaces(kernel->deps.map);
     input_filter_update(kernel->input_filter);
-    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence);
+    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence, kernel->deps.map);
     packet_fence_poll_drops(kernel->deps.fence);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
@@ -397,7 +398,7 @@ void kernel_table_changed(struct kernel *kernel)
     }
     kernel->fenced_changed = kernel->context->table->changed;
     input_filter_update(kernel->input_filter);
-    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence);
+    fence_expiry_update(&kernel->fence_expiry, kernel->context, kernel->deps.fence, kernel->deps.map);
     bool added = fence_map_table_changed(kernel->deps.map);
     if (kernel->keeps_earlier_fence && !adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
         kernel_replace_earlier_fence(kernel);

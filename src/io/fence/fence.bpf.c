@@ -12,7 +12,7 @@
  * A stateless VIP that the host holds by the link's decision has a deadline of its own, and passes until then (rule S2).
  * One that no other node could take over has a much later deadline (alone.bpf.h).
  *
- * Once the daemon is gone and the address of a stateless VIP has expired, that VIP is not filtered at all (is_abandoned()).
+ * Once the daemon is gone and its addresses have expired, another load balancer may serve some VIPs from this host (abandoned.bpf.h).
  *
  * Always pass: announcements of others (a node must see who took over), packets from a VIP's new owner, packets to it; also where this host
  * only passes them on, for containers, machines behind its bridges and the like.
@@ -96,16 +96,6 @@ struct
     __type(key, struct fence_key);
     __type(value, struct fence_vip_links);
 } vip_links SEC(".maps");
-
-/* The stateless VIPs. The values mean nothing. */
-struct
-{
-    __uint(type, BPF_MAP_TYPE_HASH);
-    __uint(map_flags, BPF_F_NO_PREALLOC);
-    __uint(max_entries, FENCE_VIPS_MAX);
-    __type(key, struct fence_key);
-    __type(value, __u8);
-} stateless SEC(".maps");
 
 /* The key is the interface's index. */
 struct
@@ -248,16 +238,7 @@ static __always_inline bool may_have_address(const struct fence_key *vip)
     return *state == FENCE_KERNEL_EXPIRES && (!end || bpf_ktime_get_boot_ns() < *end);
 }
 
-/* Returns whether a VIP is stateless, and both its address and the daemon are gone. Another program may then serve it from this host. */
-static __always_inline bool is_abandoned(const struct fence_key *vip)
-{
-    const __u32 key = FENCE_LEASE_DAEMON_END;
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
-    if (!end || bpf_ktime_get_boot_ns() < *end) {
-        return false;
-    }
-    return bpf_map_lookup_elem(&stateless, vip) && !may_have_address(vip);
-}
+#include "io/fence/abandoned.bpf.h"
 
 /* Returns the set's value for work->key, or NULL if that address is not filtered. */
 static __always_inline __u8 *look_up_vip(const struct work *work)
@@ -350,6 +331,9 @@ static __always_inline int arp(struct __sk_buff *skb, struct work *work, __u32 o
         if (skb->ingress_ifindex == 0) {
             here = vip4(work, sender);
         }
+        if (here && is_arp_of_other_program(skb) && abandon_announced_vip(&work->key)) {
+            return TC_ACT_UNSPEC;
+        }
         if (is_mute(work, here) || is_wrong_mac(work, here)) {
             return drop(FENCE_DROP_ARP_OUT);
         }
@@ -419,10 +403,13 @@ static __always_inline int icmpv6(struct __sk_buff *skb, struct work *work, __u3
         }
         return TC_ACT_UNSPEC;
     }
-    if (skb->ingress_ifindex == 0) {
-        return drop(FENCE_DROP_ND_OUT);
+    if (skb->ingress_ifindex != 0) {
+        return TC_ACT_UNSPEC;
     }
-    return TC_ACT_UNSPEC;
+    if (is_advertisement_of_other_program(skb, work) && abandon_announced_vip(&work->key)) {
+        return TC_ACT_UNSPEC;
+    }
+    return drop(FENCE_DROP_ND_OUT);
 }
 
 /* Follows the extension headers to ICMPv6. A fragment header ends the search: neighbour discovery is never fragmented

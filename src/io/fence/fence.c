@@ -117,7 +117,7 @@ static int note_programs(struct fence *fence)
                                                                skeleton->progs.vipd_out_bare};
     struct bpf_program *first[PROGRAMS_N];
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
-    fence->stateless_fd = bpf_map__fd(skeleton->maps.stateless);
+    fence->expiring_fd = bpf_map__fd(skeleton->maps.expiring);
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
     fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
     fence->kept_fd = bpf_map__fd(skeleton->maps.kept);

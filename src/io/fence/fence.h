@@ -150,8 +150,16 @@ void fence_set_link_deadline(struct fence *fence, uint64_t end_boottime_ns);
 /* Does the same for the VIPs with FENCE_HERE_ALONE. */
 void fence_set_alone_deadline(struct fence *fence, uint64_t end_boottime_ns);
 
-/* Replaces the set of stateless VIPs. After the daemon's deadline, the fence ignores those whose addresses have expired. Returns 0 or -errno. */
-NODISCARD int fence_replace_stateless_vips(struct fence *fence, const struct addr *vips, size_t n);
+/* The VIPs that the fence may give up after the daemon's deadline, once their addresses have expired. */
+struct fence_expiring_vips
+{
+    const struct addr *items;
+    size_t n;
+    size_t n_stateless; /* These come first. Each of the others stays filtered until another program of this host announces it. */
+};
+
+/* Returns 0 or -errno. */
+NODISCARD int fence_replace_expiring_vips(struct fence *fence, const struct fence_expiring_vips *vips);
 void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns);
 
 /* Closes the gate for good: what sets the lease afterwards sets nothing. For a node that ends. */

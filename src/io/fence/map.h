@@ -54,6 +54,13 @@ enum fence_kernel
     FENCE_KERNEL_EXPIRES, /* it has it, and not beyond fence_set_lifetime() */
 };
 
+/* A VIP that the fence gives up once its daemon is gone (abandoned.bpf.h). */
+struct fence_expiring_vip
+{
+    __u64 is_stateless;
+    __u64 announced_ns; /* CLOCK_BOOTTIME: when another program of this host has announced it, or 0. The programs store this. */
+};
+
 /* The interfaces on which a VIP's clients reach this host. Only a routed VIP has more than one. Unused entries are 0. */
 #define FENCE_LINKS_PER_VIP 2
 struct fence_vip_links

@@ -34,7 +34,7 @@ static int vips_fail(int r)
 
 /* The set as it is in the kernel, sorted; keys has room for FENCE_VIPS_MAX. The map is asked and not a copy of ours, so
  * that a half-done replacement needs no care. */
-static int vips_read(int fd, struct fence_key *keys, uint8_t *values, uint32_t *ret_n)
+static int vips_read(int fd, struct fence_key *keys, void *values, uint32_t *ret_n)
 {
     uint32_t n = FENCE_VIPS_MAX, cursor = 0;
     int r = bpf_map_lookup_batch(fd, NULL, &cursor, keys, values, &n, NULL);
@@ -69,7 +69,7 @@ static void tell_change(const struct fence *fence)
 struct replacement
 {
     struct fence_key wanted[FENCE_VIPS_MAX], actual[FENCE_VIPS_MAX], surplus[FENCE_VIPS_MAX];
-    uint8_t values[FENCE_VIPS_MAX];
+    struct fence_expiring_vip values[FENCE_VIPS_MAX]; /* No set has larger values. */
 };
 
 static int vips_replace(struct fence *fence, int fd, struct replacement *work, const struct addr *vips, size_t n)
@@ -98,7 +98,7 @@ static int vips_replace(struct fence *fence, int fd, struct replacement *work, c
         r = bpf_map_delete_batch(fd, work->surplus, &n_surplus, NULL);
     }
     if (r == 0 && n_missing) {
-        memset(work->values, 0, n_missing);
+        memset(work->values, 0, n_missing * sizeof(work->values[0]));
         r = bpf_map_update_batch(fd, work->wanted, work->values, &n_missing, NULL);
     }
     tell_change(fence);
@@ -122,9 +122,24 @@ static int replace_set(struct fence *fence, int fd, const struct addr *vips, siz
     return err;
 }
 
-int fence_replace_stateless_vips(struct fence *fence, const struct addr *vips, size_t n)
+int fence_replace_expiring_vips(struct fence *fence, const struct fence_expiring_vips *vips)
 {
-    return replace_set(fence, fence->stateless_fd, vips, n);
+    AUTO_FREE struct fence_key *keys = HEAP_NEW(struct fence_key, vips->n);
+    AUTO_FREE struct fence_expiring_vip *values = HEAP_NEW(struct fence_expiring_vip, vips->n);
+    uint32_t count = (uint32_t)vips->n;
+
+    if (!keys || !values) {
+        return vips_fail(-ENOMEM);
+    }
+    int err = replace_set(fence, fence->expiring_fd, vips->items, vips->n);
+    if (err < 0 || count == 0) {
+        return err;
+    }
+    for (size_t i = 0; i < vips->n; i++) {
+        keys[i] = fence_key_from_addr(&vips->items[i]);
+        values[i] = (struct fence_expiring_vip){.is_stateless = i < vips->n_stateless};
+    }
+    return vips_fail(bpf_map_update_batch(fence->expiring_fd, keys, values, &count, NULL));
 }
 
 int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n)

@@ -26,6 +26,7 @@
 #include <net/if_arp.h>
 #include <sys/ioctl.h>
 
+#include "base/announcement_mark.h"
 #include "base/log.h"
 #include "io/net/device.h"
 #include "io/process/handles.h"
@@ -631,6 +632,9 @@ int announce_init(struct announce **ret, uv_loop_t *loop, struct arp_budget *bud
     an->ud = ud;
     handles_add_timer(an, &an->timer);
     int err = handles_adopt_fd(an, socket_open(AF_PACKET, SOCK_RAW, 0)); /* protocol 0: it receives nothing */
+    if (err == 0) {
+        err = socket_set(an->handles.fd, SOL_SOCKET, SO_MARK, ANNOUNCEMENT_MARK);
+    }
     if (err < 0) {
         handles_close(an);
         return err;
