@@ -16,6 +16,9 @@
 #define TCP_RST 0x04
 #define TCP_ACK 0x10
 
+/* kube-vip announces its addresses every three seconds. */
+#define KEPT_ANNOUNCEMENT_VALID_NS (10 * 1000000000ULL)
+
 struct
 {
     __uint(type, BPF_MAP_TYPE_LPM_TRIE);
@@ -354,11 +357,50 @@ static __always_inline int kept_filter_without_lease(struct __sk_buff *skb, stru
     return KEPT_NOT_HANDLED;
 }
 
+/* Reads an ARP packet. Returns the entry of its sender if that is a VIP to which this host has a local route,
+ * or NULL. */
+static __always_inline struct fence_kept *kept_read_arp_of_routed_vip(struct __sk_buff *skb,
+                                                                      struct kept_work *work)
+{
+    __be32 sender;
+
+    if (bpf_skb_load_bytes(skb, ETH_HLEN, &work->arp, sizeof(work->arp)) != 0) {
+        return NULL;
+    }
+    __builtin_memcpy(&sender, work->arp.sender, sizeof(sender));
+    work->family = 4;
+    work->key.vip[0] = FRONT(sender);
+    struct fence_kept *entry = kept_lookup_vip(work);
+    return entry && entry->vip.has_route ? entry : NULL;
+}
+
+static __always_inline bool kept_is_arp_gratuitous(const struct kept_work *work)
+{
+    __be32 target;
+
+    __builtin_memcpy(&target, work->arp.target, sizeof(target));
+    return work->key.vip[0] == FRONT(target);
+}
+
+/* Another host's announcement shows that the other load balancer has moved the address away. */
+static __always_inline void kept_watch_incoming_arp(struct __sk_buff *skb, struct kept_work *work)
+{
+    struct fence_kept *entry = kept_read_arp_of_routed_vip(skb, work);
+
+    if (entry && kept_is_arp_gratuitous(work)) {
+        entry->vip.announced_end_ns = 0;
+    }
+}
+
 /* Returns the tc action for an incoming frame, or KEPT_NOT_HANDLED. */
 static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_lease)
 {
     struct kept_work work = {0};
 
+    if (!has_lease && skb->protocol == bpf_htons(ETH_P_ARP)) {
+        kept_watch_incoming_arp(skb, &work);
+        return KEPT_NOT_HANDLED;
+    }
     if (!kept_read_ip(skb, &work, ETH_HLEN)) {
         return KEPT_NOT_HANDLED;
     }
@@ -401,32 +443,43 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
     return kept_forward_frame(skb, &work, entry);
 }
 
+/* Returns whether an ARP packet from an abandoned VIP is another load balancer's. kube-vip adds the address
+ * and leaves the replies to the kernel, which also replies for the mere route. So those count only while a
+ * program announces the VIP. */
+static __always_inline bool kept_admit_arp_of_successor(struct __sk_buff *skb, const struct kept_work *work,
+                                                        struct fence_kept *entry)
+{
+    __u64 now_ns = bpf_ktime_get_boot_ns();
+
+    if (!is_arp_of_other_program(skb)) {
+        return work->arp.op != bpf_htons(ARP_REQUEST) && now_ns < entry->vip.announced_end_ns;
+    }
+    if (kept_is_arp_gratuitous(work)) {
+        entry->vip.announced_end_ns = now_ns + KEPT_ANNOUNCEMENT_VALID_NS;
+    }
+    return true;
+}
+
 /* The local route makes Linux answer ARP for the VIP, and name it as the sender of requests for clients. A
  * keeper must do neither, not even while the VIP is on its way back. */
 static __always_inline int kept_filter_outgoing_arp(struct __sk_buff *skb, struct kept_work *work,
                                                     bool has_lease)
 {
-    __be32 sender;
-
-    if (skb->ingress_ifindex != 0 || bpf_skb_load_bytes(skb, ETH_HLEN, &work->arp, sizeof(work->arp)) != 0) {
+    if (skb->ingress_ifindex != 0) {
         return KEPT_NOT_HANDLED;
     }
-    __builtin_memcpy(&sender, work->arp.sender, sizeof(sender));
-    work->family = 4;
-    work->key.vip[0] = FRONT(sender);
-    const struct fence_kept *entry = kept_lookup_vip(work);
-    if (!entry || !entry->vip.has_route) {
+    struct fence_kept *entry = kept_read_arp_of_routed_vip(skb, work);
+    if (!entry) {
         return KEPT_NOT_HANDLED;
     }
-    /* Only a program's frames have a socket. */
-    if (!has_lease && kept_is_abandoned(entry) && bpf_get_socket_cookie(skb) != 0) {
+    if (!has_lease && kept_is_abandoned(entry) && kept_admit_arp_of_successor(skb, work, entry)) {
         return KEPT_NOT_HANDLED;
     }
     if (work->arp.op != bpf_htons(ARP_REQUEST)) {
         return TC_ACT_SHOT;
     }
     long err = bpf_skb_store_bytes(skb, ETH_HLEN + offsetof(struct arp_ipv4, sender), &entry->vip.own_ipv4,
-                                   sizeof(sender), 0);
+                                   sizeof(work->arp.sender), 0);
     return err == 0 ? KEPT_NOT_HANDLED : TC_ACT_SHOT;
 }
 
@@ -445,16 +498,55 @@ static __always_inline void kept_record_reset(struct __sk_buff *skb, struct kept
     bpf_map_update_elem(&withheld, &work->key, &work->sequence, BPF_ANY);
 }
 
+/* Linux uses an IPv6 address for neighbour discovery only if an interface has it. */
+static __always_inline bool kept_is_neighbour_discovery(struct __sk_buff *skb, struct kept_work *work)
+{
+    if (work->family != 6 || work->protocol != IPPROTO_ICMPV6 || work->fragment_position != NO_FRAGMENT) {
+        return false;
+    }
+    if (bpf_skb_load_bytes(skb, work->payload_offset, &work->byte, sizeof(work->byte)) != 0) {
+        return false;
+    }
+    return work->byte == ND_SOLICITATION || work->byte == ND_ADVERTISEMENT;
+}
+
+/* Returns whether the packet's socket has another address than the packet's source, as when kube-proxy
+ * translates the VIP for a pod in the host's network. */
+static __always_inline bool kept_is_from_translated_socket(struct __sk_buff *skb,
+                                                           const struct kept_work *work)
+{
+    __asm__ volatile("" : "+r"(skb)); /* Otherwise clang may keep a pointer to the field. */
+    const volatile struct bpf_sock *sock = skb->sk;
+
+    if (!sock || work->protocol != IPPROTO_TCP) {
+        return false;
+    }
+    if (work->family == 4) {
+        __u64 own = FRONT(sock->src_ip4);
+        return own != 0 && own != work->source[0];
+    }
+    __u64 prefix = FRONT(sock->src_ip6[0]) | BACK(sock->src_ip6[1]);
+    __u64 suffix = FRONT(sock->src_ip6[2]) | BACK(sock->src_ip6[3]);
+    return prefix != 0 && (prefix != work->source[0] || suffix != work->source[1]);
+}
+
 /* Returns whether a keeper without a lease must drop the packet whose IP header has been read. It sends none
  * of its own from the VIP, so that the local route never serves a client. But it passes on the holder's
- * packets, and the replies that it has translated for another load balancer. */
+ * packets, and what another load balancer needs. */
 static __always_inline bool kept_is_silenced(struct __sk_buff *skb, struct kept_work *work)
 {
     if (skb->tc_index == OTHERS_MARK) {
         return false;
     }
     const struct fence_kept *entry = kept_lookup_routed_source(work);
-    return entry && !(skb->ingress_ifindex != 0 && kept_is_abandoned(entry));
+    if (!entry) {
+        return false;
+    }
+    if (!kept_is_abandoned(entry)) {
+        return true;
+    }
+    return skb->ingress_ifindex == 0 && !kept_is_neighbour_discovery(skb, work) &&
+           !kept_is_from_translated_socket(skb, work);
 }
 
 /* Returns the tc action for an outgoing frame, or KEPT_NOT_HANDLED. */

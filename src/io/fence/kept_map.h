@@ -50,9 +50,10 @@ struct fence_kept
             __u64 grace_end_ns;  /* CLOCK_BOOTTIME */
             __u32 has_route;     /* This host has a local route to the VIP instead of its address. */
             __u32 is_managed;    /* Its manager may give the address to another program. */
-            __u64 ifindex;       /* the interface of its bypass route */
-            __u64 own_ipv4;      /* in the first four bytes */
+            __u32 ifindex;       /* the interface of its bypass route */
+            __u32 own_ipv4;      /* in network order */
             __u64 last_fragment; /* The programs store the ports and a digest of the last first fragment. */
+            __u64 announced_end_ns; /* The programs store until when another program counts as its holder. */
         } vip;
     };
 };

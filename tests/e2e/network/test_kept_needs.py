@@ -17,7 +17,7 @@ from cluster import PATIENCE_S, VIPD, Cluster, ip_batch, run, wait_for_ipv6_addr
 from releases import RELEASE_0_8, build_vipd, upgrade_node
 from reported import has_logged, list_findings
 from service_probes import read_metric
-from speakers import answer_arp
+from speakers import announce, answer_arp
 from test_kept_connections import (
     FORWARDED_PORT,
     HEALTH_PORT,
@@ -670,6 +670,43 @@ def test_another_load_balancer_serves_a_managed_vip_from_its_killed_keeper(site)
             with pytest.raises(TimeoutError):
                 kernel.inside(client, lambda vip=vip: socket.create_connection((vip, PORT), 1))
     assert not is_announced()
+
+
+@pytest.mark.release
+def test_kube_vip_serves_a_managed_vip_from_its_killed_keeper(site):
+    """kube-vip adds the addresses, and leaves the replies to the kernel. The server is a pod in the host's network."""
+    a, b, _ = site.cluster
+    client = site.cluster.client
+    site.forward_port(a)
+    site.add_vips("--managed-by", "kubernetes")
+    kept = site.connect(a, port=FORWARDED_PORT)
+    site.move(b)
+    site.wait_until_kept(a, len(kept))
+    for node in site.cluster:
+        node.kill()
+    wait_until(lambda: not any(map(b.has, VIPS)), "the addresses have expired", every=0.1)
+    assert has_local_route(a)
+
+    def answers_arp():
+        return kernel.inside(client, lambda: run("arping", "-c", "1", "-w", "1", "-I", "eth0", VIP4, check=False)).returncode == 0
+
+    def answers_after_announcement():
+        announce(a.netns, VIP4)
+        return answers_arp()
+
+    ip_batch([f"address add {VIP4} dev eth0", f"address add {VIP6} dev eth0 nodad"], a.netns)
+    wait_until(answers_after_announcement, "the kernel's replies pass")
+    for netns in (client, a.netns):
+        ip_batch(["neighbour flush all"], netns)
+    exchange(site.connect(a, port=FORWARDED_PORT))
+
+    # The local route stays when kube-vip moves the address to another host, or gives it up.
+    ip_batch([f"address del {VIP4}/32 dev eth0"], a.netns)
+    assert answers_after_announcement()
+    announce(site.cluster.watcher, VIP4)
+    assert not answers_arp()
+    assert answers_after_announcement()
+    wait_until(lambda: not answers_arp(), "the announcement has expired", every=0.5)
 
 
 @pytest.mark.release
