@@ -111,7 +111,8 @@ static void put_foreign(const struct api_call *call, struct value *row, int slot
         return;
     }
     value_fill(call->arena, row, "foreign %p",
-               value_row(call->arena, "mac %s, outcome %s, since_ms %jd", MAC_TEXT(conflict.mac), conflict_kind_text(conflict.kind), call->table->vips[slot].conflict_ms));
+               value_row(call->arena, "mac %s, outcome %s, since_ms %jd, answers_all %d", MAC_TEXT(conflict.mac), conflict_kind_text(conflict.kind),
+                         call->table->vips[slot].conflict_ms, conflict.answers_all));
 }
 
 /* The attributes that a user gave and that differ from the defaults. Each row has `dev` and `enabled`; hooks are its own and its group's. */
