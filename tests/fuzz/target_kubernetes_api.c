@@ -53,7 +53,8 @@ static void make_plans(const struct cache *service_cache, const struct cache *sl
                                    .pods = pods,
                                    .n_pods = n_pods,
                                    .pools = &pools,
-                                   .cluster = &CLUSTER},
+                                   .cluster = &CLUSTER,
+                                   .occupied = &(struct occupied){0}},
               &plan);
     FOR_FIRST(vip, plan.new_vips, plan.n_new_vips) {
         FUZZ_CHECK(pools_find_by_address(&pools, &vip->address.addr) != NULL);

@@ -18,6 +18,7 @@
 #define POLL_MS 20
 #define IDLE_POLL_MS 100
 #define PASS_INTERVAL_MS 2000
+#define PROBE_PASS_INTERVAL_MS 100 /* while a status waits for the probe of its address */
 #define PASS_GAP_MIN_MS 30
 #define FAILED_PASS_DELAY_MS 1000
 #define NETWORKS_INTERVAL_MS 10000
@@ -51,6 +52,7 @@ struct controller
     struct executor executor;
     struct configuration configuration;
     struct cluster cluster;
+    struct occupied occupied;
 
     /* The following members are valid for one term, in which this pod holds the Lease without a break. */
     struct source sources[SOURCES_N];
@@ -64,6 +66,7 @@ struct controller
     uint64_t members_digest;
     uint64_t networks_ms;
     bool needs_fresh_list;
+    bool awaits_probe;
 };
 
 char *controller_make_pods_path(void)
@@ -165,6 +168,7 @@ static bool make_current_plan(struct controller *controller, struct plan_input *
     }
     input->may_have_other_branch = leadership_may_be_true(&controller->leadership->unconfirmed_takeover);
     input->has_kube_proxy = input->has_kube_proxy && wants_proxy_check(controller);
+    occupied_update(&controller->occupied, &controller->cluster, clock_now_ms());
     executor_recall_pools(&controller->executor, &controller->cluster);
     plan_make(input, ret);
     if (ret->n_new_vips == 0) {
@@ -205,6 +209,7 @@ static enum execution update_vips(struct controller *controller, const struct ku
                                .n_nodes = get_objects(controller, SOURCE_NODES)->n_entries,
                                .pools = &controller->configuration.pools,
                                .cluster = &controller->cluster,
+                               .occupied = &controller->occupied,
                                .is_class_only = settings->is_class_only,
                                .has_kube_proxy = settings->has_kube_proxy,
                                .awaits_members = awaits_members(controller, pods, n_pods),
@@ -219,7 +224,9 @@ static enum execution update_vips(struct controller *controller, const struct ku
 
     uint64_t planning_ms = clock_now_ms() - begun_ms;
     uint64_t deadline_ms = clock_now_ms() + MAX(EXECUTION_MIN_MS, EXECUTION_FACTOR * planning_ms);
+    uint64_t n_vip_writes = controller->executor.n_vip_writes;
     enum execution execution = executor_run(&controller->executor, &input, &plan, deadline_ms);
+    controller->awaits_probe = plan.awaits_probe || controller->executor.n_vip_writes != n_vip_writes;
     controller->earliest_pass_ms = clock_now_ms() + MIN(REST_FACTOR * planning_ms, PASS_INTERVAL_MS);
     plan_clear(&plan);
     return execution;
@@ -312,6 +319,9 @@ static void run_pass_if_due(struct controller *controller)
         events_end_pass(&controller->events);
         controller->earliest_pass_ms = MAX(controller->earliest_pass_ms, now_ms + PASS_GAP_MIN_MS);
         controller->latest_pass_ms = now_ms + PASS_INTERVAL_MS;
+        if (controller->awaits_probe) {
+            controller->latest_pass_ms = MAX(controller->earliest_pass_ms, now_ms + PROBE_PASS_INTERVAL_MS);
+        }
         break;
     case EXECUTION_OUT_OF_TIME:
         controller->earliest_pass_ms = now_ms;
@@ -386,6 +396,7 @@ static void end_term(struct controller *controller)
     controller->leadership->unconfirmed_takeover.wish = FACT_AS_RECORDED;
     map_clear(&controller->podless_since, free);
     cluster_clear_objects(&controller->cluster);
+    occupied_clear(&controller->occupied);
     malloc_trim(0);
 }
 

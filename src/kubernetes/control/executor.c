@@ -160,6 +160,7 @@ static void record_pool(struct run *run, const struct vip_change *change)
     *digest = change->pool_digest;
     free(map_put(&run->executor->pool_digests, ADDR_TEXT(&change->address.addr), digest));
     map_put(&run->present, ADDR_TEXT(&change->address.addr), change);
+    run->executor->n_vip_writes++;
 }
 
 static json_t *make_vip_add(const struct run *run, const struct vip_change *const *changes, size_t n_changes)
@@ -354,16 +355,6 @@ static void add_proxy_check(struct run *run)
 
 /* ---------------------------------------------------------------- Statuses and events */
 
-static bool are_vips_present(const struct run *run, const struct status_change *change)
-{
-    FOR_FIRST(addr, change->addresses, change->n_addresses) {
-        if (map_get(&run->present, ADDR_TEXT(addr)) == NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Returns false if the API server has failed. */
 static bool announce_addresses(const struct run *run, const struct kube_service *service)
 {
@@ -438,9 +429,7 @@ static void patch_status(struct run *run, const struct status_change *change)
 static void patch_statuses(struct run *run)
 {
     for (size_t i = 0; i < run->plan->n_statuses && may_continue(run); i++) {
-        if (are_vips_present(run, &run->plan->statuses[i])) {
-            patch_status(run, &run->plan->statuses[i]);
-        }
+        patch_status(run, &run->plan->statuses[i]);
     }
 }
 

@@ -18,6 +18,7 @@ struct executor
 
     struct map refusals;
     struct map unannounced;  /* the uids of the Services that still lack the event AddressAssigned */
+    uint64_t n_vip_writes;   /* counts the VIPs that were added, or have got the attributes of their pools */
     struct map pool_digests; /* By address, it has the digest of the pool whose attributes a VIP has got. */
 };
 

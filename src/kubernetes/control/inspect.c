@@ -188,6 +188,21 @@ static void read_trouble(const struct vipd_value *row, struct cluster_vip *vip)
     }
 }
 
+/* read_trouble() must have been called. */
+static enum vip_probe read_probe(const struct vipd_value *row, const struct cluster_vip *vip)
+{
+    const struct vipd_value *foreign = vipd_get(row, "foreign");
+    const char *state = daemon_get_text(row, "state");
+
+    if (streq(daemon_get_text(foreign, "outcome"), "taken")) {
+        return vipd_bool(vipd_get(foreign, "answers_all"), false) ? VIP_PROBE_MET_PROXY : VIP_PROBE_MET_HOST;
+    }
+    if (streq(state, "held") || streq(state, "attaching") || vip->trouble != NULL) {
+        return VIP_PROBE_PASSED;
+    }
+    return VIP_PROBE_PENDING;
+}
+
 static uint64_t find_failing_members(const struct cluster *cluster, const char *check_name)
 {
     FOR_FIRST(check, cluster->checks, cluster->n_checks) {
@@ -222,6 +237,7 @@ static void read_managed_vip(const struct cluster *cluster, const struct vipd_va
     }
     vip->moved = vipd_uint(vipd_get(row, "moved"), 0);
     read_trouble(row, vip);
+    vip->probe = read_probe(row, vip);
 }
 
 static void read_vip(struct cluster *cluster, const struct attribute_list *attributes,

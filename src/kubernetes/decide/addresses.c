@@ -27,21 +27,41 @@ static bool is_served(const struct planner *planner, const struct kube_service *
     return service_is_for_vipd(service, planner->input->is_class_only);
 }
 
-static int get_rank(const struct kube_service *service)
+/* Services get their addresses in this order. */
+enum rank
+{
+    RANK_HAS_STATUS,
+    RANK_ASKS,
+    RANK_HAS_VIP, /* Its address is being probed. A Service with the same sharing key must find it. */
+    RANK_NEW,
+};
+
+struct ranked_service
+{
+    const struct kube_service *service;
+    enum rank rank;
+};
+
+static enum rank get_rank(const struct planner *planner, const struct kube_service *service)
 {
     if (service->n_status > 0) {
-        return 0;
+        return RANK_HAS_STATUS;
     }
-    return service->asked[0].family != 0 || service->asked[1].family != 0 ? 1 : 2;
+    if (service->asked[0].family != 0 || service->asked[1].family != 0) {
+        return RANK_ASKS;
+    }
+    return picker_has_own_vip(planner, service) ? RANK_HAS_VIP : RANK_NEW;
 }
 
 static int compare_services(const void *a, const void *b)
 {
-    const struct kube_service *first = *(const struct kube_service *const *)a;
-    const struct kube_service *second = *(const struct kube_service *const *)b;
-    int order = get_rank(first) - get_rank(second);
+    const struct ranked_service *first = a;
+    const struct ranked_service *second = b;
 
-    return order != 0 ? order : object_compare_age(&first->object, &second->object);
+    if (first->rank != second->rank) {
+        return first->rank < second->rank ? -1 : 1;
+    }
+    return object_compare_age(&first->service->object, &second->service->object);
 }
 
 /* Returns the Service's address of that family in its status. Its family is 0 if there is none. */
@@ -330,6 +350,25 @@ static void warn_of_shortage(const struct assignment *work, int family)
                                      service->object.namespace, version));
 }
 
+/* Returns whether the Service gives up the address that was picked for it, because another host has it. It
+ * gets the next one when that VIP has been deleted. */
+static bool give_up_occupied_address(const struct assignment *work, int family)
+{
+    const struct claim *claim = planner_find_claim(work->planner, &work->next[family]);
+
+    if (claim == NULL || !planner_is_unused(claim) || claim->vip->probe != VIP_PROBE_MET_HOST) {
+        return false;
+    }
+    if (!picker_has_free_address(work->picker, work->service, family, work->named_pool)) {
+        return false;
+    }
+    planner_warn(work->planner, work->service, REASON_ADDRESS_IN_USE,
+                 "Another host answers for %s, so the Service gets another address. Remove that one from the "
+                 "pool %s",
+                 ADDR_TEXT(&claim->addr), claim->pool->name);
+    return true;
+}
+
 static bool pick_missing_addresses(struct assignment *work)
 {
     const struct kube_service *service = work->service;
@@ -341,6 +380,9 @@ static bool pick_missing_addresses(struct assignment *work)
         }
         work->next[*family] =
             picker_pick(work->picker, service, *family, work->named_pool, get_pool_of_next(work, !*family));
+        if (give_up_occupied_address(work, *family)) {
+            return false;
+        }
         if (work->next[*family].family == 0 && !service->is_one_family_enough) {
             warn_of_shortage(work, *family);
             return false;
@@ -374,12 +416,24 @@ static bool resolve_named_pool(struct assignment *work)
     return true;
 }
 
+/* Returns whether a new address may enter the status. kube-proxy then takes its packets on all nodes, and
+ * clients are sent to it, so no other host may have it. */
+static bool may_publish_address(struct plan *plan, const struct claim *claim)
+{
+    if (claim->vip == NULL) {
+        return false;
+    }
+    plan->awaits_probe |= claim->vip->probe == VIP_PROBE_PENDING;
+    return claim->vip->probe == VIP_PROBE_PASSED;
+}
+
 /* The Service also holds its former addresses, until its status no longer has them. */
 static void commit_assignment(const struct assignment *work)
 {
     const int families[FAMILIES_N] = {work->service->primary_family, !work->service->primary_family};
     struct status_change change = {.service = work->service};
     struct plan *plan = work->planner->plan;
+    bool may_publish = true;
 
     if (addr_equal(&work->next[0], &work->current[0]) && addr_equal(&work->next[1], &work->current[1])) {
         return;
@@ -394,9 +448,12 @@ static void commit_assignment(const struct assignment *work)
         if (!addr_equal(addr, &work->current[*family])) {
             struct claim *claim = planner_get_claim(work->planner, addr);
             *MUST_APPEND(claim->holders, claim->n_holders) = work->service;
+            may_publish &= may_publish_address(plan, claim);
         }
     }
-    *MUST_APPEND(plan->statuses, plan->n_statuses) = change;
+    if (may_publish) {
+        *MUST_APPEND(plan->statuses, plan->n_statuses) = change;
+    }
 }
 
 /* A Service gets all that it needs, or keeps what it has. */
@@ -435,7 +492,9 @@ static void assign_to_service(struct assignment work)
 static bool has_unused_vip_in_pool(const struct planner *planner)
 {
     for (size_t i = 0; i < planner->n_claims; i++) {
-        if (planner_is_unused(planner->claims[i]) && planner->claims[i]->pool != NULL) {
+        const struct claim *claim = planner->claims[i];
+
+        if (planner_is_unused(claim) && claim->pool != NULL && claim->vip->probe == VIP_PROBE_PASSED) {
             return true;
         }
     }
@@ -445,24 +504,26 @@ static bool has_unused_vip_in_pool(const struct planner *planner)
 void addresses_assign(struct planner *planner)
 {
     size_t n_services = planner->input->n_services;
-    AUTO_FREE const struct kube_service **services = MUST_NEW(const struct kube_service *, n_services);
+    AUTO_FREE struct ranked_service *ranked = MUST_NEW(struct ranked_service, n_services);
 
     for (size_t i = 0; i < n_services; i++) {
-        services[i] = planner->input->services[i];
+        const struct kube_service *service = planner->input->services[i];
+
+        ranked[i] = (struct ranked_service){.service = service, .rank = get_rank(planner, service)};
     }
-    qsort(services, n_services, sizeof *services, compare_services);
+    qsort(ranked, n_services, sizeof *ranked, compare_services);
     for (size_t i = 0; i < n_services; i++) {
-        claim_status(planner, services[i]);
-        reserve_asked_addresses(planner, services[i]);
+        claim_status(planner, ranked[i].service);
+        reserve_asked_addresses(planner, ranked[i].service);
     }
     struct assignment work = {.planner = planner,
                               .picker = picker_new(planner),
                               .is_shortage_temporary = has_unused_vip_in_pool(planner)};
     for (size_t i = 0; i < n_services; i++) {
-        if (is_served(planner, services[i]) && !services[i]->object.is_deleting) {
-            work.service = services[i];
+        work.service = ranked[i].service;
+        if (is_served(planner, work.service) && !work.service->object.is_deleting) {
             assign_to_service(work);
-            planner->plan->n_pending_services += services[i]->n_status == 0;
+            planner->plan->n_pending_services += work.service->n_status == 0;
         }
     }
     picker_free(work.picker);

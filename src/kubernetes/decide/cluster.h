@@ -33,12 +33,22 @@ struct networks
     char interface[DEV_SIZE]; /* the one on which most members have their own address, or "" */
 };
 
+/* What vipd's probe has found out about the address of a VIP. */
+enum vip_probe
+{
+    VIP_PROBE_PASSED, /* The VIP is held, or something other than a host keeps it down. */
+    VIP_PROBE_PENDING,
+    VIP_PROBE_MET_HOST,
+    VIP_PROBE_MET_PROXY, /* A host answers for every address, so another address would be no better. */
+};
+
 struct cluster_vip
 {
     char name[NAME_SIZE];
     struct addr addr;
     bool is_managed; /* by this controller */
     bool is_stateless;
+    enum vip_probe probe;
     uint64_t nodes;            /* Bit i stands for member i. With no bit, all members are allowed. */
     uint64_t owner;            /* the bit of the member that holds it, or 0 */
     uint64_t failing_members;  /* the members on which one of its required checks does not pass */

@@ -52,6 +52,11 @@ static bool is_free(const struct planner *planner, const struct addr *addr)
     return planner_find_claim(planner, addr) == NULL && claims_find_other_use(planner, addr) == NULL;
 }
 
+static bool is_occupied(const struct planner *planner, const struct addr *addr)
+{
+    return occupied_has_address(planner->input->occupied, addr);
+}
+
 static struct addr find_free_address(struct picker *picker, const struct pool *pool, int family)
 {
     struct cursor *cursor = &picker->cursors[pool - picker->planner->input->pools->items][family];
@@ -64,7 +69,7 @@ static struct addr find_free_address(struct picker *picker, const struct pool *p
         }
         if (family_of(&range->first) != family || addr_compare(&cursor->next, &range->last) > 0) {
             *cursor = (struct cursor){.range = cursor->range + 1};
-        } else if (is_free(picker->planner, &cursor->next)) {
+        } else if (is_free(picker->planner, &cursor->next) && !is_occupied(picker->planner, &cursor->next)) {
             return cursor->next;
         } else {
             increment_address(&cursor->next);
@@ -82,7 +87,7 @@ static bool may_use_pool(const struct kube_service *service, const struct pool *
     return pool->is_automatic && pool_serves_namespace(pool, service->object.namespace);
 }
 
-/* Returns the VIP that was added for the Service, if its status could not be written afterwards, or NULL. */
+/* Returns the VIP that was added for the Service, if its status does not have it yet, or NULL. */
 static const struct claim *find_own_vip(const struct planner *planner, const struct kube_service *service,
                                         int family, const struct pool *named)
 {
@@ -141,10 +146,67 @@ static const struct claim *find_shared_address(const struct planner *planner,
     return lowest;
 }
 
+static struct addr find_in_pools(struct picker *picker, const struct kube_service *service, int family,
+                                 const struct pool *named)
+{
+    const struct pools *pools = picker->planner->input->pools;
+    struct addr addr = {0};
+
+    for (size_t i = 0; i < pools->n_items && addr.family == 0; i++) {
+        if (may_use_pool(service, named, &pools->items[i])) {
+            addr = find_free_address(picker, &pools->items[i], family);
+        }
+    }
+    return addr;
+}
+
+/* Returns the lowest address that only another host keeps from being free. Its family is 0 if there is none.
+ */
+static struct addr find_occupied_address(const struct planner *planner, const struct kube_service *service,
+                                         int family, const struct pool *named)
+{
+    const struct map *occupied = &planner->input->occupied->by_address;
+    AUTO_FREE const struct occupied_address **entries = map_list_values(occupied);
+    struct addr lowest = {0};
+
+    for (size_t i = 0; i < occupied->n_entries; i++) {
+        const struct addr *addr = &entries[i]->addr;
+
+        if (family_of(addr) != family || !is_free(planner, addr) ||
+            !may_use_pool(service, named, pools_find_by_address(planner->input->pools, addr))) {
+            continue;
+        }
+        if (lowest.family == 0 || addr_compare(addr, &lowest) < 0) {
+            lowest = *addr;
+        }
+    }
+    return lowest;
+}
+
+bool picker_has_own_vip(const struct planner *planner, const struct kube_service *service)
+{
+    const struct pool *named = NULL;
+
+    if (service->pool != NULL) {
+        named = pools_find_by_name(planner->input->pools, service->pool);
+    }
+    for (int family = 0; family < FAMILIES_N; family++) {
+        if (find_own_vip(planner, service, family, named) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool picker_has_free_address(struct picker *picker, const struct kube_service *service, int family,
+                             const struct pool *pool)
+{
+    return find_in_pools(picker, service, family, pool).family != 0;
+}
+
 struct addr picker_pick(struct picker *picker, const struct kube_service *service, int family,
                         const struct pool *pool, const struct pool *preferred)
 {
-    const struct pools *pools = picker->planner->input->pools;
     const struct claim *own = find_own_vip(picker->planner, service, family, pool);
     struct addr addr = {0};
 
@@ -158,10 +220,11 @@ struct addr picker_pick(struct picker *picker, const struct kube_service *servic
     if (may_use_pool(service, pool, preferred)) {
         addr = find_free_address(picker, preferred, family);
     }
-    for (size_t i = 0; i < pools->n_items && addr.family == 0; i++) {
-        if (may_use_pool(service, pool, &pools->items[i])) {
-            addr = find_free_address(picker, &pools->items[i], family);
-        }
+    if (addr.family == 0) {
+        addr = find_in_pools(picker, service, family, pool);
+    }
+    if (addr.family == 0) {
+        addr = find_occupied_address(picker->planner, service, family, pool);
     }
     return addr;
 }

@@ -7,6 +7,7 @@
  */
 
 #include "kubernetes/decide/cluster.h"
+#include "kubernetes/decide/occupied.h"
 #include "kubernetes/read/node.h"
 #include "kubernetes/read/pools.h"
 #include "kubernetes/read/slice.h"
@@ -38,6 +39,7 @@ struct plan_input
     size_t n_nodes;
     const struct pools *pools;
     const struct cluster *cluster;
+    const struct occupied *occupied;
     bool is_class_only;
     bool has_kube_proxy;
     bool awaits_members; /* Pods are about to join, so the addresses of a migration should wait for them. */
@@ -121,6 +123,7 @@ struct plan
     size_t n_holdings;
     struct pool_usage *pool_usage; /* in the order of the pools */
     size_t n_pending_services;
+    bool awaits_probe;     /* A status will be written as soon as vipd has probed its address. */
     bool needs_fresh_list; /* A VIP seems unused, and will be deleted if a new list confirms that. */
 };
 

@@ -16,6 +16,7 @@ import control
 import kernel
 from cluster import BIN, PATIENCE_S, Cluster, run
 from mock_api import MockApi
+from other_hosts import MAC, Rogue
 from waits import after, eventually, stays
 from witness import spawn
 
@@ -118,6 +119,29 @@ def test_a_cluster_without_the_input_filter_gets_a_warning(bed):
     assert bed.list_messages("vipd", "NodeServersExposed") == []
     bed.node.vipctl("settings", "set", "input-filter=off")
     eventually(lambda: bed.list_messages("vipd", "NodeServersExposed"), every=0.1)
+
+
+@pytest.mark.release
+def test_no_service_gets_an_address_that_another_host_answers_for(bed):
+    host = Rogue(bed.cluster)
+    bed.configure({"lan": {"addresses": ["10.77.16.1-10.77.16.3"]}})
+    with host.has("10.77.16.1"), host.has("10.77.16.2"):
+        assert bed.serve("web")["loadBalancer"]["ingress"][0]["ip"] == "10.77.16.3"
+        assert "Another host answers for 10.77.16.1" in " ".join(bed.list_messages("web", "AddressInUse"))
+        bed.expose("last")
+        eventually(lambda: " ".join(bed.list_messages("last", "AddressNotHeld")), lambda text: MAC in text, every=0.1)
+        assert bed.read_status("last") is None
+    assert eventually(lambda: bed.read_status("last"), every=0.1)["loadBalancer"]["ingress"][0]["ip"] == "10.77.16.1"
+    assert {row["name"] for row in bed.node.rows("vip", "list")} == {"ns.web", "ns.last"}
+
+
+@pytest.mark.release
+def test_a_host_that_answers_for_every_address_causes_no_search_through_the_pool(bed):
+    bed.configure({"lan": {"addresses": ["10.77.16.0/24"]}})
+    with Rogue(bed.cluster).answers_all_probes():
+        bed.expose("web")
+        eventually(lambda: " ".join(bed.list_messages("web", "AddressNotHeld")), lambda text: "every address" in text, every=0.1)
+        assert bed.read_status("web") is None and bed.list_messages("web", "AddressInUse") == []
 
 
 @pytest.mark.release

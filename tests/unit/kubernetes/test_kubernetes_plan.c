@@ -190,6 +190,93 @@ static void test_a_vip_whose_status_was_not_written_is_used_again(void **state)
     assert_string_equal(describe(world, "web"), "10.0.1.2");
 }
 
+static void test_a_status_waits_for_the_probe_of_its_address(void **state)
+{
+    static const enum vip_probe PROBES[] = {VIP_PROBE_PENDING, VIP_PROBE_MET_PROXY};
+
+    FOR_ALL(probe, PROBES) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+
+        world->other_probes = *probe;
+        put_service(world, "web", "", "");
+        assert_string_equal(describe(world, "web"), "");
+        assert_string_equal(ADDR_TEXT(&find_vip(world, "ns.web")->addr), "10.0.1.1");
+        world->other_probes = VIP_PROBE_PASSED;
+        assert_string_equal(describe(world, "web"), "10.0.1.1");
+    }
+}
+
+static void test_what_a_service_gets_if_hosts_have_addresses_of_its_pool(void **state)
+{
+    /* The columns are the hosts, the annotations, the spec, and the status with and then without the hosts.
+     */
+    static const char *const ROWS[][5] = {
+        {"10.0.1.1 ", "", "", "10.0.1.2", "10.0.1.2"},
+        {"10.0.1.1 10.0.1.2 ", "'vipd/pool': 'lan'", "", "10.0.1.3", "10.0.1.3"},
+        {"10.0.1.1 10.0.1.2 10.0.1.3 ", "", "", "", "10.0.1.3"},
+        {"fd00::100 ", "", "'ipFamilies': ['IPv4', 'IPv6']", "10.0.1.1 fd00::101", "10.0.1.1 fd00::101"},
+        {"10.0.1.1 ", "'vipd/addresses': '10.0.1.1'", "", "", "10.0.1.1"},
+        {"10.0.1.1 ", "'kube-vip.io/loadbalancerIPs': '10.0.1.1'", "", "", "10.0.1.1"},
+    };
+
+    FOR_ALL(row, ROWS) {
+        AUTO_WORLD struct world *world = make_world(LAN);
+
+        world->hosts = (*row)[0];
+        put_service(world, "web", (*row)[1], (*row)[2]);
+        assert_string_equal(describe(world, "web"), (*row)[3]);
+        world->hosts = NULL;
+        assert_string_equal(describe(world, "web"), (*row)[4]);
+        assert_int_equal(world->cluster.n_vips, world->services[0]->n_status);
+    }
+}
+
+static void test_a_status_outlasts_a_host_that_answers_for_it(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    world->hosts = "10.0.1.1 10.0.1.2 ";
+    give_status(put_service(world, "migrated", "", ""), "10.0.1.1");
+    assert_string_equal(describe(world, "migrated"), "10.0.1.1");
+    put_service(world, "migrated", "'vipd/addresses': '10.0.1.2'", "");
+    assert_string_equal(describe(world, "migrated"), "10.0.1.1");
+}
+
+static void test_the_address_of_a_host_is_tried_again_later_or_as_the_last_one(void **state)
+{
+    AUTO_WORLD struct world *world = make_world("{'lan': {'addresses': ['10.0.1.1-10.0.1.4']}}");
+
+    world->hosts = "10.0.1.1 10.0.1.2 ";
+    put_service(world, "first", "", "");
+    assert_string_equal(describe(world, "first"), "10.0.1.3");
+    world->hosts = "10.0.1.2 ";
+    world->now_ms += OCCUPIED_MEMORY_MS;
+    put_service(world, "later", "", "");
+    assert_string_equal(describe(world, "later"), "10.0.1.1");
+    put_service(world, "third", "", "");
+    assert_string_equal(describe(world, "third"), "10.0.1.4");
+    put_service(world, "waits", "", "");
+    put_service(world, "surplus", "", "");
+    assert_string_equal(describe(world, "surplus"), "PoolExhausted");
+    world->hosts = NULL;
+    assert_string_equal(describe(world, "waits"), "10.0.1.2");
+}
+
+static void test_a_sharing_key_finds_an_address_that_is_being_probed(void **state)
+{
+    AUTO_WORLD struct world *world = make_world(LAN);
+
+    world->other_probes = VIP_PROBE_PENDING;
+    const struct kube_service *udp =
+        put_service(world, "udp", "'vipd/share': 'k'", "'ports': [{'port': 80, 'protocol': 'UDP'}]");
+    settle(world);
+    /* It was created in the same second, and so comes first by its name. */
+    put_service(world, "tcp", "'vipd/share': 'k'", "")->object.created = udp->object.created;
+    world->other_probes = VIP_PROBE_PASSED;
+    assert_string_equal(describe(world, "tcp"), "10.0.1.1");
+    assert_string_equal(describe(world, "udp"), "10.0.1.1");
+}
+
 static void test_vips_of_administrators_and_addresses_of_other_controllers_are_left_alone(void **state)
 {
     AUTO_WORLD struct world *world = make_world(LAN);
@@ -686,6 +773,11 @@ int main(void)
         cmocka_unit_test(test_the_annotation_of_kube_vip_renumbers_nothing),
         cmocka_unit_test(test_only_a_fresh_list_deletes_a_vip_or_frees_its_address),
         cmocka_unit_test(test_a_vip_whose_status_was_not_written_is_used_again),
+        cmocka_unit_test(test_a_status_waits_for_the_probe_of_its_address),
+        cmocka_unit_test(test_what_a_service_gets_if_hosts_have_addresses_of_its_pool),
+        cmocka_unit_test(test_a_status_outlasts_a_host_that_answers_for_it),
+        cmocka_unit_test(test_the_address_of_a_host_is_tried_again_later_or_as_the_last_one),
+        cmocka_unit_test(test_a_sharing_key_finds_an_address_that_is_being_probed),
         cmocka_unit_test(test_vips_of_administrators_and_addresses_of_other_controllers_are_left_alone),
         cmocka_unit_test(test_long_names_end_in_different_hashes),
         cmocka_unit_test(test_a_local_vip_follows_ready_pods_then_serving_ones_and_else_stays),

@@ -159,10 +159,14 @@ static void test_random_histories(void **state)
         for (int step = 0; step < STEPS_N; step++) {
             bool is_list_fresh = draw(&seed, 3) == 0;
 
+            world->hosts = draw(&seed, 2) == 0 ? "10.0.0.4 10.0.0.6 fd00::100 " : NULL;
+            world->other_probes = draw(&seed, 4) == 0 ? VIP_PROBE_PENDING : VIP_PROBE_PASSED;
             change_something(world, &seed);
             check_plan(world, is_list_fresh);
             run_pass(world, is_list_fresh, draw(&seed, 4) != 0);
         }
+        world->hosts = NULL;
+        world->other_probes = VIP_PROBE_PASSED;
         settle(world);
         check_settled_world(world);
     }
@@ -193,9 +197,10 @@ static struct cost measure_plans(unsigned n_services)
         double processor_s = (double)(clock() - begun) / CLOCKS_PER_SEC;
         cost.processor_s = MIN(cost.processor_s, processor_s);
         cost.heap_bytes = mallinfo2().uordblks + mallinfo2().hblkhd;
-        assert_int_equal(plan.n_statuses, n_services);
+        assert_int_equal(plan.n_new_vips, n_services);
     }
-    assert_int_equal(run_pass(world, true, true), 2 * n_services);
+    assert_int_equal(run_pass(world, true, true), n_services); /* These changes are the VIPs. */
+    assert_int_equal(run_pass(world, true, true), n_services); /* These are the statuses. */
     assert_int_equal(run_pass(world, true, true), 0);
     print_message("%u Services: a plan takes %.1f ms, with %.1f MB\n", n_services, 1000 * cost.processor_s,
                   (double)cost.heap_bytes / 1e6);

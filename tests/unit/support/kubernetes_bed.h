@@ -26,6 +26,10 @@ struct world
     size_t n_nodes;
     struct pools pools;
     struct cluster cluster;
+    struct occupied occupied;
+    const char *hosts; /* Other hosts answer for these addresses, each of which is followed by a space. */
+    enum vip_probe other_probes; /* the state of the probes for all other addresses */
+    uint64_t now_ms;
     bool is_class_only;
     bool lacks_kube_proxy;
     bool awaits_members;
@@ -108,6 +112,7 @@ static inline void free_world(struct world **pointer)
     free(world->services);
     free(world->slices);
     pools_clear(&world->pools);
+    occupied_clear(&world->occupied);
     cluster_clear_objects(&world->cluster);
     cluster_clear_networks(&world->cluster);
     free(world);
@@ -241,6 +246,7 @@ static inline void make_plan(const struct world *world, bool is_list_fresh, stru
                                    .may_have_other_branch = world->may_have_other_branch,
                                    .pools = &world->pools,
                                    .cluster = &world->cluster,
+                                   .occupied = &world->occupied,
                                    .is_class_only = world->is_class_only,
                                    .has_kube_proxy = !world->lacks_kube_proxy,
                                    .is_list_fresh = is_list_fresh},
@@ -327,11 +333,23 @@ static inline void apply_to_balancers(struct cluster *cluster, const struct plan
     }
 }
 
+static inline void probe_vips(struct world *world)
+{
+    FOR_FIRST(vip, world->cluster.vips, world->cluster.n_vips) {
+        const char *word = FORMAT_TEMP("%s ", ADDR_TEXT(&vip->addr));
+        bool has_host = world->hosts != NULL && strstr(world->hosts, word) != NULL;
+
+        vip->probe = has_host ? VIP_PROBE_MET_HOST : world->other_probes;
+    }
+    occupied_update(&world->occupied, &world->cluster, world->now_ms);
+}
+
 /* Makes one pass. Returns the number of its changes. */
 static inline size_t run_pass(struct world *world, bool is_list_fresh, bool writes_statuses)
 {
     CLEANUP(plan_clear) struct plan plan;
 
+    probe_vips(world);
     make_plan(world, is_list_fresh, &plan);
     apply_to_vips(&world->cluster, &plan, !world->lacks_kube_proxy);
     apply_to_balancers(&world->cluster, &plan);
