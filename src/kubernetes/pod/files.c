@@ -35,6 +35,15 @@ void files_write_role(enum role role)
     }
 }
 
+void files_write_flag(const char *path, bool is_set)
+{
+    if (!is_set) {
+        files_remove(path);
+    } else if (!files_exists(path)) {
+        (void)files_write(path, ""); /* The supervisor repeats this call. */
+    }
+}
+
 bool files_read_line(const char *path, char *ret, size_t size)
 {
     ssize_t len = file_read(path, ret, size - 1);

@@ -18,8 +18,9 @@
 /* This directory belongs to one pod, and outlasts a restart of its container. */
 #define POD_DIRECTORY "/run/vipd-pod"
 #define ROLE_FILE POD_DIRECTORY "/role"
-#define IDLE_FILE POD_DIRECTORY "/idle"       /* It exists while the cluster has no room for this node. */
-#define LEAVE_FILE POD_DIRECTORY "/leave"     /* It has the founder of a cluster that this node must leave. */
+#define IDLE_FILE POD_DIRECTORY "/idle"   /* It exists while the cluster has no room for this node. */
+#define TRIAL_FILE POD_DIRECTORY "/trial" /* It exists while the old pod would take a failed daemon back. */
+#define LEAVE_FILE POD_DIRECTORY "/leave" /* It has the founder of a cluster that this node must leave. */
 #define ADDRESS_FILE POD_DIRECTORY "/address" /* It has the address that the API server last gave. */
 
 /* What the supervisor is doing. */
@@ -34,6 +35,9 @@ enum role
 
 enum role files_read_role(void);
 void files_write_role(enum role role);
+
+/* Creates or deletes a file whose existence is its meaning. */
+void files_write_flag(const char *path, bool is_set);
 
 /* Reads the first line of a file. Returns false, and stores "", if there is none. */
 bool files_read_line(const char *path, char *ret, size_t size);

@@ -35,6 +35,9 @@ static const char *find_fault(void)
     case ROLE_PREPARING:
         return files_exists(IDLE_FILE) ? NULL : "vipd has not started; see this pod's log";
     case ROLE_RUNNING:
+        if (files_exists(TRIAL_FILE)) {
+            return "vipd has only just taken over, so the old pod is still needed";
+        }
         return find_fault_of_daemon();
     case ROLE_RETIRED: /* Kubernetes deletes an old pod as soon as it is not ready, and it is still needed. */
     case ROLE_CONTROLLER:

@@ -137,6 +137,7 @@ static void advance(struct supervisor *supervisor, uint64_t paused_ms)
     stop_if_mount_is_stale(supervisor);
     if (runs_daemon(supervisor)) {
         keeper_advance(&supervisor->keeper, paused_ms);
+        files_write_flag(TRIAL_FILE, supervisor->keeper.state == KEEPER_ON_TRIAL);
     }
     files_write_role(runs_daemon(supervisor) ? keeper_get_role(&supervisor->keeper) : ROLE_CONTROLLER);
     if (!supervisor->is_stopping && program_is_due(&supervisor->controller)) {

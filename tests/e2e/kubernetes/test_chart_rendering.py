@@ -36,7 +36,7 @@ def test_the_defaults():
     daemons, pod = objects["DaemonSet"]["spec"], get_pod(objects)
     [container] = pod["containers"]
     assert set(objects) == {"ConfigMap", "DaemonSet", "ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"}
-    assert daemons["updateStrategy"]["rollingUpdate"] == {"maxSurge": 1, "maxUnavailable": 0} and daemons["minReadySeconds"] == 5
+    assert daemons["updateStrategy"]["rollingUpdate"] == {"maxSurge": 1, "maxUnavailable": 0} and "minReadySeconds" not in daemons
     assert pod["hostNetwork"] and pod["tolerations"] == [{"operator": "Exists"}]
     assert {volume["hostPath"]["path"] for volume in pod["volumes"] if "hostPath" in volume} == {"/var/lib/vipd-kubernetes", "/run/vipd"}
     assert container["image"] == f"localhost/vipd:{run(VIPD, '--version').stdout.split()[1]}"

@@ -89,6 +89,17 @@ def test_an_update_moves_no_vip_and_breaks_no_connection(lab, say):
     assert None not in answers + more_answers
 
 
+def test_an_update_ends_although_a_node_reboots_meanwhile(lab):
+    """Two new pods then become ready within seconds. With minReadySeconds, Kubernetes could forget to delete the last old pod."""
+    address = lab.serve("web")
+    lab.power_off("c")
+    lab.helm_upgrade(wait=False, podAnnotations={"round": "2"})
+    lab.power_on("c")
+    lab.wait_rolled_out()
+    lab.wait_members("abc")
+    lab.wait_answer(address)
+
+
 MISTAKES = {"nodeselector": {}, "pools": {**POOLS, "wrong": {"addresses": ["10.77.2.1"], "avoidBuggyIPs": True}}}
 
 
@@ -146,7 +157,8 @@ def test_an_installation_of_the_last_release_works_as_before_after_its_upgrade(l
 @pytest.mark.parametrize("script, complaint", [
     ('[ "$1" != --formats ] || exec echo 1 2', "reads only 1 to 2"),
     ('[ "$1" != -c ] || exit 1', "the old pod takes over again"),
-], ids=["too-old", "crashes"])
+    ('[ "$1" != -c ] || { sleep 4; kill -USR2 $$; } &', "the old pod takes over again"),
+], ids=["too-old", "crashes", "exits-late"])
 def test_an_update_to_a_broken_image_leaves_the_old_pods_in_charge(lab, tmp_path, script, complaint):
     (tmp_path / "vipd").write_text(f'#!/bin/sh\n{script}\nexec real-vipd "$@"\n')
     (tmp_path / "vipd").chmod(0o755)

@@ -13,10 +13,10 @@ spec:
     matchLabels:
       {{- include "vipd.selector" . | nindent 6 }}
   # The new pod starts beside the old one, and takes its daemon's place without a move.
+  # With minReadySeconds, Kubernetes may forget to delete an old pod, so the readiness probe does the waiting.
   updateStrategy:
     type: RollingUpdate
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
-  minReadySeconds: 5
   template:
     metadata:
       labels:
