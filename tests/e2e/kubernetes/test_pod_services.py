@@ -8,6 +8,7 @@ import pytest
 
 import pod_fixtures
 from pods import CLIENT, CLIENT6, NAMESPACE, POOLS, describe_ports, talk
+from speakers import announce
 from waits import after, eventually, stays
 
 pytestmark = [pytest.mark.release, pytest.mark.exclusive, pytest.mark.limit(900)]
@@ -256,6 +257,7 @@ def test_addresses_of_nodes_administrators_and_strangers(lab):
         lab.wait_event("node", "AddressInUse")
         lab.expose("stranger", loadBalancerIP=CLIENT)
         assert "address-conflict" in lab.wait_event("stranger", "AddressNotHeld") and lab.list_holders(CLIENT) == []
+        assert lab.read_addresses("stranger") == []
     finally:
         lab.vipctl("vip", "del", "10.77.5.1")
 
@@ -315,6 +317,30 @@ def test_a_migration_spreads_the_addresses_and_the_way_back_is_open(lab):
         assert not any("vipd-input" in lab.on(node, "nft", "list", "tables").stdout for node in "abc")
         wait_answers()
     lab.helm_upgrade()
+
+
+def test_the_addresses_of_an_exclusive_pool_are_free_after_the_pods_are_killed(lab):
+    """A speaker takes the address on a node that never had it, and then kube-vip takes it on its former holder."""
+    lab.helm_upgrade(pools={"lan": {**POOLS["lan"], "vip": {"stateless": False}}})
+    address = lab.serve("web")
+    [holder] = lab.list_holders(address)
+    assert lab.rows("vip")["default.web"]["stateless"] is False
+    uninstall_by_killing(lab)
+    eventually(lambda: lab.list_holders(address), [], every=0.3)
+
+    def ask_anew():
+        lab.on("client", "ip", "neighbour", "flush", "all")
+        return lab.ask(address)
+
+    with lab.speaker(min(set("abc") - {holder}), address):
+        eventually(ask_anew)
+    lab.on(holder, "ip", "address", "add", f"{address}/32", "dev", "eth0")
+    try:
+        assert ask_anew() is None
+        announce(f"{lab.folder.name}-{holder}", address)
+        eventually(ask_anew)
+    finally:
+        lab.on(holder, "ip", "address", "del", f"{address}/32", "dev", "eth0")
 
 
 def test_no_service_leads_to_kubelet(lab):
