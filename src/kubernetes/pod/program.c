@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -18,7 +19,18 @@
 #define RUN_TIMEOUT_MS 20000
 #define HEALTHY_RUN_MS 10000
 
+/* These are the daemon's own priorities. */
+#define NICE_VALUE (-15)
+#define REALTIME_PRIORITY 1
+
 static const struct backoff RESTARTS = {.first_ms = 100, .max_delay_ms = 5000};
+
+/* The daemon reports it if the host refuses these priorities. */
+void program_raise_priority(void)
+{
+    (void)setpriority(PRIO_PROCESS, 0, NICE_VALUE);
+    (void)sched_setscheduler(0, SCHED_RR, &(struct sched_param){.sched_priority = REALTIME_PRIORITY});
+}
 
 static bool pass_descriptors(const struct descriptors *store)
 {
@@ -56,6 +68,7 @@ static _Noreturn void execute_in_child(const char *const argv[], const struct se
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)setsid();
     if (manager == NULL) {
+        (void)sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0});
         (void)setpriority(PRIO_PROCESS, 0, 0);
     }
     if (manager == NULL || act_as_service_manager(manager)) {

@@ -43,4 +43,8 @@ const char *program_describe_end(int wait_status, char ret[PROGRAM_END_SIZE]);
  */
 bool program_run(const char *const argv[], char *ret_output, size_t size);
 
+/* Gives this process real-time priority, which only the daemon inherits. A handover must fit into the node's
+ * lease, and a nice value does not count against other pods. */
+void program_raise_priority(void);
+
 #endif

@@ -4,7 +4,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -16,7 +15,6 @@
 #define TICK_MS 100
 #define PAUSE_MIN_MS 1000
 #define CONTROLLER_STOP_MS 3000
-#define NICE_VALUE (-15) /* A handover must fit into the node's lease, also on a busy host. */
 
 struct supervisor
 {
@@ -163,7 +161,7 @@ int supervisor_run(void)
         return EXIT_FAILURE;
     }
     if (runs_daemon(&supervisor)) {
-        (void)setpriority(PRIO_PROCESS, 0, NICE_VALUE); /* The daemon reports a lack of the capability. */
+        program_raise_priority();
     }
     advance(&supervisor, 0);
     while (!has_stopped(&supervisor)) {

@@ -173,6 +173,14 @@ def test_an_update_to_a_broken_image_leaves_the_old_pods_in_charge(lab, tmp_path
     assert read_moves(lab) == moves and all(lab.ask(address) for address in addresses)
 
 
+def test_the_supervisor_has_the_priority_of_the_daemon_and_the_controller_has_not(lab):
+    """Otherwise other pods could delay a handover until the node's lease has expired."""
+    def read_policy(command):
+        return lab.on("a", "ps", "-o", "policy=", "-p", lab.find_pids("a", command)[0]).stdout.strip()
+
+    assert (read_policy(["vipd-kubernetes"]), read_policy(CONTROLLER)) == (read_policy(DAEMON), "TS")
+
+
 def test_the_supervisor_restarts_what_ends_or_hangs(lab):
     address, node = lab.serve("web"), lab.find_controller()
     daemon, supervisor = lab.find_pids(node, DAEMON)[0], lab.find_pids(node, ["vipd-kubernetes"])
