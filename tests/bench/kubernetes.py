@@ -128,9 +128,11 @@ def measure_services(lab, size):
     begun = time.monotonic()
     cpu_before_s = read_own_cpu_s(lab)
     clusters.wait_until(lambda: lab.read_addresses(last), "the last Service has its address", timeout=pods.SLOW_S, every=0.1)
+    # The nodes finish their probes in any order. Listing all Services is too costly for the first wait.
+    clusters.wait_until(lambda: count_services(lab, lambda each: bool(each["status"]["loadBalancer"])) == size,
+                        "all Services have their addresses", timeout=pods.SLOW_S, every=0.1)
     seconds = time.monotonic() - begun
     cpu_s = read_own_cpu_s(lab) - cpu_before_s
-    assert count_services(lab, lambda each: bool(each["status"]["loadBalancer"])) == size
     clusters.wait_until(lambda: sum(len(kernel.addresses(f"{lab.folder.name}-{node}")) for node in "abc") > size, "the VIPs are held",
                         every=1)
     print(f"  {size:,} Services: {seconds:.2f} s, {cpu_s:.2f} s of vipd's processor time", flush=True)
