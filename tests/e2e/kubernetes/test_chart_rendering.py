@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 
 import pytest
 import yaml
@@ -139,6 +140,21 @@ def test_the_objects_of_the_prometheus_operator():
     general, pools = objects["PrometheusRule"]["spec"]["groups"]
     assert [general] == yaml.safe_load((TOP / "cluster-examples/monitoring/vipd.rules.yml").read_text())["groups"]
     assert pools["name"] == "vipd-pools"
+
+
+@pytest.mark.skipif(not shutil.which("promtool"), reason="no Prometheus here: tests/install monitoring")
+def test_the_rules_for_pools_fire_after_five_minutes(tmp_path):
+    metrics = ("vipd_pending_services", "vipd_pool_errors", "vipd_pool_addresses_used", "vipd_pool_addresses")
+    clusters = {"calm": (0, 0, 8, 10), "pending": (1, 0, 8, 10), "invalid": (0, 1, 8, 10), "full": (0, 0, 9, 10)}
+    alerts = {"pending": "VipdServicePending", "invalid": "VipdPoolInvalid", "full": "VipdPoolNearlyFull"}
+    series = [{"series": f'{metric}{{cluster="{cluster}"}}', "values": f"{value}x10"}
+              for cluster, values in clusters.items() for metric, value in zip(metrics, values)]
+    firing = [{"labels": f'{{alertname="{alert}", cluster="{cluster}"}}', "value": 1} for cluster, alert in alerts.items()]
+    checks = [{"expr": 'count by (alertname, cluster) (ALERTS{alertstate="firing"})', "eval_time": time, "exp_samples": samples}
+              for time, samples in (("4m", []), ("6m", firing))]
+    test = {"interval": "1m", "input_series": series, "promql_expr_test": checks}
+    (tmp_path / "test.yml").write_text(json.dumps({"rule_files": [str(CHART / "rules/pools.yml")], "tests": [test]}))
+    run("promtool", "test", "rules", tmp_path / "test.yml")
 
 
 def test_the_archive_renders_like_the_folder(tmp_path):
