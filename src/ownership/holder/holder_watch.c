@@ -12,6 +12,11 @@
 #define WATCH_SPACING_NS (250 * MS) /* between two rounds for watched VIPs */
 #define OWN_SPACING_NS (200 * MS)   /* between two probes of held VIPs */
 
+/* The announcements of a VIP that was taken, with their follow-ups, need the ARP budget for about this long.
+ */
+#define ANNOUNCING_NS (200 * MS)
+#define ANNOUNCING_MAX_NS (6000 * MS)
+
 /* The values of link_watch.n_misses for a VIP whose holder answers for other VIPs. */
 #define MISSED_ONE_FRAME 1
 #define MISSED_OWN_ROUND 2
@@ -184,6 +189,13 @@ static bool start_routine_round(struct core *core, enum round_purpose purpose, t
     core->holder_watch.probed_at[watch->presumed.node] = now;
     link_probes_start(core, &round, now, actions);
     return true;
+}
+
+void holder_watch_record_taken_vip(struct core *core, time_ns now)
+{
+    time_ns own_at = MAX(core->holder_watch.own_at, now) + ANNOUNCING_NS;
+
+    core->holder_watch.own_at = MIN(own_at, now + ANNOUNCING_MAX_NS);
 }
 
 /* Returns whether this node of a pair probes its gateway, and the other node shows no sign of life there. */

@@ -18,4 +18,8 @@ void holder_watch_handle_silence(struct core *core, const struct probe_round *ro
 void holder_watch_handle_answer(struct core *core, const struct probe_round *round, unsigned answered,
                                 int member, time_ns now);
 
+/* Postpones the probes for second holders, because the announcements of a VIP that this node has just taken
+ * are more urgent. They also make a second holder react. */
+void holder_watch_record_taken_vip(struct core *core, time_ns now);
+
 #endif

@@ -156,6 +156,7 @@ static void take_vip(struct core *core, unsigned vip, time_ns now, struct action
 {
     link_enter_stage(core, vip, LINK_HOLDING, now + LINK_WATCH_INTERVAL_NS);
     link_record_holder(core, vip, core->slot, now);
+    holder_watch_record_taken_vip(core, now);
     core_log(actions, LOG_LINK_TAKE, core->slot, (int)vip, 0);
 }
 

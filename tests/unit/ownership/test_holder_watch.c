@@ -71,6 +71,18 @@ static void test_one_round_in_each_turn_frees_all_vips_of_a_failed_owner(void **
     assert_int_equal(link.n_frames, 2 * PROBES_N);
 }
 
+static void test_the_probes_for_second_holders_wait_for_the_announcements(void **state)
+{
+    struct link_model link = {0};
+
+    assert_int_equal(run_for_ms(*state, &link, 1300), ALL_VIPS);
+    link.n_frames = 0;
+    (void)run_for_ms(*state, &link, 4000);
+    assert_int_equal(link.n_frames, 0);
+    (void)run_for_ms(*state, &link, 3000);
+    assert_true(link.n_frames > 0);
+}
+
 static void test_no_vip_is_taken_from_a_holder_that_answers_behind_a_lossy_switch(void **state)
 {
     struct link_model link = {.holder = OWNER, .held = ALL_VIPS, .loss_every = 2};
@@ -125,6 +137,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         NODE_TEST(test_one_round_in_each_turn_frees_all_vips_of_a_failed_owner),
+        NODE_TEST(test_the_probes_for_second_holders_wait_for_the_announcements),
         NODE_TEST(test_no_vip_is_taken_from_a_holder_that_answers_behind_a_lossy_switch),
         NODE_TEST(test_a_node_that_has_replaced_the_owner_is_watched_instead),
         NODE_TEST(test_a_vip_that_the_holder_has_given_up_is_taken_alone),
