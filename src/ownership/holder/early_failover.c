@@ -12,6 +12,9 @@
 #define MISSED_HEARTBEATS 2
 #define HEARTBEAT_JITTER_NS (2 * MS)
 #define REPEAT_NS (100 * MS) /* between two probes of an owner that answers, because switches limit ARP */
+/* An owner that was wrongly found dead now announces its VIPs, and a switch may drop its answers meanwhile.
+ */
+#define REFUTED_NS (2000 * MS)
 #define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */
 #define SURVEY_INTERVAL_NS (500 * MS)
 #define SURVEY_NS_PER_VIP (5 * MS) /* With hundreds of VIPs, the surveys are further apart. */
@@ -365,14 +368,18 @@ void early_failover_handle_answer(struct core *core, const struct probe_round *r
     end_round(core, round->owner, now);
 }
 
-void early_failover_record_claim(struct core *core, unsigned vip)
+void early_failover_record_claim(struct core *core, unsigned vip, time_ns now)
 {
     int owner = (int)core->table->vips[vip].owner;
 
-    if (in_set(core->early.missing, owner) && bit_get(core->early.inherited, vip)) {
-        core->early.of[owner].has_answer = true;
-        core->early.of[owner].failed_after = 0;
+    if (!in_set(core->early.missing, owner) || !bit_get(core->early.inherited, vip)) {
+        return;
     }
+    if (early_failover_has_node_failed(core, owner)) {
+        core->early.of[owner].next_at = now + REFUTED_NS;
+    }
+    core->early.of[owner].has_answer = true;
+    core->early.of[owner].failed_after = 0;
 }
 
 /* ---------------------------------------------------------------- The result */

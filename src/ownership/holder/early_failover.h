@@ -24,7 +24,7 @@ void early_failover_handle_answer(struct core *core, const struct probe_round *r
                                   time_ns now);
 
 /* Records that some host has claimed the VIP, with or without a probe. */
-void early_failover_record_claim(struct core *core, unsigned vip);
+void early_failover_record_claim(struct core *core, unsigned vip, time_ns now);
 
 /* Returns whether `node` has been found to have failed since its last heartbeat. */
 bool early_failover_has_node_failed(const struct core *core, int node);

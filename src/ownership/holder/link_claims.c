@@ -304,7 +304,7 @@ static bool end_answered_rounds(struct core *core, unsigned vip, int member, tim
     bool is_answer = false;
 
     link_probes_record_claim(core, vip, now);
-    early_failover_record_claim(core, vip);
+    early_failover_record_claim(core, vip, now);
     while (link_probes_take_answered_round(core, vip, &round)) {
         early_failover_handle_answer(core, &round, member, now);
         holder_watch_handle_answer(core, &round, vip, member, now);

@@ -317,6 +317,24 @@ static void run_until_probe(struct bed *bed)
     }
 }
 
+/* Otherwise the two nodes take the VIPs from each other for as long as their announcements fill the switch.
+ */
+static void test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_once(void **state)
+{
+    struct bed *bed = open_cluster(2);
+    unsigned n_probes;
+
+    receive_heartbeats(bed);
+    assert_int_not_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
+    answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
+    for (int ms = 0; ms < 200; ms++) {
+        bed->now += MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        assert_false(core_holds_by_link(bed->core, VIP));
+    }
+    bed_close(bed);
+}
+
 /* The leader would otherwise leave the VIP with a dead owner for which a router answers. */
 static void test_only_the_answer_of_the_owner_itself_is_reported(void **state)
 {
@@ -355,6 +373,7 @@ int main(void)
         cmocka_unit_test(test_a_node_that_loses_all_others_at_once_takes_nothing_early),
         cmocka_unit_test(test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall),
         cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
+        cmocka_unit_test(test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_once),
         cmocka_unit_test(test_only_the_answer_of_the_owner_itself_is_reported),
         cmocka_unit_test(test_a_probe_during_which_this_node_stalls_is_no_evidence),
     };
