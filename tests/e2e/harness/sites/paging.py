@@ -171,6 +171,8 @@ class PagingReferee(Referee):
                 self._report("paging", None, f"{pager.name} got {text}")
         for text in filter(None, (judge_length(length, outages) for length in lengths)):
             self._report("paging", None, text)
+        if self.violations:  # The daemons are stopped before the other evidence is printed.
+            print(self.site.console.run("vipctl", "history", "--limit", "0").stdout)
         super()._check_stopped_hosts()
 
     def _list_outages(self):
