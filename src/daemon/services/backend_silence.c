@@ -11,16 +11,42 @@
 #define TRIAL_PAUSE_MIN_S 2
 #define TRIAL_PAUSE_MAX_S 10
 
-static bool proves_silence(const struct balance_silence *evidence, uint32_t now_s)
+struct pool_silence backend_silence_sum_up(const struct backend_silence *const *backends, size_t n)
+{
+    struct pool_silence pool = {0};
+
+    for (size_t i = 0; i < n; i++) {
+        pool.answered_s = MAX(pool.answered_s, backends[i]->answered_s);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (backends[i]->n_connections != 0 && backends[i]->since_s >= pool.answered_s) {
+            pool.since_s =
+                pool.n_connections == 0 ? backends[i]->since_s : MIN(pool.since_s, backends[i]->since_s);
+            pool.n_connections += backends[i]->n_connections;
+        }
+    }
+    return pool;
+}
+
+static bool is_pool_silent(const struct pool_silence *pool, uint32_t now_s)
+{
+    return pool->n_connections >= SILENT_CONNECTIONS_MIN && now_s >= pool->answered_s + SILENT_MIN_S;
+}
+
+static bool proves_silence(const struct balance_silence *evidence, const struct pool_silence *pool,
+                           uint32_t now_s)
 {
     if (now_s < evidence->answered_s + SILENT_MIN_S) {
         return false;
     }
+    if (evidence->n_connections != 0 && is_pool_silent(pool, now_s)) {
+        return true;
+    }
     return evidence->n_connections >= SILENT_CONNECTIONS_MIN || evidence->lacks_route;
 }
 
-void backend_silence_update(struct backend_silence *silence, const struct balance_count *count, bool is_udp,
-                            uint32_t now_s)
+void backend_silence_update(struct backend_silence *silence, const struct balance_count *count,
+                            const struct pool_silence *pool, bool is_udp, uint32_t now_s)
 {
     const struct balance_silence *evidence = &count->silence;
 
@@ -35,10 +61,16 @@ void backend_silence_update(struct backend_silence *silence, const struct balanc
         silence->answered_s = evidence->answered_s;
         silence->is_silent = false;
     }
-    if (!silence->is_silent && proves_silence(evidence, now_s)) {
+    if (!silence->is_silent) {
+        silence->since_s = evidence->first_s;
+        silence->n_connections = evidence->n_connections;
+    }
+    if (!silence->is_silent && proves_silence(evidence, pool, now_s)) {
         silence->is_silent = true;
         silence->is_conclusive = false;
-        silence->since_s = evidence->first_s;
+        if (pool->n_connections != 0) {
+            silence->since_s = MIN(silence->since_s, pool->since_s);
+        }
     }
     silence->is_conclusive |= evidence->is_conclusive;
 }
@@ -51,6 +83,7 @@ bool backend_silence_has_answered(const struct backend_silence *silence)
 void backend_silence_excuse(struct backend_silence *silence, uint32_t now_s)
 {
     silence->is_silent = false;
+    silence->n_connections = 0;
     silence->excused_until_s = now_s;
 }
 

@@ -10,14 +10,26 @@ struct backend_silence
 {
     bool is_silent;
     bool is_conclusive;       /* of a silent backend: see struct balance_silence */
-    uint32_t since_s;         /* when the first client of a silent backend got no reply */
+    uint32_t since_s;         /* when the first client got no reply */
+    uint32_t n_connections;   /* those that it has left unanswered since, until the verdict */
     uint32_t answered_s;      /* when the backend last established a connection, or 0 */
     uint32_t excused_until_s; /* Clients before this time prove nothing, because the backend was down. */
 };
 
+/* The connections that a service's backends have left unanswered since any of them last answered one. A few
+ * clients would take long to prove the silence of each backend on its own. */
+struct pool_silence
+{
+    uint32_t answered_s;
+    uint32_t since_s; /* the time of the oldest connection */
+    uint32_t n_connections;
+};
+
+struct pool_silence backend_silence_sum_up(const struct backend_silence *const *backends, size_t n);
+
 /* Updates the verdict with the result of a scan. */
-void backend_silence_update(struct backend_silence *silence, const struct balance_count *count, bool is_udp,
-                            uint32_t now_s);
+void backend_silence_update(struct backend_silence *silence, const struct balance_count *count,
+                            const struct pool_silence *pool, bool is_udp, uint32_t now_s);
 
 /* Returns whether the backend has established a connection since it was last excused. */
 bool backend_silence_has_answered(const struct backend_silence *silence);

@@ -720,6 +720,16 @@ static uint32_t ignore_few_unanswered_flows(struct checked_backend *backend, uin
                                                                                               : 0;
 }
 
+static struct pool_silence sum_up_silence(const struct checked_service *service)
+{
+    const struct backend_silence *backends[BACKENDS_MAX];
+
+    for (size_t i = 0; i < service->status.n_backends; i++) {
+        backends[i] = &service->backends[i]->status.silence;
+    }
+    return backend_silence_sum_up(backends, service->status.n_backends);
+}
+
 static void update_silence(struct checked_backend *backend, const struct balance_count *count)
 {
     struct backend_status *status = &backend->status;
@@ -731,7 +741,9 @@ static void update_silence(struct checked_backend *backend, const struct balance
     if (is_standby || is_down || backend->takes_no_connections) {
         backend_silence_excuse(&status->silence, read_now_s());
     } else {
-        backend_silence_update(&status->silence, count, get_service(backend)->protocol == SERVICE_UDP,
+        const struct pool_silence pool = sum_up_silence(&backend->backends->services[backend->service]);
+
+        backend_silence_update(&status->silence, count, &pool, get_service(backend)->protocol == SERVICE_UDP,
                                read_now_s());
     }
     publish_silence(backend);

@@ -11,6 +11,8 @@
 
 #define NOW_S 1000
 
+static const struct pool_silence NO_POOL;
+
 static void test_which_evidence_makes_a_backend_silent(void **state)
 {
     static const struct
@@ -31,7 +33,7 @@ static void test_which_evidence_makes_a_backend_silent(void **state)
     FOR_ALL(row, CASES) {
         struct backend_silence silence = {0};
 
-        backend_silence_update(&silence, &row->count, row->is_udp, NOW_S);
+        backend_silence_update(&silence, &row->count, &NO_POOL, row->is_udp, NOW_S);
         assert_int_equal(silence.is_silent, row->is_silent);
     }
 }
@@ -42,12 +44,42 @@ static void test_only_an_answer_ends_the_verdict(void **state)
     const struct balance_count answer = {.silence.answered_s = NOW_S + 500};
     struct backend_silence silence = {0};
 
-    backend_silence_update(&silence, &evidence, false, NOW_S);
-    backend_silence_update(&silence, &(struct balance_count){0}, false, NOW_S + 400);
+    backend_silence_update(&silence, &evidence, &NO_POOL, false, NOW_S);
+    backend_silence_update(&silence, &(struct balance_count){0}, &NO_POOL, false, NOW_S + 400);
     assert_true(silence.is_silent);
     assert_int_equal(silence.since_s, NOW_S - 4);
-    backend_silence_update(&silence, &answer, false, NOW_S + 500);
+    backend_silence_update(&silence, &answer, &NO_POOL, false, NOW_S + 500);
     assert_false(silence.is_silent);
+}
+
+/* Runs two scans of three backends, and returns the verdict on the last one. */
+static struct backend_silence scan_pool(const struct balance_count counts[3])
+{
+    struct backend_silence backends[3] = {0};
+    const struct backend_silence *const all[] = {&backends[0], &backends[1], &backends[2]};
+
+    for (size_t i = 0; i < 2 * LENGTH(all); i++) {
+        const struct pool_silence pool = backend_silence_sum_up(all, LENGTH(all));
+
+        backend_silence_update(&backends[i % LENGTH(all)], &counts[i % LENGTH(all)], &pool, false, NOW_S);
+    }
+    return backends[2];
+}
+
+static void test_backends_share_their_evidence_while_none_answers(void **state)
+{
+    struct balance_count counts[] = {
+        {.silence = {.n_connections = 1, .first_s = NOW_S - 6, .answered_s = NOW_S - 9}},
+        {.silence = {.n_connections = 1, .first_s = NOW_S - 5, .answered_s = NOW_S - 8}},
+        {.silence = {.n_connections = 1, .first_s = NOW_S - 4, .answered_s = NOW_S - 7}},
+    };
+
+    assert_true(scan_pool(counts).is_silent);
+    assert_int_equal(scan_pool(counts).since_s, NOW_S - 6);
+
+    counts[0].silence = (struct balance_silence){.answered_s = NOW_S - 3};
+    counts[1].silence.n_connections = 50;
+    assert_false(scan_pool(counts).is_silent);
 }
 
 static void test_trials_are_rare_and_take_turns(void **state)
@@ -69,6 +101,7 @@ int main(void)
         cmocka_unit_test(test_which_evidence_makes_a_backend_silent),
         cmocka_unit_test(test_only_an_answer_ends_the_verdict),
         cmocka_unit_test(test_trials_are_rare_and_take_turns),
+        cmocka_unit_test(test_backends_share_their_evidence_while_none_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
