@@ -690,6 +690,7 @@ struct core
         time_ns peer_resigned_after;   /* the send time of the heartbeat which that report answered */
         uint64_t accepted_number;      /* the last terms under which this run has accepted a resignation */
 
+        uint64_t parted_run;         /* the run of the last heartbeat that showed no competing takeover, or 0 */
         uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
         time_ns yield_at;            /* when the loser of a split brain ends, or 0 */
         bool awaits_winner;          /* The loser has yet to see that the winner goes on serving. */

@@ -27,12 +27,15 @@ static void announce_vips_again(struct core *core, time_ns now)
     agent_announce_all_again(core);
 }
 
-/* Notes that the node `other` has taken over under the same terms as this node. */
-static void record_split_brain(struct core *core, uint64_t other, struct actions *actions)
+/* Notes that the node `other` has taken over under the same terms as this node, and has served. Takeovers in
+ * turn are no split brain, because a node that returns leaves the VIPs to its rival. */
+static void record_split_brain(struct core *core, uint64_t other, time_ns now, struct actions *actions)
 {
     uint64_t number = pair_get_own_takeover_number(core);
+    bool has_only_returned =
+        core->pair.parted_run == 0 && roll_call_must_probe(core) && !roll_call_is_serving(core, now);
 
-    if (core->pair.split_brain_number == number) {
+    if (core->pair.split_brain_number == number || has_only_returned) {
         return;
     }
     core->pair.split_brain_number = number;
@@ -138,9 +141,13 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     uint64_t number = pair_get_own_takeover_number(core);
 
     if (number == 0 || heartbeat->takeover_number != number) {
+        core->pair.parted_run = heartbeat->run;
         return false;
     }
-    record_split_brain(core, heartbeat->from, actions);
+    /* A node that has kept running also counts as returning for a while after its takeover. */
+    if (!heartbeat->is_returning || heartbeat->run == core->pair.parted_run) {
+        record_split_brain(core, heartbeat->from, now, actions);
+    }
     if (wins_against_sender(core, heartbeat)) {
         announce_vips_again(core, now);
     } else {
@@ -153,8 +160,8 @@ static void handle_refused_rival(struct core *core, const struct event *event, s
 {
     uint64_t number = pair_get_own_takeover_number(core);
 
-    if (number != 0 && event->epoch.takeover_number == number) {
-        record_split_brain(core, event->epoch.node, actions);
+    if (number != 0 && event->epoch.takeover_number == number && event->epoch.serves) {
+        record_split_brain(core, event->epoch.node, event->now, actions);
     }
     rival_expect_release(core, event->now);
     if (event->epoch.serves) {

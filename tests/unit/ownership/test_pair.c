@@ -298,6 +298,36 @@ static void test_loser_of_a_split_brain_yields(void **state)
     assert_true(yields_to(bed, begin_split_brain(bed), UINT64_MAX));
 }
 
+static void test_takeovers_in_turn_are_no_split_brain(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    struct heartbeat beat = begin_split_brain(bed);
+    beat.run++;
+    beat.is_returning = true;
+    bed_hear(bed, &beat);
+    assert_int_equal(bed->core->pair.split_brain_number, 0);
+
+    beat.seq++;
+    beat.is_returning = false;
+    bed_hear(bed, &beat);
+    assert_int_equal(bed->core->pair.split_brain_number, beat.takeover_number);
+}
+
+static void test_node_that_has_kept_running_is_in_a_split_brain_at_once(void **state)
+{
+    struct bed *bed = *state;
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+
+    bed_hear(bed, &beat);
+    beat = begin_split_brain(bed);
+    bed->core->hearing[NODE_B].last = (struct heartbeat){0}; /* A takeover does this. */
+    beat.is_returning = true;
+    bed_hear(bed, &beat);
+    assert_int_equal(bed->core->pair.split_brain_number, beat.takeover_number);
+}
+
 static void test_heartbeats_make_no_node_yield_that_has_the_later_change(void **state)
 {
     struct bed *bed = *state;
@@ -448,6 +478,10 @@ int main(void)
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_restart_of_other_node_does_not_count_as_network_delay,
                                         set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_node_that_has_kept_running_is_in_a_split_brain_at_once,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_takeovers_in_turn_are_no_split_brain, set_up_pair_with_gateway,
+                                        tear_down_core),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
