@@ -7,8 +7,10 @@
 #include "daemon/cluster/forward.h"
 
 #define REPORT_INTERVAL_MS 1000u
-/* A report and its reply are valid for this long. A leader of version 0.8 does not reply. */
-#define REPORT_LIFETIME_MS 5000u
+/* A leader of version 0.8 does not reply. A node that stands still counts that as one interval. */
+#define UNANSWERED_INTERVALS_MAX 5
+/* A report outlasts a pause of the leader. After a longer one, the leader waits for new reports anyway. */
+#define REPORT_LIFETIME_MS 8000u
 #define REPORT_ARENA_BYTES 4096
 
 /* The last report of one node. */
@@ -25,9 +27,10 @@ struct page_handover
     const struct members *members;
 
     /* This node's own pages */
-    bool is_reporting;
-    uint64_t open_until_ms;
-    uint64_t next_report_ms;
+    bool is_released; /* They stay so, because their resolution may be under way. */
+    bool is_report_due;
+    uint32_t n_unanswered; /* the intervals that have begun since the last reply */
+    uint64_t next_interval_ms;
 
     /* The leader's state */
     bool is_outage_over;
@@ -65,14 +68,10 @@ static void store_report(struct page_handover *handover, uint64_t from, uint16_t
         .node_id = from, .receivers = receivers, .expires_ms = now_ms + REPORT_LIFETIME_MS};
 }
 
-/* Pages that have been released stay so, because their resolution may be under way. */
 static void handle_reply(struct page_handover *handover, bool keeps_pages)
 {
-    uint64_t now_ms = daemon_now_ms();
-
-    if (now_ms < handover->open_until_ms) {
-        handover->open_until_ms = keeps_pages ? now_ms + REPORT_LIFETIME_MS : 0;
-    }
+    handover->n_unanswered = 0;
+    handover->is_released |= !keeps_pages;
 }
 
 bool page_handover_receive_report(struct page_handover *handover, uint64_t from, const struct value *args)
@@ -97,20 +96,19 @@ bool page_handover_receive_report(struct page_handover *handover, uint64_t from,
     return true;
 }
 
-static void send_report(struct page_handover *handover, uint16_t receivers)
+/* Returns whether the report was sent. */
+static bool send_report(struct page_handover *handover, uint16_t receivers)
 {
     const struct context *context = handover->context;
 
     if (core_is_leader(context->core)) {
         store_report(handover, context->self, receivers);
         handle_reply(handover, !handover->is_outage_over);
-        return;
+        return true;
     }
     AUTO_ARENA(arena, REPORT_ARENA_BYTES);
     const struct value *args = value_row(&arena, "open_pages %ju", (uint64_t)receivers);
-    if (!forward_notify_leader(context, handover->members, "notify.report", args, &arena)) {
-        handover->next_report_ms = 0;
-    }
+    return forward_notify_leader(context, handover->members, "notify.report", args, &arena);
 }
 
 bool page_handover_report_pages(struct page_handover *handover, uint16_t receivers)
@@ -120,21 +118,23 @@ bool page_handover_report_pages(struct page_handover *handover, uint16_t receive
     if (receivers == 0) {
         return false;
     }
-    if (!handover->is_reporting) {
-        handover->is_reporting = true;
-        handover->open_until_ms = now_ms + REPORT_LIFETIME_MS;
-        handover->next_report_ms = 0;
+    if (now_ms >= handover->next_interval_ms) {
+        handover->next_interval_ms = now_ms + REPORT_INTERVAL_MS;
+        handover->is_released |= handover->n_unanswered >= UNANSWERED_INTERVALS_MAX;
+        handover->is_report_due = true;
+        handover->n_unanswered++;
     }
-    if (now_ms < handover->open_until_ms && now_ms >= handover->next_report_ms) {
-        handover->next_report_ms = now_ms + REPORT_INTERVAL_MS;
-        send_report(handover, receivers);
+    if (!handover->is_released && handover->is_report_due) {
+        handover->is_report_due = !send_report(handover, receivers);
     }
-    return now_ms < handover->open_until_ms;
+    return !handover->is_released;
 }
 
 void page_handover_reset(struct page_handover *handover)
 {
-    handover->is_reporting = false;
+    handover->is_released = false;
+    handover->n_unanswered = 0;
+    handover->next_interval_ms = 0;
 }
 
 void page_handover_set_outage_over(struct page_handover *handover, bool is_over)
