@@ -109,7 +109,7 @@ static void print_headline(struct cli *cli, const struct vipd_value *status, con
         TEXT_COPY(verdict, "healthy");
         colour = COLOUR_GOOD;
     }
-    if (get_text_or(status, "leader", NULL) != NULL) {
+    if (get_bool(daemon, "quorum") && get_text_or(status, "leader", NULL) != NULL) {
         buffer_print(&details, ", leader %s", get_text(status, "leader"));
     }
     if (cli->format == FORMAT_WIDE) {
