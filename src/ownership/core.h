@@ -217,10 +217,14 @@ int64_t core_get_unheld_since_ms(const struct core *core, int vip);
 struct outage_state
 {
     int64_t start_ms;         /* the Unix time since which clients are not served, or 0 */
+    int64_t served_ms;        /* the Unix time at which the last outage ended, or 0 if that is unknown */
     bool has_outlasted_grace; /* No ordinary move, failover or start of units lasts this long. */
+    bool is_uncertain;        /* This node has no record, or has had a quorum for too short a time to trust it. */
 };
-/* Returns that record, which is zero unless this node leads. */
+/* Returns that record. Only the leader has one. */
 struct outage_state core_get_outage_state(const struct core *core, int vip);
+/* Returns whether the VIP's owner is returning, and has found that a member serves the VIP in another branch. */
+bool core_is_served_by_other_branch(const struct core *core, int vip);
 /* Returns whether `node` reports that its name server does not answer at the VIP. */
 bool core_is_dns_mute(const struct core *core, int node, int vip);
 /* Returns whether the VIP is not known to have answered any probe, although its owner's own address does. */

@@ -654,6 +654,8 @@ struct core
         time_ns first_leased;      /* when this process first had a lease, or 0 */
         time_ns lapsed;            /* when its lease last ended or an interface of its VIPs went down, or 0 */
         time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
+        uint64_t long_leased;      /* the nodes that had a long lease at their last heartbeat */
+        time_ns interrupted[NODES_MAX]; /* each node's last heartbeat before it stopped serving under a long lease, or 0 */
         uint64_t link_vips;        /* the holdings that it has had since its lease last ended */
         time_ns link_since, link_until; /* when it first and last had any */
         uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
@@ -804,7 +806,10 @@ struct core
             int64_t unheld_ms;  /* since when nobody has the VIP, or 0 if somebody has */
             int64_t lost_ms;    /* when it lost its holder, if the history is yet to get that; or 0 */
             int64_t held_ms;    /* when it last got a holder again during this outage, or 0 */
+            int64_t down_ms;    /* the last time at which the VIP is known to have been down */
+            uint32_t lag_ms;    /* the estimated time from `start_ms` until a check showed the fault */
             bool lacked_quorum; /* The outage includes a time without a quorum. */
+            bool began_without_quorum;
             bool is_presumed;   /* This node had no contact with the owner when the outage is supposed to have begun. */
         } vips[VIPS_MAX];
         struct ended_outage
@@ -813,6 +818,8 @@ struct core
             int64_t until_ms; /* 0 unless an outage of the VIP waits for its event */
             bool lacked_quorum;
         } ended[VIPS_MAX];
+        int64_t served_ms[VIPS_MAX]; /* when each VIP's last outage ended, or 0 */
+        time_ns tracked_since;       /* when this node became the leader, or regained its majority */
         uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
         uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */
         uint32_t n_back;

@@ -92,7 +92,7 @@ ASSERT_ENUM_COUNT(serving_change, SERVING_CHANGES_N);
 struct serving_command
 {
     enum serving_change change;
-    int64_t since_ms; /* the Unix time at which an outage began */
+    int64_t since_ms; /* the Unix time at which an outage began, or ended. An end of 0 means now. */
     uint32_t n_vips;
     const struct move *vips; /* Only `vip` and `moved` are used. */
 };

@@ -37,12 +37,14 @@
  * - A heartbeat says when the sender's lease last ended, and since when it has served stateless VIPs without
  *   a quorum (serving.md). It also lists the VIPs at which the sender's name server does not answer.
  * - An address conflict says whether the other host keeps announcing the address (serving.md).
+ * - `COMMAND_SERVING` has the time at which an outage ended (serving.md).
  */
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */
 #define DRAIN_FLOWS_FORMAT 9 /* Nodes reject a datagram with the flag for `began_in_drain`. */
 #define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
+#define OUTAGE_END_FORMAT 9 /* The outage of a held VIP ends when the leader records its end. */
 #define PERSISTENT_CONFLICT_FORMAT 9 /* A defended VIP always counts as served. */
 #define QUORUM_PAGES_FORMAT 9 /* The table does not know whether a node has paged without a quorum. */
 

@@ -13,6 +13,7 @@ struct fault
 {
     enum condition_kind kind;
     const char *detail;
+    const struct check_spec *check; /* the one that shows the fault, or NULL */
     bool is_role;
 };
 
@@ -50,8 +51,19 @@ static struct fault find_fault_of_weighted_checks(const struct table *table, con
             return (struct fault){.kind = CONDITION_NONE};
         }
     }
-    return (struct fault){.kind = CONDITION_CHECK_FAILS,
-                          .detail = table->checks[__builtin_ctzll(checks)].spec.name};
+    const struct check_spec *first = &table->checks[__builtin_ctzll(checks)].spec;
+    return (struct fault){.kind = CONDITION_CHECK_FAILS, .detail = first->name, .check = first};
+}
+
+static const struct check_spec *find_failing_required_check(const struct table *table, const struct vip *vip,
+                                                            int node)
+{
+    FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
+        if (has_bit(table->checks[slot].failing, node)) {
+            return &table->checks[slot].spec;
+        }
+    }
+    return NULL;
 }
 
 static struct fault find_fault_on_owner(const struct table *table, const struct vip *vip)
@@ -63,13 +75,10 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
     if (condition_get_message(refusal, VIEW_SERVING) != NULL) {
         return (struct fault){.kind = refusal, .detail = ""};
     }
-    FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
-        const struct check *check = &table->checks[slot];
-
-        if (has_bit(check->failing, vip->owner)) {
-            return (struct fault){
-                .kind = CONDITION_CHECK_FAILS, .detail = check->spec.name, .is_role = check->spec.role};
-        }
+    const struct check_spec *check = find_failing_required_check(table, vip, vip->owner);
+    if (check != NULL) {
+        return (struct fault){
+            .kind = CONDITION_CHECK_FAILS, .detail = check->name, .check = check, .is_role = check->role};
     }
     if (vip->obstacles.conflict.is_persistent) {
         return (struct fault){.kind = CONDITION_ADDRESS_DEFENDED, .detail = ""};
@@ -113,7 +122,10 @@ static struct fault find_fault(const struct table *table, int slot)
             }
             enum condition_kind kind = find_fault_of_service(table, service, vip);
             if (kind != CONDITION_NONE) {
-                return (struct fault){.kind = kind, .detail = service->name, .is_role = service->check.role};
+                return (struct fault){.kind = kind,
+                                      .detail = service->name,
+                                      .check = kind == CONDITION_BACKENDS_FAIL ? &service->check : NULL,
+                                      .is_role = service->check.role};
             }
         }
     }
@@ -139,6 +151,31 @@ bool serving_fault_needs_long_grace(const struct table *table, int slot)
     const struct fault fault = find_fault(table, slot);
 
     return fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
+}
+
+/* On average, the first of `n_runs` comes half an interval after the change. */
+static uint32_t estimate_lag_ms(const struct check_spec *check, uint32_t n_runs)
+{
+    return n_runs != 0 ? n_runs * check->every_ms - check->every_ms / 2 : 0;
+}
+
+static struct check_lag get_lag(const struct check_spec *check)
+{
+    if (check == NULL) {
+        return (struct check_lag){0};
+    }
+    return (struct check_lag){.failure_ms = estimate_lag_ms(check, check->fall),
+                              .recovery_ms = estimate_lag_ms(check, check->rise)};
+}
+
+struct check_lag serving_get_lag_of_fault(const struct table *table, int slot)
+{
+    return get_lag(find_fault(table, slot).check);
+}
+
+struct check_lag serving_get_lag_on_node(const struct table *table, const struct vip *vip, int node)
+{
+    return get_lag(find_failing_required_check(table, vip, node));
 }
 
 void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX / 64])

@@ -20,6 +20,19 @@ bool serving_find_condition(const struct table *table, int slot, struct conditio
  * another server, and a BGP session may be restarting. */
 bool serving_fault_needs_long_grace(const struct table *table, int slot);
 
+/* A check gives its verdict only after several runs. These are the average delays. */
+struct check_lag
+{
+    uint32_t failure_ms;
+    uint32_t recovery_ms;
+};
+
+/* Returns the lag of the check that shows the VIP's fault, or zeros if no check does. */
+struct check_lag serving_get_lag_of_fault(const struct table *table, int slot);
+
+/* Returns the lag of a required check of the VIP that fails on `node`, or zeros if there is none. */
+struct check_lag serving_get_lag_on_node(const struct table *table, const struct vip *vip, int node);
+
 /* Returns whether only weighted checks can show that the VIP's application runs, so that their failure
  * counts. */
 bool serving_depends_on_weighted_checks(const struct table *table, const struct vip *vip);

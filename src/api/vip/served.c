@@ -277,8 +277,14 @@ static struct served judge_vip_without_holder(const struct api_call *call, int s
     const struct vip *vip = &call->table->vips[slot];
     int64_t since_ms = core_get_unheld_since_ms(call->core, slot);
 
+    if (core_is_served_by_other_branch(call->core, slot)) {
+        return (struct served){.state = SERVED_UNKNOWN};
+    }
     if (vip->unserved_since_ms != 0) {
         return (struct served){.state = state, .is_outage = true, .since_ms = vip->unserved_since_ms};
+    }
+    if (core_get_outage_state(call->core, slot).is_uncertain && (since_ms != 0 || vip->owner != SLOT_NONE)) {
+        return (struct served){.state = state}; /* Only a VIP without an owner is down since its last move. */
     }
     if (core_was_vip_answering(call->core, slot)) {
         bool still_answers = core_answers_on_previous_owner(call->core, slot, call->now);

@@ -66,6 +66,10 @@ void outage_start_on_release(struct core *core, int vip, time_ns now); /* this n
 void outage_end_on_hold(struct core *core, int vip, time_ns now);     /* this node has it */
 void outage_record_lease_change(struct core *core, bool running, time_ns now); /* this node's own has begun, or ended */
 void outage_forget_lost_majority(struct core *core);
+/* Returns the last heartbeat of a node that has since stopped serving, or fallen silent, under a long lease; or 0. */
+time_ns outage_find_interruption(const struct core *core, int node, time_ns now);
+/* Forgets the interruptions that are over, because the leader has seen them. */
+void outage_forget_interruptions(struct core *core);
 void outage_record_links(struct core *core, const struct report *report, time_ns now);
 struct lease_history outage_get_lease_history(const struct core *core, time_ns now);
 struct link_service outage_update_link_service(struct core *core, time_ns now); /* returns it for a heartbeat */

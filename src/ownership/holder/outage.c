@@ -10,6 +10,8 @@
 
 #include "ownership/holder/holder_private.h"
 
+#include <string.h>
+
 #include "table/history.h"
 
 /*
@@ -20,6 +22,9 @@
 
 /* A leader is elected within this time after the return of the quorum. */
 #define LINK_SERVICE_REPORT_NS (60000 * MS)
+
+/* A shorter silence of a node with a long lease is no outage. */
+#define INTERRUPTION_MIN_NS (2000 * MS)
 
 /* Records when the outage of a fenced node's VIPs began: at its last heartbeat or, if this node is the
  * fenced one, at the end of its lease. */
@@ -269,15 +274,63 @@ void outage_record_adoption(struct core *core, time_ns now)
     }
 }
 
+static bool is_silent_under_long_lease(const struct core *core, int node, time_ns now)
+{
+    return in_set(core->outage.long_leased, node) && now >= core->hearing[node].heard + INTERRUPTION_MIN_NS;
+}
+
+time_ns outage_find_interruption(const struct core *core, int node, time_ns now)
+{
+    if (is_silent_under_long_lease(core, node, now)) {
+        return core->hearing[node].heard;
+    }
+    return core->outage.interrupted[node];
+}
+
+void outage_forget_interruptions(struct core *core)
+{
+    memset(core->outage.interrupted, 0, sizeof core->outage.interrupted);
+}
+
+/* A long lease outlasts a daemon that hangs or is cut off, but neither a reboot nor the loss of a cable. */
+static bool reports_interruption(const struct hearing *before, const struct heartbeat *heartbeat, time_ns now)
+{
+    time_ns lapse_age = (time_ns)heartbeat->lease_history.lapsed_s * 1000 * MS;
+
+    if (heartbeat->boot_id != before->last.boot_id) {
+        return true;
+    }
+    return lapse_age != 0 && lapse_age <= now - before->heard + INTERRUPTION_MIN_NS;
+}
+
+/* This node keeps its own long lease without a quorum, so `alone_ms` does not date the other nodes' outages.
+ */
+static void record_interruption(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
+{
+    const struct hearing *hearing = &core->hearing[node];
+
+    if (is_silent_under_long_lease(core, node, now) && reports_interruption(hearing, heartbeat, now)) {
+        core->outage.interrupted[node] = hearing->heard;
+    } else if (core->lead.leader != 0 && core->lead.leader != core->self) {
+        core->outage.interrupted[node] = 0;
+    }
+    /* A takeover discards the heartbeats themselves. */
+    bit_put(&core->outage.long_leased, (unsigned)node, heartbeat->lease_history.leased_s != 0);
+}
+
 /* Looks at a heartbeat before it is acked. If the other voter of a pair has a lease before this process has
  * acked anything, it has kept its VIPs while this node was away. */
 void outage_record_heartbeat(struct core *core, const struct event *event)
 {
-    if (core->outage.alone_ms == 0 || !event->has_two_voters || event->heartbeat->lease_ms == 0) {
+    int node = table_node_by_id(core->table, event->heartbeat->from);
+
+    if (node == SLOT_NONE) {
         return;
     }
-    int node = table_node_by_id(core->table, event->heartbeat->from);
-    if (node != SLOT_NONE && core->hearing[node].heard == 0) {
+    record_interruption(core, node, event->heartbeat, event->now);
+    bool has_kept_lease =
+        event->has_two_voters && event->heartbeat->lease_ms != 0 && core->hearing[node].heard == 0;
+    if (core->outage.alone_ms != 0 && has_kept_lease) {
         core->outage.unaffected |= 1ull << node;
     }
 }

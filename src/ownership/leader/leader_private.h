@@ -151,6 +151,8 @@ int third_voter_choose(const struct core *core, time_ns now);
 void serving_watch_find_faults(struct core *core, time_ns now);
 /* Returns the Unix time since which a held VIP is known not to serve its clients, or 0 if it serves them. */
 int64_t serving_watch_find_downtime_start(const struct core *core, int slot, time_ns now);
+/* Returns the latest Unix time at which the present state of a held VIP shows it to be down, or 0. */
+int64_t serving_watch_find_last_downtime(const struct core *core, int slot, time_ns now);
 /* Proposes a COMMAND_SERVING if one is due. Returns whether it did. */
 bool serving_watch_propose_change(struct core *core, time_ns now, struct actions *actions);
 

@@ -5,6 +5,7 @@
  * was a member before, or its log would be too old for it to be elected. So it knows since when it has had no
  * majority. If it was restarted meanwhile, it takes that time from a timestamp on its disk. */
 
+#include "ownership/holder/conflict_watch.h"
 #include "ownership/leader/leader_private.h"
 #include "table/format.h"
 #include "table/serving.h"
@@ -27,6 +28,10 @@
 #define SAME_END_MS 2000
 /* The event for a lost holder includes a fault before and after that loss, unless the fault lasts longer. */
 #define ADJACENT_FAULT_MAX_MS 60000
+/* After the return of a quorum, the VIPs are held again, or found in another branch, within this time. */
+#define SETTLING_NS (5000 * MS)
+/* If the scans pause for this long, the leader has had no majority. */
+#define SCAN_PAUSE_NS (2000 * MS)
 
 static bool has_current_record(const struct core *core)
 {
@@ -48,16 +53,28 @@ struct outage_state core_get_outage_state(const struct core *core, int vip)
 {
     const struct vip_outage *outage = &core->outage_record.vips[vip];
 
-    if (!has_current_record(core) || outage->start_ms == 0) {
-        return (struct outage_state){0};
+    if (!has_current_record(core)) {
+        return (struct outage_state){.is_uncertain = true};
+    }
+    if (outage->start_ms == 0) {
+        return (struct outage_state){.served_ms = core->outage_record.served_ms[vip]};
     }
     /* The nodes have paged for a lost quorum themselves, so the units that start afterwards get a new grace.
      */
-    int64_t grace_start_ms = outage->lacked_quorum ? outage->held_ms : outage->start_ms;
+    int64_t grace_start_ms = outage->lacked_quorum ? outage->held_ms : outage->start_ms + outage->lag_ms;
     return (struct outage_state){
         .start_ms = outage->start_ms,
         .has_outlasted_grace = grace_start_ms != 0 && core->wall_ms - grace_start_ms >= MOVE_GRACE_MS,
+        .is_uncertain =
+            outage->began_without_quorum && core->last_now < core->outage_record.tracked_since + SETTLING_NS,
     };
+}
+
+bool core_is_served_by_other_branch(const struct core *core, int vip)
+{
+    const struct conflict conflict = core_get_vip_obstacles(core, vip).conflict;
+
+    return conflict.is_rival && conflict_watch_find_member(core, conflict.mac) != SLOT_NONE;
 }
 
 static int64_t convert_to_unix_ms(const struct core *core, time_ns time, time_ns now)
@@ -145,6 +162,7 @@ static void note_outage_without_majority(struct core *core, int slot, int64_t al
         return;
     }
     outage->unheld_ms = vip->owner == SLOT_NONE && vip->moved_ms < alone_ms ? vip->moved_ms : alone_ms;
+    outage->began_without_quorum = outage->start_ms == 0 && outage->unheld_ms == alone_ms;
     bool was_down = alone_ms < convert_to_unix_ms(core, core->started, now);
     outage->is_presumed = outage->start_ms == 0 && (was_down || vip->owner != core->slot);
     begin_outage_by(outage, outage->unheld_ms);
@@ -159,6 +177,30 @@ static void note_outage_without_majority(struct core *core, int slot, int64_t al
     }
 }
 
+/* Returns the VIP's owner, or the node from which it has just failed over. */
+static int find_last_holder(const struct core *core, const struct vip *vip)
+{
+    bool has_failed_over = vip->reason == REASON_CRASH && core->wall_ms - vip->moved_ms < OUTAGE_GROUPING_MS;
+
+    return has_failed_over ? vip->prev : vip->owner;
+}
+
+/* A stateless VIP does not wait for the end of a long lease. */
+static void note_outage_under_long_lease(struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    int holder = find_last_holder(core, vip);
+
+    if (holder == SLOT_NONE || holder == core->slot || vip->settings.stateless) {
+        return;
+    }
+    time_ns since = outage_find_interruption(core, holder, now);
+    if (since != 0) {
+        note_outage_without_majority(core, slot, MAX(convert_to_unix_ms(core, since, now), vip->held_ms),
+                                     now);
+    }
+}
+
 /* Starts to track outages when this node becomes the leader, or regains its majority. */
 static void start_tracking_outages(struct core *core, time_ns now)
 {
@@ -167,15 +209,23 @@ static void start_tracking_outages(struct core *core, time_ns now)
     bool lacked_majority = alone_ms != 0 && core->wall_ms - alone_ms >= RECORDED_OUTAGE_MIN_MS;
 
     core->outage_record.term = core->lead.term;
+    core->outage_record.tracked_since = now;
     outage_forget_lost_majority(core);
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         if (is_new_term) {
-            core->outage_record.vips[i] = (struct vip_outage){.start_ms = v->unserved_since_ms};
+            core->outage_record.vips[i] =
+                (struct vip_outage){.start_ms = v->unserved_since_ms, .down_ms = core->wall_ms};
+            core->outage_record.served_ms[i] = 0;
             core->outage_record.ended[i].until_ms = 0;
             bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));
         }
-        if (!lacked_majority || !bit_get(core->outage_record.had, (unsigned)i)) {
+        core->outage_record.vips[i].began_without_quorum = false; /* That was an earlier loss. */
+        if (!bit_get(core->outage_record.had, (unsigned)i)) {
+            continue;
+        }
+        note_outage_under_long_lease(core, i, now);
+        if (!lacked_majority) {
             continue;
         }
         if (!was_served_without_majority(core, i) || find_link_service_start(core, i, alone_ms, now) != 0) {
@@ -293,7 +343,10 @@ static void correct_presumed_outage(struct core *core, int slot, time_ns now)
     }
     int64_t lapsed_ms = heard_ms - history->lapsed_s * INT64_C(1000);
     if (history->lapsed_s != 0 && lapsed_ms >= outage->unheld_ms - OUTAGE_GROUPING_MS) {
-        *outage = (struct vip_outage){.start_ms = lapsed_ms, .unheld_ms = lapsed_ms, .lacked_quorum = true};
+        *outage = (struct vip_outage){.start_ms = lapsed_ms,
+                                      .unheld_ms = lapsed_ms,
+                                      .lacked_quorum = true,
+                                      .began_without_quorum = true};
     } else {
         *outage = (struct vip_outage){0};
     }
@@ -317,18 +370,42 @@ static void end_outage_by_link_service(struct core *core, int slot, time_ns now)
         queue_outage_for_history(core, slot, served_ms);
     }
     *outage = (struct vip_outage){0};
+    core->outage_record.served_ms[slot] = served_ms;
+}
+
+/* Returns how long ago the clients have lost a VIP whose fault has only just appeared. A check may have
+ * failed on its owner, or on the node that it has just left. */
+static int64_t estimate_lag_ms(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    int64_t since_move_ms = core->wall_ms - vip->moved_ms;
+
+    if (vip->reason == REASON_HEALTH && vip->prev != SLOT_NONE && since_move_ms < OUTAGE_GROUPING_MS) {
+        return serving_get_lag_on_node(core->table, vip, vip->prev).failure_ms;
+    }
+    return MIN(serving_get_lag_of_fault(core->table, slot).failure_ms, since_move_ms);
+}
+
+static void begin_outage(struct core *core, int slot, int64_t noticed_ms)
+{
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if (outage->start_ms != 0) {
+        return;
+    }
+    int64_t start_ms = MAX(core->wall_ms - estimate_lag_ms(core, slot), core->outage_record.served_ms[slot]);
+    outage->start_ms = MIN(start_ms, noticed_ms);
+    outage->lag_ms = (uint32_t)(noticed_ms - outage->start_ms);
 }
 
 /* An owner that has crashed has served nobody since its last heartbeat. */
 static void note_loss_of_holder(struct core *core, int slot, time_ns now)
 {
-    const struct vip *vip = &core->table->vips[slot];
     struct vip_outage *outage = &core->outage_record.vips[slot];
-    bool has_failed_over = vip->reason == REASON_CRASH && core->wall_ms - vip->moved_ms < OUTAGE_GROUPING_MS;
-    int holder = has_failed_over ? vip->prev : vip->owner;
+    int holder = find_last_holder(core, &core->table->vips[slot]);
 
     outage->unheld_ms = core->wall_ms;
-    begin_outage_by(outage, core->wall_ms);
+    begin_outage(core, slot, core->wall_ms);
     if (holder != SLOT_NONE && holder != core->slot && core_silent(core, holder, now)) {
         time_ns earliest = now - MIN(now, core_promise(core));
 
@@ -350,13 +427,17 @@ static void note_return_of_holder(const struct core *core, struct vip_outage *ou
     }
     outage->unheld_ms = 0;
     outage->held_ms = core->wall_ms;
+    outage->down_ms = core->wall_ms;
     outage->is_presumed = false;
 }
 
-static void end_outage(struct core *core, int slot)
+static void end_outage(struct core *core, int slot, int64_t until_ms)
 {
     if (core->outage_record.vips[slot].lost_ms != 0 && vip_is_there(&core->table->vips[slot])) {
-        queue_outage_for_history(core, slot, core->wall_ms);
+        queue_outage_for_history(core, slot, until_ms);
+    }
+    if (core->outage_record.vips[slot].start_ms != 0) {
+        core->outage_record.served_ms[slot] = until_ms;
     }
     core->outage_record.vips[slot] = (struct vip_outage){0};
 }
@@ -371,12 +452,15 @@ static void update_outage_of_held_vip(struct core *core, int slot, time_ns now)
     /* The table knows nothing about a node that holds a VIP by the link's decision. */
     int64_t down_ms = has_link_holder(core, slot) ? 0 : serving_watch_find_downtime_start(core, slot, now);
     if (down_ms == 0) {
-        end_outage(core, slot);
+        /* The evidence of a recovery comes some time after it. */
+        end_outage(core, slot, MIN(MAX(outage->down_ms, core->table->vips[slot].moved_ms), core->wall_ms));
         return;
     }
     if (outage->start_ms == 0) {
-        outage->start_ms = down_ms;
+        outage->down_ms = down_ms;
     }
+    begin_outage(core, slot, down_ms);
+    outage->down_ms = MAX(outage->down_ms, serving_watch_find_last_downtime(core, slot, now));
     if (outage->lost_ms != 0 && core->wall_ms - outage->held_ms > ADJACENT_FAULT_MAX_MS) {
         queue_outage_for_history(core, slot, outage->held_ms);
         outage->lacked_quorum = false;
@@ -392,8 +476,12 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
         bool waits_for_hook = in_set(hook_nodes, v->prev) && core_answers_on_previous_owner(core, i, now);
 
         if (!is_enabled_vip(v)) {
-            end_outage(core, i);
+            end_outage(core, i, core->wall_ms);
             bit_put(core->outage_record.had, (unsigned)i, false);
+            continue;
+        }
+        if (core_is_served_by_other_branch(core, i)) {
+            core->outage_record.vips[i] = (struct vip_outage){0}; /* That branch has the record. */
             continue;
         }
         correct_presumed_outage(core, i, now);
@@ -430,7 +518,9 @@ static bool is_outage_record_committed(const struct core *core)
  * proposed a command. */
 bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions)
 {
-    if (core->outage_record.term != core->lead.term || core->outage.alone_ms != 0) {
+    bool has_paused = now >= core->outage_record.look_at + SCAN_PAUSE_NS;
+
+    if (core->outage_record.term != core->lead.term || core->outage.alone_ms != 0 || has_paused) {
         start_tracking_outages(core, now);
     }
     if (core->outage_record.n_back > 0 && is_outage_record_committed(core)) {
@@ -444,6 +534,7 @@ bool outage_propose_history_entry(struct core *core, time_ns now, struct actions
         now + SCAN_INTERVAL_NS + (time_ns)core->table->vips_end * SCAN_INTERVAL_PER_VIP_NS;
     serving_watch_find_faults(core, now);
     scan_vips_for_outages(core, now);
+    outage_forget_interruptions(core);
     core_deadline_with_slack(actions, core->outage_record.look_at, SCAN_SLACK_NS);
     if (serving_watch_propose_change(core, now, actions)) {
         return true;

@@ -18,8 +18,8 @@
 #define TRIAL_NS (2000 * MS)
 /* An outage of this length ends only when units have run for TRIAL_NS, and not with each new attempt. */
 #define LONG_OUTAGE_MS 20000
-/* One command has one start for all its outages, which may differ by this much. */
-#define SAME_START_MS 1000
+/* One command has one start or end for all its outages, which may differ by this much. */
+#define SAME_TIME_MS 1000
 
 /* Returns whether the VIP is held, and its owner has started its units. */
 static bool is_started(const struct core *core, int slot, time_ns now)
@@ -256,6 +256,17 @@ int64_t serving_watch_find_downtime_start(const struct core *core, int slot, tim
     return 0;
 }
 
+int64_t serving_watch_find_last_downtime(const struct core *core, int slot, time_ns now)
+{
+    if (!is_started(core, slot, now)) {
+        return core->wall_ms;
+    }
+    if (bitset_test(core->serving.faulty, slot)) {
+        return core->wall_ms - serving_get_lag_of_fault(core->table, slot).recovery_ms;
+    }
+    return 0;
+}
+
 /* A VIP is also on trial on a node where its units have failed before, so that this failure can be forgotten.
  */
 static bool is_on_trial(const struct vip *vip)
@@ -305,11 +316,19 @@ static bool is_change_due(const struct core *core, enum serving_change change, i
     return false;
 }
 
-static int64_t get_outage_start_ms(const struct core *core, int slot)
+/* Returns the time at which the change has happened for the VIP's clients, or 0 if the command has no time.
+ */
+static int64_t get_change_time_ms(const struct core *core, enum serving_change change, int slot)
 {
-    int64_t start_ms = core_get_outage_state(core, slot).start_ms;
+    const struct outage_state outage = core_get_outage_state(core, slot);
 
-    return start_ms != 0 ? start_ms : core->wall_ms;
+    if (change == SERVING_OUTAGE_BEGINS) {
+        return outage.start_ms != 0 ? outage.start_ms : core->wall_ms;
+    }
+    if (change == SERVING_OUTAGE_ENDS && core->table->format >= OUTAGE_END_FORMAT) {
+        return outage.served_ms != 0 ? outage.served_ms : core->wall_ms;
+    }
+    return 0;
 }
 
 /* Proposes one command for all VIPs for which the change is due. Returns false if there are none. */
@@ -322,15 +341,11 @@ static bool propose_change(struct core *core, enum serving_change change, time_n
         if (!is_change_due(core, change, slot, now)) {
             continue;
         }
-        if (change == SERVING_OUTAGE_BEGINS) {
-            int64_t start_ms = get_outage_start_ms(core, slot);
-
-            if (serving.n_vips == 0) {
-                serving.since_ms = start_ms;
-            } else if (start_ms < serving.since_ms - SAME_START_MS ||
-                       start_ms > serving.since_ms + SAME_START_MS) {
-                continue; /* The next scan proposes this outage. */
-            }
+        int64_t at_ms = get_change_time_ms(core, change, slot);
+        if (serving.n_vips == 0) {
+            serving.since_ms = at_ms;
+        } else if (at_ms < serving.since_ms - SAME_TIME_MS || at_ms > serving.since_ms + SAME_TIME_MS) {
+            continue; /* The next scan proposes this change. */
         }
         core->lead.moves[serving.n_vips] =
             (struct move){.vip = (uint16_t)slot, .to = vip->owner, .moved = vip->moved};

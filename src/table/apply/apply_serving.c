@@ -86,7 +86,8 @@ void apply_record_unserved_time_before_outage(const struct apply *apply)
 
 static void end_outage(const struct apply *apply, const struct serving_command *command)
 {
-    struct outage outage = {.from_ms = INT64_MAX, .until_ms = apply->command->at_ms};
+    struct outage outage = {.from_ms = INT64_MAX,
+                            .until_ms = command->since_ms != 0 ? command->since_ms : apply->command->at_ms};
 
     FOR_FIRST(item, command->vips, command->n_vips) {
         struct vip *vip = find_unmoved_vip(apply->table, item);

@@ -266,6 +266,46 @@ static void test_long_fault_after_a_lost_holder_has_its_own_event(void **state)
     assert_consecutive_outages((unsigned[]){10000, 70000}, 2);
 }
 
+static void take_role(enum raft_role role, uint64_t term)
+{
+    cluster_step(
+        cluster,
+        (struct event){.type = EV_ROLE,
+                       .role = {.role = role, .term = term, .leader = role == RAFT_ROLE_LEADER ? 1 : 0}});
+}
+
+/* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. Then a is elected. */
+static void silence_owner_with_long_lease(bool does_reboot)
+{
+    add_movable_vip("web", "10.0.0.50/24", 1);
+    cluster->table->format = FORMAT_LAST;
+    cluster->lease_histories[1].leased_s = 100;
+    cluster_pass(cluster, 2000);
+    take_role(RAFT_ROLE_FOLLOWER, 1);
+    cluster->silent[1] = true;
+    cluster_pass(cluster, 20000);
+    cluster->silent[1] = false;
+    if (does_reboot) {
+        cluster->boot_ids[1]++;
+        cluster->lease_histories[1].leased_s = 0;
+    }
+    cluster_pass(cluster, 100);
+    take_role(RAFT_ROLE_LEADER, 2);
+    cluster_pass(cluster, 3000);
+}
+
+static void test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat(void **state)
+{
+    silence_owner_with_long_lease(true);
+    assert_consecutive_outages((unsigned[]){20000}, 1);
+}
+
+static void test_owner_with_long_lease_that_was_only_silent_has_no_outage(void **state)
+{
+    silence_owner_with_long_lease(false);
+    assert_consecutive_outages(NULL, 0);
+}
+
 /* The hook never exits, so node a keeps the VIP until its timeout. The target dies meanwhile. Returns the
  * number of outage events. */
 static unsigned move_with_slow_hook(enum reason reason)
@@ -391,6 +431,10 @@ int main(void)
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat,
+                                        open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_owner_with_long_lease_that_was_only_silent_has_no_outage,
+                                        open_test_cluster, close_test_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,6 +36,8 @@ struct cluster
     uint64_t restarts[CLUSTER_NODES]; /* of b's and c's daemons */
     bool starts_units[CLUSTER_NODES]; /* b or c reports that it is starting units. */
     struct unit_starts unit_starts[CLUSTER_NODES];
+    uint64_t boot_ids[CLUSTER_NODES];
+    struct lease_history lease_histories[CLUSTER_NODES];
     struct event queue[CLUSTER_EVENTS];
     unsigned first, last;
     struct event kernel[ACTIONS_MAX]; /* goes before all others (N3) */
@@ -171,6 +173,7 @@ static inline void cluster_peers(struct cluster *cluster)
                                   .applied = cluster->table->applied, .released = cluster->table->applied,
                                   .held = cluster->table->applied, .lease_ms = 400, .starts_units = cluster->starts_units[slot],
                                   .unit_starts = cluster->unit_starts[slot],
+                                  .boot_id = cluster->boot_ids[slot], .lease_history = cluster->lease_histories[slot],
                                   .slow_ppm = cluster->others[slot].slow_ppm,
                                   .fast_ppm = cluster->others[slot].fast_ppm, .leader = 1, .last_term = 1,
                                   .last_index = cluster->table->applied };
