@@ -504,7 +504,7 @@ static void describe_outage(const struct table *table, const struct history *ent
     const char *until = CLOCK_TEXT(entry->at_ms, "%T");
 
     if (entry->no_majority) {
-        buffer_print(out, "no quorum from %s (estimated) to %s; ", from, until);
+        buffer_append(out, "no quorum for a time; "); /* The outage may have begun sooner, and ended later. */
     }
     if (entry->missed == 1) {
         buffer_print(out, "VIP %s was", entry->subject);
@@ -512,9 +512,7 @@ static void describe_outage(const struct table *table, const struct history *ent
         buffer_print(out, "%u VIPs were", entry->missed);
     }
     buffer_append(out, history_is_outage_of_held_vips(entry) ? " not serving" : " down");
-    if (!entry->no_majority) {
-        buffer_print(out, " from %s to %s", from, until);
-    }
+    buffer_print(out, " from %s%s to %s", from, entry->no_majority ? " (estimated)" : "", until);
 }
 
 /*

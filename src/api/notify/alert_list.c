@@ -190,18 +190,10 @@ static void write_summary(struct alert *alert, const struct alert_rule *rule, co
     utf8_replace_controls(alert->summary, ' '); /* The text may have been truncated within a character. */
 }
 
-/* Adds an alert whose summary is `text`, or else that of its rule. Returns it, or NULL if it is left out or
- * only counted. */
-static struct present_alert *add_alert_with_severity(struct collector *collector,
-                                                     const struct problem *problem, enum severity severity,
-                                                     const char *text)
+/* Returns the problem's alert with its labels, key and receivers. */
+static struct alert describe_problem(const struct table *table, const struct problem *problem,
+                                     enum severity severity)
 {
-    if (collector->counts != NULL) {
-        collector->counts->n[problem->cause][severity]++;
-        return NULL;
-    }
-    const struct table *table = collector->call->table;
-    const struct alert_rule *rule = alert_rules_get(problem->cause);
     struct alert alert = {
         .severity = severity,
         .subject_kind = problem->kind,
@@ -209,7 +201,7 @@ static struct present_alert *add_alert_with_severity(struct collector *collector
         .receivers = find_receivers(table, problem, severity),
     };
 
-    TEXT_COPY(alert.name, rule->name);
+    TEXT_COPY(alert.name, alert_rules_get(problem->cause)->name);
     TEXT_COPY(alert.cause, problem_cause_to_string(problem->cause));
     TEXT_COPY(alert.subject, get_subject_name(table, problem));
     TEXT_COPY(alert.node, problem->node != SLOT_NONE ? table->nodes[problem->node].name : "");
@@ -222,6 +214,23 @@ static struct present_alert *add_alert_with_severity(struct collector *collector
         TEXT_COPY(alert.backend, SERVICE_ENDPOINT_TEXT(&at));
     }
     alert.key = make_key(table, problem, &alert);
+    return alert;
+}
+
+/* Adds an alert whose summary is `text`, or else that of its rule. Returns it, or NULL if it is left out or
+ * only counted. */
+static struct present_alert *add_alert_with_severity(struct collector *collector,
+                                                     const struct problem *problem, enum severity severity,
+                                                     const char *text)
+{
+    if (collector->counts != NULL) {
+        collector->counts->n[problem->cause][severity]++;
+        return NULL;
+    }
+    const struct table *table = collector->call->table;
+    const struct alert_rule *rule = alert_rules_get(problem->cause);
+    struct alert alert = describe_problem(table, problem, severity);
+
     if (!reserve_place(collector, &alert)) {
         return NULL;
     }
@@ -306,7 +315,7 @@ static void collect_outages(struct collector *collector, const struct problem_li
             bitset_assign(collector->list->announced, slot, is_announced);
         }
         if (!is_announced && !problem->is_confirmed) {
-            collector->is_outage_undecided = true;
+            collector->is_outage_undecided |= !core_is_served_by_other_branch(collector->call->core, slot);
             continue;
         }
         uint16_t receivers = find_receivers(table, problem, SEVERITY_CRITICAL);
@@ -330,8 +339,30 @@ static void collect_outages(struct collector *collector, const struct problem_li
 
 /* ---------------------------------------------------------------- Other problems */
 
-/* A conflict is only a warning while the VIP's node defends the address. Otherwise it waits for its outage.
- */
+static bool has_vip_paged(const struct table *table, int vip)
+{
+    const struct alert *alert = alerts_find(&table->alerts, make_outage_key(table, vip));
+
+    return alert != NULL && alert_is_announced(alert);
+}
+
+/* Adds the cause of the VIP's outage. It is only a warning if it appears after the page for that outage,
+ * because it would be a second page. */
+static void add_cause_of_outage(struct collector *collector, const struct problem *problem, int vip,
+                                const char *text)
+{
+    const struct table *table = collector->call->table;
+    const struct alert critical = describe_problem(table, problem, SEVERITY_CRITICAL);
+    bool may_page = collector->counts != NULL || collector->has_basic_alarms || !has_vip_paged(table, vip);
+
+    if (may_page || alerts_find(&table->alerts, critical.key) != NULL) {
+        add_outage(collector, problem, text);
+    } else {
+        add_alert_with_severity(collector, problem, SEVERITY_WARNING, text);
+    }
+}
+
+/* A conflict is only a warning while clients may be served. Otherwise it waits for its outage. */
 static void add_conflict(struct collector *collector, const struct problem *problem)
 {
     const struct api_call *call = collector->call;
@@ -345,9 +376,13 @@ static void add_conflict(struct collector *collector, const struct problem *prob
             collector, problem, SEVERITY_WARNING,
             api_format(call, "%s announces the address; %s defends it, but clients may reach the wrong host",
                        start, owner));
+    } else if (core_is_served_by_other_branch(call->core, problem->subject)) {
+        add_alert_with_severity(
+            collector, problem, SEVERITY_WARNING,
+            api_format(call, "%s is a node that has gone on without %s, and serves the VIP", start, owner));
     } else if (bitset_test(collector->outages, problem->subject)) {
-        add_outage(collector, problem,
-                   api_format(call, "%s has the address, so %s does not hold it", start, owner));
+        add_cause_of_outage(collector, problem, problem->subject,
+                            api_format(call, "%s has the address, so %s does not hold it", start, owner));
     }
 }
 
@@ -358,7 +393,7 @@ static void add_failed_service(struct collector *collector, const struct problem
 
     FOR_FIRST(vip, service->vips, service->n_vips) {
         if (bitset_test(collector->outages, *vip)) {
-            add_outage(collector, problem, NULL);
+            add_cause_of_outage(collector, problem, *vip, NULL);
             return;
         }
     }

@@ -2,6 +2,7 @@
 
 #include "api/notify/alert_watch.h"
 
+#include "api/notify/alert_rules.h"
 #include "wire/value.h"
 
 /* A new leader lacks the nodes' reports, and VIPs need a moment to return with the quorum. */
@@ -113,6 +114,16 @@ static bool is_unobservable(const struct api_view *view, const struct alert *ale
     return state == NODE_STATE_DOWN || state == NODE_STATE_FENCED;
 }
 
+/* An outage ends some time before there is evidence of that. */
+static int64_t find_end_ms(const struct api_view *view, const struct alert *stored, int64_t last_seen_ms)
+{
+    bool is_outage = alert_rules_get(problem_cause_from_string(stored->cause))->source == ALERT_SOURCE_OUTAGE;
+    int vip = is_outage ? table_vip_by_name(view->table, stored->subject) : SLOT_NONE;
+    int64_t served_ms = vip != SLOT_NONE ? core_get_outage_state(view->core, vip).served_ms : 0;
+
+    return served_ms > stored->since_ms ? MIN(served_ms, last_seen_ms) : last_seen_ms;
+}
+
 static void end_if_gone(struct alert_watch *watch, const struct api_view *view, const struct alert *stored)
 {
     uint64_t now_ms = view->now / MS;
@@ -129,7 +140,8 @@ static void end_if_gone(struct alert_watch *watch, const struct api_view *view, 
     }
     struct alert *change = add_change(watch, stored);
     if (change != NULL) {
-        change->ended_ms = MAX(view->wall_ms - (int64_t)(now_ms - watched->last_ms), 1);
+        change->ended_ms =
+            MAX(find_end_ms(view, stored, view->wall_ms - (int64_t)(now_ms - watched->last_ms)), 1);
     }
 }
 

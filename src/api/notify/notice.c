@@ -218,6 +218,18 @@ static void write_current_cluster_state(struct notice *notice, struct buffer *te
     write_current_problems(notice, text);
 }
 
+static bool has_open_page(const struct notice *notice)
+{
+    const struct table *table = notice->view->table;
+
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        if (alert->severity == SEVERITY_CRITICAL && alert->ended_ms == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void write_event_list(const struct notice *notice, struct buffer *text)
 {
     buffer_print(text, "What happened\n");
@@ -230,9 +242,14 @@ static void write_event_list(const struct notice *notice, struct buffer *text)
     if (notice->receiver->told < notice_get_first_unsent_entry(notice->view->table, notice->receiver)) {
         buffer_print(text, "  ... and earlier events that are no longer in the history\n");
     }
-    if (notice->n_items == 0) {
-        buffer_append(text, notice->unheld > 0 ? "  Some VIPs are not held by any node\n"
-                                               : "  Every VIP is held again\n");
+    if (notice->n_items > 0) {
+        return;
+    }
+    if (notice->unheld > 0) {
+        buffer_append(text, "  Some VIPs are not held by any node\n");
+    } else {
+        buffer_append(text, has_open_page(notice) ? "  The reported outage is over\n"
+                                                  : "  Every VIP is held again\n");
     }
 }
 
@@ -362,7 +379,7 @@ static void write_title_of_events(struct notice *notice, struct buffer *title)
 
     if (outage != NULL) {
         buffer_print(title, "%s", outage->text);
-    } else if (notice->over && notice->n_items == 0 && notice->unheld > 0) {
+    } else if (notice->over && notice->n_items == 0 && (notice->unheld > 0 || has_open_page(notice))) {
         buffer_append(title, "resolved: the reported outage is over"); /* Other VIPs have their own alerts. */
     } else if (notice->over) {
         buffer_print(title, "resolved: %s",

@@ -11,6 +11,7 @@
 
 #define ALERT_ITEMS_MAX (NOTICE_ITEMS_MAX / 2) /* The other lines are left to events. */
 #define RETURN_PERIOD_MS 120000                /* This allows for several repetitions. */
+#define SERVED_MIN_MS 2000 /* The times of an alert and of its event may differ by less. */
 
 /* Returns SLOT_NONE for a receiver that is not in the table. */
 static int get_receiver_slot(const struct notice *notice)
@@ -44,6 +45,21 @@ static void describe_end_by_removal(const struct alert *alert, struct buffer *ou
     }
 }
 
+/* Returns whether the VIP was served for a part of the alert's time. An outage that follows another one
+ * closely keeps its alert. */
+static bool was_outage_intermittent(const struct table *table, const struct alert *alert)
+{
+    int64_t down_ms = 0;
+
+    FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
+        if (entry->kind == HISTORY_OUTAGE && (entry->missed > 1 || streq(entry->subject, alert->subject))) {
+            down_ms += MAX(
+                MIN(entry->at_ms, alert->ended_ms) - MAX(entry->at_ms - entry->took_ms, alert->since_ms), 0);
+        }
+    }
+    return down_ms != 0 && down_ms < alert->ended_ms - alert->since_ms - SERVED_MIN_MS;
+}
+
 void notice_describe_alert(const struct table *table, const struct alert *alert, bool is_over,
                            struct buffer *out)
 {
@@ -60,7 +76,7 @@ void notice_describe_alert(const struct table *table, const struct alert *alert,
         alert_write_text(alert, rule->ends, out);
     }
     if (is_over && is_outage && alert->ended_ms > alert->since_ms) {
-        buffer_append(out, " after ");
+        buffer_append(out, was_outage_intermittent(table, alert) ? "; it came and went for " : " after ");
         write_duration((alert->ended_ms - alert->since_ms) / 1000, out);
     }
 }

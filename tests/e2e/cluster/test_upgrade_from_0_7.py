@@ -150,7 +150,7 @@ def test_critical_receiver_learns_of_a_power_cut():
             """Returns the severity and the status of the message that reports the outage, and of all later ones."""
             bodies = [json.loads(message["body"]) for message in list_messages("http")]
             for position, body in enumerate(bodies):
-                if any(alert["labels"]["alertname"] == "VipdOutage" for alert in body["alerts"]) and "no quorum from" in body["text"]:
+                if any(alert["labels"]["alertname"] == "VipdOutage" for alert in body["alerts"]) and "no quorum for a time" in body["text"]:
                     return [(later["severity"], later["status"]) for later in bodies[position:]]
             return []
 

@@ -228,13 +228,13 @@ def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
             assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
         assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
         for node in (left, cluster["c"]):
-            expect_reply(node, "events --limit 0", ["no quorum from"])
+            expect_reply(node, "events --limit 0", ["no quorum for a time"])
         n_outages = sum(row["kind"] == "outage" for row in left.rows("history", "--limit", "1000"))
-        expect_page(chrome, left, ["no quorum from", f"Outages, last day {n_outages}"])
+        expect_page(chrome, left, ["no quorum for a time", f"Outages, last day {n_outages}"])
         assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "other3"))
 
         # An outage that is over is a warning. If it was long enough, the remaining node has also reported its own quorum.
-        summary = eventually(lambda: [line for line in shop.list_messages() if "no quorum from" in line], bool, "the outage is told")
-        assert not any(line.startswith("critical firing") and "no quorum from" in line.partition(" {")[0] for line in summary), summary
+        summary = eventually(lambda: [line for line in shop.list_messages() if "no quorum for a time" in line], bool, "the outage is told")
+        assert not any(line.startswith("critical firing") and "no quorum for a time" in line.partition(" {")[0] for line in summary), summary
         shop.wait_healthy()
     skip_without_browser(chrome)

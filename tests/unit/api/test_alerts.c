@@ -249,18 +249,18 @@ static void test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic(void **
     assert_string_equal(receive_after(story, "wait 10s", &first), "");
 }
 
-/* Records that the VIP web was not held during the last 20 seconds. */
-static void record_past_outage(struct story *story, bool lacked_quorum)
+/* Records that the VIP was not held during the last 20 seconds. */
+static void record_past_outage(struct story *story, const char *name, bool lacked_quorum)
 {
     const int64_t now_ms = cluster_view(story->cluster).wall_ms;
-    uint16_t web = (uint16_t)story_find_web(story);
+    uint16_t vip = (uint16_t)table_vip_by_name(story->cluster->table, name);
     struct command command = {
         .type = COMMAND_OUTAGE,
         .outage = {.from_ms = now_ms - 20000,
                    .until_ms = now_ms,
                    .no_majority = lacked_quorum,
                    .n_vips = 1,
-                   .vips = &web},
+                   .vips = &vip},
     };
 
     story_commit(story, &command);
@@ -272,12 +272,12 @@ static void test_unannounced_outage_pages_only_if_alarms_are_basic(void **state)
 
     for (int lacked_quorum = 0; lacked_quorum <= 1; lacked_quorum++) {
         story->cluster->table->settings.has_basic_alarms = false;
-        record_past_outage(story, lacked_quorum);
+        record_past_outage(story, "web", lacked_quorum);
         assert_matches(receive_after(story, "", &first), "warning firing: *VIP web was down*");
         assert_string_equal(receive_after(story, "", &first), "");
 
         story->cluster->table->settings.has_basic_alarms = true;
-        record_past_outage(story, lacked_quorum);
+        record_past_outage(story, "web", lacked_quorum);
         assert_matches(receive_after(story, "", &first), "critical firing: *VIP web was down*");
         assert_string_equal(receive_after(story, "", &first),
                             "critical resolved: resolved: every VIP is held again");
@@ -290,14 +290,141 @@ static void test_power_cut_reaches_a_receiver_of_only_critical_messages(void **s
     struct story *story = *state;
 
     story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
-    record_past_outage(story, true);
-    assert_matches(receive_after(story, "", &first), "critical firing: no quorum from *VIP web was down*");
+    record_past_outage(story, "web", true);
+    assert_matches(receive_after(story, "", &first),
+                   "critical firing: no quorum for a time; VIP web was down from *");
     assert_matches(receive_after(story, "", &first), "critical resolved: *");
 
     story_tell(story, "wait 30s");
     story_commit(story, &(struct command){.type = COMMAND_DELIVERY, .delivery.paged = 1});
-    record_past_outage(story, true);
+    record_past_outage(story, "web", true);
     assert_string_equal(receive_after(story, "", &first), ""); /* A node has paged during this one. */
+}
+
+static void test_resolution_of_a_past_outage_does_not_deny_an_open_page(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    assert_matches(receive_after(story, "fail_check abc; wait 5s", &first),
+                   "critical firing: VIP web is held, but*");
+    story_tell(story, "wait 30s");
+    record_past_outage(story, "db", true);
+    assert_matches(receive_after(story, "", &first), "critical firing: *VIP db was down*");
+    assert_string_equal(receive_after(story, "", &first),
+                        "critical resolved: resolved: the reported outage is over");
+}
+
+static const struct history *find_last_outage(const struct table *table)
+{
+    FOR_ENTRIES_BEFORE(entry, table, table->n_history, HISTORY_MAX) {
+        if (entry->kind == HISTORY_OUTAGE) {
+            return entry;
+        }
+    }
+    return NULL;
+}
+
+/* The story's nodes report their verdicts at once, so the clients' outage is earlier by the check's lag. */
+static void test_outage_is_dated_by_the_first_runs_of_its_check(void **state)
+{
+    struct story *story = *state;
+    struct table *table = story->cluster->table;
+
+    story_tell(story, "limit c web");
+    const int64_t begin_ms = cluster_view(story->cluster).wall_ms - 5000;
+
+    table->checks[0].spec.every_ms = 2000;
+    table->checks[0].spec.fall = 3;
+    table->checks[0].spec.rise = 2;
+    table->vips[story_find_web(story)].moved_ms -= 60000;
+    assert_matches(receive_after(story, "fail_check abc; wait 20s", &first), "critical firing: *");
+    const int64_t end_ms = cluster_view(story->cluster).wall_ms - 3000;
+    assert_matches(receive_after(story, "pass_check abc; wait 5s", &first), "critical resolved: *");
+
+    const struct history *outage = find_last_outage(table);
+    assert_non_null(outage);
+    assert_in_range(outage->at_ms - outage->took_ms, begin_ms - 500, begin_ms + 500);
+    assert_in_range(outage->at_ms, end_ms - 500, end_ms + 500);
+    assert_matches(first.summary, FORMAT_TEMP("* after %u s", outage->took_ms / 1000));
+}
+
+static void test_page_for_two_outages_does_not_state_one_length(void **state)
+{
+    assert_matches(receive_after(*state, "fail_check abc; wait 10s", &first), "critical firing: *");
+    assert_matches(receive_after(*state,
+                                 "pass_check abc; wait 5s; fail_check abc; wait 10s; pass_check abc; wait 5s",
+                                 &first),
+                   "critical resolved: resolved: the outage of VIP web has ended; it came and went for * s");
+}
+
+static void report_host_with_web(struct story *story, bool is_rival, uint8_t last_byte_of_mac)
+{
+    const struct table *table = story->cluster->table;
+    int web = story_find_web(story);
+    struct conflict_item item = {
+        .vip = (uint16_t)web,
+        .moved = table->vips[web].moved,
+        .obstacles.conflict = {.kind = CONFLICT_TAKEN, .is_rival = is_rival, .mac = {[5] = last_byte_of_mac}},
+    };
+    struct command command = {
+        .type = COMMAND_CONFLICT,
+        .conflict = {.node = 2, .id = table->nodes[2].id, .n_items = 1, .items = &item}};
+
+    story_commit(story, &command);
+}
+
+static void test_vip_that_a_member_serves_in_another_branch_is_no_outage(void **state)
+{
+    struct story *story = *state;
+
+    story_tell(story, "limit c web");
+    story->cluster->table->nodes[1].links[0].mac[5] = 0xb;
+    report_host_with_web(story, true, 0xb);
+    assert_matches(receive_after(story, "wait 20s", &first),
+                   "warning firing: address conflict on VIP web: * is a node that has gone on without c*");
+}
+
+static void test_vip_that_an_unknown_rival_has_is_an_outage(void **state)
+{
+    story_tell(*state, "limit c web");
+    report_host_with_web(*state, true, 0xb);
+    assert_matches(receive_after(*state, "wait 20s", &first), "critical firing: DOWN: *");
+}
+
+static void test_cause_that_appears_during_a_paged_outage_is_no_second_page(void **state)
+{
+    assert_matches(receive_after(*state, "limit c web; fail_check c; wait 5s", &first), "critical firing: *");
+    report_host_with_web(*state, false, 0xb);
+    assert_matches(receive_after(*state, "wait 20s", &first), "warning firing: address conflict on VIP web*");
+}
+
+static void assert_outages(struct story *story, const char *phrase)
+{
+    const char *const phrases[REPORT_PHRASES_MAX] = {phrase};
+
+    report_assert_value("status", report_ask(story, "status"), phrases);
+}
+
+static void test_vips_get_a_moment_to_return_with_the_quorum(void **state)
+{
+    struct story *story = *state;
+
+    story_tell(story, "limit c web; kill bc; wait 12s; start b; wait 1s");
+    assert_outages(story, "outages=0");
+    story_tell(story, "wait 5s");
+    assert_outages(story, "outages=1");
+}
+
+static void test_follower_does_not_date_an_outage_by_the_last_move(void **state)
+{
+    struct story *story = *state;
+
+    story_tell(story, "wait 20s");
+    cluster_step(story->cluster,
+                 (struct event){.type = EV_ROLE, .role = {.role = RAFT_ROLE_FOLLOWER, .term = 2}});
+    story_tell(story, "kill c");
+    assert_outages(story, "outages=0");
 }
 
 static void test_open_page_about_the_quorum_covers_the_rest_of_the_outage(void **state)
@@ -534,6 +661,20 @@ int main(void)
         STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        cmocka_unit_test_setup_teardown(test_resolution_of_a_past_outage_does_not_deny_an_open_page, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_outage_is_dated_by_the_first_runs_of_its_check, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_page_for_two_outages_does_not_state_one_length, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_vip_that_a_member_serves_in_another_branch_is_no_outage, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_vip_that_an_unknown_rival_has_is_an_outage, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_cause_that_appears_during_a_paged_outage_is_no_second_page,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_vips_get_a_moment_to_return_with_the_quorum, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_follower_does_not_date_an_outage_by_the_last_move, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
