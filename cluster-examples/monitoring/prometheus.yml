@@ -2,7 +2,8 @@
 global:
   # With these intervals and alertmanager.yml, an outage pages within 30 seconds.
   scrape_interval: 5s
-  evaluation_interval: 5s
+  scrape_timeout: 3s
+  evaluation_interval: 1s
 
 rule_files:
   - /etc/prometheus/vipd.rules.yml

@@ -141,6 +141,31 @@ tests:
         eval_time: 4m
         exp_samples: [{labels: '{alertname="VipdClusterSilent"}', value: 1}]
 
+  - name: the quorum returns, and the leader needs a moment to call db an outage; some page is open all the time
+    interval: 15s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x3 0x3 1x8'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="db"}', values: '1x3 0x12'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="db"}', values: '0x3 stale _ _ _ 0 1x7'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="VipDownWithoutQuorum"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="VipOutage"}', value: 1}]
+
+  - name: a new leader needs a moment to find that db is still down
+    interval: 5s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x20'}
+      - {series: 'vipd_vip_serving{cluster="p", instance="a", vip="db"}', values: '0x20'}
+      - {series: 'vipd_vip_outage{cluster="p", instance="a", vip="db"}', values: '1x11 0 1x7'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="VipOutage"}', value: 1}]
+
   - name: the move of web does not end
     interval: 15s
     input_series:

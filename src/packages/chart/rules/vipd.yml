@@ -8,6 +8,7 @@ groups:
     rules:
       # The metric waits for an ordinary failover itself, so this rule needs no "for".
       # If the quorum or all nodes are lost next, the second part keeps the page open until the rules for that have fired.
+      # The third part does so while a new leader finds out that the VIP is still down.
       - alert: VipOutage
         expr: |
           max by (cluster, vip) (vipd_vip_outage) == 1
@@ -17,6 +18,7 @@ groups:
             unless on (cluster, vip) vipd_vip_outage
             unless on (cluster) vipd_quorum == 1
           )
+          or (max by (cluster, vip) (max_over_time(vipd_vip_outage[15s])) == 1 and max by (cluster, vip) (vipd_vip_serving) == 0)
         labels: {severity: page}
         annotations:
           summary: "The clients of VIP {{ $labels.vip }} are not served"
@@ -67,7 +69,7 @@ groups:
             )
           )
           or (count by (cluster) (ALERTS{alertname="VipdNoMajority", alertstate="firing"}) unless on (cluster) vipd_quorum)
-        for: 5s
+        for: 6s
         labels: {severity: page}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no quorum: all VIPs may be down"
@@ -78,17 +80,31 @@ groups:
       - alert: VipdClusterSilent
         expr: |
           (count by (cluster) (up{job="vipd"} or last_over_time(vipd_up[1d])) unless on (cluster) vipd_up == 1)
-          or (count by (cluster) (ALERTS{alertname="VipdClusterSilent", alertstate="firing"}) unless on (cluster) vipd_up offset 20s == 1)
-        for: 5s
+          or (
+            count by (cluster) (ALERTS{alertname="VipdClusterSilent", alertstate="firing"})
+            unless count_over_time((max by (cluster) (vipd_up) == 1)[20s:5s]) >= 4
+          )
+        for: 6s
         labels: {severity: page}
         annotations:
           summary: "No node of cluster {{ $labels.cluster }} reports: all VIPs may be down"
           action: "check the hosts' power and network; systemctl status vipd vipd-web on each node"
 
       # A node without a quorum has no vipd_vip_outage for the VIPs that it does not hold, unless they are disabled.
+      # The second part keeps the alert firing until the VIP is held without a quorum, or VipOutage can take over.
       - alert: VipDownWithoutQuorum
-        expr: (max by (cluster, vip) (vipd_vip_held) == 0 unless max by (cluster, vip) (vipd_vip_outage)) and on (cluster) max by (cluster) (vipd_quorum) == 0
-        for: 5s
+        expr: |
+          (
+            (max by (cluster, vip) (vipd_vip_held) == 0 unless max by (cluster, vip) (vipd_vip_outage))
+            and on (cluster) max by (cluster) (vipd_quorum) == 0
+          )
+          or (
+            max by (cluster, vip) (ALERTS{alertname="VipDownWithoutQuorum", alertstate="firing"})
+            and on (cluster, vip) last_over_time(vipd_vip_held[1m])
+            unless on (cluster, vip) (vipd_vip_held == 1 and on (cluster) max by (cluster) (vipd_quorum) == 0)
+            unless on (cluster) count_over_time((max by (cluster) (vipd_quorum) == 1)[20s:5s]) >= 4
+          )
+        for: 6s
         labels: {severity: page}
         annotations:
           summary: "No node reports that it holds VIP {{ $labels.vip }}, and the cluster has no quorum"
