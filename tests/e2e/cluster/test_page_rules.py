@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from sites.pages import ALL_VIPS, Length, Outage, Page, judge_length, judge_pages
+from sites.pages import ALL_VIPS, Length, Outage, Page, is_length_unknowable, judge_length, judge_pages
 
 
 def outage(vip, first, last):
@@ -43,3 +43,11 @@ def test_each_long_outage_has_one_page(outages, pages, mute_times, complaint):
 ])  # fmt: skip
 def test_a_length_must_be_the_clients(vip, first, last, is_right):
     assert (judge_length(Length("test", vip, first, last), [outage("db", 0, 40)]) is None) == is_right
+
+
+@pytest.mark.parametrize(("first", "takeover_times", "hosts_at_first", "is_unknowable"), [
+    (0, [38], "b", True), (0, [], "b", False), (0, [38], "ab", False), (25, [38], "b", False),
+])  # fmt: skip
+def test_only_a_takeover_after_an_absence_excuses_a_length_that_is_too_long(first, takeover_times, hosts_at_first, is_unknowable):
+    samples = [(26, frozenset(hosts_at_first)), (30, frozenset("a"))]
+    assert is_length_unknowable(Length("test", "db", first, 40), [outage("db", 20, 40)], takeover_times, samples) == is_unknowable

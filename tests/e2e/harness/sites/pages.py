@@ -36,6 +36,7 @@ class Page:
     start: float
     end: float = math.inf
     vips: dict = dataclasses.field(default_factory=dict)  # It has the time at which the page first named each VIP, or ALL_VIPS.
+    text: str = ""  # This is the title of its first message.
 
     def find_naming_time(self, vip):
         return min(self.vips.get(vip, math.inf), self.vips.get(ALL_VIPS, math.inf))
@@ -99,6 +100,16 @@ def judge_pages(pages, outages, mute_times=()):
         repeated = next((outage for outage in first_pages if page.announces(outage) and first_pages[outage] is not page), None)
         texts.append(f"{page} as a second one for {repeated}" if repeated else f"{page} without an outage")
     return texts
+
+
+def is_length_unknowable(length, outages, takeover_times, samples):
+    """A takeover by hand gives up what the absent nodes know. If no host has run all the time either, then nobody knows for how long
+    other nodes have served, and the report is too long. Each sample has a time and the hosts that ran. All times are on the wall clock."""
+    running = [hosts for at, hosts in samples if length.wall_first <= at <= length.wall_last]
+    if not running or frozenset.intersection(*running) or not any(length.wall_first <= at <= length.wall_last for at in takeover_times):
+        return False
+    last = [each for each in outages if length.vip in (each.vip, ALL_VIPS) and each.wall_first <= length.wall_last]
+    return not last or length.wall_first < max(each.wall_first for each in last)
 
 
 def judge_length(length, outages):

@@ -14,9 +14,10 @@ import time
 import inbox
 from cluster import BIN, TOP, run, wait_until
 from pairs import GATEWAY
-from sites.pages import ALL_VIPS, TOLERANCE_S, Length, Outage, Page, judge_length, judge_pages
+from sites.pages import ALL_VIPS, TOLERANCE_S, Length, Outage, Page, is_length_unknowable, judge_length, judge_pages
 from sites.rules import Referee
 from sites.site import Site
+from sites.violations import UNKNOWABLE
 
 EXAMPLE = TOP / "cluster-examples" / "monitoring"
 LATE_PAGE_S = 15  # A scrape, an evaluation and Alertmanager's interval take this long together.
@@ -63,17 +64,19 @@ class Pager:
         self.transcript.append(f"{now:.0f} s, {message['status']}: {message.get('title', '')} [{', '.join(names)}]")
         for alert in alerts:
             if alert["status"] == "firing":
-                self._read_firing_alert(alert, message["groupKey"], now)
+                self._read_firing_alert(alert, message, now)
             elif "has ended after" in message.get("text", ""):  # The losing side of a takeover states no length.
                 self._read_length(alert)
         if message["status"] == "resolved" and message["groupKey"] in self.open_pages:
             self.open_pages.pop(message["groupKey"]).end = now
 
-    def _read_firing_alert(self, alert, key, now):
-        name = alert["labels"]["alertname"]
+    def _read_firing_alert(self, alert, message, now):
+        name, key = alert["labels"]["alertname"], message["groupKey"]
         if name in RECORDS:
+            if name == "VipdSplitBrain":  # No story has one.
+                self.pages.append(Page(name, now, now))
             if name == "VipdOutage" and key not in self.open_pages and not any(page.start == now for page in self.pages):
-                self.pages.append(Page(name, now, now, {ALL_VIPS: now}))
+                self.pages.append(Page(name, now, now, {ALL_VIPS: now}, message["title"]))
             return
         if key not in self.open_pages:
             self.open_pages[key] = Page(name, now)
@@ -101,6 +104,8 @@ class MonitoredSite(Site):
         self.pagers = [Pager("the webhook", self.inbox, "critical"), Pager("Alertmanager", folder / "pages", "page")]
         self.monitored_at, self.wall_monitored_at = self.clock.now, time.time()
         self.mute_times = []  # At these times, no node could have reached the receivers.
+        self.split_times = []  # At these times, the running nodes could not all reach each other.
+        self.running_hosts = []  # Each sample has a time on the wall clock, and the names of the hosts that ran.
         ended = threading.Event()
         thread = threading.Thread(target=self._sample, args=(ended,), daemon=True)
         thread.start()
@@ -140,6 +145,14 @@ class MonitoredSite(Site):
                 pager.read_new_messages(self.clock.now)
             if not any(self.hosts[name].process is not None for name in self.state.reachable):
                 self.mute_times.append(self.clock.now)
+            if self.state.partitioned:
+                self.split_times.append(self.clock.now)
+            self.running_hosts.append((time.time(), frozenset(name for name, host in self.hosts.items() if host.process is not None)))
+
+    def list_takeover_times(self):
+        """Returns when persons have taken over, on the wall clock."""
+        logs = "".join(host.read_daemon_log("--output=short-unix") for host in self.hosts.values())
+        return [float(time_s) for time_s in re.findall(r'^([\d.]+) .* by="vipctl takeover', logs, re.MULTILINE)]
 
     def _fetch_json(self, *words):
         done = run("ip", "netns", "exec", self.network.client, "curl", "-sf", "-m", "10", *words, check=False)
@@ -166,14 +179,25 @@ class PagingReferee(Referee):
         outages = self._list_outages()
         lengths = [*self._list_recorded_lengths(), *webhook.lengths]
         self._print_timeline(outages, lengths)
+        takeover_times = self.site.list_takeover_times()
         for pager, mute_times in ((webhook, self.site.mute_times), (alertmanager, [])):
+            repeated = tuple(str(page) for number, page in enumerate(pager.pages) if self._is_unavoidable_repetition(page, pager.pages[:number]))
             for text in judge_pages(pager.pages, outages, mute_times):
-                self._report("paging", None, f"{pager.name} got {text}")
-        for text in filter(None, (judge_length(length, outages) for length in lengths)):
-            self._report("paging", None, text)
+                self._report("paging", None, f"{pager.name} got {text}", *([UNKNOWABLE] if text.startswith(repeated) else []))
+        for length in lengths:
+            if text := judge_length(length, outages):
+                is_unknowable = is_length_unknowable(length, outages, takeover_times, self.site.running_hosts)
+                self._report("paging", None, text, *([UNKNOWABLE] if is_unknowable else []))
         if self.violations:  # The daemons are stopped before the other evidence is printed.
             print(self.site.console.run("vipctl", "history", "--limit", "0").stdout)
         super()._check_stopped_hosts()
+
+    def _is_unavoidable_repetition(self, page, earlier_pages):
+        """Nodes without a quorum that cannot reach each other each send a page. And a leader repeats a message if its predecessor has
+        failed before it could record the delivery, or is in another branch."""
+        if page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.split_times):
+            return any(other.title == page.title and page.start < other.end for other in earlier_pages)
+        return page.title == "VipdOutage" and any(other.text == page.text for other in earlier_pages)
 
     def _list_outages(self):
         clients = {str(vip): self.site.clients[vip] for vip in self.site.plan.all_vips}

@@ -13,6 +13,7 @@ TIMED_RULES = FAILOVER_RULES | {"status", "notification", "paging", "advice", "r
 RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
 # A pair cannot see that such routers are redundant. A fault of a room then breaks the assumption that its status has stated.
 LIMIT_RULES, LIMIT_FACTS = {"one-holder", "redundancy"}, {"routers:unicast", "fault-of-room", "conditional-promise"}
+UNKNOWABLE = "unknowable"  # This fact says that the nodes could not have known what a page or a length gets wrong.
 
 
 @dataclasses.dataclass
@@ -29,7 +30,7 @@ class Violation:
 
     @property
     def is_documented_limit(self):
-        return self.rule in LIMIT_RULES and self.facts >= LIMIT_FACTS
+        return UNKNOWABLE in self.facts or (self.rule in LIMIT_RULES and self.facts >= LIMIT_FACTS)
 
     def find_entry(self, known):
         """Returns the name of the first entry of `known` that covers this violation, or None."""
