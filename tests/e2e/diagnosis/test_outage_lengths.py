@@ -11,7 +11,8 @@ import time
 
 import kernel
 import pytest
-from cluster import BIN, CALM, Cluster, wait_until
+from cluster import BIN, CALM, DONE, Cluster, wait_until
+from other_hosts import MAC, Rogue
 from pairs import Pair
 from receivers import WEB, run_inbox
 from systemd_hosts import systemd_hosts
@@ -132,39 +133,49 @@ def test_each_reported_length_is_that_of_the_client(site, fault, say):
     assert all(abs(seconds - gaps[0]) < TOLERANCE_S for seconds in [*recorded, *resolved])
 
 
-def test_an_owner_that_serves_under_a_long_lease_has_no_outage():
-    """Either a or b becomes the leader afterwards, and only b knows nothing about the time in between."""
+def cut_off_as_next_leader(cluster, a, b):
+    """b leads, and appends an entry that a does not get. So only b can win the next election."""
+    wait_until(lambda: a.vipctl("status")["long_leases"] and (b.data / "alive").exists(), "a and b have long leases", every=0.1)
+    wait_until(lambda: b.vipctl_raw("leader", "transfer", "b", "--wait").returncode == DONE, "b is the leader")
+    cluster.block(["a"], ["b"])
+    assert b.vipctl_raw("check", "add", "marker", "--file", "/", "--timeout", "1s").returncode != DONE
+
+
+ABSENCES = {"power": (Pair.power_off, Pair.power_on), "cable": (lambda node: node.link("down"), lambda node: node.link("up"))}
+
+
+@pytest.mark.parametrize("absence", ABSENCES)
+def test_a_leader_that_was_absent_records_no_outage_of_an_owner_with_a_long_lease(absence):
+    leave, come_back = ABSENCES[absence]
     with Cluster(3, CALM) as cluster:
         a, b, c = cluster.start().wait_formed()
         cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a")
         Pair.power_off(c)
-        for _ in range(8):
-            wait_until(lambda: a.vipctl("status")["long_leases"] and (b.data / "alive").exists(), "a has a long lease", every=0.1)
-            Pair.power_off(b)
-            stays(lambda: a.has(VIP), until=after(6))
-            Pair.power_on(b)
-            wait_until(lambda: b.vipctl_raw("history").returncode == 0, "the quorum is back")
-            stays(lambda: list_recorded_lengths(a.rows("history")), [], until=after(3))
-            if cluster.leader(a) is b:
-                return
-        pytest.skip("b has never won the election")
+        cut_off_as_next_leader(cluster, a, b)
+        leave(b)
+        stays(lambda: a.has(VIP), until=after(BLACKOUT_S))
+        cluster.heal()
+        come_back(b)
+        wait_until(lambda: b.vipctl_raw("check", "show", "marker").returncode == DONE, "the quorum is back")
+        assert cluster.leader(a) is b
+        stays(lambda: list_recorded_lengths(a.rows("history")), [], until=after(3))
 
 
-def test_a_leader_that_was_cut_off_records_no_outage_of_an_owner_with_a_long_lease():
-    with Cluster(3, CALM) as cluster:
-        a, b, c = cluster.start().wait_formed()
-        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a")
-        Pair.power_off(c)
-        for _ in range(8):
-            wait_until(lambda: a.vipctl("status")["long_leases"], "a has a long lease", every=0.1)
-            b.link("down")
-            stays(lambda: a.has(VIP), until=after(BLACKOUT_S))
-            b.link("up")
-            wait_until(lambda: b.vipctl_raw("history").returncode == 0, "the quorum is back")
-            stays(lambda: list_recorded_lengths(a.rows("history")), [], until=after(3))
-            if cluster.leader(a) is b:
-                return
-        pytest.skip("b has never won the election")
+def test_a_host_that_keeps_announcing_a_vip_causes_one_page():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster) as received:
+        rogue = Rogue(cluster)
+        a, *_ = cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--name", "db")
+        a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+
+        def list_critical_messages():
+            messages = [json.loads(row["body"]) for row in received("http")]
+            return [(message["status"], message["title"].partition("] ")[2]) for message in messages if message["severity"] == "critical"]
+
+        with rogue.announces(VIP, 1000):
+            eventually(list_critical_messages, [("firing", "VIP db is held, but is not serving its clients")], every=0.5)
+            assert MAC in received("http", "VipdVipNotServing")[0]["body"]
+        eventually(lambda: [status for status, _ in list_critical_messages()], ["firing", "resolved"], every=0.5)
 
 
 def test_a_stateless_vip_that_was_served_without_a_quorum_has_only_the_outage_of_its_client(say):
