@@ -235,6 +235,6 @@ def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
 
         # An outage that is over is a warning. If it was long enough, the remaining node has also reported its own quorum.
         summary = eventually(lambda: [line for line in shop.list_messages() if "no quorum for a time" in line], bool, "the outage is told")
-        assert not any(line.startswith("critical firing") and "no quorum for a time" in line.partition(" {")[0] for line in summary), summary
+        assert not any(line.startswith("critical firing") and "no quorum for" in line.partition(" {")[0] for line in summary), summary
         shop.wait_healthy()
     skip_without_browser(chrome)

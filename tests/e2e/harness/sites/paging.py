@@ -181,8 +181,9 @@ class PagingReferee(Referee):
         self._print_timeline(outages, lengths)
         takeover_times = self.site.list_takeover_times()
         for pager, mute_times in ((webhook, self.site.mute_times), (alertmanager, [])):
-            repeated = tuple(str(page) for number, page in enumerate(pager.pages) if self._is_unavoidable_repetition(page, pager.pages[:number]))
-            for text in judge_pages(pager.pages, outages, mute_times):
+            pages = pager.pages
+            repeated = tuple(str(page) for number, page in enumerate(pages) if self._is_unavoidable_repetition(page, pages[:number]))
+            for text in judge_pages(pages, outages, mute_times):
                 self._report("paging", None, f"{pager.name} got {text}", *([UNKNOWABLE] if text.startswith(repeated) else []))
         for length in lengths:
             if text := judge_length(length, outages):
