@@ -179,23 +179,26 @@ class PagingReferee(Referee):
         outages = self._list_outages()
         lengths = [*self._list_recorded_lengths(), *webhook.lengths]
         self._print_timeline(outages, lengths)
+        wrong = {length: text for length in lengths if (text := judge_length(length, outages))}
         takeover_times = self.site.list_takeover_times()
+        unknowable = [length for length in wrong if is_length_unknowable(length, outages, takeover_times, self.site.running_hosts)]
         for pager, mute_times in ((webhook, self.site.mute_times), (alertmanager, [])):
             pages = pager.pages
-            repeated = tuple(str(page) for number, page in enumerate(pages) if self._is_unavoidable_repetition(page, pages[:number]))
+            unavoidable = tuple(str(page) for number, page in enumerate(pages) if self._is_unavoidable(page, pages[:number], unknowable))
             for text in judge_pages(pages, outages, mute_times):
-                self._report("paging", None, f"{pager.name} got {text}", *([UNKNOWABLE] if text.startswith(repeated) else []))
-        for length in lengths:
-            if text := judge_length(length, outages):
-                is_unknowable = is_length_unknowable(length, outages, takeover_times, self.site.running_hosts)
-                self._report("paging", None, text, *([UNKNOWABLE] if is_unknowable else []))
+                self._report("paging", None, f"{pager.name} got {text}", *([UNKNOWABLE] if text.startswith(unavoidable) else []))
+        for length, text in wrong.items():
+            self._report("paging", None, text, *([UNKNOWABLE] if length in unknowable else []))
         if self.violations:  # The daemons are stopped before the other evidence is printed.
             print(self.site.console.run("vipctl", "history", "--limit", "0").stdout)
         super()._check_stopped_hosts()
 
-    def _is_unavoidable_repetition(self, page, earlier_pages):
+    def _is_unavoidable(self, page, earlier_pages, unknowable_lengths):
         """Nodes without a quorum that cannot reach each other each send a page. And a leader repeats a message if its predecessor has
-        failed before it could record the delivery, or is in another branch."""
+        failed before it could record the delivery, or is in another branch. A leader that knows nothing of a takeover reports the
+        whole time as an outage for which nobody has paged."""
+        if any(f"from {format_time(length.wall_first)} " in page.text for length in unknowable_lengths):
+            return True
         if page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.split_times):
             return any(other.title == page.title and page.start < other.end for other in earlier_pages)
         return page.title == "VipdOutage" and any(other.text == page.text for other in earlier_pages)
