@@ -177,12 +177,22 @@ static void note_outage_without_majority(struct core *core, int slot, int64_t al
     }
 }
 
-/* Returns the VIP's owner, or the node from which it has just failed over. */
+/* Returns the VIP's owner, or the node from which it has just failed over. The table forgets that node when
+ * its lease has expired, so it is then taken to be one whose state has changed since. */
 static int find_last_holder(const struct core *core, const struct vip *vip)
 {
-    bool has_failed_over = vip->reason == REASON_CRASH && core->wall_ms - vip->moved_ms < OUTAGE_GROUPING_MS;
-
-    return has_failed_over ? vip->prev : vip->owner;
+    if (vip->reason != REASON_CRASH || core->wall_ms - vip->moved_ms >= OUTAGE_GROUPING_MS) {
+        return vip->owner;
+    }
+    if (vip->prev != SLOT_NONE) {
+        return vip->prev;
+    }
+    FOR_EACH_NODE(slot, node, core->table) {
+        if (node->status == NODE_CLEARED && node->since_ms > core->wall_ms - OUTAGE_GROUPING_MS) {
+            return slot;
+        }
+    }
+    return SLOT_NONE;
 }
 
 /* A stateless VIP does not wait for the end of a long lease. */

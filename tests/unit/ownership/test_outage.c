@@ -274,8 +274,8 @@ static void take_role(enum raft_role role, uint64_t term)
                        .role = {.role = role, .term = term, .leader = role == RAFT_ROLE_LEADER ? 1 : 0}});
 }
 
-/* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. Then a is elected. */
-static void silence_owner_with_long_lease(bool does_reboot)
+/* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. */
+static void lose_owner_with_long_lease(void)
 {
     add_movable_vip("web", "10.0.0.50/24", 1);
     cluster->table->format = FORMAT_LAST;
@@ -284,6 +284,12 @@ static void silence_owner_with_long_lease(bool does_reboot)
     take_role(RAFT_ROLE_FOLLOWER, 1);
     cluster->silent[1] = true;
     cluster_pass(cluster, 20000);
+}
+
+/* The owner returns, and then a is elected. */
+static void silence_owner_with_long_lease(bool does_reboot)
+{
+    lose_owner_with_long_lease();
     cluster->silent[1] = false;
     if (does_reboot) {
         cluster->boot_ids[1]++;
@@ -297,6 +303,22 @@ static void silence_owner_with_long_lease(bool does_reboot)
 static void test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat(void **state)
 {
     silence_owner_with_long_lease(true);
+    assert_consecutive_outages((unsigned[]){20000}, 1);
+}
+
+/* After a takeover, the owner's lease may count as expired before the leader's first scan. */
+static void test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_expired(void **state)
+{
+    struct table *table = cluster->table;
+
+    lose_owner_with_long_lease();
+    table->nodes[1].status = NODE_CLEARED;
+    table->nodes[1].since_ms = cluster_view(cluster).wall_ms;
+    table->vips[0].settings.nodes = 1;
+    cluster_move_vip(cluster, "web", 0, REASON_CRASH);
+    table->vips[0].moved_ms = cluster_view(cluster).wall_ms;
+    take_role(RAFT_ROLE_LEADER, 2);
+    cluster_pass(cluster, 3000);
     assert_consecutive_outages((unsigned[]){20000}, 1);
 }
 
@@ -433,6 +455,9 @@ int main(void)
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat,
                                         open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(
+            test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_expired, open_test_cluster,
+            close_test_cluster),
         cmocka_unit_test_setup_teardown(test_owner_with_long_lease_that_was_only_silent_has_no_outage,
                                         open_test_cluster, close_test_cluster),
     };
