@@ -143,15 +143,18 @@ static bool has_alert_announced_outage(const struct table *table, int receiver, 
 }
 
 /* Returns whether the receiver would otherwise never learn of the outage. After a power cut, no node has
- * paged, and the receiver may get no warnings. */
+ * paged, and the receiver may get no warnings. A person who has taken over knows of the outage. */
 static bool would_miss_outage(const struct table *table, const struct receiver *receiver,
                               const struct history *outage)
 {
     if (table->format < QUORUM_PAGES_FORMAT || receiver->severity != SEVERITY_CRITICAL) {
         return false;
     }
+    int64_t start_ms = outage->at_ms - outage->took_ms;
+    bool has_takeover = table->epoch.begun_ms >= start_ms && table->epoch.begun_ms <= outage->at_ms;
+
     return outage->no_majority && outage->took_ms >= UNREPORTED_OUTAGE_MIN_MS &&
-           receiver->sent_ms < outage->at_ms - outage->took_ms;
+           receiver->sent_ms < start_ms && !has_takeover;
 }
 
 /* Returns the severity of the event that records a past outage. The outage is over, so nobody needs to be

@@ -299,6 +299,11 @@ static void test_power_cut_reaches_a_receiver_of_only_critical_messages(void **s
     story_commit(story, &(struct command){.type = COMMAND_DELIVERY, .delivery.paged = 1});
     record_past_outage(story, "web", true);
     assert_string_equal(receive_after(story, "", &first), ""); /* A node has paged during this one. */
+
+    story_tell(story, "wait 30s");
+    story->cluster->table->epoch.begun_ms = cluster_view(story->cluster).wall_ms - 1000;
+    record_past_outage(story, "web", true);
+    assert_string_equal(receive_after(story, "", &first), ""); /* A person has ended this one. */
 }
 
 static void test_resolution_of_a_past_outage_does_not_deny_an_open_page(void **state)
