@@ -28,6 +28,7 @@ CASES = {
     "two pages": ([outage("db", 0, 60)], [page("db", 12, 30), page("db", 40)], [], "a second one"),
     "a further VIP fails": ([outage("db", 0, 90), outage("web", 40, 90)], [page("db", 12), page(ALL_VIPS, 52)], [], None),
     "two outages in a row": ([outage("db", 0, 16), outage("db", 18, 50)], [page("db", 19, 25), page("db", 35)], [], None),
+    "a short outage precedes it": ([outage("db", 0, 8), outage("db", 12, 40)], [page("db", 24)], [], None),
     "one page stays open for both": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65)], [], None),
 }
 

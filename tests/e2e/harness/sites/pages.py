@@ -80,6 +80,12 @@ def assign_pages(pages, outages):
     return first_pages, needless
 
 
+def find_spare_page(outage, first_pages):
+    """Returns a page that has named the VIP during the outage, and has only been assigned to one that needs no page; or None."""
+    spare = (page for other, page in first_pages.items() if other.vip == outage.vip and other.last - other.first <= OUTAGE_S)
+    return next((page for page in spare if outage.first <= page.find_naming_time(outage.vip) <= outage.last), None)
+
+
 def find_deadline(outage, mute_times):
     """Returns when the page is due. A pager that depends on the nodes can get nothing at the `mute_times`."""
     return max([outage.first, *(at for at in mute_times if at < outage.last)]) + PAGE_S
@@ -92,10 +98,11 @@ def judge_pages(pages, outages, mute_times=()):
     for outage in outages:
         if outage.last - outage.first <= OUTAGE_S:
             continue
-        if outage not in first_pages:
+        page = first_pages.get(outage) or find_spare_page(outage, first_pages)
+        if page is None:
             texts.append(f"no page for {outage}")
-        elif first_pages[outage].find_naming_time(outage.vip) > find_deadline(outage, mute_times):
-            texts.append(f"{first_pages[outage]} too late for {outage}")
+        elif page.find_naming_time(outage.vip) > find_deadline(outage, mute_times):
+            texts.append(f"{page} too late for {outage}")
     for page in needless:
         repeated = next((outage for outage in first_pages if page.announces(outage) and first_pages[outage] is not page), None)
         texts.append(f"{page} as a second one for {repeated}" if repeated else f"{page} without an outage")
