@@ -530,13 +530,21 @@ static bool probe_remote_vip(struct prober *prober, int slot)
     return true;
 }
 
+/* Without a quorum, nobody acts on a result, and the VIP is probably down. The kernel would then send an ARP
+ * request for it each second, which a switch with a limit would pass instead of more urgent frames. */
+static bool must_wait_for_quorum(const struct prober *prober, const struct vip *vip)
+{
+    return vip->owner != reach_round_get_own_node_slot(prober->round) &&
+           !core_has_quorum(prober->context->core, daemon_now());
+}
+
 /* Probes or checks the VIP if it is due. Returns whether that counts against the tick's limit on probes. */
 static bool probe_vip_if_due(struct prober *prober, int slot)
 {
     const struct vip *vip = &prober->context->table->vips[slot];
 
-    if (!reach_round_is_probe_due(prober->round, slot) || must_first_probe_wait(prober, slot) ||
-        must_retry_wait(prober, slot)) {
+    if (!reach_round_is_probe_due(prober->round, slot) || must_wait_for_quorum(prober, vip) ||
+        must_first_probe_wait(prober, slot) || must_retry_wait(prober, slot)) {
         return false;
     }
     reach_round_schedule_probe(prober->round, slot, PROBE_INTERVAL_TICKS, false);

@@ -7,7 +7,11 @@ import pytest
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from pairs import Pair
+from reported import has_logged
+from stories import cut_power
+from waits import after, eventually
 
+PROBE_ROUND_S = 2
 MANY_VIPS = pytest.param(50, 200, marks=pytest.mark.release)
 
 
@@ -124,3 +128,20 @@ def test_a_drain_moves_vips_no_faster_than_they_are_announced():
         a.vipctl("drain", "a")
         wait_until(has_client_followed, "the client knows the new owner of all VIPs", every=0.1)
         assert max(counts) <= 3, counts
+
+
+def test_a_node_without_a_quorum_does_not_ask_for_every_vip():
+    """Its kernel creates a neighbour entry for each address that vipd probes."""
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        vips = set(add_vips(cluster, 30))
+        wait_until(lambda: all(row["reached"] for row in c.rows("vip", "list")), "all VIPs are reached", every=0.5)
+        cut_power([a, b])
+        wait_until(lambda: has_logged(c, "lease-lost"), "c has no quorum")
+
+        def list_newly_asked_vips():
+            ip("-n", c.netns, "neigh", "flush", "dev", "eth0")
+            wait_until(after(PROBE_ROUND_S), "a round of probes would have ended", every=0.1)
+            return vips & {line.split()[0] for line in ip("-n", c.netns, "neigh", "show", "nud", "incomplete").stdout.splitlines()}
+
+        eventually(list_newly_asked_vips, lambda asked: len(asked) <= 2)  # The check of the interface asks for a sample.
