@@ -30,6 +30,8 @@
 #define ADJACENT_FAULT_MAX_MS 60000
 /* After the return of a quorum, the VIPs are held again, or found in another branch, within this time. */
 #define SETTLING_NS (5000 * MS)
+/* An arbiter's takeover follows the owner's last heartbeat within this time. An older one may be outdated. */
+#define TAKEOVER_MAX_NS (5000 * MS)
 /* If the scans pause for this long, the leader has had no majority. */
 #define SCAN_PAUSE_NS (2000 * MS)
 
@@ -417,7 +419,9 @@ static void note_loss_of_holder(struct core *core, int slot, time_ns now)
     outage->unheld_ms = core->wall_ms;
     begin_outage(core, slot, core->wall_ms);
     if (holder != SLOT_NONE && holder != core->slot && core_silent(core, holder, now)) {
-        time_ns earliest = now - MIN(now, core_promise(core));
+        time_ns longest =
+            core->hearing[holder].heard != 0 ? MAX(core_promise(core), TAKEOVER_MAX_NS) : core_promise(core);
+        time_ns earliest = now - MIN(now, longest);
 
         begin_outage_by(outage, convert_to_unix_ms(core, MAX(core->hearing[holder].heard, earliest), now));
     }

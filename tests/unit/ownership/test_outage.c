@@ -328,6 +328,22 @@ static void test_owner_with_long_lease_that_was_only_silent_has_no_outage(void *
     assert_consecutive_outages(NULL, 0);
 }
 
+/* A pair's takeover on its gateway comes later than the end of a voter's promise. */
+static void test_outage_before_a_late_election_starts_at_the_last_heartbeat(void **state)
+{
+    add_movable_vip("web", "10.0.0.50/24", 1);
+    cluster->table->format = FORMAT_LAST;
+    cluster_pass(cluster, 2000);
+    take_role(RAFT_ROLE_FOLLOWER, 1);
+    cluster->silent[1] = true;
+    const int64_t silent_ms = cluster_view(cluster).wall_ms;
+    cluster->table->vips[0].settings.nodes = 2;
+    cluster_pass(cluster, 3000);
+    take_role(RAFT_ROLE_LEADER, 2);
+    cluster_pass(cluster, 500);
+    assert_in_range(core_get_outage_state(cluster->core, 0).start_ms, silent_ms - 100, silent_ms + 100);
+}
+
 /* The hook never exits, so node a keeps the VIP until its timeout. The target dies meanwhile. Returns the
  * number of outage events. */
 static unsigned move_with_slow_hook(enum reason reason)
@@ -458,6 +474,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_expired, open_test_cluster,
             close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_outage_before_a_late_election_starts_at_the_last_heartbeat,
+                                        open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(test_owner_with_long_lease_that_was_only_silent_has_no_outage,
                                         open_test_cluster, close_test_cluster),
     };
