@@ -262,6 +262,47 @@ def test_addresses_of_nodes_administrators_and_strangers(lab):
         lab.vipctl("vip", "del", "10.77.5.1")
 
 
+def test_a_new_service_skips_the_address_of_a_host_and_shares_by_its_key(lab):
+    lab.on("api", "ip", "address", "add", "10.77.1.10/32", "dev", "eth0")
+    try:
+        lab.expose("udp", ports=["53/UDP"], annotations={"metallb.io/allow-shared-ip": "dns"})
+        lab.expose("tcp", ports=[53], annotations={"metallb.io/allow-shared-ip": "dns"})
+        [address] = lab.wait_addresses("udp")
+        assert address != "10.77.1.10" and lab.wait_addresses("tcp") == [address]
+        lab.wait_answer(address, 53, udp=True)
+        lab.wait_answer(address, 53)
+    finally:
+        lab.on("api", "ip", "address", "del", "10.77.1.10/32", "dev", "eth0")
+    assert lab.serve("heir", annotations={"kube-vip.io/loadbalancerIPs": "10.77.1.10"}) == "10.77.1.10"
+
+
+def test_an_address_follows_the_labels_and_conditions_of_nodes(lab):
+    def set_labels(node, labels):
+        lab.patch("nodes", node, {"metadata": {"labels": labels}}, None)
+
+    def set_network(node, is_unavailable):
+        conditions = [each for each in lab.get("nodes", node, None)["status"]["conditions"] if each["type"] != "NetworkUnavailable"]
+        conditions.append({"type": "NetworkUnavailable", "status": str(is_unavailable)})
+        lab.patch("nodes", f"{node}/status", {"status": {"conditions": conditions}}, None)
+
+    excluded = "node.kubernetes.io/exclude-from-external-load-balancers"
+    try:
+        set_labels("b", {"role": "edge"})
+        lab.helm_upgrade(pools={"edge": {"addresses": ["10.77.2.1"], "nodeSelector": {"role": "edge"}}})
+        address = lab.serve("web")
+        assert lab.rows("vip")["default.web"]["nodes"] == ["b"]
+        set_labels("c", {"role": "edge"})
+        set_labels("b", {excluded: ""})
+        eventually(lambda: lab.list_holders(address), ["c"])
+        set_network("c", True)
+        eventually(lambda: lab.list_holders(address), ["b"])
+        lab.wait_answer(address)
+    finally:
+        set_network("c", False)
+        for node in "bc":
+            set_labels(node, {"role": None, excluded: None})
+
+
 def test_a_migration_from_metallb_edits_no_service(lab):
     """The client's host stands in for MetalLB's speaker, which answers for the address until it is deleted."""
     lab.helm_uninstall()
