@@ -76,7 +76,8 @@ static int find_held_vip(const struct context *context, const struct addr *addr)
         return SLOT_NONE;
     }
     const struct vip *vip = &context->table->vips[slot];
-    if (!context_owns_vip(context, vip) || vip->settings.no_reset || !context_host_has_vip(context, vip)) {
+    bool has_right = context_owns_vip(context, vip) || core_holds_by_link(context->core, slot);
+    if (!has_right || vip->settings.no_reset || !context_host_has_vip(context, vip)) {
         return SLOT_NONE;
     }
     return slot;
