@@ -214,6 +214,7 @@ struct early_watch
     unsigned n_rounds;    /* those that are running */
     bool has_answer;      /* Some host has answered one of those that were started together. */
     bool lacks_answer;    /* The owner has not answered one of them. */
+    unsigned n_misses;    /* the times in a row that this has happened to an owner without a lease */
     time_ns next_at;      /* the earliest time for the next ones */
     time_ns failed_after; /* the time of the heartbeat after which the probes were unanswered, or 0 */
 };

@@ -15,6 +15,7 @@
 /* An owner that was wrongly found dead now announces its VIPs, and a switch may drop its answers meanwhile.
  */
 #define REFUTED_NS (2000 * MS)
+#define MISSES_MAX 2
 #define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */
 #define SURVEY_INTERVAL_NS (500 * MS)
 #define SURVEY_NS_PER_VIP (5 * MS) /* With hundreds of VIPs, the surveys are further apart. */
@@ -330,6 +331,14 @@ static time_ns get_next_probe_time(const struct core *core, int owner, time_ns n
     return now + (now < lease_end ? REPEAT_NS : 2 * repeat_ns);
 }
 
+/* An owner that has outlasted its lease may be probed for hours, so some answer will come late. Its
+ * connections would not survive a needless move, because no node keeps them without a lease. */
+static bool may_miss_round(const struct core *core, int owner, time_ns now)
+{
+    return in_set(core->early.answering_owners, owner) &&
+           now >= get_lease_end(core, owner) + LINK_SILENCE_NS && core->early.of[owner].n_misses < MISSES_MAX;
+}
+
 static void end_round(struct core *core, int owner, time_ns now)
 {
     struct early_watch *watch = &core->early.of[owner];
@@ -338,6 +347,12 @@ static void end_round(struct core *core, int owner, time_ns now)
     if (watch->n_rounds > 0) {
         return;
     }
+    if (watch->lacks_answer && may_miss_round(core, owner, now)) {
+        watch->n_misses++;
+        watch->next_at = now + REPEAT_NS;
+        return;
+    }
+    watch->n_misses = 0;
     set_answering(core, owner, !watch->lacks_answer);
     if (watch->has_answer) {
         watch->next_at = get_next_probe_time(core, owner, now);

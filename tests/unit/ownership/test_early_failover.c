@@ -335,6 +335,30 @@ static void test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_
     bed_close(bed);
 }
 
+static void test_an_owner_that_has_outlasted_its_lease_may_miss_a_round(void **state)
+{
+    struct bed *bed = open_cluster(2);
+    const time_ns end = bed->now + (WARM_UP_MS + 3000) * MS;
+    unsigned n_probes = 0;
+
+    receive_heartbeats(bed);
+    while (bed->now < end) {
+        bed->now += MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        if (bed_count(bed, ACT_PROBE) > 0) {
+            answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
+        }
+    }
+    while (in_set(bed->core->early.answering_owners, OWNER)) {
+        assert_true(bed->now < end + 1000 * MS);
+        bed->now += MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        n_probes += bed_count(bed, ACT_PROBE);
+    }
+    assert_true(n_probes >= 3 * PROBES_N);
+    bed_close(bed);
+}
+
 /* The leader would otherwise leave the VIP with a dead owner for which a router answers. */
 static void test_only_the_answer_of_the_owner_itself_is_reported(void **state)
 {
@@ -374,6 +398,7 @@ int main(void)
         cmocka_unit_test(test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall),
         cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
         cmocka_unit_test(test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_once),
+        cmocka_unit_test(test_an_owner_that_has_outlasted_its_lease_may_miss_a_round),
         cmocka_unit_test(test_only_the_answer_of_the_owner_itself_is_reported),
         cmocka_unit_test(test_a_probe_during_which_this_node_stalls_is_no_evidence),
     };
