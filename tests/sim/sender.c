@@ -110,6 +110,11 @@ int socket_open(int domain, int type, int protocol)
     return 0;
 }
 
+int socket_set(int fd, int level, int option, int value)
+{
+    return 0;
+}
+
 void socket_room(int fd, int option, int bytes)
 {
 }
