@@ -265,8 +265,10 @@ static void step_owner(struct core *core, int owner, time_ns now, struct actions
     const struct hearing *hearing = &core->hearing[owner];
     const struct early_watch *watch = &core->early.of[owner];
     uint64_t bit = UINT64_C(1) << owner;
+    /* After a pause of this node, heartbeats may be waiting. That says nothing of an owner that is probed. */
+    time_ns since = in_set(core->early.answering_owners, owner) ? 0 : hearing->since;
     time_ns missing_at =
-        MAX(hearing->heard, hearing->since) + MISSED_HEARTBEATS * core_interval(core) + HEARTBEAT_JITTER_NS;
+        MAX(hearing->heard, since) + MISSED_HEARTBEATS * core_interval(core) + HEARTBEAT_JITTER_NS;
 
     if (early_failover_has_node_failed(core, owner)) {
         return;

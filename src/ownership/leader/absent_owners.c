@@ -53,6 +53,13 @@ static bool has_owner_returned_with_vip(const struct core *core, unsigned slot, 
            now < core->link_reports.believed_since[owner] + CONTACT_NS;
 }
 
+/* Unlike core_silent(), this does not begin anew after a pause of this node. */
+static bool is_unheard(const struct core *core, int owner, time_ns now)
+{
+    return core_silent(core, owner, now) ||
+           (owner != core->slot && now > core->hearing[owner].heard + pace_get_suspect_timeout(core, owner));
+}
+
 static void find_served_vips(const struct core *core, uint64_t owners, time_ns now, uint64_t ret[BIT_WORDS])
 {
     struct succession_survey survey;
@@ -65,8 +72,8 @@ static void find_served_vips(const struct core *core, uint64_t owners, time_ns n
             continue;
         }
         bit_put(ret, slot,
-                core_silent(core, owner, now) ? does_owner_answer_successor(core, &survey, slot)
-                                              : has_owner_returned_with_vip(core, slot, now));
+                is_unheard(core, owner, now) ? does_owner_answer_successor(core, &survey, slot)
+                                             : has_owner_returned_with_vip(core, slot, now));
     }
 }
 

@@ -10,11 +10,12 @@ from cluster import PATIENCE_S, Cluster, ip, ip_batch, run
 from pairs import Pair
 from releases import BUILD_S, RELEASE_0_8, build_vipd, upgrade_node
 from stories import DaemonStage
-from waits import eventually
+from waits import after, eventually, stays
 
 VIP, PORT = "10.77.1.1", 7070
 N_VIPS = 100
 HALF_A_LEASE_MS = 250
+SHORT_STALL_S = 0.15
 
 
 def list_vips_sent_to(cluster, node, vips):
@@ -201,3 +202,21 @@ def test_a_returning_owner_resets_no_connection_of_the_other_node():
         assert accepted.recv(1) == b"p"
         accepted.send(b"r")
         assert client.recv(1) == b"r"
+
+
+@pytest.mark.release
+def test_an_owner_without_heartbeats_keeps_its_vip_while_the_other_nodes_stall():
+    with Cluster(3, profile=None) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--stateless", "yes")
+        cluster.move(VIP, a)
+        eventually(lambda: a.vipctl("status")["failover_ms"], lambda ms: ms < 60)
+        eventually(lambda: {row["name"]: row["promise_ms"] for row in b.rows("node", "list")}["a"], lambda ms: ms >= 500)
+        cluster.isolate("a")
+        eventually(lambda: [row["status"] for row in b.rows("node", "list") if row["name"] == "a"], ["down"])
+        stays(lambda: a.has(VIP), until=after(2))
+        for node in b, c:
+            node.stop()
+            stays(lambda: a.has(VIP), until=after(SHORT_STALL_S))
+            node.cont()
+            stays(lambda: [other.has(VIP) for other in cluster], [True, False, False], until=after(2))
