@@ -37,6 +37,7 @@ static void make_plans(const struct cache *service_cache, const struct cache *sl
 {
     static const struct cluster CLUSTER = {.members = {{.name = "a", .endpoint = {{4, {10, 0, 0, 1}}, 1}}},
                                            .n_members = 1};
+    static const struct occupied NO_OCCUPIED_ADDRESS;
     AUTO_FREE const struct kube_service **services = map_list_values(&service_cache->objects);
     AUTO_FREE const struct kube_slice **slices = map_list_values(&slice_cache->objects);
     AUTO_FREE const struct kube_pod **pods = map_list_values(&pod_cache->objects);
@@ -54,7 +55,7 @@ static void make_plans(const struct cache *service_cache, const struct cache *sl
                                    .n_pods = n_pods,
                                    .pools = &pools,
                                    .cluster = &CLUSTER,
-                                   .occupied = &(struct occupied){0}},
+                                   .occupied = &NO_OCCUPIED_ADDRESS},
               &plan);
     FOR_FIRST(vip, plan.new_vips, plan.n_new_vips) {
         FUZZ_CHECK(pools_find_by_address(&pools, &vip->address.addr) != NULL);
