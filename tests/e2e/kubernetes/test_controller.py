@@ -234,7 +234,20 @@ def test_services_are_served_after_the_other_members_are_lost(n_nodes, restarts,
         stays(lambda: bed.read_lease("vipd/unconfirmed-takeover"), "true", until=after(5))
         for node in others:
             node.start()
-        eventually(lambda: bed.read_lease("vipd/unconfirmed-takeover"), "false", timeout=SLOW_S, every=0.3)
+
+        def read_after_restarts():
+            restart_nodes_that_have_yielded(others)
+            return bed.read_lease("vipd/unconfirmed-takeover")
+
+        eventually(read_after_restarts, "false", timeout=SLOW_S, every=0.3)
+
+
+def restart_nodes_that_have_yielded(nodes):
+    """Returning nodes may elect a leader before they hear of the takeover. It then exits, and systemd would restart it."""
+    for node in nodes:
+        if not node.running:
+            assert "which yields" in node.log_text().rpartition("--- start")[2]
+            node.start()
 
 
 @pytest.mark.release
