@@ -246,7 +246,7 @@ def restart_nodes_that_have_yielded(nodes):
     """Returning nodes may elect a leader before they hear of the takeover. It then exits, and systemd would restart it."""
     for node in nodes:
         if not node.running:
-            assert "which yields" in node.log_text().rpartition("--- start")[2]
+            stays(lambda node=node: "which yields" in node.log_text().rpartition("--- start")[2])
             node.start()
 
 
