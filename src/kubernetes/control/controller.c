@@ -10,6 +10,7 @@
 #include "kubernetes/control/lost_quorum.h"
 #include "kubernetes/control/members.h"
 #include "kubernetes/control/proxy_port.h"
+#include "kubernetes/decide/rollout.h"
 #include "kubernetes/decide/usage.h"
 #include "kubernetes/support/clock.h"
 #include "kubernetes/support/memory.h"
@@ -118,6 +119,26 @@ static bool update_members(struct controller *controller, const struct kube_sett
         warn_of_idle_pods(controller, settings);
     }
     return has_changed;
+}
+
+/* A deletion that fails is tried again in the next pass. */
+static void delete_blocking_pod(struct controller *controller, const struct kube_pod *const *pods,
+                                size_t n_pods)
+{
+    static const char MESSAGE[] =
+        "The new pod declares the same port, and cannot start beside this one. So this pod is deleted first, "
+        "and its addresses move. An update by Helm moves no address";
+    const struct kube_pod *pod = rollout_find_blocking_pod(pods, n_pods);
+
+    if (pod == NULL ||
+        !events_post_state(&controller->events, &pod->object, "DeletedForUpdate", 0, MESSAGE)) {
+        return;
+    }
+    AUTO_FREE char *path =
+        must_format("/api/v1/namespaces/%s/pods/%s", api_get_namespace(), pod->object.name);
+    if (!api_is_success(api_call(controller->api, "DELETE", path, NULL, NULL))) {
+        say("cannot delete the pod %s: %s", pod->object.name, api_get_error(controller->api));
+    }
 }
 
 static bool update_networks(struct controller *controller, uint64_t max_age_ms)
@@ -281,6 +302,7 @@ static enum execution run_pass(struct controller *controller, bool is_list_fresh
                               &controller->events)) {
         return EXECUTION_INTERRUPTED;
     }
+    delete_blocking_pod(controller, pods, pod_map->n_entries);
     return update_vips(controller, settings[0], pods, pod_map->n_entries, is_list_fresh);
 }
 

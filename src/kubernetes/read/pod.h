@@ -14,7 +14,10 @@
 struct kube_pod
 {
     struct object object;
-    char *node;                        /* "" until the pod is scheduled */
+    char *node;                /* "" until the pod is scheduled */
+    char *awaited_node;        /* the Node for which the DaemonSet has created the pod, or "" */
+    struct endpoint host_port; /* the declared port of the metrics, or zeros */
+    bool is_ready;
     struct addr address;               /* the Node's primary address; the family is 0 until it is known */
     struct addr addresses[FAMILIES_N]; /* the Node's address of each family */
     char public_key[PUBLIC_KEY_SIZE];  /* "" while the pod is silent */

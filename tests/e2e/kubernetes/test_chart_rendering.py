@@ -1,5 +1,6 @@
 """Renders the Helm chart. This needs no Kubernetes."""
 
+import ipaddress
 import json
 import re
 import shutil
@@ -121,16 +122,28 @@ def test_the_schema_describes_each_value():
     assert set(schema["properties"]) == set(yaml.safe_load((CHART / "values.yaml").read_text()))
 
 
+def get_metrics_port(**values):
+    [container] = get_pod(render(**{"metrics": {"enabled": True}, **values}))["containers"]
+    [port] = container["ports"]
+    assert {"name": "VIPD_METRICS_PORT", "value": str(port["containerPort"])} in container["env"]
+    return port
+
+
+def test_the_pods_declare_the_port_that_the_pod_monitor_names():
+    [endpoint] = render(metrics={"enabled": True, "podMonitor": True})["PodMonitor"]["spec"]["podMetricsEndpoints"]
+    assert endpoint["port"] == get_metrics_port()["name"] == "metrics"
+    assert (get_metrics_port()["containerPort"], get_metrics_port(metrics={"enabled": True, "port": 99})["containerPort"]) == (7401, 99)
+
+
 def test_the_port_of_the_metrics_lets_a_new_pod_start_beside_the_old_one():
-    [container] = get_pod(render(metrics={"enabled": True}))["containers"]
-    assert "ports" not in container and {"name": "VIPD_METRICS_PORT", "value": "7401"} in container["env"]
+    updates = [{}, {"image": {"tag": "1"}}, {"image": {"tag": "2"}}, {"podAnnotations": {"restart": "1"}}, {"node": {"log": "info"}}]
+    addresses = {ipaddress.ip_address(get_metrics_port(**values)["hostIP"]) for values in updates}
+    assert len(addresses) == len(updates) and all(address.is_loopback for address in addresses)
+    assert get_metrics_port(pools={"lan": {"addresses": ["10.0.0.1"]}}) == get_metrics_port()
 
 
-@pytest.mark.parametrize("pod_address, target", [("10.0.0.1", "10.0.0.1:99"), ("2001:db8::1", "[2001:db8::1]:99")])
-def test_the_pod_monitor_adds_the_port_to_the_pods_address(pod_address, target):
-    [endpoint] = render(metrics={"enabled": True, "podMonitor": True, "port": 99})["PodMonitor"]["spec"]["podMetricsEndpoints"]
-    rules = [rule for rule in endpoint["relabelings"] if rule["targetLabel"] == "__address__" and re.fullmatch(rule["regex"], pod_address)]
-    assert "port" not in endpoint and [rule["replacement"].replace("$1", pod_address) for rule in rules] == [target]
+def test_only_pods_with_a_port_may_be_deleted():
+    assert ("pods", "delete") in list_rights(render(metrics={"enabled": True})["Role"]) - list_rights(render()["Role"])
 
 
 def test_the_objects_of_the_prometheus_operator():

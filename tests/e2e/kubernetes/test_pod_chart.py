@@ -100,6 +100,18 @@ def test_an_update_ends_although_a_node_reboots_meanwhile(lab):
     lab.wait_answer(address)
 
 
+def test_a_restart_without_helm_ends_although_the_pods_declare_a_port(lab):
+    address = lab.serve("web")
+    lab.helm_upgrade(metrics={"enabled": True})
+    lab.wait_rolled_out()
+    daemons = {node: lab.find_pids(node, DAEMON) for node in "abc"}
+    with lab.traffic(address) as answers:
+        lab.lab("kubectl", "-n", NAMESPACE, "rollout", "restart", "ds/vipd")
+        lab.wait_rolled_out()
+    assert all(lab.find_pids(node, DAEMON) != daemons[node] for node in "abc")
+    assert None not in answers
+
+
 MISTAKES = {"nodeselector": {}, "pools": {**POOLS, "wrong": {"addresses": ["10.77.2.1"], "avoidBuggyIPs": True}}}
 
 
@@ -229,10 +241,11 @@ def test_prometheus_scrapes_the_pods_through_an_update_and_a_lost_address_fires_
     moves = read_moves(lab)
     lab.helm_upgrade(metrics={"enabled": True})
     lab.wait_rolled_out()
-    lab.lab("kubectl", "-n", NAMESPACE, "rollout", "restart", "ds/vipd")
+    lab.helm_upgrade(metrics={"enabled": True}, podAnnotations={"restart": "1"})
     lab.wait_rolled_out()
     assert read_moves(lab) == moves
-    targets = [f"{pod['status']['podIP']}:7401" for pod in lab.list("pods", NAMESPACE)]
+    targets = [f"{pod['status']['podIP']}:{port['containerPort']}" for pod in lab.list("pods", NAMESPACE)
+               for port in pod["spec"]["containers"][0]["ports"] if port["name"] == "metrics"]
     config = {"global": {"scrape_interval": "2s", "evaluation_interval": "2s"}, "rule_files": [str(CHART / "rules/*.yml")],
               "scrape_configs": [{"job_name": "vipd", "static_configs": [{"targets": targets, "labels": {"cluster": "lab"}}]}]}
     (tmp_path / "prometheus.yml").write_text(json.dumps(config))

@@ -12,11 +12,9 @@ spec:
     matchLabels:
       {{- include "vipd.selector" . | nindent 6 }}
   podMetricsEndpoints:
-    - interval: 10s
+    - port: metrics
+      interval: 10s
       relabelings:
-        # The pods declare no port, so these rules add it to an IPv4 or an IPv6 address.
-        - {action: replace, sourceLabels: [__meta_kubernetes_pod_ip], regex: "([^:]+)", targetLabel: __address__, replacement: "$1:{{ int $metrics.port }}"}
-        - {action: replace, sourceLabels: [__meta_kubernetes_pod_ip], regex: "(.*:.*)", targetLabel: __address__, replacement: "[$1]:{{ int $metrics.port }}"}
         # The alert rules need these two labels.
         - {action: replace, targetLabel: job, replacement: vipd}
         - {action: replace, targetLabel: cluster, replacement: {{ $metrics.cluster | quote }}}

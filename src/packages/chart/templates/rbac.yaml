@@ -38,6 +38,10 @@ metadata:
 rules:
   # Kubernetes cannot restrict the verb create to a name.
   - {apiGroups: [""], resources: [pods], verbs: [list, watch, patch]}
+  {{- if (include "vipd.metrics" . | fromYaml).enabled }}
+  # The controller deletes an old pod whose port keeps the new one from starting.
+  - {apiGroups: [""], resources: [pods], verbs: [delete]}
+  {{- end }}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [vipd], verbs: [list, watch]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [vipd], verbs: [get, update]}
