@@ -516,6 +516,7 @@ struct core
         time_ns lapses_at;    /* when the confirmation ends if this node has no lease */
         int claimant;         /* the last member that has claimed a VIP before it had responded (rival.c) */
         time_ns claimed_at;   /* when it did so, or 0 */
+        uint16_t samples[LINKS_MAX]; /* the VIP that was probed last on each link of this node (rival_sample.c) */
         time_ns backlog_until; /* Until then, datagrams may be from before a pause, and confirm nothing. */
         time_ns serving_since;       /* since when the branch has served, or last had a rival; or 0 */
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */

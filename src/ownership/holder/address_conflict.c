@@ -13,6 +13,7 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/rival.h"
+#include "ownership/holder/rival_sample.h"
 #include "ownership/holder/roll_call.h"
 
 #define PROBE_RETRY_NS (200 * MS) /* after a probe that could not be sent */
@@ -269,7 +270,8 @@ bool address_conflict_prepare_add(struct core *core, unsigned vip, unsigned *n_a
         !rival_needs_probe(core, vip, now)) {
         return true;
     }
-    if (!core_probing(core, (int)vip) && now >= get_due_time(core, vip)) {
+    if (!core_probing(core, (int)vip) && now >= get_due_time(core, vip) &&
+        rival_sample_admit_probe(core, vip)) {
         (*n_actions)++;
         start_probe(core, vip, now, actions);
     }
@@ -294,7 +296,8 @@ bool address_conflict_probe_adopted_vips(struct core *core, time_ns now, struct 
             actions->more = true;
             return true;
         }
-        if (!core_probing(core, (int)vip) && now >= link_probes_get_record(core, vip)->probe_at) {
+        if (!core_probing(core, (int)vip) && now >= link_probes_get_record(core, vip)->probe_at &&
+            rival_sample_admit_probe(core, vip)) {
             n_probes++;
             start_probe(core, vip, now, actions);
         }

@@ -7,6 +7,7 @@
 #include "ownership/holder/link_claims.h"
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/rival.h"
+#include "ownership/holder/rival_sample.h"
 #include "ownership/holder/successor.h"
 #include "table/vmac.h"
 
@@ -89,6 +90,7 @@ void link_watcher_handle_frame(struct core *core, const struct event *event, str
         break;
     case MEANS_RIVAL:
         address_conflict_handle_rival(core, &frame);
+        rival_sample_share_claim(core, &frame, actions);
         rival_record_claim(core, &frame, actions);
         break;
     case MEANS_CONFLICT:
@@ -99,8 +101,14 @@ void link_watcher_handle_frame(struct core *core, const struct event *event, str
 
 void link_watcher_handle_result(struct core *core, const struct event *event, struct actions *actions)
 {
-    if (link_probes_handle_result(core, event)) {
-        address_conflict_handle_probe_end(core, event, actions);
+    bool is_sample = rival_sample_is_probed(core, event->probe.vip);
+
+    if (!link_probes_handle_result(core, event)) {
+        return;
+    }
+    address_conflict_handle_probe_end(core, event, actions);
+    if (is_sample && !event->probe.failed) {
+        rival_sample_share_silence(core, event->probe.vip, event->now, actions);
     }
 }
 

@@ -25,6 +25,9 @@ struct site
     bool has_acks;           /* Node b acks, and is returning itself. */
     const uint8_t *answerer; /* the MAC address that answers probes, or NULL */
     unsigned n_probes, n_removals, n_hooks;
+    unsigned n_frames;
+    uint64_t added;         /* the VIPs, by slot, whose addresses were requested */
+    uint64_t probed_others; /* the other VIPs, by slot, whose probes await their end */
     bool is_probing, is_added;
 };
 
@@ -59,7 +62,17 @@ static void record_actions(struct site *site)
     site->n_probes += bed_count(site->bed, ACT_PROBE);
     site->n_hooks += bed_count(site->bed, ACT_HOOK);
     site->n_removals += bed_count(site->bed, ACT_ADDR_DEL);
-    site->is_probing |= bed_find(site->bed, ACT_PROBE) != NULL;
+    FOR_FIRST(action, site->bed->actions->list, site->bed->actions->n) {
+        if (action->type == ACT_ADDR_ADD) {
+            site->added |= 1ull << action->vip;
+        }
+        if (action->type != ACT_PROBE) {
+            continue;
+        }
+        site->n_frames += action->probe.n_frames;
+        site->is_probing |= action->probe.vip == VIP;
+        site->probed_others |= action->probe.vip == VIP ? 0 : 1ull << action->probe.vip;
+    }
     site->is_added |= bed_find(site->bed, ACT_ADDR_ADD) != NULL;
 }
 
@@ -80,17 +93,22 @@ static void start(struct site *site, bool adopts)
     step(site, caught_up);
 }
 
-static void end_probe(struct site *site)
+static void end_probe_of(struct site *site, int slot)
 {
-    const struct vip *vip = &site->bed->table->vips[VIP];
-    struct event event = {.type = EV_PROBE, .probe = {.vip = VIP, .moved = vip->moved}};
+    const struct vip *vip = &site->bed->table->vips[slot];
+    struct event event = {.type = EV_PROBE, .probe = {.vip = (uint16_t)slot, .moved = vip->moved}};
 
     if (site->answerer != NULL) {
         event = (struct event){.type = EV_FOREIGN, .foreign.addr = vip->address.addr};
         memcpy(event.foreign.mac, site->answerer, MAC_SIZE);
     }
-    site->is_probing = false;
     step(site, event);
+}
+
+static void end_probe(struct site *site)
+{
+    site->is_probing = false;
+    end_probe_of(site, VIP);
 }
 
 static void run_for(struct site *site, unsigned duration_ms)
@@ -99,6 +117,11 @@ static void run_for(struct site *site, unsigned duration_ms)
         site->bed->now += STEP_MS * MS;
         if (site->is_probing) {
             end_probe(site);
+        }
+        uint64_t others = site->probed_others;
+        site->probed_others = 0;
+        FOR_BITS(slot, others) {
+            end_probe_of(site, slot);
         }
         step(site, (struct event){.type = EV_TIMER});
         if (site->has_acks) {
@@ -488,9 +511,56 @@ static void test_a_returning_node_gives_way_to_a_rival_that_its_probe_has_missed
     assert_true(site->n_removals > 0);
 }
 
+#define STATELESS_VIPS 30
+#define SWITCH_FRAMES 15 /* in one second */
+
+static struct site *open_site_with_stateless_vips(void **state)
+{
+    struct site *site = open_site(3, state);
+
+    for (int i = 1; i <= STATELESS_VIPS; i++) {
+        int slot = bed_vip(site->bed, VIP + i);
+
+        bed_move(site->bed, slot, 0);
+        site->bed->table->vips[slot].settings.no_probe = false;
+        site->bed->table->vips[slot].settings.stateless = true;
+    }
+    return site;
+}
+
+static void test_one_probe_frees_all_stateless_vips_of_a_link(void **state)
+{
+    struct site *site = open_site_with_stateless_vips(state);
+
+    start(site, false);
+    run_for(site, 100);
+    assert_int_equal(__builtin_popcountll(site->added), 1 + STATELESS_VIPS);
+    assert_int_equal(site->n_probes, 2);
+}
+
+/* The switch would otherwise drop the probes that keep this node from taking the exclusive VIP. */
+static void test_the_probes_for_a_rival_keep_to_a_switchs_limit(void **state)
+{
+    struct site *site = open_site_with_stateless_vips(state);
+
+    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    start(site, false);
+    for (int second = 0; second < 30; second++) {
+        run_for(site, 1000);
+        assert_in_range(site->n_frames, 0, SWITCH_FRAMES);
+        site->n_frames = 0;
+    }
+    assert_int_equal(site->added, 0);
+    site->answerer = NULL;
+    run_for(site, 2000);
+    assert_int_equal(__builtin_popcountll(site->added), STATELESS_VIPS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_one_probe_frees_all_stateless_vips_of_a_link, close_site),
+        cmocka_unit_test_teardown(test_the_probes_for_a_rival_keep_to_a_switchs_limit, close_site),
         cmocka_unit_test_teardown(test_a_confirmed_member_spares_the_probe, close_site),
         cmocka_unit_test_teardown(test_a_lost_probe_is_repeated_if_an_absent_member_has_another_vip,
                                   close_site),
