@@ -7,6 +7,7 @@
 #include "ownership/holder/roll_call.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/lease/released.h"
+#include "table/stateless.h"
 
 /* L1: how long a node that is well otherwise may take to learn of an entry. What Raft's connection loses it sends again after 200 ms at the
  * earliest, and then after 400, however short `suspect` is; a disk takes its time. Who is to release a VIP holds it meanwhile: there
@@ -103,6 +104,22 @@ static bool may_be_overtaken(const struct core *core, int vip)
     return partial->n_exceptions <= RELEASE_EXCEPTIONS_MAX / 2 && released_has_exception(partial, (unsigned)vip);
 }
 
+/* The owner of such a VIP may be waiting for the next portion, which would give the VIP to that holder. */
+static bool is_held_by_link(const struct core *core, unsigned vip)
+{
+    const struct link_holdings *holdings = &core->lead.link_holdings;
+
+    if (!bit_get(core->link.governed, vip)) {
+        return false;
+    }
+    FOR_BITS(node, holdings->nodes) {
+        if (stateless_is_in_holdings(holdings->of[node][stateless_get_holdings_word(vip)], vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool overview_moving(const struct core *core, bool patient)
 {
     uint32_t taking = 0;
@@ -116,7 +133,7 @@ bool overview_moving(const struct core *core, bool patient)
             }
         } else if (v->owner != SLOT_NONE && core->table->nodes[v->owner].status == NODE_ADMITTED) {
             const struct heartbeat *last = &core->hearing[v->owner].last;
-            taking += !core_holds(last->held, &last->lacks, i, v->moved);
+            taking += !core_holds(last->held, &last->lacks, i, v->moved) && !is_held_by_link(core, (unsigned)i);
         }
     }
     return patient && taking > core->lead.portion;
