@@ -260,6 +260,8 @@ bool core_may_hold(const struct core *core, int vip, time_ns now);
 /* Returns whether this node holds the stateless VIP, or is about to, by the link's decision instead of a lease. */
 bool core_holds_by_link(const struct core *core, int vip);
 bool core_holds_any_by_link(const struct core *core);
+/* Returns whether the announcer may send its periodic probe for other hosts that have the VIP. */
+bool core_may_probe_held_vip(const struct core *core, int vip, time_ns now);
 /* Returns whether this node's probes of the stateless VIP must say that it cannot serve the VIP or its group. */
 bool core_probes_as_last_resort(const struct core *core, int vip);
 /* Returns whether the kernel goes on answering for the stateless VIP if this daemon hangs, because no other node could take over. */

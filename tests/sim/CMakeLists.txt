@@ -107,6 +107,8 @@ add_test(NAME sim_clients_owner_without_vote COMMAND sim --fast-failover --faili
 add_test(NAME sim_clients_leader_again COMMAND sim --fast-failover --failing-servers --seeds 7059)
 add_test(NAME sim_clients_first_announcements COMMAND sim --arp-limit --failing-servers --auto --seeds 7351)
 add_test(NAME sim_clients_several_dead_owners COMMAND sim --arp-limit --failing-servers --auto --seeds 7362)
+add_test(NAME sim_clients_portions_after_the_quorum COMMAND sim --failing-servers --auto --seeds 15331)
+add_test(NAME sim_clients_periodic_probe COMMAND sim --failing-servers --auto --seeds 15338)
 add_test(NAME sim_clients_deaf_owner COMMAND sim --arp-limit --failing-servers --auto --pair --seeds 7185)
 add_test(NAME sim_clients_many_vips COMMAND sim --many-vips --auto --pair --blows room --seeds 1)
 # VIPs change their kind while hosts are cut off.

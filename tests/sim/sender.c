@@ -185,7 +185,7 @@ static void probe_held_vip(void *ud, uint16_t vip)
 {
     const struct sim_node *node = ud;
 
-    if (may_announce(ud, vip)) {
+    if (core_may_probe_held_vip(node->core, vip, clock_own(node))) {
         (void)probe_once(senders[node->slot].probe, DEV, get_vip_address(node, vip), &UNSPECIFIED);
     }
 }

@@ -181,7 +181,7 @@ void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot)
 {
     const struct vip *vip = &detector->context->table->vips[slot];
     const struct link *link = core_link_for(detector->context->core, slot);
-    if (link && !vip->settings.no_probe && context_may_hold(detector->context, slot)) {
+    if (link && !vip->settings.no_probe && core_may_probe_held_vip(detector->context->core, slot, daemon_now())) {
         const struct addr from = asks_from(detector, &vip->address.addr, link->name);
         probe_once(detector->probe, link->name, &vip->address.addr, &from);
     }

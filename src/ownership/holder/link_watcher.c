@@ -112,6 +112,13 @@ void link_watcher_handle_result(struct core *core, const struct event *event, st
     }
 }
 
+/* A VIP that is held by the link's decision has rounds of its own. The answer to any other probe would look
+ * like an announcement, and this node would let go without the winner learning of it. */
+bool core_may_probe_held_vip(const struct core *core, int vip, time_ns now)
+{
+    return core_may_hold(core, vip, now) && !core_holds_by_link(core, vip);
+}
+
 bool core_heeds_probes(const struct core *core, int vip)
 {
     if (vip < 0) {
