@@ -122,6 +122,7 @@ struct history
     bool enabled;            /* ... and with VIP_SET_ENABLED, what */
     uint16_t missed;         /* of HISTORY_OUTAGE: how many VIPs */
     bool no_majority;        /* ... and whether that was the reason */
+    bool includes_takeover;  /* A person took over during the outage. Before that, absent nodes may have served. */
     uint64_t number;         /* of its first event; table/history.h says how to read the others */
     uint32_t n_names;        /* events besides that: the same done to other VIPs by the same command ... */
     uint32_t names_len;      /* ... which are in history_names, */

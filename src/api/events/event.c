@@ -513,6 +513,9 @@ static void describe_outage(const struct table *table, const struct history *ent
     }
     buffer_append(out, history_is_outage_of_held_vips(entry) ? " not serving" : " down");
     buffer_print(out, " from %s%s to %s", from, entry->no_majority ? " (estimated)" : "", until);
+    if (entry->includes_takeover) {
+        buffer_append(out, ", unless the absent nodes served before the takeover");
+    }
 }
 
 /*

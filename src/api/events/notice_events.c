@@ -151,10 +151,9 @@ static bool would_miss_outage(const struct table *table, const struct receiver *
         return false;
     }
     int64_t start_ms = outage->at_ms - outage->took_ms;
-    bool has_takeover = table->epoch.begun_ms >= start_ms && table->epoch.begun_ms <= outage->at_ms;
 
     return outage->no_majority && outage->took_ms >= UNREPORTED_OUTAGE_MIN_MS &&
-           receiver->sent_ms < start_ms && !has_takeover;
+           receiver->sent_ms < start_ms && !outage->includes_takeover;
 }
 
 /* Returns the severity of the event that records a past outage. The outage is over, so nobody needs to be

@@ -18,7 +18,7 @@ static const char *change_of(const struct vipd_value *row, char buf[TEXT_SIZE])
         return text_format(buf, TEXT_SIZE, "%.63s, seen by %.63s", mac, get_text(row, "node"));
     }
     if (vipd_get(row, "took_ms") != NULL) {
-        return text_format(buf, TEXT_SIZE, "took %s", TOOK(get_int(row, "took_ms")));
+        return text_format(buf, TEXT_SIZE, "took %s%s", get_bool(row, "at_most") ? "at most " : "", TOOK(get_int(row, "took_ms")));
     }
     if (vipd_get(row, "pinned") != NULL) {
         return text_format(buf, TEXT_SIZE, has_text(row, "pinned", "") ? "unpinned" : "pinned to %s", get_text(row, "pinned"));

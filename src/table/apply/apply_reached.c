@@ -79,5 +79,8 @@ void apply_outage(const struct apply *apply)
     entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
     entry->missed = n_vips;
     entry->no_majority = command->outage.no_majority;
+    entry->includes_takeover = entry->no_majority && table->epoch.begun_ms != 0 &&
+                               table->epoch.begun_ms >= command->outage.from_ms &&
+                               table->epoch.begun_ms <= command->outage.until_ms;
     apply_mark_table_changed(apply);
 }

@@ -261,6 +261,9 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     hash = digest_number(hash, (uint64_t)entry->set | (uint64_t)entry->enabled << 32);
     hash = digest_number(digest_number(digest_number(hash, entry->number), entry->n_names), entry->names_at);
     hash = entry->missed != 0 ? digest_number(hash, (uint64_t)entry->missed << 1 | entry->no_majority) : hash;
+    if (entry->includes_takeover) { /* since format 9 */
+        hash = digest_number(hash, entry->includes_takeover);
+    }
     if (entry->cause.kind != CONDITION_NONE) { /* since format 7 */
         hash = digest_bytes(hash, &entry->cause, sizeof entry->cause);
     }
