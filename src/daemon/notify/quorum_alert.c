@@ -17,9 +17,9 @@
 #define REPORT_ARENA_BYTES 8192
 #define RETRY_FIRST_MS 5000u
 #define RETRY_MAX_MS 600000u
-#define RETURN_WAIT_MS                                                                                       \
-    3000u /* A member that has connected again may restore the quorum within this time.                      \
-           */
+/* A member that has connected again may restore the quorum within this time. */
+#define RETURN_WAIT_MS 3000u
+#define PAUSE_MS 1000u            /* A poll that is this late shows that the daemon has not been running. */
 #define RETURN_INTERVAL_MS 15000u /* A member that comes and goes cannot delay the message for good. */
 
 /* The value has the set of receivers that were warned in its low bits, and above them those that were paged.
@@ -66,7 +66,7 @@ struct quorum_alert
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
     uint32_t n_connected;            /* members */
-    uint64_t returned_ms;            /* when a member's return last postponed the message, or 0 */
+    uint64_t returned_ms;            /* when a return or a pause last postponed the message, or 0 */
     bool has_lacked_link;            /* The interface with this node's address was down at the last poll. */
     bool has_loaded;                 /* The store has been read. */
     uint64_t stored;                 /* the value of STORE_KEY */
@@ -531,6 +531,10 @@ void quorum_alert_poll(struct quorum_alert *alert)
     if (now_ms < alert->next_poll_ms || context->phase == PHASE_SHUTTING_DOWN ||
         context_is_stopping(context)) {
         return;
+    }
+    if (alert->next_poll_ms != 0 && now_ms >= alert->next_poll_ms + PAUSE_MS) {
+        /* The daemon has yet to take its VIPs again, and to ask for the others. */
+        alert->returned_ms = now_ms;
     }
     alert->next_poll_ms = now_ms + POLL_INTERVAL_MS;
     if (!alert->has_loaded) {

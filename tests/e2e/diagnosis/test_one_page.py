@@ -51,6 +51,31 @@ def test_a_power_cut_is_reported_to_a_receiver_of_only_critical_messages():
 
 
 @pytest.mark.release
+def test_a_node_without_a_quorum_does_not_page_for_its_own_pause():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        cluster.add_vip(cluster.vip4(0), "--name", "db", "--nodes", "a")
+        cluster["a"].vipctl("settings", "set", "long-lease=3m")
+        add_pager(cluster)
+        stage = DaemonStage(cluster)
+        stage.play("cut_power c")
+        wait_until(lambda: cluster["a"].vipctl("status")["long_leases"], "a has a long lease")
+        stage.play("cut_power b")
+        stays(lambda: list_messages(received), [], until=after(13))
+        stage.play("stall a 4")
+        stays(lambda: list_messages(received), [], until=after(6))
+
+
+def test_the_length_of_an_outage_before_a_takeover_is_an_upper_bound():
+    with Cluster(3, CALM) as cluster:
+        a = cluster.start().wait_formed()["a"]
+        cluster.add_vip(cluster.vip4(0), "--name", "db")
+        DaemonStage(cluster).play("cut_power bc; wait 3")
+        wait_until(lambda: a.vipctl_raw("takeover", "b", "c").returncode == 0, "a has taken over")
+        eventually(lambda: [row.get("at_most") for row in a.vipctl("history") if row["kind"] == "outage"], [True])
+        assert "took at most" in a.vipctl_raw("history").stdout
+
+
+@pytest.mark.release
 def test_a_node_whose_cable_was_out_sends_nothing():
     with Pair("none") as pair:
         _, b = pair.form()
