@@ -30,6 +30,7 @@ CASES = {
     "two outages in a row": ([outage("db", 0, 16), outage("db", 18, 50)], [page("db", 19, 25), page("db", 35)], [], None),
     "a short outage precedes it": ([outage("db", 0, 8), outage("db", 12, 40)], [page("db", 24)], [], None),
     "one page stays open for both": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65)], [], None),
+    "a new outage pages beside an open page": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65), page("db", 34)], [], None),
 }
 
 
@@ -46,9 +47,9 @@ def test_a_length_must_be_the_clients(vip, first, last, is_right):
     assert (judge_length(Length("test", vip, first, last), [outage("db", 0, 40)]) is None) == is_right
 
 
-@pytest.mark.parametrize(("first", "takeover_times", "hosts_at_first", "is_unknowable"), [
-    (0, [38], "b", True), (0, [], "b", False), (0, [38], "ab", False), (25, [38], "b", False),
+@pytest.mark.parametrize(("first", "is_upper_bound", "hosts_at_first", "is_unknowable"), [
+    (0, True, "b", True), (0, False, "b", False), (0, True, "ab", False), (25, True, "b", False),
 ])  # fmt: skip
-def test_only_a_takeover_after_an_absence_excuses_a_length_that_is_too_long(first, takeover_times, hosts_at_first, is_unknowable):
+def test_only_a_stated_upper_bound_after_an_absence_may_be_too_long(first, is_upper_bound, hosts_at_first, is_unknowable):
     samples = [(26, frozenset(hosts_at_first)), (30, frozenset("a"))]
-    assert is_length_unknowable(Length("test", "db", first, 40), [outage("db", 20, 40)], takeover_times, samples) == is_unknowable
+    assert is_length_unknowable(Length("test", "db", first, 40, is_upper_bound), [outage("db", 20, 40)], samples) == is_unknowable

@@ -60,6 +60,7 @@ class Length:
     vip: str  # This is ALL_VIPS if the report has only the number of its VIPs.
     wall_first: float
     wall_last: float
+    is_upper_bound: bool = False
 
     @property
     def seconds(self):
@@ -74,7 +75,7 @@ def assign_pages(pages, outages):
         announced = {outage.vip: outage for outage in reversed(unpaged) if page.announces(outage)}
         if not any(outage.first <= page.start for outage in announced.values()):
             needless.append(page)
-        for outage in [*announced.values(), *filter(page.is_still_open_in, unpaged)]:
+        for outage in announced.values():
             first_pages[outage] = page
             unpaged.remove(outage)
     return first_pages, needless
@@ -98,7 +99,8 @@ def judge_pages(pages, outages, mute_times=()):
     for outage in outages:
         if outage.last - outage.first <= OUTAGE_S:
             continue
-        page = first_pages.get(outage) or find_spare_page(outage, first_pages)
+        page = next((each for each in pages if each.is_still_open_in(outage)), None)
+        page = page or first_pages.get(outage) or find_spare_page(outage, first_pages)
         if page is None:
             texts.append(f"no page for {outage}")
         elif page.find_naming_time(outage.vip) > find_deadline(outage, mute_times):
@@ -109,11 +111,12 @@ def judge_pages(pages, outages, mute_times=()):
     return texts
 
 
-def is_length_unknowable(length, outages, takeover_times, samples):
+def is_length_unknowable(length, outages, samples):
     """A takeover by hand gives up what the absent nodes know. If no host has run all the time either, then nobody knows for how long
-    other nodes have served, and the report is too long. Each sample has a time and the hosts that ran. All times are on the wall clock."""
+    other nodes have served, and the report must say that it may be too long.
+    Each sample has a time on the wall clock, and the hosts that ran."""
     running = [hosts for at, hosts in samples if length.wall_first <= at <= length.wall_last]
-    if not running or frozenset.intersection(*running) or not any(length.wall_first <= at <= length.wall_last for at in takeover_times):
+    if not running or frozenset.intersection(*running) or not length.is_upper_bound:
         return False
     last = [each for each in outages if length.vip in (each.vip, ALL_VIPS) and each.wall_first <= length.wall_last]
     return not last or length.wall_first < max(each.wall_first for each in last)

@@ -149,11 +149,6 @@ class MonitoredSite(Site):
                 self.split_times.append(self.clock.now)
             self.running_hosts.append((time.time(), frozenset(name for name, host in self.hosts.items() if host.process is not None)))
 
-    def list_takeover_times(self):
-        """Returns when persons have taken over, on the wall clock."""
-        logs = "".join(host.read_daemon_log("--output=short-unix") for host in self.hosts.values())
-        return [float(time_s) for time_s in re.findall(r'^([\d.]+) .* by="vipctl takeover', logs, re.MULTILINE)]
-
     def _fetch_json(self, *words):
         done = run("ip", "netns", "exec", self.network.client, "curl", "-sf", "-m", "10", *words, check=False)
         return json.loads(done.stdout) if done.returncode == 0 else None
@@ -180,8 +175,7 @@ class PagingReferee(Referee):
         lengths = [*self._list_recorded_lengths(), *webhook.lengths]
         self._print_timeline(outages, lengths)
         wrong = {length: text for length in lengths if (text := judge_length(length, outages))}
-        takeover_times = self.site.list_takeover_times()
-        unknowable = [length for length in wrong if is_length_unknowable(length, outages, takeover_times, self.site.running_hosts)]
+        unknowable = [length for length in wrong if is_length_unknowable(length, outages, self.site.running_hosts)]
         for pager, mute_times in ((webhook, self.site.mute_times), (alertmanager, [])):
             pages = pager.pages
             unavoidable = tuple(str(page) for number, page in enumerate(pages) if self._is_unavoidable(page, pages[:number], unknowable))
@@ -211,7 +205,8 @@ class PagingReferee(Referee):
     def _list_recorded_lengths(self):
         rows = [row for row in self.site.console.vipctl("history", "--limit", "0") if row["kind"] == "outage"]
         return [
-            Length("the history", row["subject"] if row["vips"] == 1 else ALL_VIPS, row["from"] / 1000, row["until"] / 1000)
+            Length("the history", row["subject"] if row["vips"] == 1 else ALL_VIPS, row["from"] / 1000, row["until"] / 1000,
+                   row.get("at_most", False))
             for row in rows
             if row["from"] / 1000 > self.site.wall_monitored_at
         ]
