@@ -403,6 +403,13 @@ static uint64_t interval_of(struct announce *an, uint16_t key)
     return interval + scatter(key, vip->left, MIN(spread, interval));
 }
 
+/* Returns whether the limit needs more than a second for one frame of each VIP. The requests to a VIP's users then take their turn
+ * after the second announcements, which repair a lost first one for all hosts at once. */
+static bool is_crowded(const struct announce *an)
+{
+    return an->per_s > 0 && (uint32_t)an->stats.active > an->per_s;
+}
+
 /* Queues the VIP for the next thing that it has to send. What waits for the budget is queued when it has had its turn. */
 static void queue_next(struct announce *an, uint16_t key)
 {
@@ -410,7 +417,7 @@ static void queue_next(struct announce *an, uint16_t key)
     uint64_t next = vip->refresh_ms;
 
     if (vip->users) {
-        next = SOON;
+        next = is_crowded(an) ? uv_now(an->handles.loop) : SOON;
     } else if (vip->left > 0) {
         next = uv_now(an->handles.loop) + interval_of(an, key);
     } else if (!bitset_test(an->waiting.members, key)) {
@@ -437,11 +444,12 @@ static void go_on(struct announce *an, uint16_t key, int parts)
     struct vip_entry *vip = entry_of(an, key);
     uint64_t now = uv_now(an->handles.loop), doubt_ms = (uint64_t)an->stats.active * DOUBT_EACH_MS;
     if (parts & ANNOUNCES) {
-        bool first = vip->left == burst_count(vip), last = vip->left == 1;
+        int n_sent_before_users = is_crowded(an) ? 2 : 1;
+        bool are_users_due = vip->left > 0 && burst_count(vip) - vip->left + 1 == n_sent_before_users;
         if (vip->left > 0) {
             plan_follow_ups(an, vip);
         }
-        vip->users = an->ops.users != NULL && (first || last);
+        vip->users = an->ops.users != NULL && (are_users_due || vip->left == 1);
         vip->left = (uint16_t)(vip->left > 0 ? vip->left - 1 : 0);
         vip->refresh_ms = vip->burst.refresh_ms > 0 ? now + early(key, vip->burst.refresh_ms) : UINT64_MAX;
     }

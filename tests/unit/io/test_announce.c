@@ -37,6 +37,7 @@ struct fixture
     int frames_n;
     bool gate;
     int asked;
+    uint64_t n_sent_before_users; /* the announcements before the first request to a user */
 };
 
 static struct fixture *fx;
@@ -453,6 +454,39 @@ static void test_limit(void **state)
     }
 }
 
+static int list_one_user(void *ud, uint16_t key, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+{
+    if (fx->n_sent_before_users == 0) {
+        fx->n_sent_before_users = announce_stats(fx->an).sent;
+    }
+    ret[0] = (struct announce_user){.addr = address("10.0.0.9")};
+    return 1;
+}
+
+/* The switch may have dropped a first announcement, and the requests to all users would delay its repeat for long. */
+static void test_many_vips_under_a_limit_are_repeated_before_their_users_are_asked(void **state)
+{
+    enum { MANY = 101, PER_S = 100 };
+    const struct announce_ops with_users = {.may = may, .users = list_one_user};
+    struct addr addr = address("10.7.0.0");
+    struct announce_burst burst = {.count = 3, .interval_ms = 10, .per_s = PER_S};
+
+    announce_close(fx->an);
+    assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &with_users, NULL), 0);
+    for (int i = 0; i < MANY; i++) {
+        addr.bytes[3] = (uint8_t)i;
+        assert_true(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst) >= 0);
+    }
+    /* The first VIP was alone at its first announcement, so its user is asked early. */
+    announce_stop(fx->an, 0);
+    addr.bytes[3] = 0;
+    assert_int_equal(announce_start(fx->an, 0, "v0", &addr, &burst), ANNOUNCE_LATER);
+    while (fx->n_sent_before_users == 0) {
+        uv_run(&fx->loop, UV_RUN_ONCE);
+    }
+    assert_in_range(fx->n_sent_before_users, 2 * MANY - 3, 2 * MANY + 1);
+}
+
 /* Only the VIPs whose burst exceeds the budget get a follow-up, and these go at the budget's rate. */
 static void test_follow_ups(void **state)
 {
@@ -574,6 +608,7 @@ int main(int argc, char **argv)
         T(test_many),
         T(test_turns),
         T(test_limit),
+        T(test_many_vips_under_a_limit_are_repeated_before_their_users_are_asked),
         T(test_follow_ups),
         T(test_repeats_give_way),
     };
