@@ -105,10 +105,18 @@ static struct probe_round *get_round_for_link(const struct core *core, struct pr
 static bool plan_probes(const struct core *core, int owner, struct probe_plan *plan)
 {
     FOR_VIP_BITS(vip, core, core->early.vips[w] & core->early.inherited[w]) {
-        if (core->table->vips[vip].owner != owner || !does_owner_hold_vip(core, vip)) {
+        if (core->table->vips[vip].owner != owner) {
             continue;
         }
-        struct probe_round *round = get_round_for_link(core, plan, owner, core_link_for(core, (int)vip));
+        const struct link *link = core_link_for(core, (int)vip);
+        if (!does_owner_hold_vip(core, vip)) {
+            /* The owner may hold it before the next survey, and must not count on this node by then. */
+            if (!has_found_owner_on_link(core, owner, link)) {
+                return false;
+            }
+            continue;
+        }
+        struct probe_round *round = get_round_for_link(core, plan, owner, link);
         if (round == NULL) {
             return false;
         }

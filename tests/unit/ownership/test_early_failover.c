@@ -295,6 +295,24 @@ static void test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a
     assert_true(request_timeout_ms(0) < TIMING_PATIENT_TIMEOUT_MS);
 }
 
+/* An owner that counts on this node keeps its VIPs beyond its lease, while the leader would move them. */
+static void test_a_node_is_not_ready_for_an_owner_that_it_has_yet_to_find(void **state)
+{
+    struct bed *bed = open_cluster(2);
+
+    bed->core->reach.known[VIP] = (struct reach_known){0};
+    receive_heartbeats(bed);
+    struct heartbeat beat = bed_beat(bed, OWNER);
+    beat.held = 0;
+    bed_hear(bed, &beat);
+    announce_change(bed);
+    assert_int_equal(bed->core->early.covered_owners, 0);
+    find_vip_on_link(bed);
+    announce_change(bed);
+    assert_int_equal(bed->core->early.covered_owners, 1 << OWNER);
+    bed_close(bed);
+}
+
 static void test_an_owner_without_a_tcp_connection_keeps_its_lease(void **state)
 {
     struct bed *bed = open_cluster(2);
@@ -396,6 +414,7 @@ int main(void)
         cmocka_unit_test(test_of_several_nodes_only_the_successor_takes_a_vip),
         cmocka_unit_test(test_a_node_that_loses_all_others_at_once_takes_nothing_early),
         cmocka_unit_test(test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall),
+        cmocka_unit_test(test_a_node_is_not_ready_for_an_owner_that_it_has_yet_to_find),
         cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
         cmocka_unit_test(test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_once),
         cmocka_unit_test(test_an_owner_that_has_outlasted_its_lease_may_miss_a_round),
