@@ -158,6 +158,14 @@ struct keeper *keeper_new(const struct context *context, const struct keeper_dep
 
 void keeper_close(struct keeper *keeper)
 {
+    /* The local routes have gone with the addresses. After a restart, the next daemon deletes the bypasses.
+     */
+    if (!keeper->context->is_restart) {
+        FOR_FIRST(kept, keeper->vips, keeper->vips_end) {
+            keeper->n_route_requests = 0;
+            keeper_remove_bypass(keeper, kept);
+        }
+    }
     nat_exemptions_close(keeper->exemptions);
 }
 

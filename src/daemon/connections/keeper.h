@@ -23,7 +23,7 @@ struct keeper_deps
 struct keeper *keeper_new(const struct context *context, const struct keeper_deps *deps);
 void keeper_free(struct keeper *keeper);
 
-/* Waits for a running job, and removes the keeper's nftables table. */
+/* Waits for a running job, and removes the keeper's nftables table and bypass routes. */
 void keeper_close(struct keeper *keeper);
 
 /* Follows the table and the host's addresses. Call it when either may have changed. */

@@ -92,6 +92,20 @@ def test_a_stopping_keeper_waits_for_its_lease_as_long_as_any_other(returns):
         assert a.process.wait(PATIENCE_S) == 0
 
 
+def test_a_keeper_that_is_told_to_stop_at_once_leaves_no_route():
+    with open_site(BRISK) as site:
+        a, _, _ = site.cluster
+        site.add_vips()
+        pairs = site.connect(a)
+        a.signal(signal.SIGTERM)
+        site.wait_until_kept(a, len(pairs))
+        a.signal(signal.SIGTERM)
+        assert a.process.wait(PATIENCE_S) == 0
+        for family in ("-4", "-6"):
+            assert a.exec("ip", family, "route", "show", "table", "all", "proto", "119").stdout == ""
+            assert "119" not in a.exec("ip", family, "rule").stdout
+
+
 def measure_resets(clients, began_at):
     """Returns after how many seconds each of the named sockets has been reset."""
     delays = {}
