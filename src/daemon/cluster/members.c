@@ -26,6 +26,8 @@ struct resolve_job
     struct job job;
     struct addr silent[NODES_MAX];
     unsigned n_silent;
+    struct addr lost[NODES_MAX]; /* These members have been silent for LOST_MS. */
+    unsigned n_lost;
 };
 
 struct members
@@ -345,11 +347,15 @@ void members_begin(struct members *members)
 #define SELDOM 8 /* of the time that a member has been silent */
 #define GIVEN_UP_MS 60000
 #define STATELESS_SPACING_MS 200
+/* Until then, the kernel keeps a hardware address that it knows. A switch that limits ARP may drop the new request, and
+ * would turn a short stall of the member into a partition. */
+#define LOST_MS 5000
 
 static void ask(void *data)
 {
     const struct resolve_job *job = data;
-    (void)!neighbours_ask_again(job->silent, job->n_silent); /* the kernel goes on asking by itself */
+    (void)!neighbours_retry_unresolved(job->silent, job->n_silent); /* the kernel goes on asking by itself */
+    (void)!neighbours_ask_again(job->lost, job->n_lost);
 }
 
 void members_heartbeat_sent(struct members *members, uint64_t id, bool rests)
@@ -369,10 +375,16 @@ void members_heartbeat_sent(struct members *members, uint64_t id, bool rests)
     }
     members->asked_ms = now;
     members->resolve.n_silent = 0;
+    members->resolve.n_lost = 0;
     FOR_OTHERS(slot, node, members->context) {
         uint64_t for_ms = peers_silent_ms(members->peers, node->id);
-        if (for_ms >= least && for_ms <= GIVEN_UP_MS) {
+        if (for_ms < least || for_ms > GIVEN_UP_MS) {
+            continue;
+        }
+        if (for_ms < LOST_MS) {
             members->resolve.silent[members->resolve.n_silent++] = node->at.addr;
+        } else {
+            members->resolve.lost[members->resolve.n_lost++] = node->at.addr;
         }
     }
     worker_queue(members->context->workers[WORKER_KERNEL], &members->resolve.job);

@@ -139,7 +139,7 @@ int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret)
     return find_all(&(struct search){.ifindex = ifindex, .n = n, .found = ret});
 }
 
-int neighbours_ask_again(const struct addr *addrs, unsigned n)
+static int forget_neighbours(const struct addr *addrs, unsigned n, bool keeps_resolved)
 {
     struct neighbours found;
     int err = find_all(&(struct search){.addrs = addrs, .n = n, .found = &found});
@@ -148,10 +148,23 @@ int neighbours_ask_again(const struct addr *addrs, unsigned n)
         return err;
     }
     FOR_FIRST(neighbour, found.list, found.n) {
+        if (keeps_resolved && has_hardware_address(neighbour)) {
+            continue;
+        }
         err = neighbours_forget(neighbour->ifindex, &neighbour->addr);
         if (err != 0) {
             return err;
         }
     }
     return 0;
+}
+
+int neighbours_ask_again(const struct addr *addrs, unsigned n)
+{
+    return n > 0 ? forget_neighbours(addrs, n, false) : 0;
+}
+
+int neighbours_retry_unresolved(const struct addr *addrs, unsigned n)
+{
+    return n > 0 ? forget_neighbours(addrs, n, true) : 0;
 }

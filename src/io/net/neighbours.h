@@ -11,6 +11,9 @@
  * Waits for rtnetlink's lock: for a worker. 0 or -errno. */
 NODISCARD int neighbours_ask_again(const struct addr *addrs, unsigned n);
 
+/* Does the same, but only for those of the addresses whose hardware address the kernel lacks. */
+NODISCARD int neighbours_retry_unresolved(const struct addr *addrs, unsigned n);
+
 /* The same for one address on one interface, without a search. Waits for the lock, too, as a change of an address does. */
 NODISCARD int neighbours_forget(unsigned ifindex, const struct addr *addr);
 

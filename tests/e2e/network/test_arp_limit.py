@@ -6,10 +6,11 @@ import pytest
 
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from gateways import filter_frames
 from pairs import Pair
 from reported import has_logged
 from stories import cut_power
-from waits import after, eventually
+from waits import after, eventually, stays
 
 PROBE_ROUND_S = 2
 MANY_VIPS = pytest.param(50, 200, marks=pytest.mark.release)
@@ -145,3 +146,13 @@ def test_a_node_without_a_quorum_does_not_ask_for_every_vip():
             return vips & {line.split()[0] for line in ip("-n", c.netns, "neigh", "show", "nud", "incomplete").stdout.splitlines()}
 
         eventually(list_newly_asked_vips, lambda asked: len(asked) <= 2)  # The check of the interface asks for a sample.
+
+
+def test_a_short_stall_does_not_make_the_nodes_depend_on_arp():
+    """A switch whose limit is used up would drop the requests, and so cut the node off."""
+    with Cluster(3, profile=CALM) as cluster:
+        a, b, _ = cluster.start().wait_formed()
+        filter_frames(cluster.bridge, "p-b", "ether type arp drop")
+        b.stop()
+        stays(lambda: b.mac() in ip("-n", a.netns, "neigh").stdout, True, until=after(2))
+        b.cont()
