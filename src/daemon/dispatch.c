@@ -455,6 +455,7 @@ static void run_self_checks(void *ud)
     core_set_disk(dispatcher->core, storage_poll_disk(modules->storage));
     give_back_working_memory_when_quiet(dispatcher);
     modules_use_stored_table_if_due(dispatcher->modules);
+    modules_watch_stored_links(dispatcher->modules);
     view_send_report(modules->view);
     /* Other nodes check their hook programs in view_send_report(), but the leader sends no such report. */
     if (core_leader(dispatcher->core) == dispatcher->context->self) {
@@ -539,7 +540,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);
         poll_arbiter_trials(dispatcher);
-        host_survey_poll(modules->host_survey, modules->vip_context->table);
+        host_survey_poll(modules->host_survey, modules_get_surveyed_table(modules));
         keeper_poll(modules->keeper);
         move_cleanup_poll(modules->move_cleanup);
         update_kept_count(dispatcher);

@@ -53,6 +53,34 @@ void modules_use_stored_table_if_due(struct modules *modules)
     POST_EVENT(modules->context, EV_APPLIED);
 }
 
+const struct table *modules_get_surveyed_table(const struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    /* While a leader sends entries, the stored table would be built again after each of them. */
+    if (context->core == NULL || core_leader(context->core) != 0 ||
+        daemon_wall_ms() < context->started_ms + CATCH_UP_WAIT_MS) {
+        return modules->vip_context->table;
+    }
+    return fsm_get_stored_table(modules->fsm);
+}
+
+void modules_watch_stored_links(const struct modules *modules)
+{
+    const struct table *table = modules_get_surveyed_table(modules);
+    int self = table_node_by_id(table, modules->context->self);
+    char names[LINKS_MAX][DEV_SIZE];
+
+    if (modules->vip_context->caught_up || table == modules->vip_context->table || self == SLOT_NONE) {
+        return;
+    }
+    const struct node *node = &table->nodes[self];
+    for (int i = 0; i < node->n_links; i++) {
+        TEXT_COPY(names[i], node->links[i].name);
+    }
+    conflict_set_links(modules->conflict, (const char(*)[DEV_SIZE])names, node->n_links);
+}
+
 static void return_to_live_table(struct modules *modules)
 {
     modules->ops->caught_up(modules->context->ud);
@@ -322,11 +350,14 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
 static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char *dev)
 {
     struct modules *modules = ud;
+    const struct table *table = modules_get_surveyed_table(modules);
 
-    presence_handle_message(modules->presence, message, dev);
-    gateway_trial_handle_message(modules->gateway_trial, message, dev);
-    host_survey_handle_message(modules->host_survey, modules->vip_context->table, message);
-    holder_survey_handle_message(modules->holder_survey, modules->vip_context->table, message);
+    if (modules->vip_context->caught_up) {
+        presence_handle_message(modules->presence, message, dev);
+        gateway_trial_handle_message(modules->gateway_trial, message, dev);
+    }
+    host_survey_handle_message(modules->host_survey, table, message);
+    holder_survey_handle_message(modules->holder_survey, table, message);
 }
 
 static void on_gateway_advertised(void *ud, const char *dev)

@@ -149,6 +149,14 @@ void modules_create(struct modules *modules, const struct context *context, cons
  * (docs/design/stateless.md). Call it every second. */
 void modules_use_stored_table_if_due(struct modules *modules);
 
+/* Returns the table whose voters and VIPs a node without a quorum asks for by ARP or ND. A node that has
+ * started without a leader cannot apply its log, so it gets the table that it has stored. */
+const struct table *modules_get_surveyed_table(const struct modules *modules);
+
+/* Lets such a node receive the replies, on the interfaces that its stored table lists. Call it every second.
+ */
+void modules_watch_stored_links(const struct modules *modules);
+
 /* Frees all modules. The loop must have closed its handles. */
 void modules_free(struct modules *modules);
 

@@ -286,6 +286,10 @@ static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
 static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6], const char *dev, bool probes, bool is_last_resort)
 {
     struct conflict_detector *detector = ud;
+
+    if (!detector->context->caught_up) {
+        return; /* The table may be outdated, and the sockets are open only for message_seen(). */
+    }
     const struct addr in_table = address_in_table(detector, claimed, dev);
     const struct addr *addr = &in_table;
     int vip = table_vip_by_addr(detector->context->table, addr);
@@ -317,6 +321,9 @@ static void on_router(void *ud, const uint8_t mac[6])
 {
     struct conflict_detector *detector = ud;
 
+    if (!detector->context->caught_up) {
+        return;
+    }
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         if (context_owns_vip(detector->context, vip) && vmac_belongs_to_vip(vip, mac)) {
             tell_claim(detector, &vip->address.addr, mac, false, true, false);
@@ -329,7 +336,7 @@ static void on_vrrp_frame(void *ud, const uint8_t *frame, size_t size, const cha
     struct conflict_detector *detector = ud;
     const struct addr gateway = arbiter_find_gateway_to_try(detector->context->table);
 
-    if (vrrp_advertises_address(frame, size, &gateway)) {
+    if (detector->context->caught_up && vrrp_advertises_address(frame, size, &gateway)) {
         detector->ops->gateway_advertised(detector->ud, dev);
     }
 }

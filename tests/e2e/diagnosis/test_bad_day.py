@@ -59,7 +59,15 @@ def test_a_firewall_between_the_nodes_is_no_reason_for_a_takeover():
     with Pair() as pair:
         a, _ = pair.form()
         pair.block("a", "b")
-        eventually(lambda: read_first_lines(a)[1], lambda line: line.startswith("Host b is switched on") and "takeover" not in line)
+
+        def advises_repair():
+            next_step = read_first_lines(a)[1]
+            return next_step.startswith("Host b is switched on") and "takeover" not in next_step
+
+        eventually(advises_repair)
+        a.kill()
+        a.start()
+        eventually(advises_repair)
 
 
 @pytest.mark.release

@@ -65,6 +65,22 @@ def test_a_node_without_a_quorum_does_not_page_for_its_own_pause():
         stays(lambda: list_messages(received), [], until=after(6))
 
 
+@pytest.mark.release
+@pytest.mark.parametrize("family", [4, 6])
+def test_a_node_that_boots_behind_a_firewall_does_not_page_while_the_others_serve(family):
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        cluster.add_vip(cluster.vip4(0) if family == 4 else cluster.vip6(0), "--name", "db", "--nodes", "a")
+        cluster["a"].vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+        add_pager(cluster)
+        stage = DaemonStage(cluster)
+        stage.play("cut_power c")
+        cluster.isolate("c")
+        stage.play("boot c")
+        (warning,) = eventually(lambda: received("http", "VipdNoQuorum"))
+        assert json.loads(warning["body"])["severity"] == "warning"
+        assert list_messages(received) == []
+
+
 def test_the_length_of_an_outage_before_a_takeover_is_an_upper_bound():
     with Cluster(3, CALM) as cluster:
         a = cluster.start().wait_formed()["a"]
