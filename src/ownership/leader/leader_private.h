@@ -126,6 +126,8 @@ void reach_fill_heartbeat(struct core *core, struct heartbeat *beat, time_ns now
 void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
 /* The leader: brings into the table what is and is not reached; whether something was proposed. */
 bool reach_propose_changes(struct core *core, time_ns now, struct actions *actions);
+/* Returns for how long clients have probably had no reply from the VIP, or 0 if the probes show no fault. */
+int64_t reach_estimate_lag_ms(const struct core *core, int vip, time_ns now);
 
 /* ---------------------------------------------------------------- request.c */
 

@@ -395,7 +395,10 @@ static int64_t estimate_lag_ms(const struct core *core, int slot)
     if (vip->reason == REASON_HEALTH && vip->prev != SLOT_NONE && since_move_ms < OUTAGE_GROUPING_MS) {
         return serving_get_lag_on_node(core->table, vip, vip->prev).failure_ms;
     }
-    return MIN(serving_get_lag_of_fault(core->table, slot).failure_ms, since_move_ms);
+    int64_t check_lag_ms = serving_get_lag_of_fault(core->table, slot).failure_ms;
+    int64_t probe_lag_ms = vip->silence != 0 ? reach_estimate_lag_ms(core, slot, core->last_now) : 0;
+
+    return MIN(MAX(check_lag_ms, probe_lag_ms), since_move_ms);
 }
 
 static void begin_outage(struct core *core, int slot, int64_t noticed_ms)

@@ -19,6 +19,8 @@ _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe resu
 #define RECORD_AFTER_NS (2000 * MS)
 /* A VIP that has been unreachable for this long may be moved to another node. */
 #define MOVE_AFTER_NS (5000 * MS)
+/* The probers typically report a fault this late: after a part of their interval, and three timeouts. */
+#define PROBERS_LAG_MS 5000
 
 #define UNREACHABLE_HOLD_DOWN_MS 600000
 
@@ -368,6 +370,16 @@ enum reached core_get_vip_reachability(const struct core *core, int vip, enum re
         return REACHED_NO;
     }
     return REACHED_UNKNOWN;
+}
+
+int64_t reach_estimate_lag_ms(const struct core *core, int vip, time_ns now)
+{
+    const struct reach_known *known = &core->reach.known[vip];
+
+    if (known->silent_since == 0 || known->moved != core->table->vips[vip].moved) {
+        return 0;
+    }
+    return (int64_t)((now - known->silent_since) / MS) + (known->answered == 0 ? PROBERS_LAG_MS : 0);
 }
 
 bool core_has_vip_never_answered(const struct core *core, int vip)

@@ -161,6 +161,21 @@ def test_a_leader_that_was_absent_records_no_outage_of_an_owner_with_a_long_leas
         stays(lambda: list_recorded_lengths(a.rows("history")), [], until=after(3))
 
 
+def test_the_outage_of_an_unreachable_vip_begins_before_the_probes_find_it(say):
+    with Cluster(3, CALM, separate=True) as cluster, contextlib.ExitStack() as stack:
+        a, *_ = cluster.start().wait_formed()
+        for node in cluster:
+            stack.enter_context(kernel.inside(node.netns, lambda: socket.create_server(("", PORT), backlog=4096)))
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--prefer", "a")
+        eventually(lambda: cluster.vip("db")["reached"])
+        with measure_gaps(cluster) as gaps:
+            a.exec("ip", "route", "add", "blackhole", "10.77.0.0/24")
+            eventually(lambda: gaps)
+        recorded = eventually(lambda: list_recorded_lengths(a.rows("history")))
+        say(f"the client: {gaps}; the history: {recorded}")
+        assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
+
+
 def test_a_host_that_keeps_announcing_a_vip_causes_one_page():
     with Cluster(3, CALM) as cluster, run_inbox(cluster) as received:
         rogue = Rogue(cluster)
