@@ -35,6 +35,9 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     if (has_departed(table->tracking[entry->vip]) && !entry->is_abandoned) {
         return false; /* The connection has ended in the ordinary way. */
     }
+    if (has_departed(table->tracking[entry->vip]) && table->scan.added.n_omitted > 0) {
+        return false; /* The table is full, and the connections that are still open need the room. */
+    }
     if (!vip_is_there(vip) || !addr_equal(&vip->address.addr, &entry->connection.local.addr)) {
         return false;
     }
