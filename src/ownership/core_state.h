@@ -821,6 +821,7 @@ struct core
             bool lacked_quorum;
         } ended[VIPS_MAX];
         int64_t served_ms[VIPS_MAX]; /* when each VIP's last outage ended, or 0 */
+        uint64_t inherited_term;     /* the last term whose records have been taken from the table */
         time_ns tracked_since;       /* when this node became the leader, or regained its majority */
         uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
         uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */

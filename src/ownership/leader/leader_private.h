@@ -87,6 +87,9 @@ uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now);
 
 /* ---------------------------------------------------------------- outage_record.c */
 
+/* Begins a new leader's records with the outages that the table shows. Call it before each decision, because the first
+ * ones may end such an outage. */
+void outage_inherit_records(struct core *core);
 /* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */
 bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions);
 

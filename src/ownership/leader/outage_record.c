@@ -213,6 +213,44 @@ static void note_outage_under_long_lease(struct core *core, int slot, time_ns no
     }
 }
 
+/* Returns the Unix time since which the table shows that no node can have held the VIP, or 0. It shows no
+ * node that holds a stateless VIP by the link's decision. */
+static int64_t find_unheld_since_ms(const struct core *core, const struct vip *vip)
+{
+    if (!vip_had_holder(vip) || vip->settings.stateless) {
+        return 0;
+    }
+    if (vip->owner == SLOT_NONE) {
+        return vip->moved_ms;
+    }
+    const struct node *owner = &core->table->nodes[vip->owner];
+    if (owner->status != NODE_CLEARED) {
+        return 0;
+    }
+    /* The lease of a node that has crashed ends one promise after its last heartbeat. */
+    int64_t lease_ms = owner->leaving ? 0 : (int64_t)(core_promise(core) / MS);
+    return MAX(owner->since_ms - lease_ms, vip->held_ms);
+}
+
+void outage_inherit_records(struct core *core)
+{
+    if (core->outage_record.inherited_term == core->lead.term) {
+        return;
+    }
+    core->outage_record.inherited_term = core->lead.term;
+    for (int slot = 0; slot < core->table->vips_end; slot++) {
+        const struct vip *vip = &core->table->vips[slot];
+        struct vip_outage *outage = &core->outage_record.vips[slot];
+
+        *outage = (struct vip_outage){.start_ms = vip->unserved_since_ms,
+                                      .unheld_ms = MIN(find_unheld_since_ms(core, vip), core->wall_ms),
+                                      .down_ms = core->wall_ms};
+        if (outage->unheld_ms != 0) {
+            begin_outage_by(outage, outage->unheld_ms);
+        }
+    }
+}
+
 /* Starts to track outages when this node becomes the leader, or regains its majority. */
 static void start_tracking_outages(struct core *core, time_ns now)
 {
@@ -226,8 +264,6 @@ static void start_tracking_outages(struct core *core, time_ns now)
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         if (is_new_term) {
-            core->outage_record.vips[i] =
-                (struct vip_outage){.start_ms = v->unserved_since_ms, .down_ms = core->wall_ms};
             core->outage_record.served_ms[i] = 0;
             core->outage_record.ended[i].until_ms = 0;
             bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));

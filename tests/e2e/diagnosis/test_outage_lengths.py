@@ -176,6 +176,29 @@ def test_the_outage_of_an_unreachable_vip_begins_before_the_probes_find_it(say):
         assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
 
 
+@pytest.mark.parametrize("change", ["transfer", "power"])
+def test_a_new_leader_continues_the_record_of_a_vip_without_a_holder(change, say):
+    with Cluster(3, CALM) as cluster, contextlib.ExitStack() as stack:
+        a, b, c = cluster.start().wait_formed()
+        stack.enter_context(kernel.inside(c.netns, lambda: socket.create_server(("", PORT), backlog=4096)))
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "c")
+        with measure_gaps(cluster) as gaps:
+            Pair.power_off(c)
+            stays(lambda: can_connect(cluster), False, until=after(BLACKOUT_S))
+            if change == "transfer":
+                a.vipctl("leader", "transfer", "b" if cluster.leader(a) is a else "a", "--wait")
+            else:
+                for node in (a, b):
+                    Pair.power_off(node)
+                for node in (a, b):
+                    Pair.power_on(node)
+            Pair.power_on(c)
+            eventually(lambda: gaps)
+        recorded = eventually(lambda: list_recorded_lengths(cluster.wait_formed().any().rows("history")))
+        say(f"the client: {gaps}; the history: {recorded}")
+        assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
+
+
 def test_a_host_that_keeps_announcing_a_vip_causes_one_page():
     with Cluster(3, CALM) as cluster, run_inbox(cluster) as received:
         rogue = Rogue(cluster)
