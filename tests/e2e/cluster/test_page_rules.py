@@ -31,6 +31,9 @@ CASES = {
     "a short outage precedes it": ([outage("db", 0, 8), outage("db", 12, 40)], [page("db", 24)], [], None),
     "one page stays open for both": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65)], [], None),
     "a new outage pages beside an open page": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65), page("db", 34)], [], None),
+    "the third of three outages pages": (
+        [outage("db", 0, 20), outage("db", 22, 40), outage("db", 42, 70)], [page("db", 12, 45), page("db", 54)], [], None,
+    ),
 }
 
 

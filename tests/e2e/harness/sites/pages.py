@@ -81,9 +81,13 @@ def assign_pages(pages, outages):
     return first_pages, needless
 
 
-def find_spare_page(outage, first_pages):
+def needs_own_page(outage, pages):
+    return outage.last - outage.first > OUTAGE_S and not any(page.is_still_open_in(outage) for page in pages)
+
+
+def find_spare_page(outage, first_pages, pages):
     """Returns a page that has named the VIP during the outage, and has only been assigned to one that needs no page; or None."""
-    spare = (page for other, page in first_pages.items() if other.vip == outage.vip and other.last - other.first <= OUTAGE_S)
+    spare = (page for other, page in first_pages.items() if other.vip == outage.vip and not needs_own_page(other, pages))
     return next((page for page in spare if outage.first <= page.find_naming_time(outage.vip) <= outage.last), None)
 
 
@@ -97,10 +101,9 @@ def judge_pages(pages, outages, mute_times=()):
     first_pages, needless = assign_pages(pages, outages)
     texts = []
     for outage in outages:
-        if outage.last - outage.first <= OUTAGE_S:
+        if not needs_own_page(outage, pages):
             continue
-        page = next((each for each in pages if each.is_still_open_in(outage)), None)
-        page = page or first_pages.get(outage) or find_spare_page(outage, first_pages)
+        page = first_pages.get(outage) or find_spare_page(outage, first_pages, pages)
         if page is None:
             texts.append(f"no page for {outage}")
         elif page.find_naming_time(outage.vip) > find_deadline(outage, mute_times):
