@@ -657,6 +657,7 @@ struct core
         time_ns lapsed;            /* when its lease last ended or an interface of its VIPs went down, or 0 */
         time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
         uint64_t long_leased;      /* the nodes that had a long lease at their last heartbeat */
+        uint64_t paired;           /* those whose last heartbeat arrived in a pair, where any lease counts as a long one */
         time_ns interrupted[NODES_MAX]; /* each node's last heartbeat before it stopped serving under a long lease, or 0 */
         uint64_t link_vips;        /* the holdings that it has had since its lease last ended */
         time_ns link_since, link_until; /* when it first and last had any */

@@ -109,7 +109,7 @@ struct stateless_report
 
 #define DNS_MUTE_MAX 4 /* A heartbeat has room for this many VIPs in `dns_mute`. */
 
-/* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero without long leases. */
+/* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero except in a pair, and with long leases. */
 struct lease_history
 {
     uint32_t leased_s; /* the seconds since the process first had a lease, rounded down */

@@ -25,6 +25,8 @@
 
 /* A shorter silence of a node with a long lease is no outage. */
 #define INTERRUPTION_MIN_NS (2000 * MS)
+/* An arbiter's takeover is an ordinary failover, and follows the end of a promise within this time. */
+#define ARBITER_DELAY_MAX_NS (4000 * MS)
 
 /* Records when the outage of a fenced node's VIPs began: at its last heartbeat or, if this node is the
  * fenced one, at the end of its lease. */
@@ -178,11 +180,18 @@ static bool is_link_up_in(const struct report *report, const char *name)
     return false;
 }
 
+/* Returns whether a node's lease may outlast the quorum. That of a pair's node does until the other takes
+ * over. */
+static bool may_lease_outlast_quorum(const struct core *core)
+{
+    return core->table->long_lease.phase != LONG_LEASE_NONE || core->pair.has_two_voters;
+}
+
 /* A long lease outlasts the loss of a cable, but the clients of the node's VIPs are not served meanwhile.
  * `report` is about to replace this node's present one. */
 void outage_record_links(struct core *core, const struct report *report, time_ns now)
 {
-    if (core->slot == SLOT_NONE || core->table->long_lease.phase == LONG_LEASE_NONE) {
+    if (core->slot == SLOT_NONE || !may_lease_outlast_quorum(core)) {
         return;
     }
     FOR_VIPS(slot, vip, core->table) {
@@ -201,7 +210,7 @@ struct lease_history outage_get_lease_history(const struct core *core, time_ns n
 {
     struct lease_history history = {0};
 
-    if (core->table->long_lease.phase == LONG_LEASE_NONE || core->outage.first_leased == 0) {
+    if (!may_lease_outlast_quorum(core) || core->outage.first_leased == 0) {
         return history;
     }
     history.leased_s = (uint32_t)((now - core->outage.first_leased) / MS / 1000);
@@ -276,7 +285,10 @@ void outage_record_adoption(struct core *core, time_ns now)
 
 static bool is_silent_under_long_lease(const struct core *core, int node, time_ns now)
 {
-    return in_set(core->outage.long_leased, node) && now >= core->hearing[node].heard + INTERRUPTION_MIN_NS;
+    time_ns silence_min =
+        in_set(core->outage.paired, node) ? core_promise(core) + ARBITER_DELAY_MAX_NS : INTERRUPTION_MIN_NS;
+
+    return in_set(core->outage.long_leased, node) && now >= core->hearing[node].heard + silence_min;
 }
 
 time_ns outage_find_interruption(const struct core *core, int node, time_ns now)
@@ -316,6 +328,7 @@ static void record_interruption(struct core *core, int node, const struct heartb
     }
     /* A takeover discards the heartbeats themselves. */
     bit_put(&core->outage.long_leased, (unsigned)node, heartbeat->lease_history.leased_s != 0);
+    bit_put(&core->outage.paired, (unsigned)node, core->pair.has_two_voters);
 }
 
 /* Looks at a heartbeat before it is acked. If the other voter of a pair has a lease before this process has

@@ -15,6 +15,7 @@ from cluster import BIN, CALM, DONE, Cluster, wait_until
 from other_hosts import MAC, Rogue
 from pairs import Pair
 from receivers import WEB, run_inbox
+from stories import DaemonStage
 from systemd_hosts import systemd_hosts
 from waits import after, eventually, stays
 
@@ -197,6 +198,34 @@ def test_a_new_leader_continues_the_record_of_a_vip_without_a_holder(change, say
         recorded = eventually(lambda: list_recorded_lengths(cluster.wait_formed().any().rows("history")))
         say(f"the client: {gaps}; the history: {recorded}")
         assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
+
+
+# Each story has the arbiter, the fault, and whether the history must have the client's outage. Node a holds the VIP, and b leads.
+PAIR_STORIES = {
+    "the idle node stalls": ("none", "stall b 5", False),
+    "the idle node stalls, with an arbiter": ("gateway", "stall b 5", False),
+    "an ordinary failover": ("gateway", "cut_power a", False),
+    "a takeover by hand": ("none", "cut_power a; wait 8; take_over_from a", True),
+}
+
+
+@pytest.mark.parametrize(("arbiter", "story", "is_outage"), PAIR_STORIES.values(), ids=PAIR_STORIES)
+def test_a_pair_records_the_outages_of_its_clients(arbiter, story, is_outage):
+    with Pair(arbiter) as pair, contextlib.ExitStack() as stack:
+        _, b = pair.form()
+        for node in pair:
+            stack.enter_context(kernel.inside(node.netns, lambda: socket.create_server(("", PORT), backlog=4096)))
+        pair.add_vip(f"{VIP}/16", "--name", "db", "--prefer", "a")
+        b.vipctl("leader", "transfer", "b", "--wait")
+        stays(lambda: can_connect(pair), until=after(2))  # The heartbeats state the age of a lease in seconds.
+        with measure_gaps(pair) as gaps:
+            DaemonStage(pair).play(story)
+            eventually(lambda: gaps if is_outage else can_connect(pair))
+        if not is_outage:
+            stays(lambda: list_recorded_lengths(b.rows("history")), [], until=after(5))
+            return
+        (recorded,) = eventually(lambda: list_recorded_lengths(b.rows("history")))
+        assert abs(recorded - gaps[0]) < TOLERANCE_S
 
 
 def test_a_host_that_keeps_announcing_a_vip_causes_one_page():
