@@ -800,7 +800,7 @@ struct core
 
     struct /* outage_record.c */
     {
-        uint64_t term; /* the leader's term in which the rest was observed */
+        uint64_t term; /* the leader's last term with a scan, or 0 if another node has led since */
         time_ns look_at; /* at the VIPs again */
         struct vip_outage
         {
@@ -822,7 +822,7 @@ struct core
             bool lacked_quorum;
         } ended[VIPS_MAX];
         int64_t served_ms[VIPS_MAX]; /* when each VIP's last outage ended, or 0 */
-        uint64_t inherited_term;     /* the last term whose records have been taken from the table */
+        bool has_inherited;          /* The records have been taken from the table since another node has led. */
         time_ns tracked_since;       /* when this node became the leader, or regained its majority */
         uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
         uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */

@@ -30,6 +30,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
     }
     if (event->role.leader != 0 && event->role.leader != core->self) {
         outage_forget_lost_majority(core);
+        outage_give_up_records(core);
     }
     if (won || lost) {
         homes_forget(core);

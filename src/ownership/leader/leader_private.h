@@ -90,6 +90,8 @@ uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now);
 /* Begins a new leader's records with the outages that the table shows. Call it before each decision, because the first
  * ones may end such an outage. */
 void outage_inherit_records(struct core *core);
+/* Forgets the records, because another node leads. A leader that is merely elected again keeps them. */
+void outage_give_up_records(struct core *core);
 /* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */
 bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions);
 

@@ -232,12 +232,18 @@ static int64_t find_unheld_since_ms(const struct core *core, const struct vip *v
     return MAX(owner->since_ms - lease_ms, vip->held_ms);
 }
 
+void outage_give_up_records(struct core *core)
+{
+    core->outage_record.term = 0;
+    core->outage_record.has_inherited = false;
+}
+
 void outage_inherit_records(struct core *core)
 {
-    if (core->outage_record.inherited_term == core->lead.term) {
+    if (core->outage_record.has_inherited) {
         return;
     }
-    core->outage_record.inherited_term = core->lead.term;
+    core->outage_record.has_inherited = true;
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         const struct vip *vip = &core->table->vips[slot];
         struct vip_outage *outage = &core->outage_record.vips[slot];
@@ -255,7 +261,7 @@ void outage_inherit_records(struct core *core)
 static void start_tracking_outages(struct core *core, time_ns now)
 {
     int64_t alone_ms = core->outage.alone_ms;
-    bool is_new_term = core->outage_record.term != core->lead.term;
+    bool is_new_leader = core->outage_record.term == 0;
     bool lacked_majority = alone_ms != 0 && core->wall_ms - alone_ms >= RECORDED_OUTAGE_MIN_MS;
 
     core->outage_record.term = core->lead.term;
@@ -263,7 +269,7 @@ static void start_tracking_outages(struct core *core, time_ns now)
     outage_forget_lost_majority(core);
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
-        if (is_new_term) {
+        if (is_new_leader) {
             core->outage_record.served_ms[i] = 0;
             core->outage_record.ended[i].until_ms = 0;
             bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));
@@ -280,7 +286,7 @@ static void start_tracking_outages(struct core *core, time_ns now)
             note_outage_without_majority(core, i, alone_ms, now);
         }
     }
-    if (is_new_term) {
+    if (is_new_leader) {
         core->outage_record.n_back = 0;
     }
 }

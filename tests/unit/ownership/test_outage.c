@@ -274,6 +274,23 @@ static void take_role(enum raft_role role, uint64_t term)
                        .role = {.role = role, .term = term, .leader = role == RAFT_ROLE_LEADER ? 1 : 0}});
 }
 
+/* After a partition, the leader may lead for a moment before another node's higher term forces an election.
+ */
+static void test_leader_that_is_elected_again_records_the_outage(void **state)
+{
+    add_movable_vip("web", "10.0.0.50/24", 0);
+    cluster->table->format = FORMAT_LAST;
+    cluster_pass(cluster, 500);
+    cluster->silent[1] = cluster->silent[2] = true;
+    cluster_pass(cluster, 20000);
+    cluster->silent[1] = cluster->silent[2] = false;
+    cluster_pass(cluster, 600);
+    take_role(RAFT_ROLE_FOLLOWER, 2);
+    take_role(RAFT_ROLE_LEADER, 3);
+    cluster_pass(cluster, 3000);
+    assert_consecutive_outages((unsigned[]){19700}, 1);
+}
+
 /* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. */
 static void lose_owner_with_long_lease(void)
 {
@@ -466,6 +483,8 @@ int main(void)
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_slow_hook_after_a_fault_is_an_outage, open_test_cluster,
                                         close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_leader_that_is_elected_again_records_the_outage,
+                                        open_test_cluster, close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
