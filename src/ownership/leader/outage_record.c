@@ -34,6 +34,8 @@
 #define TAKEOVER_MAX_NS (5000 * MS)
 /* If the scans pause for this long, the leader has had no majority. */
 #define SCAN_PAUSE_NS (2000 * MS)
+/* A leader's lease may end this long before it misses the heartbeats of its majority. */
+#define MAJORITY_LAG_NS (500 * MS)
 
 static bool has_current_record(const struct core *core)
 {
@@ -578,8 +580,10 @@ static bool is_outage_record_committed(const struct core *core)
 bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions)
 {
     bool has_paused = now >= core->outage_record.look_at + SCAN_PAUSE_NS;
+    bool may_be_losing_majority = core->outage.lost != 0 && now < core->outage.lost + MAJORITY_LAG_NS;
+    bool has_regained_majority = core->outage.alone_ms != 0 && !may_be_losing_majority;
 
-    if (core->outage_record.term != core->lead.term || core->outage.alone_ms != 0 || has_paused) {
+    if (core->outage_record.term != core->lead.term || has_regained_majority || has_paused) {
         start_tracking_outages(core, now);
     }
     if (core->outage_record.n_back > 0 && is_outage_record_committed(core)) {

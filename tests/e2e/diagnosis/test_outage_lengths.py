@@ -200,6 +200,21 @@ def test_a_new_leader_continues_the_record_of_a_vip_without_a_holder(change, say
         assert len(recorded) == 1 and abs(recorded[0] - gaps[0]) < TOLERANCE_S
 
 
+def test_a_leader_whose_lease_ends_before_its_heartbeat_timeout_records_the_outage():
+    """Automatic timing has such leases. The fault shows only if node a also wins the next election."""
+    with Cluster(3, "auto") as cluster, contextlib.ExitStack() as stack:
+        a, *_ = cluster.start().wait_formed()
+        stack.enter_context(kernel.inside(a.netns, lambda: socket.create_server(("", PORT), backlog=4096)))
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a")
+        a.vipctl("leader", "transfer", "a", "--wait")
+        with measure_gaps(cluster) as gaps:
+            DaemonStage(cluster).play(f"shut_down c; wait 3; partition a; wait {BLACKOUT_S}")
+            cluster.heal()
+            eventually(lambda: gaps)
+        recorded = eventually(lambda: list_recorded_lengths(a.rows("history")))
+        assert abs(recorded[-1] - gaps[-1]) < TOLERANCE_S
+
+
 # Each story has the arbiter, the fault, and whether the history must have the client's outage. Node a holds the VIP, and b leads.
 PAIR_STORIES = {
     "the idle node stalls": ("none", "stall b 5", False),
