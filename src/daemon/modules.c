@@ -71,14 +71,18 @@ void modules_watch_stored_links(const struct modules *modules)
     int self = table_node_by_id(table, modules->context->self);
     char names[LINKS_MAX][DEV_SIZE];
 
-    if (modules->vip_context->caught_up || table == modules->vip_context->table || self == SLOT_NONE) {
+    if (modules->context->phase != PHASE_RUNNING || modules->vip_context->caught_up) {
+        return;
+    }
+    if (table == modules->vip_context->table || self == SLOT_NONE) {
         return;
     }
     const struct node *node = &table->nodes[self];
-    for (int i = 0; i < node->n_links; i++) {
+    int n_names = MIN(node->n_links, LINKS_MAX); /* An interface may be listed under several names. */
+    for (int i = 0; i < n_names; i++) {
         TEXT_COPY(names[i], node->links[i].name);
     }
-    conflict_set_links(modules->conflict, (const char(*)[DEV_SIZE])names, node->n_links);
+    conflict_set_links(modules->conflict, (const char(*)[DEV_SIZE])names, n_names);
 }
 
 static void return_to_live_table(struct modules *modules)

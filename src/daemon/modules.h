@@ -153,8 +153,7 @@ void modules_use_stored_table_if_due(struct modules *modules);
  * started without a leader cannot apply its log, so it gets the table that it has stored. */
 const struct table *modules_get_surveyed_table(const struct modules *modules);
 
-/* Lets such a node receive the replies, on the interfaces that its stored table lists. Call it every second.
- */
+/* Lets such a node receive the replies on the interfaces of its stored table. Call it every second. */
 void modules_watch_stored_links(const struct modules *modules);
 
 /* Frees all modules. The loop must have closed its handles. */
