@@ -654,7 +654,8 @@ struct core
         time_ns lost;              /* when this node's lease ended; 0: it is running */
         int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
         time_ns first_leased;      /* when this process first had a lease, or 0 */
-        time_ns lapsed;            /* when its lease last ended or an interface of its VIPs went down, or 0 */
+        time_ns lapsed;            /* when its lease last ended, or 0 */
+        time_ns link_lost;         /* when an interface of its VIPs last went down, or 0 */
         time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
         uint64_t long_leased;      /* the nodes that had a long lease at their last heartbeat */
         uint64_t paired;           /* those whose last heartbeat arrived in a pair, where any lease counts as a long one */

@@ -187,11 +187,21 @@ static bool may_lease_outlast_quorum(const struct core *core)
     return core->table->long_lease.phase != LONG_LEASE_NONE || core->pair.has_two_voters;
 }
 
-/* A long lease outlasts the loss of a cable, but the clients of the node's VIPs are not served meanwhile.
+static bool has_any_link_gone_down(const struct report *before, const struct report *after)
+{
+    FOR_FIRST(link, before->links, before->n_links) {
+        if (link->up && !is_link_up_in(after, link->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A lease outlasts the loss of a cable, but the clients of the node's VIPs are not served meanwhile.
  * `report` is about to replace this node's present one. */
 void outage_record_links(struct core *core, const struct report *report, time_ns now)
 {
-    if (core->slot == SLOT_NONE || !may_lease_outlast_quorum(core)) {
+    if (core->slot == SLOT_NONE || !has_any_link_gone_down(&core->agent.report, report)) {
         return;
     }
     FOR_VIPS(slot, vip, core->table) {
@@ -200,7 +210,7 @@ void outage_record_links(struct core *core, const struct report *report, time_ns
 
         if (link != NULL && is_link_up_in(&core->agent.report, link->name) &&
             !is_link_up_in(report, link->name)) {
-            core->outage.lapsed = now;
+            core->outage.link_lost = now;
             return;
         }
     }
@@ -214,8 +224,9 @@ struct lease_history outage_get_lease_history(const struct core *core, time_ns n
         return history;
     }
     history.leased_s = (uint32_t)((now - core->outage.first_leased) / MS / 1000);
-    if (core->outage.lapsed > core->outage.first_leased) {
-        history.lapsed_s = (uint32_t)((now - core->outage.lapsed) / MS / 1000) + 1;
+    time_ns lapsed = MAX(core->outage.lapsed, core->outage.link_lost);
+    if (lapsed > core->outage.first_leased) {
+        history.lapsed_s = (uint32_t)((now - lapsed) / MS / 1000) + 1;
     }
     return history;
 }

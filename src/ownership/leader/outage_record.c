@@ -170,13 +170,20 @@ static void note_outage_without_majority(struct core *core, int slot, int64_t al
     bool was_down = alone_ms < convert_to_unix_ms(core, core->started, now);
     outage->is_presumed = outage->start_ms == 0 && (was_down || vip->owner != core->slot);
     begin_outage_by(outage, outage->unheld_ms);
-    if (vip->owner == SLOT_NONE || vip->owner == core->slot) {
+    if (vip->owner == SLOT_NONE) {
+        return;
+    }
+    int64_t earliest_ms = alone_ms - (int64_t)(core_promise(core) / MS);
+    if (vip->owner == core->slot) {
+        int64_t unplugged_ms = convert_to_unix_ms(core, core->outage.link_lost, now);
+
+        if (core->outage.link_lost != 0 && unplugged_ms >= earliest_ms) {
+            begin_outage_by(outage, unplugged_ms);
+        }
         return;
     }
     time_ns heard = core->outage.last_heard[vip->owner];
     if (heard != 0) {
-        int64_t earliest_ms = alone_ms - (int64_t)(core_promise(core) / MS);
-
         begin_outage_by(outage, MAX(convert_to_unix_ms(core, heard, now), earliest_ms));
     }
 }
