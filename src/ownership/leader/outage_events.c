@@ -1,0 +1,108 @@
+/* Turns the outages that have ended into events of the history. VIPs whose outages had the same times share
+ * one event. */
+
+#include "ownership/leader/outage_private.h"
+#include "table/format.h"
+
+/* While an event waits to be committed, it takes no outage whose start or end differs by more. */
+#define SAME_START_MS 5000
+#define SAME_END_MS 2000
+
+static bool is_within(int64_t distance_ms, int64_t max_ms)
+{
+    return distance_ms >= -max_ms && distance_ms <= max_ms;
+}
+
+/* One event has one start and one end for all its VIPs. */
+static bool fits_pending_event(const struct core *core, const struct ended_outage *ended)
+{
+    if (core->outage_record.n_back == 0) {
+        return true;
+    }
+    return is_within(ended->from_ms - core->outage_record.from_ms, SAME_START_MS) &&
+           is_within(ended->until_ms - core->outage_record.until_ms, SAME_END_MS);
+}
+
+void outage_events_queue(struct core *core, int slot, int64_t until_ms)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+    int64_t from_ms = outage->lost_ms;
+
+    if (outage->lost_ms - outage->start_ms <= ADJACENT_FAULT_MAX_MS) {
+        from_ms = MIN(from_ms, MAX(outage->start_ms, vip->held_ms));
+    }
+    outage->lost_ms = 0;
+    core->outage_record.ended[slot] = (struct ended_outage){
+        .from_ms = from_ms, .until_ms = until_ms, .lacked_quorum = outage->lacked_quorum};
+}
+
+/* Moves a VIP's ended outage to the event that the leader will propose, if it fits there. */
+static void add_ended_outage_to_event(struct core *core, int slot)
+{
+    const struct ended_outage ended = core->outage_record.ended[slot];
+
+    if (ended.until_ms == 0 || core->outage_record.n_back == VIPS_MAX || !fits_pending_event(core, &ended)) {
+        return;
+    }
+    core->outage_record.ended[slot].until_ms = 0;
+    if (core->outage_record.n_back == 0) {
+        core->outage_record.from_ms = ended.from_ms;
+        core->outage_record.until_ms = ended.until_ms;
+        core->outage_record.no_majority = false;
+        core->outage_record.is_urgent = false;
+    }
+    core->outage_record.from_ms = MIN(core->outage_record.from_ms, ended.from_ms);
+    core->outage_record.until_ms = MAX(core->outage_record.until_ms, ended.until_ms);
+    core->outage_record.no_majority |= ended.lacked_quorum;
+    core->outage_record.is_urgent |= core->table->vips[slot].unserved_since_ms != 0;
+    core->outage_record.back[core->outage_record.n_back] = (uint16_t)slot;
+    core->outage_record.n_back++;
+}
+
+/*
+ * Returns whether the pending outage record has been committed. Its command sets `held_ms` in each of its
+ * VIPs, so it is enough to check the first of these VIPs that still exists.
+ */
+static bool is_outage_record_committed(const struct core *core)
+{
+    for (uint32_t i = 0; i < core->outage_record.n_back; i++) {
+        const struct vip *v = &core->table->vips[core->outage_record.back[i]];
+        if (vip_is_there(v)) {
+            return v->held_ms >= core->outage_record.until_ms;
+        }
+    }
+    return true;
+}
+
+void outage_events_collect(struct core *core)
+{
+    for (int slot = 0; slot < core->table->vips_end; slot++) {
+        add_ended_outage_to_event(core, slot);
+    }
+}
+
+void outage_events_forget_committed(struct core *core)
+{
+    if (core->outage_record.n_back > 0 && is_outage_record_committed(core)) {
+        core->outage_record.n_back = 0;
+    }
+}
+
+bool outage_events_propose(struct core *core, struct actions *actions)
+{
+    if (core->outage_record.n_back == 0 || core->table->format < OUTAGE_FORMAT) {
+        return false;
+    }
+    if (!core->outage_record.is_urgent && core->wall_ms - core->outage_record.until_ms < OUTAGE_GROUPING_MS) {
+        return false;
+    }
+    struct command *command = leader_command(core, COMMAND_OUTAGE);
+    command->outage.from_ms = core->outage_record.from_ms;
+    command->outage.until_ms = core->outage_record.until_ms;
+    command->outage.no_majority = core->outage_record.no_majority;
+    command->outage.n_vips = core->outage_record.n_back;
+    command->outage.vips = core->outage_record.back;
+    leader_propose(core, actions);
+    return true;
+}
