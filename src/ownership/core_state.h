@@ -823,7 +823,6 @@ struct core
             bool lacked_quorum;
         } ended[VIPS_MAX];
         int64_t served_ms[VIPS_MAX]; /* when each VIP's last outage ended, or 0 */
-        bool has_inherited;          /* The records have been taken from the table since another node has led. */
         time_ns tracked_since;       /* when this node became the leader, or regained its majority */
         uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
         uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */

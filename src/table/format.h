@@ -37,7 +37,8 @@
  * - A heartbeat says when the sender's lease last ended, and since when it has served stateless VIPs without
  *   a quorum (serving.md). It also lists the VIPs at which the sender's name server does not answer.
  * - An address conflict says whether the other host keeps announcing the address (serving.md).
- * - `COMMAND_SERVING` has the time at which an outage ended (serving.md).
+ * - `COMMAND_SERVING` has the time at which an outage ended (serving.md). It also stores since when a VIP has
+ *   had no holder.
  */
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */
@@ -47,6 +48,7 @@
 #define OUTAGE_END_FORMAT 9 /* The outage of a held VIP ends when the leader records its end. */
 #define PERSISTENT_CONFLICT_FORMAT 9 /* A defended VIP always counts as served. */
 #define QUORUM_PAGES_FORMAT 9 /* The table does not know whether a node has paged without a quorum. */
+#define UNHELD_SINCE_FORMAT 9 /* A new leader does not know since when a VIP has had no holder. */
 
 /* ------------------------------------------------------------------ format 8 */
 

@@ -140,7 +140,6 @@ static void hand_on(struct core *core, time_ns now, struct actions *actions)
 /* Runs the leader's tasks in the order of their priority, until one makes a decision. Returns whether one did. */
 static bool make_next_decision(struct core *core, time_ns now, struct actions *actions)
 {
-    outage_inherit_records(core);
     if (admission_fence(core, now, actions)) {
         return true;
     }

@@ -85,11 +85,10 @@ bool moves_purge(struct core *core, struct actions *actions); /* deleted VIPs th
  * would move VIPs to and fro. Removes those of the first n moves while it is too early; returns how many are left. */
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now);
 
-/* ---------------------------------------------------------------- outage_record.c */
+/* ---------------------------------------------------------------- outage_*.c */
 
-/* Begins a new leader's records with the outages that the table shows. Call it before each decision, because the first
- * ones may end such an outage. */
-void outage_inherit_records(struct core *core);
+/* Returns the value that the VIP's `unheld_since_ms` should have, so that another leader could continue its record. */
+int64_t outage_events_find_unheld_since_ms(const struct core *core, int slot);
 /* Forgets the records, because another node leads. A leader that is merely elected again keeps them. */
 void outage_give_up_records(struct core *core);
 /* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */

@@ -23,18 +23,48 @@ static bool fits_pending_event(const struct core *core, const struct ended_outag
            is_within(ended->until_ms - core->outage_record.until_ms, SAME_END_MS);
 }
 
+/* Returns the start of the event for a VIP that has lost its holder at `lost_ms`. */
+static int64_t find_event_start_ms(const struct core *core, int slot, int64_t lost_ms)
+{
+    const struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if (lost_ms - outage->start_ms > ADJACENT_FAULT_MAX_MS) {
+        return lost_ms;
+    }
+    return MIN(lost_ms, MAX(outage->start_ms, core->table->vips[slot].held_ms));
+}
+
+/* With a majority, the history gets a lost holder only if that lasts clearly longer than a voter's promise.
+ * An ordinary failover takes no longer than that promise, and the history already shows it as moves. */
+bool outage_events_is_loss_long(const struct core *core, const struct vip_outage *outage)
+{
+    int64_t recorded_min_ms = RECORDED_OUTAGE_MIN_MS;
+
+    if (!outage->lacked_quorum) {
+        recorded_min_ms += (int64_t)(core_promise(core) / MS);
+    }
+    return outage->unheld_ms != 0 && core->wall_ms - outage->unheld_ms >= recorded_min_ms;
+}
+
+int64_t outage_events_find_unheld_since_ms(const struct core *core, int slot)
+{
+    const struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if (outage->lost_ms != 0) {
+        return find_event_start_ms(core, slot, outage->lost_ms);
+    }
+    return outage_events_is_loss_long(core, outage) ? find_event_start_ms(core, slot, outage->unheld_ms) : 0;
+}
+
 void outage_events_queue(struct core *core, int slot, int64_t until_ms)
 {
-    const struct vip *vip = &core->table->vips[slot];
     struct vip_outage *outage = &core->outage_record.vips[slot];
-    int64_t from_ms = outage->lost_ms;
 
-    if (outage->lost_ms - outage->start_ms <= ADJACENT_FAULT_MAX_MS) {
-        from_ms = MIN(from_ms, MAX(outage->start_ms, vip->held_ms));
-    }
+    core->outage_record.ended[slot] =
+        (struct ended_outage){.from_ms = find_event_start_ms(core, slot, outage->lost_ms),
+                              .until_ms = until_ms,
+                              .lacked_quorum = outage->lacked_quorum};
     outage->lost_ms = 0;
-    core->outage_record.ended[slot] = (struct ended_outage){
-        .from_ms = from_ms, .until_ms = until_ms, .lacked_quorum = outage->lacked_quorum};
 }
 
 /* Moves a VIP's ended outage to the event that the leader will propose, if it fits there. */

@@ -127,48 +127,26 @@ static void note_outage_under_long_lease(struct core *core, int slot, time_ns no
     }
 }
 
-/* Returns the Unix time since which the table shows that no node can have held the VIP, or 0. It shows no
- * node that holds a stateless VIP by the link's decision. */
-static int64_t find_unheld_since_ms(const struct core *core, const struct vip *vip)
-{
-    if (!vip_had_holder(vip) || vip->settings.stateless) {
-        return 0;
-    }
-    if (vip->owner == SLOT_NONE) {
-        return vip->moved_ms;
-    }
-    const struct node *owner = &core->table->nodes[vip->owner];
-    if (owner->status != NODE_CLEARED) {
-        return 0;
-    }
-    /* The lease of a node that has crashed ends one promise after its last heartbeat. */
-    int64_t lease_ms = owner->leaving ? 0 : (int64_t)(core_promise(core) / MS);
-    return MAX(owner->since_ms - lease_ms, vip->held_ms);
-}
-
 void outage_give_up_records(struct core *core)
 {
     core->outage_record.term = 0;
-    core->outage_record.has_inherited = false;
 }
 
-void outage_inherit_records(struct core *core)
+/* Begins a new leader's record with the outage that an earlier leader has stored. */
+static void inherit_record(struct core *core, int slot)
 {
-    if (core->outage_record.has_inherited) {
-        return;
-    }
-    core->outage_record.has_inherited = true;
-    for (int slot = 0; slot < core->table->vips_end; slot++) {
-        const struct vip *vip = &core->table->vips[slot];
-        struct vip_outage *outage = &core->outage_record.vips[slot];
+    const struct vip *vip = &core->table->vips[slot];
+    struct vip_outage *outage = &core->outage_record.vips[slot];
 
-        *outage = (struct vip_outage){.start_ms = vip->unserved_since_ms,
-                                      .unheld_ms = MIN(find_unheld_since_ms(core, vip), core->wall_ms),
-                                      .down_ms = core->wall_ms};
-        if (outage->unheld_ms != 0) {
-            begin_outage_by(outage, outage->unheld_ms);
-        }
+    *outage = (struct vip_outage){.start_ms = vip->unserved_since_ms,
+                                  .unheld_ms = MIN(vip->unheld_since_ms, core->wall_ms),
+                                  .down_ms = core->wall_ms};
+    if (outage->unheld_ms != 0) {
+        begin_outage_by(outage, outage->unheld_ms);
     }
+    core->outage_record.served_ms[slot] = 0;
+    core->outage_record.ended[slot].until_ms = 0;
+    bit_put(core->outage_record.had, (unsigned)slot, outage->unheld_ms != 0 || vip_had_holder(vip));
 }
 
 void outage_start_tracking(struct core *core, time_ns now)
@@ -181,11 +159,8 @@ void outage_start_tracking(struct core *core, time_ns now)
     core->outage_record.tracked_since = now;
     outage_forget_lost_majority(core);
     for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
         if (is_new_leader) {
-            core->outage_record.served_ms[i] = 0;
-            core->outage_record.ended[i].until_ms = 0;
-            bit_put(core->outage_record.had, (unsigned)i, vip_had_holder(v));
+            inherit_record(core, i);
         }
         core->outage_record.vips[i].began_without_quorum = false; /* That was an earlier loss. */
         if (!bit_get(core->outage_record.had, (unsigned)i)) {

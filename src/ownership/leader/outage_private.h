@@ -43,6 +43,8 @@ void outage_end_by_link_service(struct core *core, int slot, time_ns now);
 
 /* ---------------------------------------------------------------- outage_events.c */
 
+/* Returns whether the VIP has been without a holder for so long that the history will get an event. */
+bool outage_events_is_loss_long(const struct core *core, const struct vip_outage *outage);
 /* Notes that the history is to get a VIP's outage until `until_ms`. */
 void outage_events_queue(struct core *core, int slot, int64_t until_ms);
 /* Moves the queued outages that fit together into the next event. */

@@ -301,6 +301,18 @@ static bool has_trial_passed(const struct core *core, int slot, time_ns now)
     return is_on_trial(&core->table->vips[slot]) && have_units_lasted(core, slot, now);
 }
 
+/* The commit of an event clears the stored time, so a change waits for that. */
+static bool is_unheld_time_outdated(const struct core *core, int slot)
+{
+    if (core->table->format < UNHELD_SINCE_FORMAT || core->outage_record.n_back > 0) {
+        return false;
+    }
+    int64_t stored_ms = core->table->vips[slot].unheld_since_ms;
+    int64_t since_ms = outage_events_find_unheld_since_ms(core, slot);
+
+    return stored_ms < since_ms - SAME_TIME_MS || stored_ms > since_ms + SAME_TIME_MS;
+}
+
 static bool is_change_due(const struct core *core, enum serving_change change, int slot, time_ns now)
 {
     switch (change) {
@@ -312,6 +324,8 @@ static bool is_change_due(const struct core *core, enum serving_change change, i
         return has_trial_passed(core, slot, now);
     case SERVING_UNIT_FAILURES_EXPIRE:
         return unit_failures_have_expired(core, slot, now);
+    case SERVING_UNHELD_SINCE:
+        return is_unheld_time_outdated(core, slot);
     }
     return false;
 }
@@ -328,7 +342,7 @@ static int64_t get_change_time_ms(const struct core *core, enum serving_change c
     if (change == SERVING_OUTAGE_ENDS && core->table->format >= OUTAGE_END_FORMAT) {
         return outage.served_ms != 0 ? outage.served_ms : core->wall_ms;
     }
-    return 0;
+    return change == SERVING_UNHELD_SINCE ? outage_events_find_unheld_since_ms(core, slot) : 0;
 }
 
 /* Proposes one command for all VIPs for which the change is due. Returns false if there are none. */

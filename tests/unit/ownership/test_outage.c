@@ -291,6 +291,40 @@ static void test_leader_that_is_elected_again_records_the_outage(void **state)
     assert_consecutive_outages((unsigned[]){19700}, 1);
 }
 
+/* Nothing else in the table shows since when the owner's link has been down. */
+static void test_new_leader_continues_the_outage_of_a_vip_whose_owner_has_no_link(void **state)
+{
+    struct table *table = cluster->table;
+
+    cluster_add_vip(cluster, "web", "10.0.0.50/24", 1);
+    table->format = FORMAT_LAST;
+    cluster_pass(cluster, 500);
+    table->nodes[1].links[0].up = false;
+    cluster_pass(cluster, 20000);
+    cluster_step(cluster, (struct event){.type = EV_ROLE, .role = {.term = 2, .leader = 3}});
+    take_role(RAFT_ROLE_LEADER, 3);
+    cluster_pass(cluster, 5000);
+    table->nodes[1].links[0].up = true;
+    cluster_pass(cluster, 3000);
+    assert_consecutive_outages((unsigned[]){25000}, 1);
+    assert_int_equal(table->vips[0].unheld_since_ms, 0);
+}
+
+static void test_stored_start_is_cleared_if_its_outage_gets_no_event(void **state)
+{
+    struct table *table = cluster->table;
+
+    cluster_add_vip(cluster, "web", "10.0.0.50/24", 1);
+    table->format = FORMAT_LAST;
+    cluster_pass(cluster, 500);
+    table->nodes[1].links[0].up = false;
+    cluster_pass(cluster, 5000);
+    assert_int_not_equal(table->vips[0].unheld_since_ms, 0);
+    table->vips[0].settings.enabled = false;
+    cluster_pass(cluster, 1000);
+    assert_int_equal(table->vips[0].unheld_since_ms, 0);
+}
+
 /* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. */
 static void lose_owner_with_long_lease(void)
 {
@@ -484,6 +518,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_slow_hook_after_a_fault_is_an_outage, open_test_cluster,
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_leader_that_is_elected_again_records_the_outage,
+                                        open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_new_leader_continues_the_outage_of_a_vip_whose_owner_has_no_link,
+                                        open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_stored_start_is_cleared_if_its_outage_gets_no_event,
                                         open_test_cluster, close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
