@@ -141,6 +141,13 @@ static bool find_own_fault(const struct api_call *call, int slot, int self, stru
     return find_reported_fault(call, slot, has_only_failing_backends, CONDITION_BACKENDS_FAIL, ret);
 }
 
+/* Returns whether find_own_fault() looks for this kind of fault. */
+static bool is_found_without_quorum(enum condition_kind kind)
+{
+    return kind == CONDITION_CHECK_FAILS || kind == CONDITION_UNIT_FAILED ||
+           kind == CONDITION_NO_BGP_ROUTER || kind == CONDITION_BACKENDS_FAIL;
+}
+
 /* The faults in the table concern the VIP's owner, but the link's decision may have chosen another node. */
 static bool find_fault_of_link_holder(const struct api_call *call, int slot, int holder,
                                       struct condition *ret)
@@ -165,7 +172,7 @@ static bool find_recorded_fault(const struct api_call *call, int slot, int holde
     if (holder != call->table->vips[slot].owner || !serving_find_condition(call->table, slot, &recorded)) {
         return false;
     }
-    if (is_own && (recorded.kind == CONDITION_CHECK_FAILS || recorded.kind == CONDITION_NO_BGP_ROUTER)) {
+    if (is_own && is_found_without_quorum(recorded.kind)) {
         return false; /* This node has a newer result. */
     }
     *ret = recorded;
