@@ -17,7 +17,11 @@ groups:
             unless on (cluster, vip) vipd_vip_outage
             unless on (cluster) vipd_quorum == 1
           )
-          or (max by (cluster, vip) (max_over_time(vipd_vip_outage[15s])) == 1 and max by (cluster, vip) (vipd_vip_serving) == 0)
+          or (
+            max by (cluster, vip) (ALERTS{alertname="VipOutage", alertstate="firing"})
+            and max by (cluster, vip) (max_over_time(vipd_vip_outage[15s])) == 1
+            and max by (cluster, vip) (vipd_vip_serving) == 0
+          )
         labels: {severity: page}
         annotations:
           summary: "The clients of VIP {{ $labels.vip }} are not served"

@@ -37,7 +37,7 @@ def list_panel_queries():
 def test_alert_rules_pass_promtool():
     run("promtool", "check", "rules", HERE / "vipd.rules.yml")
     run("promtool", "check", "config", "--syntax-only", HERE / "prometheus.yml")
-    run("promtool", "test", "rules", TOP / "tests/e2e/examples/alerts.yml")
+    run("promtool", "test", "rules", TOP / "tests/e2e/examples/alerts.yml", TOP / "tests/e2e/examples/alerts_5s.yml")
 
 
 def test_every_alert_and_metric_is_documented():
