@@ -514,7 +514,7 @@ static bool repeat_firing_alerts(struct receiver_state *state, uint64_t now_ms)
 
     struct api_view view = view_make(notifications->view, false);
     AUTO_FREE struct notice *notice = notice_compose_repetition(
-        &view, get_receiver(state), page_handover_get_reporters(notifications->handover));
+        &view, get_receiver(state), page_handover_get_reporters(notifications->handover, get_slot(state)));
     if (notice != NULL) {
         const struct notification_job job = {.notice = notice, .notify_path = notifications->notify_path};
 

@@ -163,15 +163,16 @@ uint16_t page_handover_take_new_receivers(struct page_handover *handover)
     return receivers;
 }
 
-uint64_t page_handover_get_reporters(const struct page_handover *handover)
+uint64_t page_handover_get_reporters(const struct page_handover *handover, int receiver)
 {
     uint64_t nodes = 0;
 
     FOR_EACH_NODE(slot, node, handover->context->table) {
         bool is_running = node->id == handover->context->self ||
                           peers_is_connected(members_peers(handover->members), node->id);
+        const struct page_report *report = &handover->reports[slot];
 
-        if (is_running && handover->reports[slot].node_id == node->id) {
+        if (is_running && report->node_id == node->id && has_bit(report->receivers, receiver)) {
             nodes |= 1ull << slot;
         }
     }

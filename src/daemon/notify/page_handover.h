@@ -37,7 +37,8 @@ uint16_t page_handover_get_paged_receivers(const struct page_handover *handover)
 /* Returns the receivers whose pages have been reported for the first time since the last call. */
 uint16_t page_handover_take_new_receivers(struct page_handover *handover);
 
-/* Returns the running nodes that have reported pages, and so will resolve them. */
-uint64_t page_handover_get_reporters(const struct page_handover *handover);
+/* Returns the running nodes that have reported a page to the receiver in that slot, and so will resolve it.
+ */
+uint64_t page_handover_get_reporters(const struct page_handover *handover, int receiver);
 
 #endif
