@@ -108,7 +108,7 @@ struct quorum_message
 {
     int64_t since_ms;             /* the Unix time at which the node lost its quorum */
     enum severity severity;       /* for a resolution, that of the last message */
-    const uint64_t *doubted_vips; /* for a critical announcement, the result of notice_find_vips_in_doubt() */
+    const uint64_t *doubted_vips; /* for an announcement, the result of notice_find_vips_in_doubt() */
     uint32_t n_updates;           /* the earlier critical messages about this loss */
     bool is_over;
     bool has_warned; /* A critical message has followed a warning. */

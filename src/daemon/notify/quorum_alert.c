@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/notify/open_pages.h"
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/notify/notification_program.h"
@@ -71,8 +72,11 @@ struct quorum_alert
     bool has_loaded;                 /* The store has been read. */
     uint64_t stored;                 /* the value of STORE_KEY */
     uint64_t doubted[VIPS_MAX / 64]; /* the VIPs that may be down now */
-    uint64_t ever_doubted[VIPS_MAX / 64]; /* those that have been in `doubted` during this loss */
-    uint32_t n_doubted;                   /* the size of `ever_doubted` */
+    uint64_t ever_doubted[VIPS_MAX / 64];   /* those that have been in `doubted` during this loss */
+    uint32_t n_doubted;                     /* the size of `ever_doubted` */
+    bool has_judged;                        /* The next two members are about this loss. */
+    uint64_t always_doubted[VIPS_MAX / 64]; /* the VIPs that have been in `doubted` each time */
+    bool has_new_doubt;                     /* `doubted` has further ones. */
     struct alert_delivery deliveries[RECEIVERS_MAX];
     struct alert_report reports[RECEIVERS_MAX];
 };
@@ -197,6 +201,17 @@ static void on_program_ended(void *ud, const struct child_result *result)
     log_write(LOG_NOTIFY, "notification=%s", delivery->name);
 }
 
+static void update_lasting_doubts(struct quorum_alert *alert)
+{
+    alert->has_new_doubt = false;
+    for (size_t i = 0; i < LENGTH(alert->doubted); i++) {
+        alert->always_doubted[i] =
+            alert->doubted[i] & (alert->has_judged ? alert->always_doubted[i] : UINT64_MAX);
+        alert->has_new_doubt |= alert->doubted[i] != alert->always_doubted[i];
+    }
+    alert->has_judged = true;
+}
+
 /* Updates the sets of the VIPs that may be down, and returns how severe the loss of the quorum is now. */
 static enum severity judge_vips(struct quorum_alert *alert)
 {
@@ -204,7 +219,9 @@ static enum severity judge_vips(struct quorum_alert *alert)
     struct api_view view = view_make(alert->view, true);
 
     view_use_stored_state(alert->view, &view);
-    if (!notice_find_vips_in_doubt(&view, &answered, alert->doubted)) {
+    bool has_doubts = notice_find_vips_in_doubt(&view, &answered, alert->doubted);
+    update_lasting_doubts(alert);
+    if (!has_doubts) {
         return SEVERITY_WARNING;
     }
     for (size_t i = 0; i < LENGTH(alert->doubted); i++) {
@@ -378,9 +395,19 @@ static bool has_news(const struct quorum_alert *alert, const struct alert_delive
            (severity == SEVERITY_CRITICAL && alert->n_doubted > delivery->n_doubted);
 }
 
+/* An outage that a leader has paged for needs no second page. A VIP that has been served since may have had
+ * its resolution from a leader that this node does not reach. */
+static bool has_leader_paged(const struct quorum_alert *alert, const struct table *table, int receiver)
+{
+    if (table->settings.has_basic_alarms || alert->has_new_doubt) {
+        return false;
+    }
+    return open_pages_cover_vips(table, receiver, alert->doubted);
+}
+
 static void send_next_announcement(struct quorum_alert *alert, const struct table *table)
 {
-    enum severity severity = SEVERITY_INFO;
+    enum severity verdict = SEVERITY_INFO;
 
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
         struct alert_delivery *delivery = find_idle_delivery(alert, table, slot);
@@ -392,9 +419,10 @@ static void send_next_announcement(struct quorum_alert *alert, const struct tabl
         if (!is_sender(alert, table, slot) || !selects_any_vip(table, receiver)) {
             continue;
         }
-        if (severity == SEVERITY_INFO) {
-            severity = judge_vips(alert);
+        if (verdict == SEVERITY_INFO) {
+            verdict = judge_vips(alert);
         }
+        enum severity severity = has_leader_paged(alert, table, slot) ? SEVERITY_WARNING : verdict;
         if (has_news(alert, delivery, severity) && severity >= receiver->severity) {
             send_message(alert, slot, severity, false);
             return;
@@ -493,6 +521,7 @@ static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
     alert->lost_ms = now_ms;
     alert->n_connected = UINT32_MAX;
     alert->has_lacked_link = false;
+    alert->has_judged = false;
     page_handover_reset(alert->handover);
     if (find_paged_receivers(alert) != 0) {
         return; /* The page about the previous loss is still open, and covers this one. */
