@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from sites.pages import ALL_VIPS, Length, Outage, Page, is_length_unknowable, judge_length, judge_pages
+from sites.pages import ALL_VIPS, Length, Outage, Page, find_unrecorded_outages, is_length_unknowable, join_parts, judge_length, judge_pages
 
 
 def outage(vip, first, last):
@@ -29,6 +29,9 @@ CASES = {
     "a further VIP fails": ([outage("db", 0, 90), outage("web", 40, 90)], [page("db", 12), page(ALL_VIPS, 52)], [], None),
     "two outages in a row": ([outage("db", 0, 16), outage("db", 18, 50)], [page("db", 19, 25), page("db", 35)], [], None),
     "a short outage precedes it": ([outage("db", 0, 8), outage("db", 12, 40)], [page("db", 24)], [], None),
+    "a short outage precedes two long ones": (
+        [outage("db", 0, 8), outage("db", 12, 35), outage("db", 37, 60)], [page("db", 23, 36), page("db", 47)], [], None,
+    ),
     "one page stays open for both": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65)], [], None),
     "a new outage pages beside an open page": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65), page("db", 34)], [], None),
     "the third of three outages pages": (
@@ -48,6 +51,19 @@ def test_each_long_outage_has_one_page(outages, pages, mute_times, complaint):
 ])  # fmt: skip
 def test_a_length_must_be_the_clients(vip, first, last, is_right):
     assert (judge_length(Length("test", vip, first, last), [outage("db", 0, 40)]) is None) == is_right
+
+
+@pytest.mark.parametrize(("vip", "first", "last", "length_s", "is_missing"), [
+    ("db", 0, 40, 40, False), (ALL_VIPS, 30, 40, 40, False), ("web", 0, 40, 40, True), ("db", 100, 140, 40, True),
+    ("db", 100, 140, 14, False),
+])  # fmt: skip
+def test_a_long_outage_must_have_an_event(vip, first, last, length_s, is_missing):
+    assert bool(find_unrecorded_outages([Length("test", vip, first, last)], [outage("db", 0, length_s)])) == is_missing
+
+
+@pytest.mark.parametrize(("end", "start", "n_lengths"), [(70, 70, 1), (70, 72, 2), (50, 50, 2)])
+def test_only_a_long_fault_may_have_an_event_of_its_own(end, start, n_lengths):
+    assert len(join_parts([Length("test", "db", start, 100), Length("test", "db", 0, end)])) == n_lengths
 
 
 @pytest.mark.parametrize(("first", "is_upper_bound", "hosts_at_first", "is_unknowable"), [

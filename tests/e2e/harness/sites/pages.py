@@ -9,6 +9,7 @@ OUTAGE_S, PAGE_S = 15, 30  # A longer outage than the first must be paged within
 TOLERANCE_S = 3
 GRACE_S = 10
 PAGED_OUTAGE_MIN_S = GRACE_S - TOLERANCE_S  # vipd must decide before it knows the length, so an outage from here to OUTAGE_S may page.
+OWN_EVENT_S = 60
 ALL_VIPS = "*"
 
 
@@ -23,6 +24,10 @@ class Outage:
     @property
     def wall_length_s(self):
         return self.wall_last - self.wall_first
+
+    @property
+    def is_long(self):
+        return self.last - self.first > OUTAGE_S
 
     def __str__(self):
         return f"the outage of {self.vip} from {self.first:.0f} s to {self.last:.0f} s"
@@ -66,10 +71,15 @@ class Length:
     def seconds(self):
         return self.wall_last - self.wall_first
 
+    def overlaps(self, outage):
+        is_same_vip = self.vip in (outage.vip, ALL_VIPS)
+        return is_same_vip and outage.wall_first <= self.wall_last and self.wall_first <= outage.wall_last + TOLERANCE_S
+
 
 def assign_pages(pages, outages):
     """Returns the first page of each outage that has one, and the pages that are the first of no outage."""
-    unpaged = sorted((outage for outage in outages if outage.wall_length_s >= PAGED_OUTAGE_MIN_S), key=lambda outage: outage.first)
+    candidates = (outage for outage in outages if outage.wall_length_s >= PAGED_OUTAGE_MIN_S)
+    unpaged = sorted(candidates, key=lambda outage: (not outage.is_long, outage.first))  # A long outage gets a page first.
     first_pages, needless = {}, []
     for page in sorted(pages, key=lambda page: page.start):
         announced = {outage.vip: outage for outage in reversed(unpaged) if page.announces(outage)}
@@ -82,7 +92,7 @@ def assign_pages(pages, outages):
 
 
 def needs_own_page(outage, pages):
-    return outage.last - outage.first > OUTAGE_S and not any(page.is_still_open_in(outage) for page in pages)
+    return outage.is_long and not any(page.is_still_open_in(outage) for page in pages)
 
 
 def find_spare_page(outage, first_pages, pages):
@@ -125,10 +135,28 @@ def is_length_unknowable(length, outages, samples):
     return not last or length.wall_first < max(each.wall_first for each in last)
 
 
+def join_parts(lengths):
+    """Returns the lengths of the history. A fault of more than a minute has its own event, which is joined to the one beside it."""
+    joined = []
+    for length in sorted(lengths, key=lambda each: (each.vip, each.wall_first)):
+        last = joined[-1] if joined else None
+        is_next_part = last and last.vip == length.vip != ALL_VIPS and abs(length.wall_first - last.wall_last) < 0.01
+        if is_next_part and max(last.seconds, length.seconds) > OWN_EVENT_S:
+            is_upper_bound = last.is_upper_bound or length.is_upper_bound
+            joined[-1] = dataclasses.replace(last, wall_last=length.wall_last, is_upper_bound=is_upper_bound)
+        else:
+            joined.append(length)
+    return joined
+
+
+def find_unrecorded_outages(lengths, outages):
+    """Returns the long outages that none of the lengths is about."""
+    return [outage for outage in outages if outage.is_long and not any(length.overlaps(outage) for length in lengths)]
+
+
 def judge_length(length, outages):
     """Returns a sentence if the client has had no outage of that length at that time, and otherwise None."""
-    candidates = [outage for outage in outages if length.vip in (outage.vip, ALL_VIPS)]
-    overlapping = [each for each in candidates if each.wall_first <= length.wall_last and length.wall_first <= each.wall_last + TOLERANCE_S]
+    overlapping = [outage for outage in outages if length.overlaps(outage)]
     if any(abs(outage.wall_length_s - length.seconds) <= TOLERANCE_S for outage in overlapping):
         return None
     if not overlapping and length.seconds <= TOLERANCE_S:

@@ -14,7 +14,18 @@ import time
 import inbox
 from cluster import BIN, TOP, run, wait_until
 from pairs import GATEWAY
-from sites.pages import ALL_VIPS, TOLERANCE_S, Length, Outage, Page, is_length_unknowable, judge_length, judge_pages
+from sites.pages import (
+    ALL_VIPS,
+    TOLERANCE_S,
+    Length,
+    Outage,
+    Page,
+    find_unrecorded_outages,
+    is_length_unknowable,
+    join_parts,
+    judge_length,
+    judge_pages,
+)
 from sites.rules import Referee
 from sites.site import Site
 from sites.violations import UNKNOWABLE
@@ -105,6 +116,7 @@ class MonitoredSite(Site):
         self.monitored_at, self.wall_monitored_at = self.clock.now, time.time()
         self.mute_times = []  # At these times, no node could have reached the receivers.
         self.split_times = []  # At these times, the running nodes could not all reach each other.
+        self.room_split_times = []  # At these times, only the client could reach both rooms.
         self.running_hosts = []  # Each sample has a time on the wall clock, and the names of the hosts that ran.
         ended = threading.Event()
         thread = threading.Thread(target=self._sample, args=(ended,), daemon=True)
@@ -147,6 +159,8 @@ class MonitoredSite(Site):
                 self.mute_times.append(self.clock.now)
             if self.state.partitioned:
                 self.split_times.append(self.clock.now)
+            if self.state.are_rooms_split:
+                self.room_split_times.append(self.clock.now)
             self.running_hosts.append((time.time(), frozenset(name for name, host in self.hosts.items() if host.process is not None)))
 
     def _fetch_json(self, *words):
@@ -172,7 +186,8 @@ class PagingReferee(Referee):
         self._wait_for_late_pages(self._list_outages())
         self._check_nothing_fires()
         outages = self._list_outages()
-        lengths = [*self._list_recorded_lengths(), *webhook.lengths]
+        recorded = join_parts(self._list_recorded_lengths())
+        lengths = [*recorded, *webhook.lengths]
         self._print_timeline(outages, lengths)
         wrong = {length: text for length in lengths if (text := judge_length(length, outages))}
         unknowable = [length for length in wrong if is_length_unknowable(length, outages, self.site.running_hosts)]
@@ -183,6 +198,8 @@ class PagingReferee(Referee):
                 self._report("paging", None, f"{pager.name} got {text}", *([UNKNOWABLE] if text.startswith(unavoidable) else []))
         for length, text in wrong.items():
             self._report("paging", None, text, *([UNKNOWABLE] if length in unknowable else []))
+        for outage in find_unrecorded_outages(recorded, outages):
+            self._report("paging", None, f"the history has no event for {outage}")
         if self.violations:  # The daemons are stopped before the other evidence is printed.
             print(self.site.console.run("vipctl", "history", "--limit", "0").stdout)
         super()._check_stopped_hosts()
@@ -190,7 +207,9 @@ class PagingReferee(Referee):
     def _is_unavoidable(self, page, earlier_pages, unknowable_lengths):
         """Nodes without a quorum that cannot reach each other each send a page. And a leader repeats a message if its predecessor has
         failed before it could record the delivery, or is in another branch. A leader that knows nothing of a takeover reports the
-        whole time as an outage for which nobody has paged."""
+        whole time as an outage for which nobody has paged. While the rooms are split, each has lost the VIPs of the other."""
+        if page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.room_split_times):
+            return True
         if any(f"from {format_time(length.wall_first)} " in page.text for length in unknowable_lengths):
             return True
         if page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.split_times):
@@ -208,7 +227,7 @@ class PagingReferee(Referee):
             Length("the history", row["subject"] if row["vips"] == 1 else ALL_VIPS, row["from"] / 1000, row["until"] / 1000,
                    row.get("at_most", False))
             for row in rows
-            if row["from"] / 1000 > self.site.wall_monitored_at
+            if row["until"] / 1000 > self.site.wall_monitored_at
         ]
 
     def _wait_for_late_pages(self, outages):
