@@ -558,6 +558,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         socket_sync_poll(modules->socket_sync);
         alarms_poll(modules->alarms);
         notifications_poll(modules->notifications);
+        uptime_reports_poll(modules->uptime_reports);
     }
 }
 

@@ -684,6 +684,9 @@ static void create_control_modules(struct modules *modules)
     modules->notifications = notifications_new(context, modules->raft, modules->members, modules->storage,
                                                modules->view, modules->holder_survey);
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
+    modules->uptime_reports = uptime_reports_new(
+        context, &(struct uptime_reports_deps){
+                     .members = modules->members, .storage = modules->storage, .view = modules->view});
     modules->requests =
         requests_new(context, &(struct requests_deps){.credentials = modules->credentials,
                                                       .raft = modules->raft,
@@ -696,7 +699,8 @@ static void create_control_modules(struct modules *modules)
                                                       .presence = modules->presence,
                                                       .arbiter = modules->arbiter,
                                                       .view = modules->view,
-                                                      .notifications = modules->notifications});
+                                                      .notifications = modules->notifications,
+                                                      .uptime_reports = modules->uptime_reports});
 }
 
 void modules_create(struct modules *modules, const struct context *context, const struct context *vip_context,
@@ -718,6 +722,7 @@ void modules_create(struct modules *modules, const struct context *context, cons
 void modules_free(struct modules *modules)
 {
     requests_free(modules->requests);
+    uptime_reports_free(modules->uptime_reports);
     notifications_free(modules->notifications);
     holder_survey_free(modules->holder_survey);
     view_source_free(modules->view);

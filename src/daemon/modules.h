@@ -19,6 +19,7 @@
 #include "daemon/cluster/storage.h"
 #include "daemon/notify/notifications.h"
 #include "daemon/control/requests.h"
+#include "daemon/uptime/uptime_reports.h"
 #include "daemon/view/view.h"
 #include "daemon/fence/attachment.h"
 #include "daemon/fence/map.h"
@@ -138,6 +139,7 @@ struct modules
     struct view_source *view;
     struct holder_survey *holder_survey;
     struct notifications *notifications;
+    struct uptime_reports *uptime_reports;
     struct requests *requests;
 };
 

@@ -313,6 +313,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_DNS_MUTE:
         core->dns_mute = event->dns_mute;
         return;
+    case EV_UPTIME:
+        outage_store_report(core, event->uptime);
+        return;
     case EV_REACHED:
         core->due.heartbeat = true; /* it may wait for one: the first lease, the admission */
         election_reached(core, event);

@@ -203,6 +203,8 @@ bool core_speaks(const struct core *core, time_ns now);
 /* Makes a core that only serves views treat the set `nodes` as silent. */
 void core_assume_silent(struct core *core, uint64_t nodes);
 bool core_caught_up(const struct core *core);
+/* Returns whether this node's kernel has the address of any VIP. */
+bool core_has_any_address(const struct core *core);
 /* At the start: when an earlier run last had a majority, Unix ms; 0 = never, or not known. */
 void core_set_last_majority_time(struct core *core, int64_t alive_ms);
 /* Whether this node's kernel has connections of services: also of one that was deleted a moment before its VIP. */

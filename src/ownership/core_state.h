@@ -660,8 +660,6 @@ struct core
         uint64_t long_leased;      /* the nodes that had a long lease at their last heartbeat */
         uint64_t paired;           /* those whose last heartbeat arrived in a pair, where any lease counts as a long one */
         time_ns interrupted[NODES_MAX]; /* each node's last heartbeat before it stopped serving under a long lease, or 0 */
-        uint64_t link_vips;        /* the holdings that it has had since its lease last ended */
-        time_ns link_since, link_until; /* when it first and last had any */
         uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
         uint64_t served_by_link[VIPS_MAX / 64]; /* the VIPs that had a holder on the link when the lease returned */
         struct histogram lasted;
@@ -799,7 +797,7 @@ struct core
         struct conflict_item next_steps[CONFLICTS_MAX];
     } dry_run_requests;
 
-    struct /* outage_record.c */
+    struct /* outage_record.c, and the other files of outage_private.h */
     {
         uint64_t term; /* the leader's last term with a scan, or 0 if another node has led since */
         time_ns look_at; /* at the VIPs again */
@@ -811,17 +809,31 @@ struct core
             int64_t lost_ms;    /* when it lost its holder, if the history is yet to get that; or 0 */
             int64_t held_ms;    /* when it last got a holder again during this outage, or 0 */
             int64_t down_ms;    /* the last time at which the VIP is known to have been down */
+            int64_t awaited_until_ms; /* Until then, a reported fault lasts although the table does not show it. */
             uint32_t lag_ms;    /* the estimated time from `start_ms` until a check showed the fault */
             bool lacked_quorum; /* The outage includes a time without a quorum. */
             bool began_without_quorum;
             bool is_presumed;   /* This node had no contact with the owner when the outage is supposed to have begun. */
+            bool is_reported;   /* A node's report has dated the outage, so it gets an event whatever the table has. */
         } vips[VIPS_MAX];
-        struct ended_outage
+        struct ended_outages /* They wait for their events, the oldest first. */
         {
-            int64_t from_ms;
-            int64_t until_ms; /* 0 unless an outage of the VIP waits for its event */
-            bool lacked_quorum;
+            unsigned n;
+            struct ended_outage
+            {
+                struct period period;
+                int64_t lost_ms; /* when the VIP lost its holder, or 0 if it was held all the time */
+                bool lacked_quorum;
+            } items[PERIODS_MAX];
         } ended[VIPS_MAX];
+        struct reported_uptime
+        {
+            struct uptime uptime;     /* the union of the reports that wait to be applied */
+            int64_t applied_until_ms; /* the end of the earlier ones */
+        } reported[VIPS_MAX];
+        bool has_reports;
+        int64_t reported_loss_ms; /* the start of the time without a quorum that the reports are about */
+        int64_t alone_ms;         /* since when this node had been without a majority when it last got one, or 0 */
         int64_t served_ms[VIPS_MAX]; /* when each VIP's last outage ended, or 0 */
         time_ns tracked_since;       /* when this node became the leader, or regained its majority */
         uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
@@ -829,6 +841,7 @@ struct core
         uint32_t n_back;
         int64_t from_ms, until_ms;
         bool no_majority;
+        bool was_held;
         bool is_urgent; /* The end of a recorded outage waits for this event. */
     } outage_record;
 

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "ownership/message.h"
+#include "ownership/uptime.h"
 #include "table/command.h"
 #include "table/limits.h"
 #include "table/table.h"
@@ -46,6 +47,7 @@ enum event_type
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_SILENCE,   /* the reports on the silent backends of a service have changed */
     EV_DNS_MUTE,  /* the VIPs at which this node's name server does not answer have changed */
+    EV_UPTIME,    /* a node has reported when it has served VIPs without a quorum (leader only) */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
     EV_EPOCH,     /* this node begins a new epoch, or has met another branch of the cluster (enum epoch_news) */
@@ -224,6 +226,7 @@ struct event
             struct service_silence state;
         } silence;
         struct lacks dns_mute;
+        const struct uptime_report *uptime;
         struct
         {
             const struct asked_vip *list; /* valid until the event was stepped */

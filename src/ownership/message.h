@@ -116,14 +116,6 @@ struct lease_history
     uint32_t lapsed_s; /* the seconds since its lease or a link of its VIPs was last lost, rounded up; 0 if never */
 };
 
-/* Shows the next leader which stateless VIPs a node has served without a quorum. It is zero otherwise, and from
- * a minute after that time. */
-struct link_service
-{
-    uint64_t vips;    /* as in `link_holdings` */
-    uint32_t since_s; /* the seconds since it began to serve the first of them */
-};
-
 /* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
  * also to the node that waits for it. */
 struct heartbeat
@@ -194,7 +186,6 @@ struct heartbeat
     struct stopped_servers stopped;
     struct stateless_report stateless;
     struct lease_history lease_history;
-    struct link_service link_service;
     struct lacks dns_mute; /* the VIPs at which its name server does not answer (dns_at_vips.h) */
 };
 

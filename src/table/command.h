@@ -395,6 +395,7 @@ struct command
         {
             int64_t from_ms, until_ms; /* Unix */
             bool no_majority;          /* that was the reason */
+            bool was_held;             /* The VIPs had holders, but were not serving (since format 9). */
             uint32_t n_vips;
             const uint16_t *vips;      /* slots */
         } outage;

@@ -34,8 +34,9 @@
  * - The datagrams of flows have a flag for a flow that began in a drain (services.md).
  * - A node's report says whether it lacks the eBPF packet fence.
  * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).
- * - A heartbeat says when the sender's lease last ended, and since when it has served stateless VIPs without
- *   a quorum (serving.md). It also lists the VIPs at which the sender's name server does not answer.
+ * - A heartbeat says when the sender's lease last ended (serving.md). It also lists the VIPs at which the
+ *   sender's name server does not answer.
+ * - The request `uptime.report` (serving.md). `COMMAND_OUTAGE` says whether its VIPs were held.
  * - An address conflict says whether the other host keeps announcing the address (serving.md).
  * - `COMMAND_SERVING` has the time at which an outage ended (serving.md). It also stores since when a VIP has
  *   had no holder.
@@ -49,6 +50,7 @@
 #define PERSISTENT_CONFLICT_FORMAT 9 /* A defended VIP always counts as served. */
 #define QUORUM_PAGES_FORMAT 9 /* The table does not know whether a node has paged without a quorum. */
 #define UNHELD_SINCE_FORMAT 9 /* A new leader does not know since when a VIP has had no holder. */
+#define UPTIME_FORMAT 9 /* The leader knows only when it has itself served VIPs without a quorum. */
 
 /* ------------------------------------------------------------------ format 8 */
 

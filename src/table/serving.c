@@ -178,6 +178,21 @@ struct check_lag serving_get_lag_on_node(const struct table *table, const struct
     return get_lag(find_failing_required_check(table, vip, node));
 }
 
+struct check_lag serving_get_lag_of_condition(const struct table *table, const struct condition *fault)
+{
+    if (fault->kind == CONDITION_CHECK_FAILS) {
+        int check = table_check_by_name(table, fault->detail);
+
+        return get_lag(check != SLOT_NONE ? &table->checks[check].spec : NULL);
+    }
+    if (fault->kind == CONDITION_BACKENDS_FAIL) {
+        int service = table_service_by_name(table, fault->detail);
+
+        return get_lag(service != SLOT_NONE ? &table->services[service].check : NULL);
+    }
+    return get_lag(NULL);
+}
+
 void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX / 64])
 {
     memset(ret, 0, VIPS_MAX / 8);

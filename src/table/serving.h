@@ -33,6 +33,9 @@ struct check_lag serving_get_lag_of_fault(const struct table *table, int slot);
 /* Returns the lag of a required check of the VIP that fails on `node`, or zeros if there is none. */
 struct check_lag serving_get_lag_on_node(const struct table *table, const struct vip *vip, int node);
 
+/* Returns the lag of the check that has found this fault, or zeros if no check has. */
+struct check_lag serving_get_lag_of_condition(const struct table *table, const struct condition *fault);
+
 /* Returns whether only weighted checks can show that the VIP's application runs, so that their failure
  * counts. */
 bool serving_depends_on_weighted_checks(const struct table *table, const struct vip *vip);

@@ -130,8 +130,6 @@ static const struct field HEARTBEAT[] = {
     PART(heartbeat, stateless, STATELESS_REPORT, .since = 9),
     UINT(heartbeat, lease_history.leased_s, .since = 9),
     UINT(heartbeat, lease_history.lapsed_s, .since = 9),
-    UINT(heartbeat, link_service.vips, .since = 9),
-    UINT(heartbeat, link_service.since_s, .since = 9),
     LIST(heartbeat, dns_mute.vips, dns_mute.n, DNS_MUTE_MAX, VIP_SLOT_FIELDS, .since = 9),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */

@@ -15,6 +15,7 @@
 #include "wire/raft_message.h"
 #include "wire/read_round.h"
 #include "wire/report.h"
+#include "wire/uptime_value.h"
 
 #define CLUSTER 0x1122334455667788ull /* as in target_heartbeat.c */
 
@@ -171,6 +172,24 @@ static void report(const char *name, uint8_t links, uint8_t prefixes)
     seed("report", name, bytes, len);
 }
 
+static void uptimes(void)
+{
+    const struct uptime served = {.served = {1, {{1000, 9000}}}};
+    const struct uptime faulty = {.served = {2, {{1000, 2000}, {3000, 4000}}}, .faulty = {1, {{4000, 9000}}}, .is_still_faulty = true};
+    AUTO_ARENA(arena, 1 << 16);
+    struct uptime_writer writer;
+    void *bytes;
+    size_t len;
+
+    uptime_writer_init(&writer, &arena, 10000);
+    uptime_writer_add(&writer, "web", &served);
+    uptime_writer_add(&writer, "db", &faulty);
+    uptime_writer_add(&writer, "mail", &served);
+    seed_need(value_encode(writer.root, 0, 1 << 16, &bytes, &len) == 0, "uptimes");
+    seed("uptime", "two-groups", bytes, len);
+    free(bytes);
+}
+
 static void invitation(const char *name, unsigned members)
 {
     struct invitation invitation = {.cluster = "prod", .until_s = 1800000000, .key = 77, .n = members};
@@ -283,6 +302,7 @@ void seeds_peers(void)
     report("witness", 0, 0);
     report("two-links", 2, 2);
     report("full", LINKS_MAX_FORMAT_5, LINK_PREFIXES_MAX);
+    uptimes();
     read_rounds();
     raft_messages();
 }

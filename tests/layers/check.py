@@ -88,7 +88,7 @@ DAEMON_LEVELS = {
     "checks": 3, "connections": 3, "reach": 3, "pair": 3,
     "services": 4,
     "view": 5,
-    "notify": 6,
+    "notify": 6, "uptime": 6,
     "control": 7, "tools": 7,
     "top": 8,
 }  # fmt: skip

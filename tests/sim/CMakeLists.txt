@@ -7,7 +7,7 @@ file(GLOB_RECURSE sim_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/
   ${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c ${PROJECT_SOURCE_DIR}/src/io/net/announce.c
   ${PROJECT_SOURCE_DIR}/src/io/net/probe.c ${PROJECT_SOURCE_DIR}/src/io/net/arp_budget.c)
 list(APPEND sim_product ${PROJECT_SOURCE_DIR}/src/base/addr.c ${PROJECT_SOURCE_DIR}/src/base/duration.c ${PROJECT_SOURCE_DIR}/src/base/url.c ${PROJECT_SOURCE_DIR}/src/base/utf8.c
-     ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/secret.c
+     ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/periods.c ${PROJECT_SOURCE_DIR}/src/base/secret.c
      ${PROJECT_SOURCE_DIR}/src/base/base64.c ${PROJECT_SOURCE_DIR}/src/base/json_string.c ${PROJECT_SOURCE_DIR}/src/base/unit_message.c
      ${PROJECT_SOURCE_DIR}/src/base/addr_error.c ${PROJECT_SOURCE_DIR}/src/base/document_tree.c ${PROJECT_SOURCE_DIR}/src/base/near.c
      ${PROJECT_SOURCE_DIR}/src/base/error_cause.c)

@@ -83,6 +83,7 @@ static const struct api_operation OPERATIONS[] = {
     { "service.undrain", API_CHANGE, .translate = api_set_backend_draining },
     { "notify.report", .kind = API_REPORT },
     { "takeover.report", .kind = API_REPORT },
+    { "uptime.report", .kind = API_REPORT },
     { "node.report", .kind = API_REPORT },
     { "notify.test", API_CHANGE, .translate = api_make_test_notification_command },
     { "maintenance.plan", API_READ, .read = api_plan_maintenance },

@@ -195,7 +195,7 @@ static bool is_of_service(enum history_kind kind)
 /* It concerned every VIP. */
 static bool is_of_all(const struct history *entry)
 {
-    return entry->kind == HISTORY_OUTAGE && entry->no_majority;
+    return entry->kind == HISTORY_OUTAGE && entry->no_majority && !history_is_outage_of_held_vips(entry);
 }
 
 static bool history_matches(const struct table *table, const struct history_event *event, struct filter *filter)

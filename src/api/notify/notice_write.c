@@ -9,6 +9,7 @@
 #include "api/notify/notice_alerts.h"
 #include "api/notify/notices.h"
 #include "api/request/call.h"
+#include "base/periods.h"
 #include "base/buffer.h"
 #include "base/fnv.h"
 #include "base/utf8.h"
@@ -249,13 +250,6 @@ static struct value *make_alert(const struct api_call *call, struct value *label
     return make_alert_with_times(call, labels, annotations, at_ms, end_ms, over);
 }
 
-/* When a problem began and ended, as Unix times. */
-struct period
-{
-    int64_t start_ms;
-    int64_t end_ms;
-};
-
 /* Returns the times of a problem in their order, and not in the future, whichever node's clock gave them. */
 static struct period make_period(const struct api_call *call, int64_t since_ms, int64_t ended_ms)
 {
@@ -273,8 +267,8 @@ static struct period make_period(const struct api_call *call, int64_t since_ms, 
 static struct period make_period_for_slow_clock(const struct api_call *call, struct period period,
                                                 int64_t skew_ms)
 {
-    return (struct period){period.start_ms,
-                           MAX(period.start_ms, MIN(period.end_ms, call->view->wall_ms - skew_ms))};
+    return (struct period){period.from_ms,
+                           MAX(period.from_ms, MIN(period.until_ms, call->view->wall_ms - skew_ms))};
 }
 
 static struct value *make_quorum_labels(const struct api_call *call, const char *node, enum severity severity)
@@ -291,9 +285,9 @@ static struct value *make_quorum_alert(const struct api_call *call, const struct
                                           notice->text.bytes, notice->doubted_vips);
 
     if (notice->over) {
-        return make_alert_with_times(call, labels, annotations, period.start_ms, period.end_ms, true);
+        return make_alert_with_times(call, labels, annotations, period.from_ms, period.until_ms, true);
     }
-    return make_alert(call, labels, annotations, period.start_ms, false, true);
+    return make_alert(call, labels, annotations, period.from_ms, false, true);
 }
 
 static void append_quorum_alert(const struct api_call *call, const struct notice *notice,
@@ -353,9 +347,9 @@ static struct value *make_stored_alert(const struct api_call *call, const struct
         value_fill(call->arena, annotations, "description %s", notice->text.bytes);
     }
     if (notice->resolves) {
-        return make_alert_with_times(call, labels, annotations, period.start_ms, period.end_ms, true);
+        return make_alert_with_times(call, labels, annotations, period.from_ms, period.until_ms, true);
     }
-    return make_alert(call, labels, annotations, period.start_ms, false, true);
+    return make_alert(call, labels, annotations, period.from_ms, false, true);
 }
 
 static void append_stored_alert(const struct api_call *call, const struct notice *notice,

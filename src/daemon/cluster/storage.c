@@ -139,6 +139,15 @@ int storage_start(struct storage *storage, uint64_t *ret_self)
     return 0;
 }
 
+void storage_replace_file(struct storage *storage, struct loose_file file)
+{
+    if (storage->writer == NULL) {
+        loose_file_discard(&file);
+        return;
+    }
+    store_thread_replace_file(storage->writer, file);
+}
+
 struct core_disk storage_poll_disk(struct storage *storage)
 {
     store_thread_look(storage->writer, core_has_quorum(storage->context->core, daemon_now()), &storage->disk);

@@ -57,6 +57,9 @@ void storage_fail_on_error(struct storage *storage, int result);
 /* Queues a disk write that Raft has requested, for the writer thread. */
 void storage_write(struct storage *storage, struct consensus_job *job);
 
+/* Passes a file to the writer thread, which also frees its content. */
+void storage_replace_file(struct storage *storage, struct loose_file file);
+
 /* Waits until all values that were set in the store are on the disk. Returns 0 or a negative errno. */
 NODISCARD int storage_flush(struct storage *storage);
 

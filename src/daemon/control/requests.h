@@ -16,6 +16,7 @@
 #include "daemon/cluster/raft_node.h"
 #include "daemon/context.h"
 #include "daemon/notify/notifications.h"
+#include "daemon/uptime/uptime_reports.h"
 #include "daemon/view/view.h"
 #include "daemon/pair/arbiter.h"
 #include "daemon/pair/presence.h"
@@ -38,6 +39,7 @@ struct requests_deps
     struct arbiter *arbiter;
     struct view_source *view;
     struct notifications *notifications;
+    struct uptime_reports *uptime_reports;
 };
 
 struct requests *requests_new(const struct context *context, const struct requests_deps *deps);

@@ -25,6 +25,7 @@ struct store_thread
     struct consensus_job *first, *last; /* those that are not reported yet, linked by `owner`, which the worker reads, too */
     bool looks, alive;                  /* it is to look at the disk; and to leave a trace */
     struct store_room room;
+    struct loose_file file;             /* It is to be written at the next look. */
     bool failure_reported;
     pthread_mutex_t meter_mutex; /* It is never held during I/O. */
     struct sync_meter meter;
@@ -36,6 +37,7 @@ struct store_thread
     int status; /* of all jobs behind those that were written */
     bool scans, traces;
     struct store_room seen;
+    struct loose_file written_file;
 };
 
 static uint64_t now_us(void)
@@ -82,6 +84,7 @@ static void work_without_jobs(struct store_thread *thread)
     }
     if (thread->scans) {
         store_look(thread->store, thread->traces, &thread->seen);
+        loose_file_write(&thread->written_file, thread->store->path);
     }
     thread->idle_work_since_ms = 0;
 }
@@ -133,6 +136,10 @@ static void go_on(struct store_thread *thread)
         thread->scans = thread->looks;
         if (thread->next == NULL) {
             thread->looks = false;
+        }
+        if (thread->next == NULL && thread->scans) {
+            thread->written_file = thread->file;
+            thread->file = (struct loose_file){0};
         }
         thread->traces = thread->alive;
         thread->job = (struct job){.work = work, .data = thread, .done = on_worked, .ud = thread};
@@ -217,6 +224,14 @@ void store_thread_look(struct store_thread *thread, bool alive, struct store_roo
     go_on(thread);
 }
 
+void store_thread_replace_file(struct store_thread *thread, struct loose_file file)
+{
+    loose_file_discard(&thread->file);
+    thread->file = file;
+    thread->looks = true;
+    go_on(thread);
+}
+
 struct sync_meter store_thread_meter(struct store_thread *thread)
 {
     pthread_mutex_lock(&thread->meter_mutex);
@@ -245,6 +260,8 @@ void store_thread_stop(struct store_thread *thread)
     if (thread->status == 0 && store_has_deferred(thread->store)) {
         (void)!store_write(thread->store, NULL, 0); /* A failure here is like a crash before the write. */
     }
+    loose_file_discard(&thread->file);
+    loose_file_discard(&thread->written_file);
     store_defer_end(thread->store);
     pthread_mutex_destroy(&thread->meter_mutex);
     handles_close(thread);

@@ -3,6 +3,7 @@
 
 /* The store's writing, off the loop: jobs go to a thread of their own, completions come back to the loop in order. */
 
+#include "io/store/loose_file.h"
 #include "io/store/store.h"
 #include "io/store/sync_meter.h"
 
@@ -24,6 +25,9 @@ void store_thread_write(struct store_thread *thread, struct consensus_job *job);
 
 /* Has it look at the disk when nothing is to be written (store_look), and what it saw last: neither waits. */
 void store_thread_look(struct store_thread *thread, bool alive, struct store_room *ret_last);
+
+/* Has the file written when nothing else is to be written. It takes the content, and drops that of an earlier call that still waits. */
+void store_thread_replace_file(struct store_thread *thread, struct loose_file file);
 
 /* Returns the times of the last syncs, and the error of the last test write. It does not wait for the disk. */
 struct sync_meter store_thread_meter(struct store_thread *thread);

@@ -72,7 +72,6 @@ time_ns outage_find_interruption(const struct core *core, int node, time_ns now)
 void outage_forget_interruptions(struct core *core);
 void outage_record_links(struct core *core, const struct report *report, time_ns now);
 struct lease_history outage_get_lease_history(const struct core *core, time_ns now);
-struct link_service outage_update_link_service(struct core *core, time_ns now); /* returns it for a heartbeat */
 void outage_record_adoption(struct core *core, time_ns now);
 void outage_record_heartbeat(struct core *core, const struct event *event);
 

@@ -20,9 +20,6 @@
  */
 #define RELEASE_PENDING NEVER
 
-/* A leader is elected within this time after the return of the quorum. */
-#define LINK_SERVICE_REPORT_NS (60000 * MS)
-
 /* A shorter silence of a node with a long lease is no outage. */
 #define INTERRUPTION_MIN_NS (2000 * MS)
 /* An arbiter's takeover is an ordinary failover, and follows the end of a promise within this time. */
@@ -146,7 +143,6 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
     core->outage.lost = running ? 0 : end;
     if (!running) {
         core->outage.lapsed = end;
-        core->outage.link_vips = 0;
     } else if (core->outage.first_leased == 0) {
         core->outage.first_leased = now;
     }
@@ -231,37 +227,9 @@ struct lease_history outage_get_lease_history(const struct core *core, time_ns n
     return history;
 }
 
-/* After a start without a quorum, a node holds VIPs long before it sends its first heartbeat. */
-static time_ns find_first_hold_by_link(const struct core *core, time_ns now)
+bool core_has_any_address(const struct core *core)
 {
-    uint64_t longest_ms = 0;
-
-    FOR_VIPS(slot, vip, core->table) {
-        if (core_holds_by_link(core, slot)) {
-            longest_ms = MAX(longest_ms, core_get_link_holder_ms(core, &vip->address.addr, now));
-        }
-    }
-    return now - longest_ms * MS;
-}
-
-struct link_service outage_update_link_service(struct core *core, time_ns now)
-{
-    uint64_t holdings = core->link.holdings;
-
-    if (holdings != 0) {
-        if (core->outage.link_vips == 0) {
-            core->outage.link_since = find_first_hold_by_link(core, now);
-        }
-        core->outage.link_vips |= holdings;
-        core->outage.link_until = now;
-    } else if (now > core->outage.link_until + LINK_SERVICE_REPORT_NS) {
-        core->outage.link_vips = 0;
-    }
-    if (core->outage.link_vips == 0) {
-        return (struct link_service){0};
-    }
-    return (struct link_service){.vips = core->outage.link_vips,
-                                 .since_s = (uint32_t)((now - core->outage.link_since) / MS / 1000)};
+    return core->agent.n_present > 0;
 }
 
 const struct histogram *core_get_outage_histogram(const struct core *core)

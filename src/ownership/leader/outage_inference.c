@@ -5,7 +5,6 @@
  * majority. If it was restarted meanwhile, it takes that time from a timestamp on its disk. */
 
 #include "ownership/leader/outage_private.h"
-#include "table/stateless.h"
 
 /* Returns whether the table shows that the VIP had a holder before this node became the leader. */
 static bool vip_had_holder(const struct vip *v)
@@ -17,33 +16,6 @@ static bool vip_had_holder(const struct vip *v)
         return v->reason == REASON_CRASH || v->reason == REASON_HEALTH;
     }
     return !v->fresh || !obstacles_exist(&v->obstacles);
-}
-
-/* Returns the Unix time since which some node has served the VIP by the link's decision, or 0 if no node has
- * reported that for the time after `after_ms`. */
-static int64_t find_link_service_start(const struct core *core, int slot, int64_t after_ms, time_ns now)
-{
-    int64_t first_ms = 0;
-
-    if (!core->table->vips[slot].settings.stateless) {
-        return 0;
-    }
-    FOR_NODES(node, core->table) {
-        const struct hearing *hearing = &core->hearing[node];
-        uint64_t vips = hearing->last.link_service.vips;
-        int64_t since_ms = convert_to_unix_ms(core, hearing->heard, now) -
-                           hearing->last.link_service.since_s * INT64_C(1000);
-
-        if (node == core->slot) {
-            vips = core->outage.link_vips;
-            since_ms = convert_to_unix_ms(core, core->outage.link_since, now);
-        }
-        bool is_of_this_outage = since_ms >= after_ms - (int64_t)(core_promise(core) / MS);
-        if (stateless_is_in_holdings(vips, (unsigned)slot) && is_of_this_outage) {
-            first_ms = first_ms == 0 ? since_ms : MIN(first_ms, since_ms);
-        }
-    }
-    return first_ms;
 }
 
 /* Returns whether the VIP has outlasted the loss of the majority. Nothing is known of the time before the
@@ -130,6 +102,7 @@ static void note_outage_under_long_lease(struct core *core, int slot, time_ns no
 void outage_give_up_records(struct core *core)
 {
     core->outage_record.term = 0;
+    outage_discard_reports(core);
 }
 
 /* Begins a new leader's record with the outage that an earlier leader has stored. */
@@ -145,7 +118,9 @@ static void inherit_record(struct core *core, int slot)
         begin_outage_by(outage, outage->unheld_ms);
     }
     core->outage_record.served_ms[slot] = 0;
-    core->outage_record.ended[slot].until_ms = 0;
+    if (core->outage_record.ended[slot].n != 0) { /* A needless write would make the page resident. */
+        core->outage_record.ended[slot].n = 0;
+    }
     bit_put(core->outage_record.had, (unsigned)slot, outage->unheld_ms != 0 || vip_had_holder(vip));
 }
 
@@ -155,6 +130,9 @@ void outage_start_tracking(struct core *core, time_ns now)
     bool is_new_leader = core->outage_record.term == 0;
     bool lacked_majority = alone_ms != 0 && core->wall_ms - alone_ms >= RECORDED_OUTAGE_MIN_MS;
 
+    if (lacked_majority || is_new_leader) {
+        core->outage_record.alone_ms = lacked_majority ? alone_ms : 0;
+    }
     core->outage_record.term = core->lead.term;
     core->outage_record.tracked_since = now;
     outage_forget_lost_majority(core);
@@ -170,7 +148,7 @@ void outage_start_tracking(struct core *core, time_ns now)
         if (!lacked_majority) {
             continue;
         }
-        if (!was_served_without_majority(core, i) || find_link_service_start(core, i, alone_ms, now) != 0) {
+        if (!was_served_without_majority(core, i)) {
             note_outage_without_majority(core, i, alone_ms, now);
         }
     }
@@ -205,25 +183,4 @@ void outage_correct_presumption(struct core *core, int slot, time_ns now)
     } else {
         *outage = (struct vip_outage){0};
     }
-}
-
-/* The outage of a stateless VIP has ended when a node began to serve it without a quorum. It is no event if
- * that took no longer than an ordinary failover. */
-void outage_end_by_link_service(struct core *core, int slot, time_ns now)
-{
-    struct vip_outage *outage = &core->outage_record.vips[slot];
-
-    if (!outage->lacked_quorum || outage->unheld_ms == 0) {
-        return;
-    }
-    int64_t served_ms = find_link_service_start(core, slot, outage->unheld_ms, now);
-    if (served_ms == 0) {
-        return;
-    }
-    if (served_ms - outage->unheld_ms >= (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS) {
-        outage->lost_ms = outage->unheld_ms;
-        outage_events_queue(core, slot, served_ms);
-    }
-    *outage = (struct vip_outage){0};
-    core->outage_record.served_ms[slot] = served_ms;
 }

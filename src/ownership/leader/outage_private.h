@@ -39,16 +39,23 @@ static inline bool has_link_holder(const struct core *core, int slot)
 void outage_start_tracking(struct core *core, time_ns now);
 int outage_find_last_holder(const struct core *core, const struct vip *vip);
 void outage_correct_presumption(struct core *core, int slot, time_ns now);
-void outage_end_by_link_service(struct core *core, int slot, time_ns now);
+
+/* ---------------------------------------------------------------- outage_reports.c */
+
+/* Corrects the records by the stored reports, unless further ones are awaited or an event is under way. */
+void outage_apply_reports(struct core *core, time_ns now);
+void outage_discard_reports(struct core *core);
 
 /* ---------------------------------------------------------------- outage_events.c */
 
 /* Returns whether the VIP has been without a holder for so long that the history will get an event. */
 bool outage_events_is_loss_long(const struct core *core, const struct vip_outage *outage);
-/* Notes that the history is to get a VIP's outage until `until_ms`. */
+/* Notes that the history is to get the outage of the VIP's record, until `until_ms`. */
 void outage_events_queue(struct core *core, int slot, int64_t until_ms);
+/* Does the same with an outage that is later than the VIP's queued ones. */
+void outage_events_append(struct core *core, int slot, struct ended_outage ended);
 /* Moves the queued outages that fit together into the next event. */
-void outage_events_collect(struct core *core);
+void outage_events_collect(struct core *core, time_ns now);
 /* Makes room for the next event, if the table has the last one. */
 void outage_events_forget_committed(struct core *core);
 /* Proposes the next event if it is due. Returns whether it did. */

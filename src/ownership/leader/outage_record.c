@@ -158,13 +158,15 @@ static void note_return_of_holder(const struct core *core, struct vip_outage *ou
 
 static void end_outage(struct core *core, int slot, int64_t until_ms)
 {
-    if (core->outage_record.vips[slot].lost_ms != 0 && vip_is_there(&core->table->vips[slot])) {
+    struct vip_outage *outage = &core->outage_record.vips[slot];
+
+    if ((outage->lost_ms != 0 || outage->is_reported) && vip_is_there(&core->table->vips[slot])) {
         outage_events_queue(core, slot, until_ms);
     }
-    if (core->outage_record.vips[slot].start_ms != 0) {
+    if (outage->start_ms != 0) {
         core->outage_record.served_ms[slot] = until_ms;
     }
-    core->outage_record.vips[slot] = (struct vip_outage){0};
+    *outage = (struct vip_outage){0};
 }
 
 static void update_outage_of_held_vip(struct core *core, int slot, time_ns now)
@@ -176,11 +178,15 @@ static void update_outage_of_held_vip(struct core *core, int slot, time_ns now)
     }
     /* The table knows nothing about a node that holds a VIP by the link's decision. */
     int64_t down_ms = has_link_holder(core, slot) ? 0 : serving_watch_find_downtime_start(core, slot, now);
+    if (down_ms == 0 && core->wall_ms < outage->awaited_until_ms) {
+        return;
+    }
     if (down_ms == 0) {
         /* The evidence of a recovery comes some time after it. */
         end_outage(core, slot, MIN(MAX(outage->down_ms, core->table->vips[slot].moved_ms), core->wall_ms));
         return;
     }
+    outage->awaited_until_ms = 0;
     if (outage->start_ms == 0) {
         outage->down_ms = down_ms;
     }
@@ -210,7 +216,6 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
             continue;
         }
         outage_correct_presumption(core, i, now);
-        outage_end_by_link_service(core, i, now);
         if (state_held(core, i, now) || waits_for_hook || has_link_holder(core, i)) {
             update_outage_of_held_vip(core, i, now);
             bit_put(core->outage_record.had, (unsigned)i, true);
@@ -219,7 +224,8 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
             note_loss_of_holder(core, i, now);
         }
     }
-    outage_events_collect(core);
+    outage_apply_reports(core, now);
+    outage_events_collect(core, now);
 }
 
 /* Proposes a history entry for a long outage once it is over. Runs on the leader. Returns whether it

@@ -48,8 +48,8 @@ void apply_reachability_report(const struct apply *apply)
     }
 }
 
-/* Records a past period in which no node held some VIPs. An outage is recorded only after its end, because
- * during it the cluster may have been unable to commit anything. */
+/* Records a past period in which some VIPs had no holder, or were not served without a quorum. An outage is
+ * recorded only after its end, because during it the cluster may have been unable to commit anything. */
 void apply_outage(const struct apply *apply)
 {
     const struct command *command = apply->command;
@@ -58,7 +58,9 @@ void apply_outage(const struct apply *apply)
     const char *name = "";
     uint16_t n_vips = 0;
 
-    apply_record_unserved_time_before_outage(apply);
+    if (!command->outage.was_held) {
+        apply_record_unserved_time_before_outage(apply);
+    }
     for (uint32_t i = 0; i < command->outage.n_vips; i++) {
         struct vip *vip = &table->vips[command->outage.vips[i]];
 
@@ -73,15 +75,16 @@ void apply_outage(const struct apply *apply)
         refuse(apply, OUTCOME_STALE, "the VIPs were deleted in the meantime");
         return;
     }
-    apply_add_history_event(apply, HISTORY_OUTAGE, REASON_CRASH, SLOT_NONE, SLOT_NONE, name);
+    enum reason reason = command->outage.was_held ? REASON_HEALTH : REASON_CRASH;
+    apply_add_history_event(apply, HISTORY_OUTAGE, reason, SLOT_NONE, SLOT_NONE, name);
     struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
     entry->at_ms = command->outage.until_ms;
     took_ms = MAX(took_ms, 0);
     entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
     entry->missed = n_vips;
     entry->no_majority = command->outage.no_majority;
-    entry->includes_takeover = entry->no_majority && table->epoch.begun_ms != 0 &&
-                               table->epoch.begun_ms >= command->outage.from_ms &&
-                               table->epoch.begun_ms <= command->outage.until_ms;
+    entry->includes_takeover =
+        entry->no_majority && !command->outage.was_held && table->epoch.begun_ms != 0 &&
+        table->epoch.begun_ms >= command->outage.from_ms && table->epoch.begun_ms <= command->outage.until_ms;
     apply_mark_table_changed(apply);
 }

@@ -1,18 +1,17 @@
 """Compares the outages that the history and the pager report with those of a real client."""
 
-import concurrent.futures
 import contextlib
 import json
 import re
 import shutil
 import socket
-import threading
 import time
 
 import kernel
 import pytest
 from cluster import BIN, CALM, DONE, Cluster, wait_until
 from other_hosts import MAC, Rogue
+from outage_client import PORT, TOLERANCE_S, VIP, can_connect, list_recorded_lengths, measure_gaps
 from pairs import Pair
 from receivers import WEB, run_inbox
 from stories import DaemonStage
@@ -21,8 +20,6 @@ from waits import after, eventually, stays
 
 pytestmark = [pytest.mark.release, pytest.mark.weight(2), pytest.mark.xdist_group("outage-lengths"), pytest.mark.limit(400)]
 
-VIP, PORT = "10.77.1.1", 5432
-TOLERANCE_S = 3
 FAULT_S = 15
 BLACKOUT_S = 6  # The history leaves out an outage that is no longer than a failover.
 # Like a database that recovers its log, this server takes longer to start than the grace of a move.
@@ -30,41 +27,6 @@ SLOW_UNIT = f"""[Service]
 ExecStartPre=/bin/sleep 12
 ExecStart=/usr/bin/python3 -c 'import socket; s = socket.create_server(("", {PORT})); [s.accept()[0].close() for _ in iter(int, 1)]'
 """
-
-
-def can_connect(cluster):
-    try:
-        kernel.inside(cluster.client, lambda: socket.create_connection((VIP, PORT), 0.3)).close()
-    except OSError:
-        return False
-    return True
-
-
-@contextlib.contextmanager
-def measure_gaps(cluster):
-    """Yields a list that receives the length of each outage of a client when it has ended."""
-    gaps, done = [], threading.Event()
-
-    def watch():
-        served_at = time.monotonic()
-        while not done.wait(0.1):
-            if can_connect(cluster):
-                if time.monotonic() - served_at > 2:
-                    gaps.append(time.monotonic() - served_at)
-                served_at = time.monotonic()
-
-    eventually(lambda: can_connect(cluster))
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        watcher = pool.submit(watch)
-        try:
-            yield gaps
-        finally:
-            done.set()
-            watcher.result()
-
-
-def list_recorded_lengths(history):
-    return [(row["until"] - row["from"]) / 1000 for row in history if row["kind"] == "outage"]
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,30 @@
+#ifndef VIPD_DAEMON_UPTIME_UPTIME_REPORTS_H
+#define VIPD_DAEMON_UPTIME_UPTIME_REPORTS_H
+
+/* Keeps an uptime log while this node has no quorum, stores it, and reports it to the next leader. On the
+ * leader, it passes these reports to the core. See docs/design/serving.md. */
+
+#include "daemon/cluster/members.h"
+#include "daemon/cluster/storage.h"
+#include "daemon/view/view.h"
+
+struct uptime_reports;
+
+struct uptime_reports_deps
+{
+    const struct members *members;
+    struct storage *storage;
+    struct view_source *view;
+};
+
+struct uptime_reports *uptime_reports_new(const struct context *context,
+                                          const struct uptime_reports_deps *deps);
+void uptime_reports_free(struct uptime_reports *reports);
+
+/* Call it regularly. It invalidates the current view. */
+void uptime_reports_poll(struct uptime_reports *reports);
+
+/* Handles the arguments of another node's request "uptime.report". */
+void uptime_reports_receive(struct uptime_reports *reports, const struct value *args);
+
+#endif

@@ -1,0 +1,31 @@
+#ifndef VIPD_OWNERSHIP_UPTIME_H
+#define VIPD_OWNERSHIP_UPTIME_H
+
+/* A node without a quorum notes what the clients of its VIPs get, and reports that to the next leader. See
+ * docs/design/serving.md. */
+
+#include "base/periods.h"
+
+/* The times are Unix times. In the remaining time, the node has not held the VIP, or has had a quorum. */
+struct uptime
+{
+    struct periods served;
+    struct periods faulty; /* The node has held the VIP, but has not served its clients. */
+    bool is_still_faulty;  /* The last fault has lasted until the quorum returned. */
+};
+
+/* One node's report about some VIPs with the same uptime. */
+struct uptime_report
+{
+    struct uptime uptime;
+    struct period without_quorum; /* the last time in which the leader itself has had no quorum */
+    const uint16_t *vips;         /* slots */
+    unsigned n_vips;
+};
+
+static inline bool uptime_is_empty(const struct uptime *uptime)
+{
+    return uptime->served.n == 0 && uptime->faulty.n == 0;
+}
+
+#endif
