@@ -283,12 +283,14 @@ void outage_forget_interruptions(struct core *core)
     memset(core->outage.interrupted, 0, sizeof core->outage.interrupted);
 }
 
-/* A long lease outlasts a daemon that hangs or is cut off, but neither a reboot nor the loss of a cable. */
+/* A long lease outlasts a daemon that hangs or is cut off, but neither a reboot nor the loss of a cable. It
+ * outlasts a restart only if the new process has adopted the addresses. */
 static bool reports_interruption(const struct hearing *before, const struct heartbeat *heartbeat, time_ns now)
 {
     time_ns lapse_age = (time_ns)heartbeat->lease_history.lapsed_s * 1000 * MS;
+    bool has_lost_addresses = heartbeat->run != before->last.run && heartbeat->n_held == 0;
 
-    if (heartbeat->boot_id != before->last.boot_id) {
+    if (heartbeat->boot_id != before->last.boot_id || has_lost_addresses) {
         return true;
     }
     return lapse_age != 0 && lapse_age <= now - before->heard + INTERRUPTION_MIN_NS;

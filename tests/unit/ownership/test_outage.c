@@ -357,6 +357,18 @@ static void test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat(vo
     assert_consecutive_outages((unsigned[]){20000}, 1);
 }
 
+static void test_owner_with_long_lease_that_was_restarted_without_its_addresses_has_an_outage(void **state)
+{
+    lose_owner_with_long_lease();
+    cluster->silent[1] = false;
+    cluster->restarts[1]++;
+    cluster->lease_histories[1].leased_s = 0;
+    cluster_pass(cluster, 100);
+    take_role(RAFT_ROLE_LEADER, 2);
+    cluster_pass(cluster, 3000);
+    assert_consecutive_outages((unsigned[]){20000}, 1);
+}
+
 /* After a takeover, the owner's lease may count as expired before the leader's first scan. */
 static void test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_expired(void **state)
 {
@@ -523,6 +535,9 @@ int main(void)
                                         open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(test_stored_start_is_cleared_if_its_outage_gets_no_event,
                                         open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(
+            test_owner_with_long_lease_that_was_restarted_without_its_addresses_has_an_outage,
+            open_test_cluster, close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
