@@ -13,6 +13,8 @@
 #include "wire/uptime_value.h"
 
 #define POLL_INTERVAL_MS 250u
+/* A large table is observed less often, so that the event loop judges no more VIPs than this. */
+#define OBSERVED_VIPS_PER_MS 10u
 /* A loss of the quorum that is shorter, such as an election, is neither stored nor reported. */
 #define REPORTED_LOSS_MIN_MS 1000
 /* Every leader of this time after the return of the quorum gets the report. */
@@ -31,6 +33,7 @@ struct uptime_reports
     bool has_started;
     bool has_file;
     uint64_t next_poll_ms;
+    uint64_t next_observation_ms;
     uint64_t next_store_ms;
     struct period without_quorum; /* the last such time, whose end is 0 while it lasts */
     uint64_t settled_ms;          /* when the quorum will have lasted for RETENTION_MS */
@@ -115,6 +118,7 @@ static void begin_loss(struct uptime_reports *reports)
     }
     reports->without_quorum.until_ms = 0;
     reports->informed_leader = 0;
+    reports->next_observation_ms = 0;
     reports->next_store_ms = daemon_now_ms() + REPORTED_LOSS_MIN_MS;
 }
 
@@ -134,9 +138,13 @@ static void poll_without_quorum(struct uptime_reports *reports)
         }
         return;
     }
+    if (daemon_now_ms() < reports->next_observation_ms) {
+        return;
+    }
     struct api_view view = view_make(reports->deps.view, true);
     view_use_stored_state(reports->deps.view, &view);
     uptime_log_observe(get_log(reports), &view, served_since_ms);
+    reports->next_observation_ms = daemon_now_ms() + (unsigned)view.table->vips_end / OBSERVED_VIPS_PER_MS;
     if (daemon_now_ms() >= reports->next_store_ms) {
         store_log(reports);
     }

@@ -91,8 +91,8 @@ uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now);
 int64_t outage_events_find_unheld_since_ms(const struct core *core, int slot);
 /* Keeps a node's report until the records can be corrected by it. */
 void outage_store_report(struct core *core, const struct uptime_report *report);
-/* Returns whether an outage that has ended may still lack its event. No later change of an outage is proposed then. */
-bool outage_has_pending_events(const struct core *core, time_ns now);
+/* Returns whether reports may yet change the records. No start or end of an outage is proposed then. */
+bool outage_awaits_reports(const struct core *core, time_ns now);
 /* Forgets the records, because another node leads. A leader that is merely elected again keeps them. */
 void outage_give_up_records(struct core *core);
 /* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */

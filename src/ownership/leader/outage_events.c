@@ -10,8 +10,6 @@
 /* While an event waits to be committed, it takes no outage whose start or end differs by more. */
 #define SAME_START_MS 5000
 #define SAME_END_MS 2000
-/* The nodes report their uptimes within this time after the return of the quorum. */
-#define REPORTS_AWAITED_NS (2000 * MS)
 
 static bool is_within(int64_t distance_ms, int64_t max_ms)
 {
@@ -116,16 +114,6 @@ static void add_ended_outage_to_event(struct core *core, int slot)
     core->outage_record.n_back++;
 }
 
-static bool are_reports_awaited(const struct core *core, time_ns now)
-{
-    return now < core->outage_record.tracked_since + REPORTS_AWAITED_NS;
-}
-
-bool outage_has_pending_events(const struct core *core, time_ns now)
-{
-    return core->outage_record.n_back > 0 || are_reports_awaited(core, now);
-}
-
 /*
  * Returns whether the pending outage record has been committed. Its command sets `held_ms` in each of its
  * VIPs, so it is enough to check the first of these VIPs that still exists.
@@ -143,7 +131,7 @@ static bool is_outage_record_committed(const struct core *core)
 
 void outage_events_collect(struct core *core, time_ns now)
 {
-    if (are_reports_awaited(core, now)) {
+    if (outage_awaits_reports(core, now)) {
         return;
     }
     for (int slot = 0; slot < core->table->vips_end; slot++) {

@@ -5,6 +5,8 @@
 #include "table/format.h"
 #include "table/serving.h"
 
+/* The nodes report their uptimes within this time after the return of the quorum. */
+#define REPORTS_AWAITED_NS (2000 * MS)
 /* A node dates a fault earlier than the verdict of its check, by about this time. */
 #define CHECK_LAG_MAX_MS 5000
 /* The nodes notice the return of the quorum within this time of each other. */
@@ -202,9 +204,19 @@ static void forget_report(struct reported_uptime *reported)
     *reported = (struct reported_uptime){.applied_until_ms = MAX(reported->applied_until_ms, end_ms)};
 }
 
+static bool may_reports_arrive(const struct core *core, time_ns now)
+{
+    return now < core->outage_record.tracked_since + REPORTS_AWAITED_NS;
+}
+
+bool outage_awaits_reports(const struct core *core, time_ns now)
+{
+    return core->outage_record.has_reports || may_reports_arrive(core, now);
+}
+
 void outage_apply_reports(struct core *core, time_ns now)
 {
-    if (!core->outage_record.has_reports || outage_has_pending_events(core, now)) {
+    if (!core->outage_record.has_reports || core->outage_record.n_back > 0 || may_reports_arrive(core, now)) {
         return;
     }
     for (int slot = 0; slot < core->table->vips_end; slot++) {
@@ -218,7 +230,7 @@ void outage_apply_reports(struct core *core, time_ns now)
         }
         forget_report(reported);
     }
-    core->outage_record.has_reports = false;
+    outage_discard_reports(core); /* The others are about VIPs that have been deleted. */
 }
 
 void outage_discard_reports(struct core *core)

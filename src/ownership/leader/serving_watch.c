@@ -176,7 +176,7 @@ static bool has_outage_begun(const struct core *core, int slot, time_ns now)
     time_ns since = core->serving.faulty_since[slot];
 
     if (core->table->vips[slot].unserved_since_ms != 0 || !state_held(core, slot, now) ||
-        outage_has_pending_events(core, now)) {
+        outage_awaits_reports(core, now)) {
         return false;
     }
     if (core->table->format >= ALERTS_FORMAT && is_restarting_units(core, slot) &&
@@ -230,8 +230,8 @@ static bool has_recovered(const struct core *core, int slot, time_ns now)
 static bool has_outage_ended(const struct core *core, int slot, time_ns now)
 {
     /* A time without a holder is recorded first, so that it can be left out of this outage. */
-    return core->table->vips[slot].unserved_since_ms != 0 && !outage_has_pending_events(core, now) &&
-           has_recovered(core, slot, now);
+    return core->table->vips[slot].unserved_since_ms != 0 && core->outage_record.n_back == 0 &&
+           !outage_awaits_reports(core, now) && has_recovered(core, slot, now);
 }
 
 int64_t serving_watch_find_downtime_start(const struct core *core, int slot, time_ns now)
