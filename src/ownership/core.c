@@ -165,7 +165,14 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     voter_table_changed(core, now, actions);
 }
 
-/* A stalled process has not listened: what it did not listen for gets a fresh `suspect` (L6). */
+/* Returns whether the node had been missing for a further heartbeat timeout when this node last ran. */
+static bool was_long_missing(const struct core *core, const struct hearing *hearing)
+{
+    return hearing->missed_at != 0 && hearing->heard < hearing->missed_at && core->last_now >= hearing->missed_at + core_suspect(core);
+}
+
+/* A stalled process has not listened: what it did not listen for gets a fresh `suspect` (L6). A node that was gone before stays so,
+ * because its last heartbeat would otherwise count as current. */
 static void notice_stall(struct core *core, time_ns now)
 {
     time_ns gap = now > core->last_now ? now - core->last_now : 0;
@@ -173,7 +180,9 @@ static void notice_stall(struct core *core, time_ns now)
     if (core->table->cluster_id && gap > bound) {
         roll_call_record_pause(core, gap, now);
         for (int i = 0; i < NODES_MAX; i++) {
-            core->hearing[i].since = now;
+            if (!was_long_missing(core, &core->hearing[i])) {
+                core->hearing[i].since = now;
+            }
             core->lead.unreleased[i].since = now;
             core->lead.lacking[i].since = core->lead.lacking[i].since ? now : 0;
         }
