@@ -599,7 +599,8 @@ static void create_service_modules(struct modules *modules)
     modules->datapath = datapath_new(context);
     modules->backends = backends_new(context, modules->datapath);
     modules->backends_report = backends_report_new(
-        modules->context, &(struct backends_report_deps){.members = modules->members,
+        modules->context, &(struct backends_report_deps){.vip_context = context,
+                                                         .members = modules->members,
                                                          .attachment = modules->attachment,
                                                          .datapath = modules->datapath,
                                                          .backends = modules->backends});

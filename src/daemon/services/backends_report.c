@@ -101,8 +101,8 @@ static void fill_backend_report(const struct backends_report *report, const stru
 
 static bool must_report_as_backend(const struct backends_report *report, const struct service *service)
 {
-    const struct table *table = report->context->table;
-    int self = context_own_slot(report->context);
+    const struct table *table = report->deps.vip_context->table;
+    int self = context_own_slot(report->deps.vip_context);
 
     return table->format >= BACKEND_NODE_REPORTS_FORMAT && self != SLOT_NONE && service->name[0] != '\0' &&
            service_has_only_backend_on_node(table, service, self);
@@ -113,7 +113,7 @@ static bool must_report_as_backend(const struct backends_report *report, const s
 static void fill_report_of_backend_node(const struct backends_report *report, const struct service *service,
                                         struct api_service_report *ret)
 {
-    const struct node *self = context_find_node(report->context, report->context->self);
+    const struct node *self = context_find_node(report->deps.vip_context, report->deps.vip_context->self);
 
     ret->created = service->created;
     ret->is_from_backend = true;
@@ -127,7 +127,7 @@ static void fill_report_of_backend_node(const struct backends_report *report, co
 static void fill_service_report(const struct backends_report *report, int slot,
                                 struct api_service_report *ret)
 {
-    const struct service *service = &report->context->table->services[slot];
+    const struct service *service = &report->deps.vip_context->table->services[slot];
     const struct service_status *status = backends_get_service_status(report->deps.backends, slot);
 
     memset(ret, 0, sizeof *ret); /* Reports are compared with memcmp(). */
@@ -138,7 +138,7 @@ static void fill_service_report(const struct backends_report *report, int slot,
     ret->created = status->created_index;
     ret->checked = status->changed_index;
     ret->fresh = status->is_fresh;
-    ret->is_standby = status->is_standby && report->context->table->format >= STANDBY_REPORTS_FORMAT;
+    ret->is_standby = status->is_standby && report->deps.vip_context->table->format >= STANDBY_REPORTS_FORMAT;
     /*
      * `changed` is the log index of the service's definition with which the kernel forwards and the flows
      * were counted. A node that cannot forward never counts flows, so it reports the current definition at
@@ -240,7 +240,7 @@ static const struct api_service_report *find_service_report(const void *ud, int 
 {
     /* The cast is safe: backends_report_get_api_callbacks() got a pointer that is not const. */
     struct backends_report *report = (struct backends_report *)ud;
-    const struct table *table = report->context->table;
+    const struct table *table = report->deps.vip_context->table;
     uint64_t created_index = table->services[slot].created;
 
     if (table->nodes[node].id == report->context->self) {

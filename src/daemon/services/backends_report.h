@@ -18,6 +18,7 @@ struct backends_report;
 
 struct backends_report_deps
 {
+    const struct context *vip_context; /* Its table is the one by which this node runs services. */
     const struct members *members;
     const struct attachment *attachment;
     const struct datapath *datapath;
