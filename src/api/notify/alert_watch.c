@@ -155,7 +155,10 @@ static void update_inherited_outages(struct alert_watch *watch, bool is_first_sc
         if (is_first_scan) {
             watch->inherited[i] = ~present->announced[i];
         }
-        watch->inherited[i] &= has_expired ? 0 : present->unserved[i];
+        /* A fault that a node has had without a quorum needs a moment to reach the table. */
+        if (!is_leader_new(watch, now_ms)) {
+            watch->inherited[i] &= has_expired ? 0 : present->unserved[i];
+        }
         watch->has_inherited_outage |= watch->inherited[i] != 0;
     }
 }

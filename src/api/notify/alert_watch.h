@@ -21,8 +21,8 @@ struct alert_watch
     uint32_t n_watched;
     struct watched_alert watched[2 * ALERTS_MAX];
     struct alert_list present;
-    uint64_t
-        inherited[VIPS_MAX / 64]; /* the VIPs that have been down, without an alert, since the first scan */
+    /* the VIPs that have been down, without an alert, since the leader's first seconds */
+    uint64_t inherited[VIPS_MAX / 64];
 
     /* The caller sets this to the receivers that have an open page about a lost quorum. They get no second
      * one about an inherited outage. */
