@@ -653,11 +653,20 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
 
         snprintf(notice->id + len, sizeof notice->id - len, "-%u", message->n_updates);
     }
+    if (message->n_recoveries > 0) {
+        size_t len = strlen(notice->id);
+
+        snprintf(notice->id + len, sizeof notice->id - len, "-again-%u", message->n_recoveries);
+    }
     buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
                  CLOCK_TEXT(message->since_ms, "%T"), node);
     if (message->has_left) {
         TEXT_PRINT(notice->title, "[%s] resolved: node %s has left the cluster", cluster, node);
         buffer_append(&notice->text, "  The cluster has gone on without this node\n");
+    } else if (message->is_over && message->lacks_quorum) {
+        TEXT_PRINT(notice->title, "[%s] resolved: all VIPs are served again, but node %s still has no quorum",
+                   cluster, node);
+        write_current_problems(notice, &notice->text);
     } else if (message->is_over) {
         TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
         buffer_append(&notice->text, "  The node has a quorum\n");

@@ -110,9 +110,11 @@ struct quorum_message
     enum severity severity;       /* for a resolution, that of the last message */
     const uint64_t *doubted_vips; /* for an announcement, the result of notice_find_vips_in_doubt() */
     uint32_t n_updates;           /* the earlier critical messages about this loss */
+    uint32_t n_recoveries;        /* the earlier resolutions during this loss */
     bool is_over;
-    bool has_warned; /* A critical message has followed a warning. */
-    bool has_left;   /* The message is a resolution, because the node is no longer a member. */
+    bool lacks_quorum; /* A resolution then says only that the VIPs are served. */
+    bool has_warned;   /* A critical message has followed a warning. */
+    bool has_left;     /* The message is a resolution, because the node is no longer a member. */
 };
 
 /* The owners, in the table of a node without a quorum, whose VIPs another member answers for. */

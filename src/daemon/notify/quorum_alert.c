@@ -6,13 +6,18 @@
 
 #include "api/notify/open_pages.h"
 #include "base/backoff.h"
+#include "base/periods.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/notify/notification_program.h"
 
 #define POLL_INTERVAL_MS 250u
 #define ALERT_DELAY_MS 10000u /* An election or an arbiter's takeover is over by then. */
 #define SURVEY_DELAY_MS 4000u /* The replies of earlier surveys have expired when the alert is due. */
-#define TURN_MS 4000u         /* how long a node waits for the report of another sender */
+/* A quorum that is shorter leaves its leader no time to page, so the next loss continues the earlier one. */
+#define BRIEF_QUORUM_MS 8000u
+#define SURVEY_MS 3000u   /* Even a continued loss lasts this long before its message, for a new survey. */
+#define RECOVERY_MS 5000u /* A page is resolved without a quorum when no VIP has been in doubt this long. */
+#define TURN_MS 4000u     /* how long a node waits for the report of another sender */
 #define REPORT_INTERVAL_MS 1000u
 #define UPDATE_INTERVAL_MS 10000u /* VIPs that fail in this time after a page share one update. */
 #define REPORT_ARENA_BYTES 8192
@@ -39,6 +44,7 @@ struct alert_delivery
     enum severity delivered; /* that of the last message about this loss, or SEVERITY_INFO */
     uint32_t n_doubted;      /* the value of the alert's `n_doubted` at the last critical message */
     uint32_t n_doubted_in_message; /* the same for `message` */
+    uint32_t n_recoveries;         /* the resolutions that were sent without a quorum */
     uint32_t n_pages;              /* the critical messages about this loss */
     struct quorum_message message; /* the one that `child` is delivering */
     struct child *child;
@@ -66,6 +72,8 @@ struct quorum_alert
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
+    struct period last_loss;         /* the previous one, by the clock of `lost_ms` */
+    uint64_t served_ms;              /* since when no VIP has been in doubt, or 0 */
     uint32_t n_connected;            /* members */
     uint64_t returned_ms;            /* when a return or a pause last postponed the message, or 0 */
     bool has_lacked_link;            /* The interface with this node's address was down at the last poll. */
@@ -187,6 +195,7 @@ static void on_program_ended(void *ud, const struct child_result *result)
         delivery->is_page_doubtful = false;
         delivery->delivered = SEVERITY_INFO;
         delivery->n_pages = 0;
+        delivery->n_recoveries = delivery->message.lacks_quorum ? delivery->n_recoveries + 1 : 0;
     } else {
         note_possible_arrival(delivery);
         delivery->delivered = delivery->message.severity;
@@ -222,8 +231,10 @@ static enum severity judge_vips(struct quorum_alert *alert)
     bool has_doubts = notice_find_vips_in_doubt(&view, &answered, alert->doubted);
     update_lasting_doubts(alert);
     if (!has_doubts) {
+        alert->served_ms = alert->served_ms != 0 ? alert->served_ms : daemon_now_ms();
         return SEVERITY_WARNING;
     }
+    alert->served_ms = 0;
     for (size_t i = 0; i < LENGTH(alert->doubted); i++) {
         alert->n_doubted += (uint32_t)__builtin_popcountll(alert->doubted[i] & ~alert->ever_doubted[i]);
         alert->ever_doubted[i] |= alert->doubted[i];
@@ -245,7 +256,9 @@ static void send_message(struct quorum_alert *alert, int slot, enum severity sev
                                                 .severity = severity,
                                                 .doubted_vips = alert->doubted,
                                                 .n_updates = is_over ? 0 : delivery->n_pages,
+                                                .n_recoveries = delivery->n_recoveries,
                                                 .is_over = is_over,
+                                                .lacks_quorum = alert->lost_ms != 0,
                                                 .has_warned = delivery->has_warned && delivery->has_paged};
     delivery->n_doubted_in_message = alert->n_doubted;
     AUTO_FREE struct notice *notice =
@@ -405,6 +418,16 @@ static bool has_leader_paged(const struct quorum_alert *alert, const struct tabl
     return open_pages_cover_vips(table, receiver, alert->doubted);
 }
 
+/* The next outage could not page while the page for this one is open. */
+static bool is_page_outdated(const struct quorum_alert *alert, const struct table *table,
+                             const struct alert_delivery *delivery)
+{
+    if (table->settings.has_basic_alarms || !delivery->has_paged) {
+        return false;
+    }
+    return alert->served_ms != 0 && daemon_now_ms() >= alert->served_ms + RECOVERY_MS;
+}
+
 static void send_next_announcement(struct quorum_alert *alert, const struct table *table)
 {
     enum severity verdict = SEVERITY_INFO;
@@ -421,6 +444,10 @@ static void send_next_announcement(struct quorum_alert *alert, const struct tabl
         }
         if (verdict == SEVERITY_INFO) {
             verdict = judge_vips(alert);
+        }
+        if (is_page_outdated(alert, table, delivery)) {
+            send_message(alert, slot, SEVERITY_CRITICAL, true);
+            return;
         }
         enum severity severity = has_leader_paged(alert, table, slot) ? SEVERITY_WARNING : verdict;
         if (has_news(alert, delivery, severity) && severity >= receiver->severity) {
@@ -516,9 +543,27 @@ void quorum_alert_resolve_before_leaving(struct quorum_alert *alert)
     store_open_alerts(alert);
 }
 
+static void end_loss(struct quorum_alert *alert, uint64_t now_ms)
+{
+    if (alert->lost_ms != 0) {
+        alert->last_loss = (struct period){(int64_t)alert->lost_ms, (int64_t)now_ms};
+    }
+    alert->lost_ms = 0;
+}
+
+/* Returns how much of the previous loss counts towards the delay of the next message. */
+static uint64_t get_carried_ms(const struct quorum_alert *alert, uint64_t now_ms)
+{
+    if (now_ms >= (uint64_t)alert->last_loss.until_ms + BRIEF_QUORUM_MS) {
+        return 0;
+    }
+    return MIN((uint64_t)(alert->last_loss.until_ms - alert->last_loss.from_ms), ALERT_DELAY_MS - SURVEY_MS);
+}
+
 static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
 {
-    alert->lost_ms = now_ms;
+    alert->lost_ms = now_ms - get_carried_ms(alert, now_ms);
+    alert->served_ms = 0;
     alert->n_connected = UINT32_MAX;
     alert->has_lacked_link = false;
     alert->has_judged = false;
@@ -571,11 +616,11 @@ void quorum_alert_poll(struct quorum_alert *alert)
     }
     view_poll_leader(alert->view);
     if (core_has_quorum(context->core, daemon_now())) {
-        alert->lost_ms = 0;
+        end_loss(alert, now_ms);
         abandon_announcements(alert);
         send_next_resolution(alert);
     } else if (core_leader(context->core) != 0) {
-        alert->lost_ms = 0; /* The leader reports what is wrong with this node. */
+        end_loss(alert, now_ms); /* The leader reports what is wrong with this node. */
     } else if (alert->lost_ms == 0) {
         begin_loss(alert, now_ms);
     } else if (is_host_unplugged(context)) {
