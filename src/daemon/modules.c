@@ -685,9 +685,11 @@ static void create_control_modules(struct modules *modules)
     modules->notifications = notifications_new(context, modules->raft, modules->members, modules->storage,
                                                modules->view, modules->holder_survey);
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
-    modules->uptime_reports = uptime_reports_new(
-        context, &(struct uptime_reports_deps){
-                     .members = modules->members, .storage = modules->storage, .view = modules->view});
+    modules->uptime_reports =
+        uptime_reports_new(context, &(struct uptime_reports_deps){.adopt = modules->adopt,
+                                                                  .members = modules->members,
+                                                                  .storage = modules->storage,
+                                                                  .view = modules->view});
     modules->requests =
         requests_new(context, &(struct requests_deps){.credentials = modules->credentials,
                                                       .raft = modules->raft,

@@ -4,6 +4,7 @@
 /* A node without a quorum notes what the clients of its VIPs get, and reports that to the next leader. See
  * docs/design/serving.md. */
 
+#include "base/base.h"
 #include "base/periods.h"
 
 /* The times are Unix times. In the remaining time, the node has not held the VIP, or has had a quorum. */
@@ -26,6 +27,12 @@ struct uptime_report
 static inline bool uptime_is_empty(const struct uptime *uptime)
 {
     return uptime->served.n == 0 && uptime->faulty.n == 0;
+}
+
+/* Returns the end of the last period, or 0 if there is none. */
+static inline int64_t uptime_get_end_ms(const struct uptime *uptime)
+{
+    return MAX(periods_get_end_ms(&uptime->served), periods_get_end_ms(&uptime->faulty));
 }
 
 #endif

@@ -97,6 +97,20 @@ void uptime_log_observe_nothing(struct uptime_log *log)
     log->round++;
 }
 
+void uptime_log_extend(struct uptime_log *log, int64_t now_ms)
+{
+    int64_t end_ms = 0;
+
+    FOR_FIRST(entry, log->entries, log->entries_end) {
+        end_ms = MAX(end_ms, uptime_get_end_ms(&entry->uptime));
+    }
+    FOR_FIRST(entry, log->entries, log->entries_end) {
+        if (end_ms != 0 && periods_get_end_ms(&entry->uptime.served) == end_ms) {
+            periods_add(&entry->uptime.served, (struct period){end_ms, now_ms});
+        }
+    }
+}
+
 void uptime_log_interrupt(struct uptime_log *log)
 {
     FOR_FIRST(entry, log->entries, log->entries_end) {

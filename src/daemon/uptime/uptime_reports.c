@@ -240,6 +240,11 @@ void uptime_reports_poll(struct uptime_reports *reports)
         reports->without_quorum.from_ms = store_alive_ms(storage_store(reports->deps.storage));
         load_log(reports);
     }
+    /* The addresses of the previous process have outlasted the restart. */
+    if (reports->log != NULL && !context->caught_up &&
+        adopt_count_earlier_addresses(reports->deps.adopt) > 0) {
+        uptime_log_extend(reports->log, daemon_wall_ms());
+    }
     if (core_has_quorum(context->core, daemon_now())) {
         poll_with_quorum(reports);
     } else {

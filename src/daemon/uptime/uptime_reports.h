@@ -7,11 +7,13 @@
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/view/view.h"
+#include "daemon/vip/adopt.h"
 
 struct uptime_reports;
 
 struct uptime_reports_deps
 {
+    const struct adopt *adopt;
     const struct members *members;
     struct storage *storage;
     struct view_source *view;

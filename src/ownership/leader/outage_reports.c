@@ -26,11 +26,6 @@ static int64_t get_promise_ms(const struct core *core)
     return (int64_t)(core_promise(core) / MS);
 }
 
-static int64_t get_end_ms(const struct uptime *uptime)
-{
-    return MAX(periods_get_end_ms(&uptime->served), periods_get_end_ms(&uptime->faulty));
-}
-
 /* While this node had a quorum, a leader has watched the VIPs. The reporter may have been cut off then. */
 static struct uptime clip_report(const struct core *core, const struct uptime_report *report)
 {
@@ -106,7 +101,7 @@ static void add_time_before_link_holders(const struct core *core, int slot, stru
 {
     const struct reported_uptime *reported = &core->outage_record.reported[slot];
     int64_t alone_ms = core->outage_record.alone_ms;
-    int64_t end_ms = get_end_ms(&reported->uptime);
+    int64_t end_ms = uptime_get_end_ms(&reported->uptime);
     bool is_same_loss =
         alone_ms >= core->outage_record.reported_loss_ms - get_promise_ms(core) - CHECK_LAG_MAX_MS;
 
@@ -199,7 +194,7 @@ static void apply_report(struct core *core, int slot)
 
 static void forget_report(struct reported_uptime *reported)
 {
-    int64_t end_ms = get_end_ms(&reported->uptime);
+    int64_t end_ms = uptime_get_end_ms(&reported->uptime);
 
     *reported = (struct reported_uptime){.applied_until_ms = MAX(reported->applied_until_ms, end_ms)};
 }

@@ -18,13 +18,13 @@ FAULT_S = 8
 
 
 class Server:
-    """Listens on one node. Its kernel completes the handshakes."""
+    """Listens on one host. Its kernel completes the handshakes."""
 
-    def __init__(self, node):
-        self.node, self.socket = node, None
+    def __init__(self, netns):
+        self.netns, self.socket = netns, None
 
     def start(self):
-        self.socket = kernel.inside(self.node.netns, lambda: socket.create_server(("", PORT), backlog=4096))
+        self.socket = kernel.inside(self.netns, lambda: socket.create_server(("", PORT), backlog=4096))
 
     def close(self):
         self.socket.close()
@@ -32,13 +32,17 @@ class Server:
 
 @contextlib.contextmanager
 def run_site(kind):
-    """Only node a can hold the VIP, and keeps it without a quorum."""
-    with Cluster(3, CALM) as cluster, contextlib.closing(Server(cluster["a"])) as server:
+    """Only node a can hold the VIP, and keeps it without a quorum. A check or a service watches its server."""
+    with Cluster(3, CALM) as cluster, contextlib.closing(Server(cluster["a"].netns)) as server:
         a = cluster.start().wait_formed()["a"]
         server.start()
-        a.vipctl("check", "add", "app", "--tcp", f"127.0.0.1:{PORT}", "--every", "500ms")
-        stateless = "yes" if kind == "stateless" else "no"
-        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a", "--require", "app", "--stateless", stateless)
+        words = [f"{VIP}/16", "--name", "db", "--nodes", "a", "--stateless", "no" if kind == "exclusive" else "yes"]
+        if kind == "service":
+            cluster.add_vip(*words)
+            a.vipctl("service", "add", "app", "--vip", "db", "--port", PORT, "--to", a.ip4, "--every", "500ms")
+        else:
+            a.vipctl("check", "add", "app", "--tcp", f"127.0.0.1:{PORT}", "--every", "500ms")
+            cluster.add_vip(*words, "--require", "app")
         wait_until(lambda: all((node.data / "alive").exists() for node in cluster), "the nodes have noted their quorum")
         stage = DaemonStage(cluster)
         stage.play("cut_power c")
@@ -47,19 +51,34 @@ def run_site(kind):
         yield cluster, stage, server
 
 
-def play(cluster, stage, server, story):
+def has_quorum(node):
+    return json.loads(node.vipctl_raw("status", "-o", "json").stdout or "{}").get("quorum")
+
+
+def list_pages(received):
+    """Returns the status of each critical message."""
+    return [json.loads(row["body"])["status"] for row in received("http", "/pager")]
+
+
+def play(cluster, stage, server, story, received=None):
     for step in story.split("; "):
         if step == "fail":
             server.close()
             stays(lambda: can_connect(cluster), False, until=after(FAULT_S))
+        elif step == "fail_now":
+            server.close()
         elif step == "repair":
             server.start()
         elif step == "serve":
             eventually(lambda: can_connect(cluster))
             stays(lambda: can_connect(cluster), until=after(FAULT_S))
+        elif step == "paged":
+            eventually(lambda: list_pages(received)[-1:], ["firing"])
+        elif step == "resolved":
+            eventually(lambda: list_pages(received)[-1:], ["resolved"])
         elif step == "quorum":
             stage.play("boot b")
-            wait_until(lambda: cluster["a"].vipctl_raw("check", "set", "app", "--rise", "2").returncode == 0, "the quorum is back")
+            wait_until(lambda: has_quorum(cluster["a"]), "the quorum is back")
         else:
             stage.play(step)
 
@@ -72,6 +91,7 @@ STORIES = {
     "a fault that outlasts the loss": ("exclusive", "cut_power b; serve; fail; quorum; wait 4; repair", 1),
     "a fault that precedes the loss": ("stateless", "fail; cut_power b; wait 4; repair; serve; quorum", 1),
     "the last node reboots": ("stateless", "cut_power b; serve; cut_power a; wait 6; boot a; serve; quorum", 1),
+    "backends fail after a reboot": ("service", "cut_power ab; wait 6; boot a; serve; fail; repair; serve; quorum", 2),
     "the last node returns with a quorum": ("exclusive", "cut_power b; serve; cut_power a; wait 6; boot a; quorum", 1),
 }
 IN_EVERY_RUN = "a fault in between"
@@ -92,6 +112,25 @@ def test_the_history_has_the_outages_of_the_client(kind, story, n_outages, say):
         assert recorded == pytest.approx(gaps, abs=TOLERANCE_S)
 
 
+FLAP = "partition a; wait 7; heal; wait 3"
+# Each story has its steps, and the critical messages that must have been sent at its end.
+PAGED_STORIES = {
+    "two outages of a lone node": ("cut_power b; fail; paged; repair; resolved; fail; paged", ["firing", "resolved", "firing"]),
+    "an outage outlasts the loss": ("cut_power b; fail; paged; quorum; wait 12", ["firing"]),
+    "the quorum comes and goes": (f"partition a; wait 3; fail_now; wait 4; heal; wait 3; {FLAP}; {FLAP}; {FLAP}", ["firing"]),
+}
+
+
+@pytest.mark.release
+@pytest.mark.parametrize(("story", "pages"), PAGED_STORIES.values(), ids=PAGED_STORIES)
+def test_each_outage_has_one_page(story, pages):
+    with run_site("stateless") as (cluster, stage, server), run_inbox(cluster) as received:
+        cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
+        play(cluster, stage, server, story, received)
+        assert list_pages(received) == pages
+        assert len({json.loads(row["body"])["id"] for row in received("http", "/pager")}) == len(pages)
+
+
 @pytest.mark.release
 @pytest.mark.parametrize(("is_paged", "severity"), [(True, "warning"), (False, "critical")])
 def test_a_lost_quorum_pages_only_for_an_outage_that_has_no_page(is_paged, severity):
@@ -107,3 +146,20 @@ def test_a_lost_quorum_pages_only_for_an_outage_that_has_no_page(is_paged, sever
         (request,) = eventually(lambda: received("http", "VipdNoQuorum"))
         message = json.loads(request["body"])
         assert message["severity"] == severity and "This VIP may be down: db" in message["text"]
+
+
+def test_a_pause_of_the_last_node_does_not_revive_the_others():
+    with Cluster(3, CALM) as cluster:
+        a = cluster.start().wait_formed()["a"]
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "b")
+        stage = DaemonStage(cluster)
+        stage.play("cut_power bc")
+        eventually(lambda: has_quorum(a), False)
+
+        def is_served():
+            return json.loads(a.vipctl_raw("vip", "show", "db", "-o", "json").stdout).get("served") is True
+
+        eventually(is_served, False)
+        stays(is_served, False, until=after(4))
+        stage.play("stall a 2")
+        stays(is_served, False, until=after(1))
