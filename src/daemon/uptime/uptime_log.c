@@ -97,7 +97,7 @@ void uptime_log_observe_nothing(struct uptime_log *log)
     log->round++;
 }
 
-void uptime_log_extend(struct uptime_log *log, int64_t now_ms)
+void uptime_log_extend(struct uptime_log *log, int64_t earliest_ms, int64_t now_ms)
 {
     int64_t end_ms = 0;
 
@@ -105,7 +105,7 @@ void uptime_log_extend(struct uptime_log *log, int64_t now_ms)
         end_ms = MAX(end_ms, uptime_get_end_ms(&entry->uptime));
     }
     FOR_FIRST(entry, log->entries, log->entries_end) {
-        if (end_ms != 0 && periods_get_end_ms(&entry->uptime.served) == end_ms) {
+        if (end_ms >= earliest_ms && periods_get_end_ms(&entry->uptime.served) == end_ms) {
             periods_add(&entry->uptime.served, (struct period){end_ms, now_ms});
         }
     }

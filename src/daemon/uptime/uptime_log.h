@@ -18,8 +18,9 @@ void uptime_log_observe(struct uptime_log *log, const struct api_view *view, int
 /* Notes that this node holds no VIP now. */
 void uptime_log_observe_nothing(struct uptime_log *log);
 
-/* Notes that the VIPs that were served at the end of the log have been served until `now_ms`. */
-void uptime_log_extend(struct uptime_log *log, int64_t now_ms);
+/* Notes that the VIPs that were served at the end of the log have been served until `now_ms`, unless the log
+ * ends before `earliest_ms`. */
+void uptime_log_extend(struct uptime_log *log, int64_t earliest_ms, int64_t now_ms);
 
 /* Notes that the quorum has returned, so that the present states end. */
 void uptime_log_interrupt(struct uptime_log *log);

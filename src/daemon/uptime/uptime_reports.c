@@ -19,6 +19,8 @@
 #define REPORTED_LOSS_MIN_MS 1000
 /* Every leader of this time after the return of the quorum gets the report. */
 #define RETENTION_MS 10000u
+/* Addresses that have outlasted a longer absence of the daemon do not show that clients have reached them. */
+#define RESTART_MAX_MS 4000
 #define STORE_INTERVAL_MS 1000u
 /* A large log is stored less often, so that the disk gets no more than this. */
 #define STORED_BYTES_PER_MS 16
@@ -243,7 +245,7 @@ void uptime_reports_poll(struct uptime_reports *reports)
     /* The addresses of the previous process have outlasted the restart. */
     if (reports->log != NULL && !context->caught_up &&
         adopt_count_earlier_addresses(reports->deps.adopt) > 0) {
-        uptime_log_extend(reports->log, daemon_wall_ms());
+        uptime_log_extend(reports->log, context->started_ms - RESTART_MAX_MS, daemon_wall_ms());
     }
     if (core_has_quorum(context->core, daemon_now())) {
         poll_with_quorum(reports);

@@ -91,7 +91,8 @@ STORIES = {
     "a fault that outlasts the loss": ("exclusive", "cut_power b; serve; fail; quorum; wait 4; repair", 1),
     "a fault that precedes the loss": ("stateless", "fail; cut_power b; wait 4; repair; serve; quorum", 1),
     "the last node reboots": ("stateless", "cut_power b; serve; cut_power a; wait 6; boot a; serve; quorum", 1),
-    "backends fail after a reboot": ("service", "cut_power ab; wait 6; boot a; serve; fail; repair; serve; quorum", 2),
+    "the last daemon restarts": ("stateless", "cut_power b; serve; restart a; wait 8; quorum", 0),
+    "backends fail after a restart": ("service", "cut_power b; serve; restart a; wait 8; serve; fail; repair; serve; quorum", 1),
     "the last node returns with a quorum": ("exclusive", "cut_power b; serve; cut_power a; wait 6; boot a; quorum", 1),
 }
 IN_EVERY_RUN = "a fault in between"
