@@ -150,6 +150,9 @@ bool serving_fault_needs_long_grace(const struct table *table, int slot)
 {
     const struct fault fault = find_fault(table, slot);
 
+    if (fault.kind == CONDITION_UNIT_FAILED) {
+        return !table->settings.has_basic_alarms;
+    }
     return fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
 }
 

@@ -17,7 +17,7 @@
 bool serving_find_condition(const struct table *table, int slot, struct condition *ret);
 
 /* Returns whether that condition also arises for some seconds in normal operation: a role may be moving to
- * another server, and a BGP session may be restarting. */
+ * another server, and a BGP session or a unit that has crashed may be restarting. */
 bool serving_fault_needs_long_grace(const struct table *table, int slot);
 
 /* A check gives its verdict only after several runs. These are the average delays. */

@@ -10,7 +10,7 @@
 
 #define FAULT_GRACE_NS (SERVING_GRACE_MS * MS)
 /* While a role moves, no server passes its check for a few intervals. BIRD has 8 s for a restart. */
-#define LONG_GRACE_NS (10000 * MS)
+#define LONG_GRACE_NS (MOVE_GRACE_MS * MS)
 /* After a failure, units need time to start on the next node, and to pass their checks. */
 #define START_GRACE_NS (5000 * MS)
 /* systemd calls a simple service active before it has read its configuration, so it must stay up this long.

@@ -172,6 +172,17 @@ static void test_outage_spans_the_attempts(void **state)
     assert_in_range(sum_outages_ms(), 11000, 13000);
 }
 
+static void test_units_that_have_failed_get_the_grace_of_a_restart(void **state)
+{
+    cluster->table->settings.has_basic_alarms = false;
+    fail_units_on(NODE_B);
+    fail_units_on(NODE_C);
+    cluster_pass(cluster, 5000);
+    assert_int_equal(web->unserved_since_ms, 0);
+    cluster_pass(cluster, 6000);
+    assert_int_not_equal(web->unserved_since_ms, 0);
+}
+
 static void test_quick_failover_and_later_starts_are_no_outage(void **state)
 {
     cluster->starts_units[NODE_C] = true;
@@ -487,6 +498,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_units_that_fail_everywhere_are_not_redundant, setup, teardown),
         cmocka_unit_test_setup_teardown(test_move_from_the_last_node_names_the_failure, setup, teardown),
         cmocka_unit_test_setup_teardown(test_outage_spans_the_attempts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_units_that_have_failed_get_the_grace_of_a_restart, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_restart_counts_from_when_the_units_stopped, setup, teardown),
         cmocka_unit_test_setup_teardown(test_quick_failover_and_later_starts_are_no_outage, setup, teardown),
         cmocka_unit_test_setup_teardown(test_start_of_another_vips_units_delays_no_trial, setup, teardown),
