@@ -71,7 +71,8 @@ FOLDER_ORDER = {
 }
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = FOLDER_ORDER | {
-    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections"),
+    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections",
+               "uptime"),
     "table": ("apply", "attribute"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),
