@@ -163,10 +163,11 @@ static void update_fault_times(struct core *core, time_ns now)
     }
 }
 
-/* A VIP that is being set up has had no clients yet. */
+/* A VIP that is being set up has had no clients yet. One that has an outage has had some. */
 static bool is_restarting_units(const struct core *core, int slot)
 {
-    bool is_new = core->table->vips[slot].reason == REASON_NEW && awaits_first_start(core, slot);
+    bool is_new = core->table->vips[slot].reason == REASON_NEW && awaits_first_start(core, slot) &&
+                  core->outage_record.vips[slot].start_ms == 0;
 
     return core_units_are_starting(core, slot) && !is_new;
 }
