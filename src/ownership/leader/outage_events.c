@@ -38,18 +38,6 @@ static int64_t find_event_start_ms(const struct core *core, int slot, int64_t lo
     return MIN(lost_ms, MAX(outage->start_ms, core->table->vips[slot].held_ms));
 }
 
-/* With a majority, the history gets a lost holder only if that lasts clearly longer than a voter's promise.
- * An ordinary failover takes no longer than that promise, and the history already shows it as moves. */
-bool outage_events_is_loss_long(const struct core *core, const struct vip_outage *outage)
-{
-    int64_t recorded_min_ms = RECORDED_OUTAGE_MIN_MS;
-
-    if (!outage->lacked_quorum) {
-        recorded_min_ms += (int64_t)(core_promise(core) / MS);
-    }
-    return outage->unheld_ms != 0 && core->wall_ms - outage->unheld_ms >= recorded_min_ms;
-}
-
 int64_t outage_events_find_unheld_since_ms(const struct core *core, int slot)
 {
     const struct vip_outage *outage = &core->outage_record.vips[slot];
@@ -61,7 +49,10 @@ int64_t outage_events_find_unheld_since_ms(const struct core *core, int slot)
     if (outage->lost_ms != 0) {
         return find_event_start_ms(core, slot, outage->lost_ms);
     }
-    return outage_events_is_loss_long(core, outage) ? find_event_start_ms(core, slot, outage->unheld_ms) : 0;
+    if (outage->unheld_ms == 0 || core->wall_ms - outage->unheld_ms < RECORDED_OUTAGE_MIN_MS) {
+        return 0;
+    }
+    return find_event_start_ms(core, slot, outage->unheld_ms);
 }
 
 void outage_events_append(struct core *core, int slot, struct ended_outage ended)

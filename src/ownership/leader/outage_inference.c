@@ -171,9 +171,6 @@ void outage_correct_presumption(struct core *core, int slot, time_ns now)
     const struct hearing *owner = &core->hearing[vip->owner];
     const struct lease_history *history = &owner->last.lease_history;
     int64_t heard_ms = convert_to_unix_ms(core, owner->heard, now);
-    if (heard_ms <= outage->unheld_ms + OUTAGE_GROUPING_MS) {
-        return; /* That heartbeat is from before the outage. */
-    }
     if (history->leased_s == 0 || heard_ms - (history->leased_s + 1) * INT64_C(1000) > outage->unheld_ms) {
         return;
     }

@@ -48,8 +48,6 @@ void outage_discard_reports(struct core *core);
 
 /* ---------------------------------------------------------------- outage_events.c */
 
-/* Returns whether the VIP has been without a holder for so long that the history will get an event. */
-bool outage_events_is_loss_long(const struct core *core, const struct vip_outage *outage);
 /* Notes that the history is to get the outage of the VIP's record, until `until_ms`. */
 void outage_events_queue(struct core *core, int slot, int64_t until_ms);
 /* Does the same with an outage that is later than the VIP's queued ones. */

@@ -145,9 +145,16 @@ static void note_loss_of_holder(struct core *core, int slot, time_ns now)
     }
 }
 
+/* With a majority, the history gets a lost holder only if that lasts clearly longer than a voter's promise.
+ * An ordinary failover takes no longer than that promise, and the history already shows it as moves. */
 static void note_return_of_holder(const struct core *core, struct vip_outage *outage)
 {
-    if (outage->lost_ms == 0 && outage_events_is_loss_long(core, outage)) {
+    int64_t recorded_min_ms = RECORDED_OUTAGE_MIN_MS;
+
+    if (!outage->lacked_quorum) {
+        recorded_min_ms += (int64_t)(core_promise(core) / MS);
+    }
+    if (outage->lost_ms == 0 && core->wall_ms - outage->unheld_ms >= recorded_min_ms) {
         outage->lost_ms = outage->unheld_ms;
     }
     outage->unheld_ms = 0;
