@@ -90,6 +90,7 @@ STORIES = {
     "two faults": ("stateless", "cut_power b; serve; fail; repair; serve; fail; repair; serve; quorum", 2),
     "a fault that outlasts the loss": ("exclusive", "cut_power b; serve; fail; quorum; wait 4; repair", 1),
     "a fault that precedes the loss": ("stateless", "fail; cut_power b; wait 4; repair; serve; quorum", 1),
+    "backends recover during the loss": ("service", "serve; fail; cut_power b; wait 4; repair; serve; quorum", 1),
     "the last node reboots": ("stateless", "cut_power b; serve; cut_power a; wait 6; boot a; serve; quorum", 1),
     "the last daemon restarts": ("stateless", "cut_power b; serve; restart a; wait 8; quorum", 0),
     "backends fail after a restart": ("service", "cut_power b; serve; restart a; wait 8; serve; fail; repair; serve; quorum", 1),
