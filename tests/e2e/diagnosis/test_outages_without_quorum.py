@@ -18,25 +18,27 @@ FAULT_S = 8
 
 
 class Server:
-    """Listens on one host. Its kernel completes the handshakes."""
+    """Listens on some nodes. Their kernels complete the handshakes."""
 
-    def __init__(self, netns):
-        self.netns, self.socket = netns, None
+    def __init__(self, nodes):
+        self.nodes, self.sockets = nodes, []
 
     def start(self):
-        self.socket = kernel.inside(self.netns, lambda: socket.create_server(("", PORT), backlog=4096))
+        self.sockets = [kernel.inside(node.netns, lambda: socket.create_server(("", PORT), backlog=4096)) for node in self.nodes]
 
     def close(self):
-        self.socket.close()
+        for each in self.sockets:
+            each.close()
 
 
 @contextlib.contextmanager
 def run_site(kind):
-    """Only node a can hold the VIP, and keeps it without a quorum. A check or a service watches its server."""
-    with Cluster(3, CALM) as cluster, contextlib.closing(Server(cluster["a"].netns)) as server:
+    """Node a serves the VIP without a quorum. It is the owner, unless the kind is "successor". A check or a service watches the server."""
+    with Cluster(3, CALM) as cluster, contextlib.closing(Server([cluster["a"], cluster["b"]])) as server:
         a = cluster.start().wait_formed()["a"]
         server.start()
-        words = [f"{VIP}/16", "--name", "db", "--nodes", "a", "--stateless", "no" if kind == "exclusive" else "yes"]
+        placement = ["--nodes", "a,b", "--prefer", "b"] if kind == "successor" else ["--nodes", "a"]
+        words = [f"{VIP}/16", "--name", "db", *placement, "--stateless", "no" if kind == "exclusive" else "yes"]
         if kind == "service":
             cluster.add_vip(*words)
             a.vipctl("service", "add", "app", "--vip", "db", "--port", PORT, "--to", a.ip4, "--every", "500ms")
@@ -96,11 +98,19 @@ STORIES = {
     "backends fail after a restart": ("service", "cut_power b; serve; restart a; wait 8; serve; fail; repair; serve; quorum", 1),
     "the last node returns with a quorum": ("exclusive", "cut_power b; serve; cut_power a; wait 6; boot a; quorum", 1),
 }
-IN_EVERY_RUN = "a fault in between"
-CASES = [pytest.param(*story, id=name, marks=[] if name == IN_EVERY_RUN else pytest.mark.release) for name, story in STORIES.items()]
 
 
-@pytest.mark.parametrize(("kind", "story", "n_outages"), CASES)
+def test_the_history_has_a_fault_that_no_leader_has_seen():
+    with run_site("stateless") as (cluster, stage, server):
+        a = cluster["a"]
+        stage.play("cut_power b")
+        eventually(lambda: (a.data / "uptime").exists())
+        play(cluster, stage, server, "fail; repair; quorum")
+        eventually(lambda: "not-serving" in [row["cause"] for row in a.rows("history") if row["kind"] == "outage"])
+
+
+@pytest.mark.release
+@pytest.mark.parametrize(("kind", "story", "n_outages"), STORIES.values(), ids=STORIES)
 def test_the_history_has_the_outages_of_the_client(kind, story, n_outages, say):
     with run_site(kind) as (cluster, stage, server):
         a = cluster["a"]
@@ -115,18 +125,20 @@ def test_the_history_has_the_outages_of_the_client(kind, story, n_outages, say):
 
 
 FLAP = "partition a; wait 7; heal; wait 3"
-# Each story has its steps, and the critical messages that must have been sent at its end.
+# Each story has the kind of the VIP, its steps, and the critical messages that must have been sent at its end.
 PAGED_STORIES = {
-    "two outages of a lone node": ("cut_power b; fail; paged; repair; resolved; fail; paged", ["firing", "resolved", "firing"]),
-    "an outage outlasts the loss": ("cut_power b; fail; paged; quorum; wait 12", ["firing"]),
-    "the quorum comes and goes": (f"partition a; wait 3; fail_now; wait 4; heal; wait 3; {FLAP}; {FLAP}; {FLAP}", ["firing"]),
+    "two outages of a lone node": (
+        "stateless", "cut_power b; fail; paged; repair; resolved; fail; paged", ["firing", "resolved", "firing"],
+    ),
+    "an outage outlasts the loss": ("successor", "serve; cut_power b; serve; fail; paged; quorum; wait 12", ["firing"]),
+    "the quorum comes and goes": ("stateless", f"partition a; wait 3; fail_now; wait 4; heal; wait 3; {FLAP}; {FLAP}; {FLAP}", ["firing"]),
 }
 
 
 @pytest.mark.release
-@pytest.mark.parametrize(("story", "pages"), PAGED_STORIES.values(), ids=PAGED_STORIES)
-def test_each_outage_has_one_page(story, pages):
-    with run_site("stateless") as (cluster, stage, server), run_inbox(cluster) as received:
+@pytest.mark.parametrize(("kind", "story", "pages"), PAGED_STORIES.values(), ids=PAGED_STORIES)
+def test_each_outage_has_one_page(kind, story, pages):
+    with run_site(kind) as (cluster, stage, server), run_inbox(cluster) as received:
         cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
         play(cluster, stage, server, story, received)
         assert list_pages(received) == pages
