@@ -50,7 +50,7 @@ struct hooks
     unsigned n, n_running;
     unsigned n_awaited;             /* of those that wait, how many the core waits for */
     uint8_t pending[VIPS_MAX];      /* jobs of a VIP, up to 255 */
-    uint64_t in_use[VIPS_MAX / 64]; /* VIPs one of whose jobs runs */
+    const struct hook_job *running[HOOKS_RUNNING_MAX]; /* The first `n_running` are in use. */
     uint64_t abandoned[VIPS_MAX / 64]; /* VIPs whose after-release hook the exit has killed or dropped */
     struct timer next, end;
     struct record /* the last run of one hook of a VIP */
@@ -81,13 +81,20 @@ static bool is_awaited(const struct hook_job *job)
     return job->event.point == HOOK_BEFORE_TAKE || job->event.point == HOOK_BEFORE_RELEASE || is_attach(job);
 }
 
+/* A job may outlast its VIP, whose slot in the table may then belong to another one. */
+static bool is_of_deleted_vip(const struct hook_job *job)
+{
+    return !addr_equal(&job->event.address.addr, context_vip_addr(job->hooks->context, job->event.vip));
+}
+
 /* ---------------------------------------------------------------- what came of it */
 
 /* `why` describes the result, and a job that has not begun was dropped. */
 static void conclude(const struct hook_job *job, struct program_result result, const char *why)
 {
     struct hooks *h = job->hooks;
-    struct record *record = &h->records[job->event.vip][job->event.point];
+    struct record unshown;
+    struct record *record = is_of_deleted_vip(job) ? &unshown : &h->records[job->event.vip][job->event.point];
     const char *point = hook_get_event_word(&job->event);
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};
@@ -145,6 +152,30 @@ static void on_ended(void *ud, const struct child_result *result)
 
 static void on_next(void *ud);
 
+/* Returns whether another job of the same VIP is running. A later VIP in the same slot is a different one. */
+static bool is_vip_busy(const struct hooks *h, const struct hook_job *job)
+{
+    for (unsigned i = 0; i < h->n_running; i++) {
+        const struct hook_event *other = &h->running[i]->event;
+
+        if (other->vip == job->event.vip && addr_equal(&other->address.addr, &job->event.address.addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void remove_running_job(struct hooks *h, const struct hook_job *job)
+{
+    unsigned i = 0;
+
+    while (h->running[i] != job) {
+        i++;
+    }
+    h->n_running--;
+    h->running[i] = h->running[h->n_running];
+}
+
 /* It leaves the queue, and its program is killed. With `why` it has failed, unless it runs. */
 static void finish(struct hook_job *job, const char *why)
 {
@@ -156,8 +187,7 @@ static void finish(struct hook_job *job, const char *why)
     timer_start(&h->next, on_next, NEXT_TURN);
     if (job->child) {
         child_abandon(job->child);
-        h->n_running--;
-        bitset_assign(h->in_use, job->event.vip, false);
+        remove_running_job(h, job);
     } else {
         h->n_awaited -= is_awaited(job);
     }
@@ -206,9 +236,9 @@ static void start(struct hook_job *job)
         finish(job, why);
         return;
     }
+    h->running[h->n_running] = job;
     h->n_running++;
     h->n_awaited -= is_awaited(job);
-    bitset_assign(h->in_use, job->event.vip, true);
     timer_start(&h->next, on_next, NEXT_TURN);
 }
 
@@ -218,7 +248,7 @@ static struct hook_job *find(struct hooks *h, bool awaited)
     struct hook_job *job;
 
     TAILQ_FOREACH(job, &h->queue, in_queue) {
-        if (!bitset_test(h->in_use, job->event.vip) && (!awaited || (is_awaited(job) && h->pending[job->event.vip] == 1))) {
+        if ((!awaited || (is_awaited(job) && h->pending[job->event.vip] == 1)) && !is_vip_busy(h, job)) {
             break;
         }
     }

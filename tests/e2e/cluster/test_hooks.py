@@ -136,6 +136,24 @@ def test_a_slow_before_take_hides_nothing(clean):
     assert since(clean) == before  # nobody was fenced
 
 
+def test_a_hook_of_a_deleted_vip_delays_no_hook_of_a_new_one(clean):
+    """The new VIP gets the deleted one's slot in the table. The old hook ends only when the test lets it."""
+    running, may_end = clean.notes / "old-runs", clean.notes / "old-may-end"
+    script(clean, "linger", f"#!/bin/sh\ntouch {running}\nuntil [ -e {may_end} ]; do sleep 0.05; done\nexit 1\n")
+    node = clean.any()
+    node.vipctl("vip", "add", clean.vip4(11), "--name", "old", "--nodes", "a", "--hook", "before-take=linger,timeout=60s")
+    wait_until(running.exists, "the hook of the old VIP runs")
+    node.vipctl("vip", "del", "old", "--wait")
+    try:
+        node.vipctl("vip", "add", clean.vip4(12), "--name", "new", "--nodes", "a", "--hook", "before-take=note,timeout=10s")
+        clean.wait_held("new")
+        assert events(clean, "a", "new") == ["before-take"]
+    finally:
+        may_end.touch()
+    wait_until(lambda: "vip=old program=linger" in clean["a"].log_text(), "the hook of the old VIP has failed")
+    assert "done in" in clean["a"].vipctl_raw("vip", "show", "new").stdout.partition("before-take: note")[2]
+
+
 def test_others_do_not_pay_for_a_slow_before_release(clean):
     """Neither VIP is down while the hook of one of them runs. The hook ends only when the test lets it."""
     running, may_end = clean.notes / "running", clean.notes / "may-end"
