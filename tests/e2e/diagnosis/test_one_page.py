@@ -16,6 +16,7 @@ def add_pager(cluster):
     cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
     index = cluster["a"].vipctl("status")["index"]
     wait_until(lambda: all(control.ask(node.control, "daemon")["index"] >= index for node in cluster), "all have stored the receiver")
+    wait_until(lambda: all((node.data / "alive").exists() for node in cluster), "the nodes have noted their quorum")
 
 
 def list_messages(received):
