@@ -201,10 +201,13 @@ class Referee:
                 self._report("status", vip, f"{vip} is not served, but the status is healthy on {', '.join(content)}")
 
     def _check_notified(self, vip, earlier_n):
+        def names_vip(alert):
+            return str(vip) in (alert["labels"].get("vip"), *alert["annotations"].get("vips", "").split(", "))
+
         def is_notified():
             rows = self.site.read_notifications()
             latest = {row["groupKey"]: row for row in rows}.values()  # An earlier page stays open if the VIP fails again soon.
-            still_open = [row for row in latest if any(alert["labels"].get("vip") == str(vip) for alert in row["alerts"])]
+            still_open = [row for row in latest if any(map(names_vip, row["alerts"]))]
             return any((row["severity"], row["status"]) == ("critical", "firing") for row in rows[earlier_n:] + still_open)
 
         if not is_notified():
