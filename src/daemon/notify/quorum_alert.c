@@ -9,15 +9,15 @@
 #include "base/periods.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/notify/notification_program.h"
+#include "daemon/notify/quorum_decision.h"
 
 #define POLL_INTERVAL_MS 250u
 #define ALERT_DELAY_MS 10000u /* An election or an arbiter's takeover is over by then. */
 #define SURVEY_DELAY_MS 4000u /* The replies of earlier surveys have expired when the alert is due. */
 /* A quorum that is shorter leaves its leader no time to page, so the next loss continues the earlier one. */
 #define BRIEF_QUORUM_MS 8000u
-#define SURVEY_MS 3000u   /* Even a continued loss lasts this long before its message, for a new survey. */
-#define RECOVERY_MS 5000u /* A page is resolved without a quorum when no VIP has been in doubt this long. */
-#define TURN_MS 4000u     /* how long a node waits for the report of another sender */
+#define SURVEY_MS 3000u /* Even a continued loss lasts this long before its message, for a new survey. */
+#define TURN_MS 4000u   /* how long a node waits for the report of another sender */
 #define REPORT_INTERVAL_MS 1000u
 #define UPDATE_INTERVAL_MS 10000u /* VIPs that fail in this time after a page share one update. */
 #define REPORT_ARENA_BYTES 8192
@@ -42,7 +42,7 @@ struct alert_delivery
     bool has_paged;
     bool is_page_doubtful;   /* The only page was abandoned, so it must not replace a page of the leader. */
     enum severity delivered; /* that of the last message about this loss, or SEVERITY_INFO */
-    uint32_t n_doubted;      /* the value of the alert's `n_doubted` at the last critical message */
+    uint32_t n_doubted;      /* the value of `doubted.n_ever` at the last critical message */
     uint32_t n_doubted_in_message; /* the same for `message` */
     uint32_t n_recoveries;         /* the resolutions that were sent without a quorum */
     uint32_t n_pages;              /* the critical messages about this loss */
@@ -72,19 +72,13 @@ struct quorum_alert
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
     int64_t lost_wall_ms;
-    struct period last_loss;         /* the previous one, by the clock of `lost_ms` */
-    uint64_t served_ms;              /* since when no VIP has been in doubt, or 0 */
-    uint32_t n_connected;            /* members */
-    uint64_t returned_ms;            /* when a return or a pause last postponed the message, or 0 */
-    bool has_lacked_link;            /* The interface with this node's address was down at the last poll. */
-    bool has_loaded;                 /* The store has been read. */
-    uint64_t stored;                 /* the value of STORE_KEY */
-    uint64_t doubted[VIPS_MAX / 64]; /* the VIPs that may be down now */
-    uint64_t ever_doubted[VIPS_MAX / 64];   /* those that have been in `doubted` during this loss */
-    uint32_t n_doubted;                     /* the size of `ever_doubted` */
-    bool has_judged;                        /* The next two members are about this loss. */
-    uint64_t always_doubted[VIPS_MAX / 64]; /* the VIPs that have been in `doubted` each time */
-    bool has_new_doubt;                     /* `doubted` has further ones. */
+    struct period last_loss; /* the previous one, by the clock of `lost_ms` */
+    uint32_t n_connected;    /* members */
+    uint64_t returned_ms;    /* when a return or a pause last postponed the message, or 0 */
+    bool has_lacked_link;    /* The interface with this node's address was down at the last poll. */
+    bool has_loaded;         /* The store has been read. */
+    uint64_t stored;         /* the value of STORE_KEY */
+    struct doubted_vips doubted;
     struct alert_delivery deliveries[RECEIVERS_MAX];
     struct alert_report reports[RECEIVERS_MAX];
 };
@@ -210,38 +204,6 @@ static void on_program_ended(void *ud, const struct child_result *result)
     log_write(LOG_NOTIFY, "notification=%s", delivery->name);
 }
 
-static void update_lasting_doubts(struct quorum_alert *alert)
-{
-    alert->has_new_doubt = false;
-    for (size_t i = 0; i < LENGTH(alert->doubted); i++) {
-        alert->always_doubted[i] =
-            alert->doubted[i] & (alert->has_judged ? alert->always_doubted[i] : UINT64_MAX);
-        alert->has_new_doubt |= alert->doubted[i] != alert->always_doubted[i];
-    }
-    alert->has_judged = true;
-}
-
-/* Updates the sets of the VIPs that may be down, and returns how severe the loss of the quorum is now. */
-static enum severity judge_vips(struct quorum_alert *alert)
-{
-    const struct answered_owners answered = holder_survey_get_answered_owners(alert->survey);
-    struct api_view view = view_make(alert->view, true);
-
-    view_use_stored_state(alert->view, &view);
-    bool has_doubts = notice_find_vips_in_doubt(&view, &answered, alert->doubted);
-    update_lasting_doubts(alert);
-    if (!has_doubts) {
-        alert->served_ms = alert->served_ms != 0 ? alert->served_ms : daemon_now_ms();
-        return SEVERITY_WARNING;
-    }
-    alert->served_ms = 0;
-    for (size_t i = 0; i < LENGTH(alert->doubted); i++) {
-        alert->n_doubted += (uint32_t)__builtin_popcountll(alert->doubted[i] & ~alert->ever_doubted[i]);
-        alert->ever_doubted[i] |= alert->doubted[i];
-    }
-    return SEVERITY_CRITICAL;
-}
-
 static void send_message(struct quorum_alert *alert, int slot, enum severity severity, bool is_over)
 {
     static const struct child_ops OPS = {.ended = on_program_ended};
@@ -254,13 +216,13 @@ static void send_message(struct quorum_alert *alert, int slot, enum severity sev
     }
     delivery->message = (struct quorum_message){.since_ms = alert->lost_wall_ms,
                                                 .severity = severity,
-                                                .doubted_vips = alert->doubted,
+                                                .doubted_vips = alert->doubted.current,
                                                 .n_updates = is_over ? 0 : delivery->n_pages,
                                                 .n_recoveries = delivery->n_recoveries,
                                                 .is_over = is_over,
                                                 .lacks_quorum = alert->lost_ms != 0,
                                                 .has_warned = delivery->has_warned && delivery->has_paged};
-    delivery->n_doubted_in_message = alert->n_doubted;
+    delivery->n_doubted_in_message = alert->doubted.n_ever;
     AUTO_FREE struct notice *notice =
         notice_compose_quorum_message(&view, &view.table->receivers[slot], &delivery->message);
     if (notice == NULL) {
@@ -400,58 +362,54 @@ static void send_next_resolution(struct quorum_alert *alert)
     }
 }
 
-/* A warning is followed by a page if a VIP stops being served. A page is updated if a further VIP does. */
-static bool has_news(const struct quorum_alert *alert, const struct alert_delivery *delivery,
-                     enum severity severity)
+static void update_doubted_vips(struct quorum_alert *alert, uint64_t now_ms)
 {
-    return severity > delivery->delivered ||
-           (severity == SEVERITY_CRITICAL && alert->n_doubted > delivery->n_doubted);
+    const struct answered_owners answered = holder_survey_get_answered_owners(alert->survey);
+    struct api_view view = view_make(alert->view, true);
+    uint64_t vips[VIPS_MAX / 64];
+
+    view_use_stored_state(alert->view, &view);
+    (void)notice_find_vips_in_doubt(&view, &answered, vips);
+    doubted_vips_update(&alert->doubted, vips, now_ms);
 }
 
-/* An outage that a leader has paged for needs no second page. A VIP that has been served since may have had
- * its resolution from a leader that this node does not reach. */
-static bool has_leader_paged(const struct quorum_alert *alert, const struct table *table, int receiver)
+static enum quorum_action decide_message(const struct quorum_alert *alert, const struct table *table,
+                                         int slot, uint64_t now_ms)
 {
-    if (table->settings.has_basic_alarms || alert->has_new_doubt) {
-        return false;
-    }
-    return open_pages_cover_vips(table, receiver, alert->doubted);
+    const struct alert_delivery *delivery = &alert->deliveries[slot];
+    const struct quorum_receiver receiver = {
+        .min_severity = table->receivers[slot].severity,
+        .has_basic_alarms = table->settings.has_basic_alarms,
+        .has_leader_paged = open_pages_cover_vips(table, slot, alert->doubted.current),
+        .has_paged = delivery->has_paged,
+        .delivered = delivery->delivered,
+        .n_doubted = delivery->n_doubted,
+    };
+
+    return quorum_decide(&alert->doubted, &receiver, now_ms);
 }
 
-/* The next outage could not page while the page for this one is open. */
-static bool is_page_outdated(const struct quorum_alert *alert, const struct table *table,
-                             const struct alert_delivery *delivery)
+static void send_next_announcement(struct quorum_alert *alert, const struct table *table, uint64_t now_ms)
 {
-    if (table->settings.has_basic_alarms || !delivery->has_paged) {
-        return false;
-    }
-    return alert->served_ms != 0 && daemon_now_ms() >= alert->served_ms + RECOVERY_MS;
-}
-
-static void send_next_announcement(struct quorum_alert *alert, const struct table *table)
-{
-    enum severity verdict = SEVERITY_INFO;
+    bool has_updated_doubts = false;
 
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        struct alert_delivery *delivery = find_idle_delivery(alert, table, slot);
-        const struct receiver *receiver = &table->receivers[slot];
+        const struct alert_delivery *delivery = find_idle_delivery(alert, table, slot);
 
-        if (delivery == NULL || daemon_now_ms() < delivery->next_attempt_ms) {
+        if (delivery == NULL || now_ms < delivery->next_attempt_ms) {
             continue;
         }
-        if (!is_sender(alert, table, slot) || !selects_any_vip(table, receiver)) {
+        if (!is_sender(alert, table, slot) || !selects_any_vip(table, &table->receivers[slot])) {
             continue;
         }
-        if (verdict == SEVERITY_INFO) {
-            verdict = judge_vips(alert);
+        if (!has_updated_doubts) {
+            update_doubted_vips(alert, now_ms);
+            has_updated_doubts = true;
         }
-        if (is_page_outdated(alert, table, delivery)) {
-            send_message(alert, slot, SEVERITY_CRITICAL, true);
-            return;
-        }
-        enum severity severity = has_leader_paged(alert, table, slot) ? SEVERITY_WARNING : verdict;
-        if (has_news(alert, delivery, severity) && severity >= receiver->severity) {
-            send_message(alert, slot, severity, false);
+        enum quorum_action action = decide_message(alert, table, slot, now_ms);
+        if (action != QUORUM_SEND_NOTHING) {
+            send_message(alert, slot, action == QUORUM_SEND_WARNING ? SEVERITY_WARNING : SEVERITY_CRITICAL,
+                         action == QUORUM_SEND_RESOLUTION);
             return;
         }
     }
@@ -499,7 +457,7 @@ static void announce_loss(struct quorum_alert *alert, uint64_t now_ms)
     const struct table *table = view_get_stored_table(alert->view);
 
     if (!awaits_returning_member(alert, table, now_ms)) {
-        send_next_announcement(alert, table);
+        send_next_announcement(alert, table, now_ms);
     }
     for (int receiver = 0; receiver < RECEIVERS_MAX; receiver++) {
         report_delivery(alert, table, receiver);
@@ -563,17 +521,16 @@ static uint64_t get_carried_ms(const struct quorum_alert *alert, uint64_t now_ms
 static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
 {
     alert->lost_ms = now_ms - get_carried_ms(alert, now_ms);
-    alert->served_ms = 0;
     alert->n_connected = UINT32_MAX;
     alert->has_lacked_link = false;
-    alert->has_judged = false;
     page_handover_reset(alert->handover);
-    if (find_paged_receivers(alert) != 0) {
-        return; /* The page about the previous loss is still open, and covers this one. */
+
+    bool is_page_open =
+        find_paged_receivers(alert) != 0; /* A page about the previous loss covers this one. */
+    doubted_vips_begin_loss(&alert->doubted, is_page_open);
+    if (!is_page_open) {
+        alert->lost_wall_ms = daemon_wall_ms();
     }
-    alert->lost_wall_ms = daemon_wall_ms();
-    memset(alert->ever_doubted, 0, sizeof alert->ever_doubted);
-    alert->n_doubted = 0;
 }
 
 /* Returns whether no interface with an address has a carrier. A message would then wait for the cable. */

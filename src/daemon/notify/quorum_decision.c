@@ -1,0 +1,75 @@
+/* Decides which message a node without a quorum sends. See quorum_decision.h. */
+
+#include "daemon/notify/quorum_decision.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define RECOVERY_MS 5000u /* A page is resolved without a quorum when no VIP has been in doubt this long. */
+
+void doubted_vips_begin_loss(struct doubted_vips *doubted, bool is_page_open)
+{
+    doubted->served_ms = 0;
+    doubted->has_updates = false;
+    if (!is_page_open) {
+        memset(doubted->ever, 0, sizeof doubted->ever);
+        doubted->n_ever = 0;
+    }
+}
+
+void doubted_vips_update(struct doubted_vips *doubted, const uint64_t vips[VIPS_MAX / 64], uint64_t now_ms)
+{
+    bool has_any = false;
+
+    for (size_t i = 0; i < LENGTH(doubted->current); i++) {
+        doubted->current[i] = vips[i];
+        doubted->always[i] = doubted->has_updates ? doubted->always[i] & vips[i] : vips[i];
+        doubted->n_ever += (uint32_t)__builtin_popcountll(vips[i] & ~doubted->ever[i]);
+        doubted->ever[i] |= vips[i];
+        has_any |= vips[i] != 0;
+    }
+    doubted->has_updates = true;
+    if (has_any) {
+        doubted->served_ms = 0;
+    } else if (doubted->served_ms == 0) {
+        doubted->served_ms = now_ms;
+    }
+}
+
+/* The next outage could not page while the page for this one is open. */
+static bool is_page_outdated(const struct doubted_vips *doubted, const struct quorum_receiver *receiver,
+                             uint64_t now_ms)
+{
+    if (receiver->has_basic_alarms || !receiver->has_paged) {
+        return false;
+    }
+    return doubted->served_ms != 0 && now_ms >= doubted->served_ms + RECOVERY_MS;
+}
+
+/* An outage that a leader has paged for needs no second page. But a VIP that has been served since may have
+ * had its resolution from a leader that this node does not reach. */
+static bool is_covered_by_leader(const struct doubted_vips *doubted, const struct quorum_receiver *receiver)
+{
+    if (receiver->has_basic_alarms || !receiver->has_leader_paged) {
+        return false;
+    }
+    return memcmp(doubted->current, doubted->always, sizeof doubted->current) == 0;
+}
+
+enum quorum_action quorum_decide(const struct doubted_vips *doubted, const struct quorum_receiver *receiver,
+                                 uint64_t now_ms)
+{
+    assert(doubted->has_updates);
+    if (is_page_outdated(doubted, receiver, now_ms)) {
+        return QUORUM_SEND_RESOLUTION;
+    }
+    if (doubted->served_ms != 0 || is_covered_by_leader(doubted, receiver)) {
+        bool is_wanted = receiver->min_severity <= SEVERITY_WARNING;
+
+        return is_wanted && receiver->delivered == SEVERITY_INFO ? QUORUM_SEND_WARNING : QUORUM_SEND_NOTHING;
+    }
+    /* A warning is followed by a page if a VIP stops being served. A page is updated if a further VIP does.
+     */
+    bool has_news = receiver->delivered != SEVERITY_CRITICAL || doubted->n_ever > receiver->n_doubted;
+    return has_news ? QUORUM_SEND_PAGE : QUORUM_SEND_NOTHING;
+}
