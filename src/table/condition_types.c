@@ -444,7 +444,7 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_MOVE: The VIP moved because one of its systemd units failed. */
         .in[VIEW_MOVE] = {"a systemd unit of the VIP failed on {node}"},
         .in[VIEW_SERVING] = {"{units} fails on {node}"},
-        .problem = {.command = "journalctl -u vipd  # on {node}"},
+        .problem = {.command = "journalctl -u vipd{unit_options}  # on {node}"},
     },
     [CONDITION_VIP_UNREACHABLE] = {
         .code = "vip-unreachable",
@@ -590,7 +590,7 @@ const struct condition_type CONDITION_TYPES[] = {
         .code = "moving",
         .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} is not active yet there"},
         .in[VIEW_SERVING] = {"{units} is starting on {node}, and does not work yet"},
-        .problem = {.command = "journalctl -u vipd  # on {node}"},
+        .problem = {.command = "journalctl -u vipd{unit_options}  # on {node}"},
     },
     [CONDITION_AWAITING_PROVIDER] = {
         .code = "attaching",

@@ -5,6 +5,8 @@
 #include <assert.h>
 
 #include "api/problems/finding.h"
+#include "api/problems/units.h"
+#include "table/units.h"
 
 #define MESSAGE_SIZE 1024
 
@@ -33,6 +35,22 @@ static const char *format_duration_since(const struct api_call *call, int64_t si
     return api_format(call, " for %jdh", seconds / 3600);
 }
 
+/* Returns the options by which journalctl selects the systemd units of the condition's VIP. */
+static const char *format_unit_options(const struct api_call *call, const struct condition *condition)
+{
+    const char *options = "";
+    char name[UNIT_NAME_SIZE];
+
+    if (condition->vip == SLOT_NONE) {
+        return options;
+    }
+    const char *cursor = units_get_list(call->table, &call->table->vips[condition->vip]);
+    while (units_parse_next_name(&cursor, name)) {
+        options = api_format(call, "%s -u %s", options, api_quote_unit_name(call, name));
+    }
+    return options;
+}
+
 /* Returns the filled-in template in the call's arena, or NULL if `template` is NULL. */
 static const char *format_text(const struct api_call *call, const struct condition *condition,
                                const char *template)
@@ -46,6 +64,7 @@ static const char *format_text(const struct api_call *call, const struct conditi
         {"{endpoint}", ENDPOINT_TEXT(&call->table->nodes[condition->node].at)},
         {"{since}", api_format_since_time(call, condition->since_ms)},
         {"{for}", format_duration_since(call, condition->since_ms)},
+        {"{unit_options}", format_unit_options(call, condition)},
         {NULL, NULL},
     };
     char text[MESSAGE_SIZE];

@@ -4,10 +4,11 @@
 /*
  * Turns conditions into the messages and findings of a reply. It fills in these additional placeholders:
  *
- *     {state}     the node's state, such as "down"
- *     {endpoint}  the node's address and port
- *     {since}     " since 08:04:50", or nothing if the time is unknown
- *     {for}       " for 5m", likewise
+ *     {state}         the node's state, such as "down"
+ *     {endpoint}      the node's address and port
+ *     {since}         " since 08:04:50", or nothing if the time is unknown
+ *     {for}           " for 5m", likewise
+ *     {unit_options}  " -u a.mount -u b.service" for the VIP's units, or nothing if it has none
  */
 
 #include "api/request/call.h"

@@ -62,8 +62,7 @@ static void add_local_unit_problem(const struct api_call *call, const struct api
                           .command = api_format(call, "%s  # on %s", command, call->daemon->node)});
 }
 
-/* Returns the name of a systemd unit, in quotes if a shell would otherwise remove a backslash from it. */
-static const char *quote_unit_name(const struct api_call *call, const char *name)
+const char *api_quote_unit_name(const struct api_call *call, const char *name)
 {
     return strchr(name, '\\') != NULL ? api_format(call, "'%s'", name) : name;
 }
@@ -72,7 +71,7 @@ static const char *quote_unit_name(const struct api_call *call, const char *name
  * NULL if the unit has no such fault. */
 static const char *get_command_to_fix_unit(const struct api_call *call, const struct api_unit *unit)
 {
-    const char *name = quote_unit_name(call, unit->name);
+    const char *name = api_quote_unit_name(call, unit->name);
 
     switch (unit->state) {
     case UNIT_STATE_FORBIDDEN:
@@ -106,10 +105,10 @@ static void diagnose_local_unit(const struct api_call *call, const struct api_un
             call, unit, api_format(call, "unit %s of VIP %s cannot run here: %s", unit->name, vip, fault),
             "the VIP's service does not work on this node", remedy);
     } else if (unit->is_enabled) {
-        add_local_unit_problem(call, unit,
-                               api_format(call, "unit %s of VIP %s is enabled here", unit->name, vip),
-                               "systemd starts it at boot, while it may be running on another node",
-                               api_format(call, "systemctl disable %s", quote_unit_name(call, unit->name)));
+        add_local_unit_problem(
+            call, unit, api_format(call, "unit %s of VIP %s is enabled here", unit->name, vip),
+            "systemd starts it at boot, while it may be running on another node",
+            api_format(call, "systemctl disable %s", api_quote_unit_name(call, unit->name)));
     }
 }
 
@@ -135,7 +134,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
     const char *command = NULL;
 
     if (failed_elsewhere != 0) {
-        command = api_format(call, "vipctl vip set %s --unit %s", vip->name, quote_unit_name(call, list));
+        command = api_format(call, "vipctl vip set %s --unit %s", vip->name, api_quote_unit_name(call, list));
     }
     if (core_units_fail(call->core, slot)) {
         const char *fault = table_get_owner_checks(call->table, vip) != 0 ? "fails" : "is not running";

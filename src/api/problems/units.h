@@ -28,6 +28,9 @@ struct api_units
 /* Returns a clause like "root has not permitted it" for a state that is a fault, and otherwise NULL. */
 const char *api_describe_unit_fault(enum unit_state state);
 
+/* Returns the name of a systemd unit, in quotes if a shell would otherwise remove a backslash from it. */
+const char *api_quote_unit_name(const struct api_call *call, const char *name);
+
 /* Returns "starting", "active" or "failed" for the units of a VIP that is held, or NULL if it has none. */
 const char *api_describe_units_state(const struct api_call *call, int slot);
 

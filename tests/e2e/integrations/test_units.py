@@ -332,6 +332,7 @@ def test_a_unit_that_fails_moves_the_vip_and_is_retried_on_the_last_node(scene):
     eventually(lambda: scene.cluster["c"].has(VIP))
     assert 'vipd_vip_unit_failed{vip="web"} 1' in scene.c.run("vipctl", "metrics").stdout
     assert [row["node"] for row in scene.c.vipctl("history") if row["kind"] == "unit-fails"][-3:] == ["a", "b", "c"]
+    eventually(lambda: "Next, run: journalctl -u vipd -u app.service  # on c" in scene.c.run("vipctl", "status", check=False).stdout)
 
     scene.c.path("/root/app.broken").unlink()
     scene.wait_runs_only_on("c")

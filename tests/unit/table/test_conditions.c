@@ -18,7 +18,7 @@
 #include "wire/snapshot.h"
 
 #define NAMES "{detail}{node}{vip}{program}{units}"
-#define API_NAMES NAMES "{state}{endpoint}{since}{for}"
+#define API_NAMES NAMES "{state}{endpoint}{since}{for}{unit_options}"
 
 /* These are the placeholders that the code behind each view fills in. */
 static const char *const PLACEHOLDERS[CONDITION_VIEWS_N] = {
