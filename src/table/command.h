@@ -396,6 +396,7 @@ struct command
             int64_t from_ms, until_ms; /* Unix */
             bool no_majority;          /* that was the reason */
             bool was_held;             /* The VIPs had holders, but were not serving (since format 9). */
+            bool lacks_report;         /* An absent node may have served the VIPs (since format 9). */
             uint32_t n_vips;
             const uint16_t *vips;      /* slots */
         } outage;

@@ -123,6 +123,7 @@ struct history
     uint16_t missed;         /* of HISTORY_OUTAGE: how many VIPs */
     bool no_majority;        /* ... and whether that was the reason */
     bool includes_takeover;  /* A person took over during the outage. Before that, absent nodes may have served. */
+    bool lacks_report;       /* A node that may have served the VIPs without a quorum had not returned by the end. */
     uint64_t number;         /* of its first event; table/history.h says how to read the others */
     uint32_t n_names;        /* events besides that: the same done to other VIPs by the same command ... */
     uint32_t names_len;      /* ... which are in history_names, */

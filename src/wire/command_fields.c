@@ -178,7 +178,8 @@ static FIELDS(OUTAGE,
     INT64(command, outage.until_ms),
     BOOL(command, outage.no_majority),
     POINTER(command, outage.vips, outage.n_vips, VIPS_MAX, VIP_SLOT_FIELDS),
-    BOOL(command, outage.was_held, .since = 9));
+    BOOL(command, outage.was_held, .since = 9),
+    BOOL(command, outage.lacks_report, .since = 9));
 
 static FIELDS(SERVING,
     UINT_UPTO(command, serving.change, SERVING_CHANGES_N - 1),

@@ -195,7 +195,8 @@ FIELDS(SNAPSHOT_HISTORY,
     UINT(history, missed, .since = 3),
     BOOL(history, no_majority, .since = 3),
     PART(history, cause, CAUSE_FIELDS, .since = 7),
-    BOOL(history, includes_takeover, .since = 9));
+    BOOL(history, includes_takeover, .since = 9),
+    BOOL(history, lacks_report, .since = 9));
 
 FIELDS(SNAPSHOT_HISTORY_NAMES,
     UINT(history, n_names, .since = 2),

@@ -515,6 +515,8 @@ static void describe_outage(const struct table *table, const struct history *ent
     buffer_print(out, " from %s%s to %s", from, entry->no_majority ? " (estimated)" : "", until);
     if (entry->includes_takeover) {
         buffer_append(out, ", unless the absent nodes served before the takeover");
+    } else if (entry->lacks_report) {
+        buffer_append(out, ", unless a node that has not returned served meanwhile");
     }
 }
 

@@ -79,7 +79,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
     }
     if (entry->kind == HISTORY_OUTAGE) {
         value_fill(call->arena, row, "from %jd, until %jd, vips %u", entry->at_ms - entry->took_ms, entry->at_ms, entry->missed);
-        value_fill(call->arena, row, "at_most %d?", entry->includes_takeover);
+        value_fill(call->arena, row, "at_most %d?", entry->includes_takeover || entry->lacks_report);
     }
     if (entry->kind == HISTORY_MOVE || entry->kind == HISTORY_VIP_DELETE) {
         value_fill(call->arena, row, "from %s, to %s, reason %s", table_name_at(table, event->from, entry->index),

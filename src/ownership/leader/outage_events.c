@@ -137,6 +137,42 @@ void outage_events_forget_committed(struct core *core)
     }
 }
 
+static bool has_event_stateless_vip(const struct core *core)
+{
+    FOR_FIRST(slot, core->outage_record.back, core->outage_record.n_back) {
+        if (core->table->vips[*slot].settings.stateless) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A node that was fenced before the grant has had no long lease. */
+static bool may_have_had_long_lease(const struct table *table, const struct node *node)
+{
+    return table->long_lease.phase != LONG_LEASE_NONE &&
+           (node->status == NODE_ADMITTED || node->fence > table->long_lease.granted_index);
+}
+
+/* Returns whether a node that has not returned with the quorum could have held one of the event's VIPs. */
+static bool may_absent_node_have_served(const struct core *core)
+{
+    if (core->table->format < UPTIME_FORMAT || !core->outage_record.no_majority ||
+        core->outage_record.was_held) {
+        return false;
+    }
+    bool has_stateless_vip = has_event_stateless_vip(core);
+    FOR_EACH_NODE(slot, node, core->table) {
+        bool is_absent = slot != core->slot && core->hearing[slot].heard < core->outage_record.tracked_since;
+
+        if (is_absent && node->gen != 0 && !node->witness &&
+            (has_stateless_vip || may_have_had_long_lease(core->table, node))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool outage_events_propose(struct core *core, struct actions *actions)
 {
     if (core->outage_record.n_back == 0 || core->table->format < OUTAGE_FORMAT) {
@@ -150,6 +186,7 @@ bool outage_events_propose(struct core *core, struct actions *actions)
     command->outage.until_ms = core->outage_record.until_ms;
     command->outage.no_majority = core->outage_record.no_majority;
     command->outage.was_held = core->outage_record.was_held;
+    command->outage.lacks_report = may_absent_node_have_served(core);
     command->outage.n_vips = core->outage_record.n_back;
     command->outage.vips = core->outage_record.back;
     leader_propose(core, actions);

@@ -86,5 +86,6 @@ void apply_outage(const struct apply *apply)
     entry->includes_takeover =
         entry->no_majority && !command->outage.was_held && table->epoch.begun_ms != 0 &&
         table->epoch.begun_ms >= command->outage.from_ms && table->epoch.begun_ms <= command->outage.until_ms;
+    entry->lacks_report = command->outage.lacks_report;
     apply_mark_table_changed(apply);
 }

@@ -109,6 +109,20 @@ def test_the_history_has_a_fault_that_no_leader_has_seen():
         eventually(lambda: "not-serving" in [row["cause"] for row in a.rows("history") if row["kind"] == "outage"])
 
 
+@pytest.mark.parametrize(("is_stateless", "booted", "at_most"), [("yes", "bc", True), ("yes", "abc", None), ("no", "bc", None)])
+def test_a_length_is_an_upper_bound_while_a_node_that_may_have_served_is_absent(is_stateless, booted, at_most):
+    """The nodes fail together, so none has a long lease for an exclusive VIP."""
+    with Cluster(3, CALM) as cluster:
+        cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--prefer", "a", "--stateless", is_stateless)
+        wait_until(lambda: all((node.data / "alive").exists() for node in cluster), "the nodes have noted their quorum")
+        stage = DaemonStage(cluster)
+        for step in ("cut_power a", "cut_power b", "cut_power c", "wait 6", *(f"boot {name}" for name in booted)):
+            stage.play(step)
+        wait_until(lambda: has_quorum(cluster["b"]), "the quorum is back")
+        eventually(lambda: [row.get("at_most") for row in cluster["b"].rows("history") if row["kind"] == "outage"], [at_most])
+
+
 @pytest.mark.release
 @pytest.mark.parametrize(("kind", "story", "n_outages"), STORIES.values(), ids=STORIES)
 def test_the_history_has_the_outages_of_the_client(kind, story, n_outages, say):

@@ -265,6 +265,9 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     if (entry->includes_takeover) { /* since format 9 */
         hash = digest_number(hash, entry->includes_takeover);
     }
+    if (entry->lacks_report) { /* since format 9 */
+        hash = digest_number(hash, 2);
+    }
     if (entry->cause.kind != CONDITION_NONE) { /* since format 7 */
         hash = digest_bytes(hash, &entry->cause, sizeof entry->cause);
     }
