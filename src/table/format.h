@@ -34,9 +34,11 @@
  * - The datagrams of flows have a flag for a flow that began in a drain (services.md).
  * - A node's report says whether it lacks the eBPF packet fence.
  * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).
+ * - The message that resolves the page for a past outage takes no alerts (notifications.md).
  * - A heartbeat says when the sender's lease last ended (serving.md). It also lists the VIPs at which the
  *   sender's name server does not answer.
- * - The request `uptime.report` (serving.md). `COMMAND_OUTAGE` says whether its VIPs were held.
+ * - The request `uptime.report` (serving.md). `COMMAND_OUTAGE` says whether its VIPs were held, and whether
+ *   an absent node may have served them.
  * - An address conflict says whether the other host keeps announcing the address (serving.md).
  * - `COMMAND_SERVING` has the time at which an outage ended (serving.md). It also stores since when a VIP has
  *   had no holder.
@@ -46,6 +48,7 @@
 #define DRAIN_FLOWS_FORMAT 9 /* Nodes reject a datagram with the flag for `began_in_drain`. */
 #define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
+#define LONE_RESOLUTION_FORMAT 9 /* The resolution of a past outage may share a message with other news. */
 #define OUTAGE_END_FORMAT 9 /* The outage of a held VIP ends when the leader records its end. */
 #define PERSISTENT_CONFLICT_FORMAT 9 /* A defended VIP always counts as served. */
 #define QUORUM_PAGES_FORMAT 9 /* The table does not know whether a node has paged without a quorum. */

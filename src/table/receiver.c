@@ -8,6 +8,8 @@
 #include "base/secret.h"
 #include "base/url.h"
 #include "table/attribute/type.h"
+#include "table/format.h"
+#include "table/table.h"
 #include "table/target.h"
 
 #define MAIL_ADDRESS_SIZE 256
@@ -447,4 +449,10 @@ bool receiver_filter_matches(const char *filter, const char *name)
         }
     }
     return false;
+}
+
+bool receiver_awaits_lone_resolution(const struct table *table, const struct receiver *receiver)
+{
+    return table->format >= LONE_RESOLUTION_FORMAT && !table->settings.has_basic_alarms &&
+           receiver->unheld > 0;
 }

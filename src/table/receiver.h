@@ -41,6 +41,8 @@ enum delivery
 #define DELIVERIES_N 5
 ASSERT_ENUM_COUNT(delivery, DELIVERIES_N);
 
+struct table;
+
 struct receiver
 {
     char name[NAME_SIZE]; /* An empty name marks a free slot. */
@@ -88,6 +90,10 @@ static inline uint64_t receiver_get_message_number(const struct receiver *receiv
 {
     return receiver->sent + receiver->lost + 1;
 }
+
+/* Returns whether the receiver's next message only resolves its page for a past outage. A message has one
+ * incident, so other news must wait. With basic alarms, they share the message, as in version 0.7. */
+bool receiver_awaits_lone_resolution(const struct table *table, const struct receiver *receiver);
 
 /*
  * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute/attribute.h). The keys

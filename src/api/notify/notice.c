@@ -730,6 +730,9 @@ struct delivery_item notice_plan_message(const struct api_view *view, int slot)
     const struct alert_backlog backlog = alerts_get_backlog(&table->alerts, slot);
     struct notice_due due;
 
+    if (receiver_awaits_lone_resolution(table, &table->receivers[slot])) {
+        return (struct delivery_item){.what = DELIVERY_BEGINS, .end = table->receivers[slot].told};
+    }
     notice_check_if_message_is_due(view, &table->receivers[slot], table->n_history, &due);
     return (struct delivery_item){
         .what = due.any || backlog.has_new || backlog.has_ended ? DELIVERY_BEGINS : DELIVERY_SKIPS,
@@ -737,6 +740,18 @@ struct delivery_item notice_plan_message(const struct api_view *view, int slot)
         .unheld = due.unheld,
         .resolves = backlog.has_ended && !backlog.has_new && !due.needs_attention,
     };
+}
+
+/* A past outage has no alert, but its page and the resolution that follows are an incident too. */
+static void write_incident_of_past_outage(struct notice *notice)
+{
+    const struct table *table = notice->view->table;
+    bool is_resolution = notice->over && notice->receiver->unheld > 0;
+
+    if (table->format >= ALERTS_FORMAT && notice->n_alerts == 0 && (notice->missed > 0 || is_resolution)) {
+        TEXT_PRINT(notice->incident, "%.40s-%08jx-%ju-past-outage", table->cluster,
+                   table->cluster_id & 0xffffffff, notice->receiver->created);
+    }
 }
 
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
@@ -751,6 +766,7 @@ struct notice *notice_compose_message(const struct api_view *view, const struct 
     describe_notice_items(notice);
     count_vips_by_state(notice);
     set_notice_severity_and_flags(notice);
+    write_incident_of_past_outage(notice);
     write_event_list(notice, &notice->text);
     write_current_cluster_state(notice, &notice->text);
     buffer_print(

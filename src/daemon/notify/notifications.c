@@ -365,6 +365,7 @@ static void finish_gathering_events(struct receiver_state *state, uint64_t now_m
     state->update.end = plan.end;
     state->update.unheld = plan.unheld;
     state->update.resolves = plan.resolves;
+    state->n_events_seen = MIN(state->n_events_seen, plan.end); /* Later events are gathered again. */
     state->page_due_ms = 0;
     state->first_event_ms = 0;
     state->last_event_ms = 0;

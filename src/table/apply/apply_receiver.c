@@ -82,6 +82,9 @@ static bool assign_alerts(const struct apply *apply, const struct receiver *rece
 {
     struct alerts *alerts = &apply->table->alerts;
 
+    if (receiver_awaits_lone_resolution(apply->table, receiver)) {
+        return false;
+    }
     if (item->resolves) {
         return alerts_begin_resolution(alerts, get_slot(apply, receiver));
     }

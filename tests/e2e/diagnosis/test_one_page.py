@@ -49,6 +49,7 @@ def test_a_power_cut_is_reported_to_a_receiver_of_only_critical_messages():
         add_pager(cluster)
         DaemonStage(cluster).play("cut_power abc; wait 15; boot abc")
         eventually(lambda: list_messages(received), ["firing VipdOutage", "resolved VipdVipDown"])
+        assert len({json.loads(row["body"])["groupKey"] for row in received("http", "/pager")}) == 1
 
 
 @pytest.mark.release

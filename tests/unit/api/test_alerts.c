@@ -306,6 +306,21 @@ static void test_power_cut_reaches_a_receiver_of_only_critical_messages(void **s
     assert_string_equal(receive_after(story, "", &first), ""); /* A person has ended this one. */
 }
 
+static void test_page_for_a_past_outage_is_resolved_before_any_other_message(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    record_past_outage(story, "db", true);
+    assert_matches(receive_after(story, "", &first), "critical firing: *VIP db was down*");
+    assert_matches(receive_after(story, "fail_check abc; wait 5s", &second), "critical resolved: *");
+    assert_string_not_equal(first.incident, "");
+    assert_string_equal(second.incident, first.incident);
+
+    assert_matches(receive_after(story, "", &second), "critical firing: VIP web is held, but*");
+    assert_string_not_equal(second.incident, first.incident);
+}
+
 static void test_resolution_of_a_past_outage_does_not_deny_an_open_page(void **state)
 {
     struct story *story = *state;
@@ -585,6 +600,7 @@ static void test_problem_of_an_older_format_is_resolved_after_the_switch(void **
     struct table *table = story->cluster->table;
 
     table->format = ALERTS_FORMAT - 1;
+    table->settings.has_basic_alarms = true;
     table->nodes[2].reads_last = table->format; /* Node c is upgraded while it is down. */
     assert_string_equal(receive_after(story, "limit c web; kill c", &first),
                         "critical firing: DOWN: 1 VIP is not held by any node; node c failed");
@@ -666,6 +682,7 @@ int main(void)
         STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_page_for_a_past_outage_is_resolved_before_any_other_message),
         cmocka_unit_test_setup_teardown(test_resolution_of_a_past_outage_does_not_deny_an_open_page, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_outage_is_dated_by_the_first_runs_of_its_check, set_up,
