@@ -334,6 +334,8 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_MAINTENANCE] = {"interface {detail} is down on the node"},
         .in[VIEW_PLACEMENT] = {"its interface is down"},
         .in[VIEW_MOVE] = {"an interface of {node} failed", .code = "interface-failed"},
+        .in[VIEW_SERVING] = {"interface {detail} of its owner {node} is down"},
+        .problem = {.command = "ip link show {detail}  # on {node}"},
     },
     [CONDITION_NO_BGP_ROUTER] = {
         .code = "no-bgp-router",
@@ -356,6 +358,8 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_VIP] = {"no node can hold it now: the tracked interface {detail} is down or missing on "
                          "every node (vipctl explain vip {vip})"},
         .in[VIEW_MOVE] = {"an interface of {node} failed", .code = "interface-failed"},
+        .in[VIEW_SERVING] = {"the tracked interface {detail} is down or missing on its owner {node}"},
+        .problem = {.command = "ip link show {detail}  # on {node}"},
     },
     [CONDITION_TRACKED_INTERFACE_UNKNOWN] = {
         .code = "tracked-interface-unknown",

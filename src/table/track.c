@@ -142,6 +142,22 @@ bool track_find_down_interface(const struct table *table, const struct vip *vip,
     return false;
 }
 
+const char *track_find_down_in_report(const struct table *table, const struct vip *vip,
+                                      const struct tracked_link *tracked, unsigned n_tracked)
+{
+    const char *cursor = table_get_vip_string(table, vip, VIP_SET_TRACK);
+    char name[DEV_SIZE];
+
+    while (track_parse_next_interface(&cursor, name)) {
+        FOR_FIRST(link, tracked, n_tracked) {
+            if (!link->up && streq(link->name, name)) {
+                return link->name;
+            }
+        }
+    }
+    return NULL;
+}
+
 /* Returns whether every node that may hold the VIP has reported the interface as down or missing. Returns
  * false if there is no such node. */
 static bool is_interface_down_on_all_nodes(const struct table *table, const struct vip *vip, const char *name)

@@ -26,6 +26,11 @@ unsigned track_collect_interface_names(const struct table *table, char ret[TRACK
 bool track_find_down_interface(const struct table *table, const struct vip *vip, int node,
                                bool ignore_unreported, char ret[DEV_SIZE]);
 
+/* Returns the name of one of the VIP's tracked interfaces that a node's report has as down or missing, or
+ * NULL. */
+const char *track_find_down_in_report(const struct table *table, const struct vip *vip,
+                                      const struct tracked_link *tracked, unsigned n_tracked);
+
 /* Returns whether all nodes that may hold the VIP have reported the same tracked interface as down or
  * missing, and stores that interface's name in `ret`. */
 bool track_find_interface_down_everywhere(const struct table *table, const struct vip *vip,

@@ -10,6 +10,7 @@
 #include "table/bgp.h"
 #include "table/service_pool.h"
 #include "table/serving.h"
+#include "table/track.h"
 
 /* A VIP that is not served has an outage after these times. */
 #define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
@@ -93,12 +94,39 @@ static bool lacks_own_bgp_session(const struct api_call *call, const struct vip 
     return sessions.is_current && neighbors_lack_route_to_vip(sessions.neighbors, sessions.n, vip);
 }
 
+static const struct core *get_holding_core(const struct api_call *call)
+{
+    return call->daemon->holder != NULL ? call->daemon->holder : call->core;
+}
+
+/* With a quorum, the VIP would leave a node that has lost one of its interfaces. A long lease outlasts that.
+ */
+static bool find_own_interface_fault(const struct api_call *call, int slot, int self, struct condition *ret)
+{
+    const struct report *report = core_report(get_holding_core(call));
+    const struct vip *vip = &call->table->vips[slot];
+    const struct link *link = links_find(report->links, report->n_links, vip);
+
+    if (link != NULL && !link->up) {
+        *ret = (struct condition){.kind = CONDITION_INTERFACE_DOWN, .node = self, .vip = slot};
+        TEXT_COPY(ret->detail, link->name);
+        return true;
+    }
+    const char *tracked = track_find_down_in_report(call->table, vip, report->tracked, report->n_tracked);
+    if (tracked != NULL) {
+        *ret = (struct condition){.kind = CONDITION_TRACKED_INTERFACE_DOWN, .node = self, .vip = slot};
+        TEXT_COPY(ret->detail, tracked);
+        return true;
+    }
+    return false;
+}
+
 /* Returns the check that shows that the VIP's application is dead on this node, or SLOT_NONE. Weighted checks
  * count as they do with a quorum (table/serving.c). */
 static int find_own_failing_check(const struct api_call *call, int slot)
 {
     const struct table *table = call->table;
-    const struct core *holder = call->daemon->holder != NULL ? call->daemon->holder : call->core;
+    const struct core *holder = get_holding_core(call);
     uint64_t checks = table_checks_of(table, &table->vips[slot]);
 
     FOR_BITS(check, checks & table->required) {
@@ -118,12 +146,16 @@ static int find_own_failing_check(const struct api_call *call, int slot)
     return __builtin_ctzll(checks);
 }
 
-/* Without a quorum, no result of a check or a unit, and no state of a BGP session, reaches the table. */
+/* Without a quorum, no result of a check or a unit, and no state of an interface or a BGP session, reaches
+ * the table. */
 static bool find_own_fault(const struct api_call *call, int slot, int self, struct condition *ret)
 {
     const struct table *table = call->table;
-    int check = find_own_failing_check(call, slot);
 
+    if (find_own_interface_fault(call, slot, self, ret)) {
+        return true;
+    }
+    int check = find_own_failing_check(call, slot);
     if (check != SLOT_NONE) {
         *ret = (struct condition){.kind = CONDITION_CHECK_FAILS, .node = self, .vip = slot};
         TEXT_COPY(ret->detail, table->checks[check].spec.name);
