@@ -14,7 +14,6 @@ struct vip_names
 {
     uint32_t n;
     const struct vip *named[NAMES_MAX];
-    bool has_exclusive;
 };
 
 struct vip_verdicts
@@ -23,7 +22,8 @@ struct vip_verdicts
     struct vip_names down;
     struct vip_names unknown;
     struct vip_names served;
-    uint64_t holders; /* the nodes that hold the served VIPs */
+    uint64_t holders;  /* the nodes that hold the served VIPs */
+    bool needs_quorum; /* An exclusive VIP that is down or unknown may have no holder. */
 };
 
 static void add_name(struct vip_names *set, const struct vip *vip)
@@ -32,7 +32,6 @@ static void add_name(struct vip_names *set, const struct vip *vip)
         set->named[set->n] = vip;
     }
     set->n++;
-    set->has_exclusive |= !vip->settings.stateless;
 }
 
 static void add_verdict(const struct api_call *call, int slot, struct served served,
@@ -49,8 +48,10 @@ static void add_verdict(const struct api_call *call, int slot, struct served ser
         verdicts->holders |= holder != SLOT_NONE ? 1ull << holder : 0;
     } else if (served.state == SERVED_UNKNOWN) {
         add_name(&verdicts->unknown, vip);
+        verdicts->needs_quorum |= !vip->settings.stateless;
     } else if (served.is_outage || has_fault) {
         add_name(&verdicts->down, vip);
+        verdicts->needs_quorum |= !vip->settings.stateless && served.state != SERVED_FAULTY;
     }
 }
 
@@ -140,7 +141,8 @@ enum remedy_rank
 {
     REMEDY_NONE,
     REMEDY_EXPLAINS_VIP,
-    REMEDY_REPAIRS_NODE,
+    REMEDY_STARTS_NODE,
+    REMEDY_REPAIRS_INTERFACE, /* That node runs, so nothing else is missing. */
     REMEDY_UNDRAINS_NODE,
     REMEDY_REPAIRS_VIP,
 };
@@ -162,8 +164,11 @@ static enum remedy_rank rank_remedy(const struct api_call *call, const struct li
     if (cause == PROBLEM_NODE_DRAINED) {
         return REMEDY_UNDRAINS_NODE;
     }
-    if (cause == PROBLEM_NODE_DOWN || cause == PROBLEM_NODE_STOPPED || cause == PROBLEM_NODE_LINKS_DOWN) {
-        return REMEDY_REPAIRS_NODE;
+    if (cause == PROBLEM_NODE_LINKS_DOWN) {
+        return REMEDY_REPAIRS_INTERFACE;
+    }
+    if (cause == PROBLEM_NODE_DOWN || cause == PROBLEM_NODE_STOPPED) {
+        return REMEDY_STARTS_NODE;
     }
     return REMEDY_NONE;
 }
@@ -326,10 +331,10 @@ static void advise_without_quorum(const struct api_call *call, const struct list
 
     if (local_cause != NULL) {
         advise_as_problem(call, local_cause, summary);
-    } else if (verdicts->down.n > 0 && !verdicts->down.has_exclusive && !verdicts->unknown.has_exclusive) {
-        advise_on_outage(call, problems, verdicts->down.named[0], summary); /* A quorum would not help. */
+    } else if (verdicts->down.n > 0 && !verdicts->needs_quorum) {
+        advise_on_outage(call, problems, verdicts->down.named[0], summary); /* The repair needs no quorum. */
     } else if (wait.missing != 0) {
-        bool is_only_for_changes = !verdicts->down.has_exclusive && !verdicts->unknown.has_exclusive;
+        bool is_only_for_changes = !verdicts->needs_quorum;
         const struct quorum_remedy remedy = api_advise_on_quorum_wait(call, &wait, is_only_for_changes);
 
         summary->advice = remedy.advice;

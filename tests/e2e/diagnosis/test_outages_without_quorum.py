@@ -2,11 +2,12 @@
 
 import contextlib
 import json
+import re
 import socket
 
 import kernel
 import pytest
-from cluster import CALM, Cluster, wait_until
+from cluster import CALM, Cluster, ip_batch, wait_until
 from outage_client import PORT, TOLERANCE_S, VIP, can_connect, list_recorded_lengths, measure_gaps
 from receivers import WEB, run_inbox
 from stories import DaemonStage
@@ -93,6 +94,7 @@ STORIES = {
     "a fault that outlasts the loss": ("exclusive", "cut_power b; serve; fail; quorum; wait 4; repair", 1),
     "a fault that precedes the loss": ("stateless", "fail; cut_power b; wait 4; repair; serve; quorum", 1),
     "backends recover during the loss": ("service", "serve; fail; cut_power b; wait 4; repair; serve; quorum", 1),
+    "the owner's cable is out": ("exclusive", "serve; unplug a; wait 12; plug a; serve", 1),
     "the last node reboots": ("stateless", "cut_power b; serve; cut_power a; wait 6; boot a; serve; quorum", 1),
     "the last daemon restarts": ("stateless", "cut_power b; serve; restart a; wait 8; quorum", 0),
     "backends fail after a restart": ("service", "cut_power b; serve; restart a; wait 8; serve; fail; repair; serve; quorum", 1),
@@ -107,6 +109,31 @@ def test_the_history_has_a_fault_that_no_leader_has_seen():
         eventually(lambda: (a.data / "uptime").exists())
         play(cluster, stage, server, "fail; repair; quorum")
         eventually(lambda: "not-serving" in [row["cause"] for row in a.rows("history") if row["kind"] == "outage"])
+
+
+@pytest.mark.parametrize("interface", ["eth0", "uplink"])
+def test_an_owner_with_a_long_lease_does_not_serve_without_its_interfaces(interface):
+    with run_site("exclusive") as (cluster, stage, _):
+        a = cluster["a"]
+        ip_batch(["link add uplink type veth peer name switch", "link set switch up", "link set uplink up"], a.netns)
+        a.vipctl("vip", "set", "db", "--track", "uplink", "--force", "--wait")
+        eventually(lambda: cluster.owner("db") is a)
+        if interface == "eth0":
+            stage.play("unplug a")
+        else:
+            stage.play("cut_power b")
+            eventually(lambda: has_quorum(a), False)
+            ip_batch(["link set switch down"], a.netns)
+        eventually(lambda: re.match(f".*VIP db is down.*\nNext, run: ip link show {interface}", a.vipctl_raw("status").stdout))
+
+
+def test_a_lone_owner_is_advised_to_repair_its_server():
+    with run_site("exclusive") as (cluster, stage, server):
+        a = cluster["a"]
+        stage.play("cut_power b")
+        eventually(lambda: has_quorum(a), False)
+        server.close()
+        eventually(lambda: "Next, run: vipctl check show app" in a.vipctl_raw("status").stdout)
 
 
 @pytest.mark.parametrize(("is_stateless", "booted", "at_most"), [("yes", "bc", True), ("yes", "abc", None), ("no", "bc", None)])

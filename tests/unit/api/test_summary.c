@@ -18,6 +18,7 @@ static const struct summary_case CASES[] = {
     {"fill_disk b; limit c web; kill c", "VIP web is down; node c is down", "Next, run: journalctl -u vipd  # on c"},
     {"limit bc web; drain b; kill c", "VIP web is down; node b is drained; node c is down", "Next, run: vipctl undrain b"},
     {"limit c web; drain a; kill c", "VIP web is down; node c is down", "Next, run: journalctl -u vipd  # on c"},
+    {"limit bc web; kill b; disable_link c; wait 5s", "VIP web is down; node b is down", "Next, run: vipctl node show c"},
     {"fail_check abc; wait 20s", "VIP web is down", "Next, run: vipctl check show shop"},
     {"limit c web; probe ab silent; wait 2s", "VIP web is down", "Next, run: vipctl explain vip web"},
     {"kill bc", "VIPs web and db are down unless b or c serves them",
