@@ -321,6 +321,17 @@ static void test_page_for_a_past_outage_is_resolved_before_any_other_message(voi
     assert_string_not_equal(second.incident, first.incident);
 }
 
+static void test_past_outage_in_the_page_of_a_present_one_has_no_resolution_of_its_own(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    record_past_outage(story, "db", true);
+    assert_matches(receive_after(story, "fail_check abc; wait 5s", &first), "critical firing: *");
+    assert_matches(first.json, "*VipdVipNotServing*VipdOutage*");
+    assert_string_equal(receive_after(story, "", &second), "");
+}
+
 static void test_resolution_of_a_past_outage_does_not_deny_an_open_page(void **state)
 {
     struct story *story = *state;
@@ -682,6 +693,7 @@ int main(void)
         STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_past_outage_in_the_page_of_a_present_one_has_no_resolution_of_its_own),
         STORY_TEST(test_page_for_a_past_outage_is_resolved_before_any_other_message),
         cmocka_unit_test_setup_teardown(test_resolution_of_a_past_outage_does_not_deny_an_open_page, set_up,
                                         tear_down),
