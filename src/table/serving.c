@@ -7,6 +7,7 @@
 #include "table/bgp.h"
 #include "table/refusal.h"
 #include "table/service_pool.h"
+#include "table/track.h"
 
 /* A condition whose detail is not copied, which keeps the scan of all VIPs cheap. */
 struct fault
@@ -66,6 +67,15 @@ static const struct check_spec *find_failing_required_check(const struct table *
     return NULL;
 }
 
+const char *serving_find_lost_tracked_link(const struct table *table, const struct vip *vip,
+                                           const struct tracked_link *tracked, unsigned n_tracked)
+{
+    if (n_tracked == 0 || table->settings.has_basic_alarms) {
+        return NULL;
+    }
+    return track_find_down_in_report(table, vip, tracked, n_tracked);
+}
+
 static struct fault find_fault_on_owner(const struct table *table, const struct vip *vip)
 {
     if (vip->owner == SLOT_NONE) {
@@ -74,6 +84,11 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
     enum condition_kind refusal = refusal_get_condition(vip, vip->obstacles.refusal.kind);
     if (condition_get_message(refusal, VIEW_SERVING) != NULL) {
         return (struct fault){.kind = refusal, .detail = ""};
+    }
+    const struct node *owner = &table->nodes[vip->owner];
+    const char *tracked = serving_find_lost_tracked_link(table, vip, owner->tracked, owner->n_tracked);
+    if (tracked != NULL) {
+        return (struct fault){.kind = CONDITION_TRACKED_INTERFACE_DOWN, .detail = tracked};
     }
     const struct check_spec *check = find_failing_required_check(table, vip, vip->owner);
     if (check != NULL) {

@@ -10,7 +10,6 @@
 #include "table/bgp.h"
 #include "table/service_pool.h"
 #include "table/serving.h"
-#include "table/track.h"
 
 /* A VIP that is not served has an outage after these times. */
 #define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
@@ -112,7 +111,8 @@ static bool find_own_interface_fault(const struct api_call *call, int slot, int 
         TEXT_COPY(ret->detail, link->name);
         return true;
     }
-    const char *tracked = track_find_down_in_report(call->table, vip, report->tracked, report->n_tracked);
+    const char *tracked =
+        serving_find_lost_tracked_link(call->table, vip, report->tracked, report->n_tracked);
     if (tracked != NULL) {
         *ret = (struct condition){.kind = CONDITION_TRACKED_INTERFACE_DOWN, .node = self, .vip = slot};
         TEXT_COPY(ret->detail, tracked);
@@ -177,7 +177,8 @@ static bool find_own_fault(const struct api_call *call, int slot, int self, stru
 static bool is_found_without_quorum(enum condition_kind kind)
 {
     return kind == CONDITION_CHECK_FAILS || kind == CONDITION_UNIT_FAILED ||
-           kind == CONDITION_NO_BGP_ROUTER || kind == CONDITION_BACKENDS_FAIL;
+           kind == CONDITION_NO_BGP_ROUTER || kind == CONDITION_BACKENDS_FAIL ||
+           kind == CONDITION_TRACKED_INTERFACE_DOWN;
 }
 
 /* The faults in the table concern the VIP's owner, but the link's decision may have chosen another node. */

@@ -5,7 +5,7 @@ import json
 import pytest
 
 import control
-from cluster import CALM, Cluster, wait_until
+from cluster import CALM, Cluster, ip_batch, wait_until
 from pairs import Pair
 from receivers import WEB, run_inbox
 from stories import DaemonStage
@@ -40,6 +40,20 @@ def test_the_page_about_a_lost_quorum_stays_open_until_the_vip_is_served(leader)
         c.start()
         eventually(lambda: list_messages(received), ["firing VipdNoQuorum", "resolved VipdNoQuorum"])
         stays(lambda: list_messages(received), ["firing VipdNoQuorum", "resolved VipdNoQuorum"], until=after(8))
+
+
+def test_a_tracked_interface_that_is_down_on_every_node_pages_once():
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        for node in cluster:
+            ip_batch(["link add uplink type veth peer name switch", "link set switch up", "link set uplink up"], node.netns)
+        cluster.add_vip(cluster.vip4(0), "--name", "db", "--track", "uplink")
+        add_pager(cluster)
+        for node in cluster:
+            ip_batch(["link set switch down"], node.netns)
+        eventually(lambda: list_messages(received), ["firing VipdVipNotServing"])
+        assert "ip link show uplink" in cluster["a"].vipctl_raw("status").stdout
+        ip_batch(["link set switch up"], cluster["b"].netns)
+        eventually(lambda: list_messages(received), ["firing VipdVipNotServing", "resolved VipdVipNotServing"])
 
 
 @pytest.mark.release
