@@ -745,16 +745,19 @@ struct delivery_item notice_plan_message(const struct api_view *view, int slot)
     };
 }
 
-/* A past outage has no alert, but its page and the resolution that follows are an incident too. */
+/* A past outage has no alert, but its page and the next message, which resolves it, are an incident too. */
 static void write_incident_of_past_outage(struct notice *notice)
 {
     const struct table *table = notice->view->table;
+    bool is_page = notice->missed > 0;
     bool is_resolution = notice->over && notice->receiver->unheld > 0;
 
-    if (table->format >= ALERTS_FORMAT && notice->n_alerts == 0 && (notice->missed > 0 || is_resolution)) {
-        TEXT_PRINT(notice->incident, "%.40s-%08jx-%ju-past-outage", table->cluster,
-                   table->cluster_id & 0xffffffff, notice->receiver->created);
+    if (table->format < ALERTS_FORMAT || notice->n_alerts > 0 || !(is_page || is_resolution)) {
+        return;
     }
+    uint64_t page_number = receiver_get_message_number(notice->receiver) - (is_page ? 0 : 1);
+    TEXT_PRINT(notice->incident, "%.40s-%08jx-%ju-%ju-outage", table->cluster, table->cluster_id & 0xffffffff,
+               notice->receiver->created, page_number);
 }
 
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)

@@ -319,6 +319,11 @@ static void test_page_for_a_past_outage_is_resolved_before_any_other_message(voi
 
     assert_matches(receive_after(story, "", &second), "critical firing: VIP web is held, but*");
     assert_string_not_equal(second.incident, first.incident);
+
+    story_tell(story, "wait 30s");
+    record_past_outage(story, "db", true);
+    assert_matches(receive_after(story, "", &second), "critical firing: *VIP db was down*");
+    assert_string_not_equal(second.incident, first.incident);
 }
 
 static void test_past_outage_in_the_page_of_a_present_one_has_no_resolution_of_its_own(void **state)
