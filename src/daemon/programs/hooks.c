@@ -82,9 +82,11 @@ static bool is_awaited(const struct hook_job *job)
 }
 
 /* A job may outlast its VIP, whose slot in the table may then belong to another one. */
-static bool is_of_deleted_vip(const struct hook_job *job)
+static bool is_of_replaced_vip(const struct hook_job *job)
 {
-    return !addr_equal(&job->event.address.addr, context_vip_addr(job->hooks->context, job->event.vip));
+    const struct vip *vip = &job->hooks->context->table->vips[job->event.vip];
+
+    return vip->used && !addr_equal(&job->event.address.addr, &vip->address.addr);
 }
 
 /* ---------------------------------------------------------------- what came of it */
@@ -94,7 +96,7 @@ static void conclude(const struct hook_job *job, struct program_result result, c
 {
     struct hooks *h = job->hooks;
     struct record unshown;
-    struct record *record = is_of_deleted_vip(job) ? &unshown : &h->records[job->event.vip][job->event.point];
+    struct record *record = is_of_replaced_vip(job) ? &unshown : &h->records[job->event.vip][job->event.point];
     const char *point = hook_get_event_word(&job->event);
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};

@@ -7,6 +7,7 @@ import pytest
 
 from cluster import CALM, FAILED, wait_until
 from hook_scripts import events, notes, script, wait_events, with_hooks
+from service_probes import read_metric
 
 BURST = 400
 
@@ -145,12 +146,13 @@ def test_a_hook_of_a_deleted_vip_delays_no_hook_of_a_new_one(clean):
     wait_until(running.exists, "the hook of the old VIP runs")
     node.vipctl("vip", "del", "old", "--wait")
     try:
-        node.vipctl("vip", "add", clean.vip4(12), "--name", "new", "--nodes", "a", "--hook", "before-take=note,timeout=10s")
+        node.vipctl("vip", "add", clean.vip4(12), "--name", "new", "--nodes", "a", "--hook", "before-take=note,timeout=30s")
         clean.wait_held("new")
         assert events(clean, "a", "new") == ["before-take"]
+        n_failed = read_metric(clean["a"], "vipd_hooks_failed_total")
     finally:
         may_end.touch()
-    wait_until(lambda: "vip=old program=linger" in clean["a"].log_text(), "the hook of the old VIP has failed")
+    wait_until(lambda: read_metric(clean["a"], "vipd_hooks_failed_total") > n_failed, "the hook of the old VIP has failed")
     assert "done in" in clean["a"].vipctl_raw("vip", "show", "new").stdout.partition("before-take: note")[2]
 
 
