@@ -525,8 +525,8 @@ static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
     alert->has_lacked_link = false;
     page_handover_reset(alert->handover);
 
-    bool is_page_open =
-        find_paged_receivers(alert) != 0; /* A page about the previous loss covers this one. */
+    /* An open page about the previous loss covers this one. */
+    bool is_page_open = find_paged_receivers(alert) != 0;
     doubted_vips_begin_loss(&alert->doubted, is_page_open);
     if (!is_page_open) {
         alert->lost_wall_ms = daemon_wall_ms();

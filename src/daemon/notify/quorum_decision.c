@@ -68,8 +68,7 @@ enum quorum_action quorum_decide(const struct doubted_vips *doubted, const struc
 
         return is_wanted && receiver->delivered == SEVERITY_INFO ? QUORUM_SEND_WARNING : QUORUM_SEND_NOTHING;
     }
-    /* A warning is followed by a page if a VIP stops being served. A page is updated if a further VIP does.
-     */
+    /* A page follows a warning, and is updated if a further VIP stops being served. */
     bool has_news = receiver->delivered != SEVERITY_CRITICAL || doubted->n_ever > receiver->n_doubted;
     return has_news ? QUORUM_SEND_PAGE : QUORUM_SEND_NOTHING;
 }
