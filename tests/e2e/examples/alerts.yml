@@ -25,6 +25,7 @@ tests:
       - {series: 'vipd_elections_total{cluster="p", instance="a"}', values: '0x40 1x360'}
       - {series: 'vipd_moves_total{cluster="p", instance="a", reason="drain"}', values: '0x40 1x360'}
       - {series: 'vipd_service_dropped_packets_total{cluster="p", instance="a", reason="not_allowed"}', values: '0+5x400'}
+      - {series: 'vipd_service_dropped_packets_total{cluster="p", instance="a", reason="no_backend"}', values: '0x110 5x290'}
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
       - {expr: 'ALERTS', eval_time: 90m, exp_samples: []}

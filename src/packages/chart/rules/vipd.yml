@@ -280,8 +280,9 @@ groups:
           summary: "No backend of service {{ $labels.service }} passes its check"
           action: "vipctl service show {{ $labels.service }}"
 
+      # irate() reads only the last two samples, so drops that have ended page nobody.
       - alert: VipdServiceRefuses
-        expr: sum by (cluster, reason) (rate(vipd_service_dropped_packets_total{reason=~"no_backend|no_port"}[5m])) > 0
+        expr: sum by (cluster, reason) (irate(vipd_service_dropped_packets_total{reason=~"no_backend|no_port"}[5m])) > 0
         for: 1m
         labels: {severity: page}
         annotations:
