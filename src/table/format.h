@@ -12,10 +12,12 @@
 #endif
 
 #define FORMAT_FIRST 1u /* what this version reads: never more than the last format of the version before it */
-#define FORMAT_LAST (9u + VIPD_PRETEND_FORMAT)
+#define FORMAT_LAST (10u + VIPD_PRETEND_FORMAT)
 
 /* Each of the following constants is the first format with some behaviour. Its comment says what holds in
  * the formats before it. The pages that the lists name are in docs/design. */
+
+/* ------------------------------------------------------------------ format 10 */
 
 /* ------------------------------------------------------------------ format 9 */
 
