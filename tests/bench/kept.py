@@ -105,7 +105,8 @@ def count_in_this_version(rounds):
         counts[KEPT] = count_instructions(cluster, vip, rounds, move_to_b)
 
         a.vipctl("vip", "set", "web", "--stateless", "no", "--wait")
-        a.vipctl("service", "add", "web", "--vip", "web", "--port", str(services.PORT), "--to", a.ip4, "--mode", "direct", "--wait")
+        a.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", str(services.PORT), "--to", a.ip4, "--mode", "direct",
+                 "--wait")
         counts[DIRECT] = count_instructions(cluster, vip, rounds)
     return counts
 

@@ -116,8 +116,8 @@ class ServiceBench:
         self.ways.update({way: (self.web, PORT + 1 + n) for n, way in enumerate(way for way in self.WAYS if way != "direct")})
         for way, to in (("nat", HOSTS), ("direct", HOSTS), ("nodes", others)):
             direct, backends = way == "direct", ",".join(f"{address}:{PORT}" for address in to)
-            a.vipctl("service", "add", way, "--vip", "films" if direct else "web", "--port", str(self.ways[way][1]), "--to", backends,
-                     "--mode", "direct" if direct else "nat", "--wait")  # fmt: skip
+            a.vipctl("service", "add", way, "--allow", "all", "--vip", "films" if direct else "web", "--port", str(self.ways[way][1]),
+                     "--to", backends, "--mode", "direct" if direct else "nat", "--wait")  # fmt: skip
         self._add_dnat_services()
         clusters.wait_until(self._all_backends_are_up, "backends that pass their checks", every=0.2)
 
@@ -127,7 +127,8 @@ class ServiceBench:
         self._route_replies_through(shop, [node.netns for node in self.cluster], DISTANT_SOURCES)
         backends = ",".join(f"{address}:{PORT}" for address in HOSTS)
         for way, ports, port in (("dnat", str(PORT), PORT), ("range", RANGE, PORT_IN_RANGE)):
-            a.vipctl("service", "add", way, "--vip", "shop", "--port", ports, "--to", backends, "--mode", "dnat", "--wait")
+            a.vipctl("service", "add", way, "--allow", "all", "--vip", "shop", "--port", ports, "--to", backends, "--mode", "dnat",
+                     "--wait")
             self.ways[way] = (shop, port)
 
     def _route_replies_through(self, vip, balancers, sources):
@@ -330,7 +331,7 @@ def measure_flow_sync_after_restart(bed, count, rounds):
     cluster = bed.cluster
     # Each backend provides 64,000 NAT ports for the VIP, so several backends are needed for this many flows.
     to = ",".join(f"{address}:{port}" for address in HOSTS for port in (PORT, NFT_PORT))
-    cluster.any().vipctl("service", "add", "many", "--vip", "web", "--port", f"{PORT}/udp", "--to", to, "--tcp", "--wait")
+    cluster.any().vipctl("service", "add", "many", "--allow", "all", "--vip", "web", "--port", f"{PORT}/udp", "--to", to, "--tcp", "--wait")
     took_ms = []
     for _ in range(rounds):
         run_in(cluster.client, program("traffic"), "flows", PORT, count, bed.web, *SOURCES)  # Idle flows would expire.

@@ -143,7 +143,7 @@ def measure_config_changes_with_slow_disks():
         with observe_vipd_vip(cluster, owner) as client:
             for disk in all_disks.values():
                 disk.set(sync_ms=CHANGE_SYNC_MS)
-            owner.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250")
+            owner.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.250")
             owner.vipctl("node", "add", "d", "10.77.0.4:7400")
             wait_seconds(2)
             return [client.count_moves(), client.lost_pings()]

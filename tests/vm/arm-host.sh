@@ -66,7 +66,7 @@ daemon=$!
 check 'the daemon runs with the eBPF fence' soon has_kernel_fence
 check 'a VIP is added' soon vipctl vip add "$vip/24" --name web --wait
 check 'the VIP answers' answers
-check 'a service is added' vipctl service add site --vip web --port 80 --to 10.1.0.2:8080
+check 'a service is added' vipctl service add site --allow all --vip web --port 80 --to 10.1.0.2:8080
 check 'a connection is served' soon is_served
 check 'the next connection is served' is_served
 check 'the revisions are listed' vipctl revisions

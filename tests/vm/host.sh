@@ -126,7 +126,7 @@ check 'by the kernel' here
 # They are tc filters or, since Linux 6.6, at a hook before these: BPF_PROG_QUERY says how many are there.
 at_tcx() { perl -e 'my $q = pack "L8Q4", $ARGV[0], 46; print syscall(321, 16, $q, length $q) ? 0 : unpack "x24L", $q' "$(cat /sys/class/net/br0/ifindex)"; }
 forwards() { tc filter show dev br0 ingress | grep -q vipd_balance || [ "$(at_tcx)" -eq 2 ]; }
-check 'a service is added' vipctl service add relay --vip web --port 8098/tcp --to 10.99.0.2:8099
+check 'a service is added' vipctl service add relay --allow all --vip web --port 8098/tcp --to 10.99.0.2:8099
 soon 'and this kernel forwards for it' forwards
 check 'it is deleted' vipctl service del relay
 
@@ -156,7 +156,7 @@ for my $round ("before", "after") {
 EOF
 all_open() { [ "$(cat "/run/clients-$1")" = 60 ]; }
 systemd-run -q --unit echo ip netns exec b perl /run/echo
-check 'a service with one backend' vipctl service add echo --vip web --port 8100 --to 10.99.0.2:8100 --wait
+check 'a service with one backend' vipctl service add echo --allow all --vip web --port 8100 --to 10.99.0.2:8100 --wait
 soon 'is reached' ip netns exec c perl -MIO::Socket::INET -e 'IO::Socket::INET->new(PeerAddr => "10.99.0.50:8100", Timeout => 5) or exit 1'
 systemd-run -q --unit clients ip netns exec c perl /run/clients
 soon 'by sixty clients' all_open before

@@ -140,7 +140,8 @@ def test_node_in_repair_does_not_use_up_the_shorter_path(network):
 
 def test_only_the_owner_announces_an_every_node_vip_without_a_service(network):
     add_vip_on(network, VIP, "web", "a", "--every-node")
-    network.any().vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201", "--mode", "direct")
+    network.any().vipctl("service", "add", "echo", "--allow", "all", "--vip", "web", "--port", "7", "--to", "10.77.0.201",
+                         "--mode", "direct")
     wait_until(lambda: len(list_path_lengths(network, VIP)) == 3, "all nodes announce it")
 
     # A restart takes the route over, so the router sees no withdrawal.

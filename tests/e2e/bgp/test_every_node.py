@@ -54,7 +54,8 @@ class MultipathFabric(Fabric):
 
     def add_echo_service(self):
         backends = "10.77.0.201,10.77.0.202"
-        self.any().vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", backends, "--mode", "direct", "--wait")
+        self.any().vipctl("service", "add", "echo", "--allow", "all", "--vip", "web", "--port", "7", "--to", backends, "--mode", "direct",
+                          "--wait")
 
     def list_next_hops(self):
         """Returns the names of the nodes that are the router's next hops for the VIP."""
@@ -213,7 +214,8 @@ def test_node_announces_the_vip_only_after_it_has_loaded_its_programs():
         fabric.start_with_vip("--prefer", "a=100")
         hold.touch()
         try:
-            fabric["a"].vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201", "--mode", "direct")
+            fabric["a"].vipctl("service", "add", "echo", "--allow", "all", "--vip", "web", "--port", "7", "--to", "10.77.0.201",
+                               "--mode", "direct")
             wait_until(lambda: hold.stat().st_size > 0, "b is loading its programs")
             # The owner announces the VIP all along, and refuses connections until it has set up the service.
             eventually(lambda: fabric["a"].vipctl("service", "show", "echo")["backends"][0]["state"], "up")

@@ -67,8 +67,8 @@ INVALID_LINES = [
     "notify add more --webhook http://hooks.example:70000/x",
     "check set alive --name site",
     "vip set web --rule 'from 10.77.1.1'",
-    "service add more --vip db --port 81 --to fd77::9",
-    "service add more --vip db --port 81 --to 10.77.1.2",
+    "service add more --vip db --port 81 --to fd77::9 --allow all",
+    "service add more --vip db --port 81 --to 10.77.1.2 --allow all",
 ]
 
 CLEAR_LINES = [

@@ -12,10 +12,11 @@ services:
 
 def test_diff_and_apply_warn_of_allow_none_on_every_node(tmp_path):
     path = tmp_path / "c.yaml"
-    path.write_text(DOCUMENT % "none")
+    path.write_text(DOCUMENT % "all")
     with Cluster(3, profile="wan") as cluster:
         cluster.start().wait_formed()
-        # Only the first node finds something to change. The warning does not depend on that.
+        cluster.any().vipctl("apply", "-f", str(path))
+        path.write_text(DOCUMENT % "none")
         for node in cluster:
             for command in (["diff"], ["apply", "--dry-run"], ["apply"]):
                 done = node.vipctl_raw(*command, "-f", str(path))

@@ -88,7 +88,7 @@ def test_a_document_cannot_delete_the_vip_of_a_service(cluster, tmp_path):
     node = cluster.any()
     document = tmp_path / "cluster.yaml"
     document.write_text("vips: {}")
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.200")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.200")
     try:
         assert_error(node.vipctl_raw("vip", "del", "web", "-o", "json"), "still-in-use", CONFLICT)
         assert_error(node.vipctl_raw("apply", "-f", document, "-o", "json"), "still-in-use", CONFLICT)

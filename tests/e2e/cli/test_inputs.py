@@ -54,7 +54,7 @@ def test_list_filters_accept_none_and_all(cluster):
 
 @pytest.mark.parametrize("line", [
     "vip add 10.77.1.2/16 --name {}", "vip set web --name {}", "check add {} --process init", "notify add {} --mail root",
-    "service add {} --vip web --port 80 --to 10.77.0.1", "node add {} 10.77.0.99:7400", "node set b --name {}",
+    "service add {} --allow all --vip web --port 80 --to 10.77.0.1", "node add {} 10.77.0.99:7400", "node set b --name {}",
 ])  # fmt: skip
 def test_none_is_rejected_as_a_name(cluster, line):
     """An object named "none" could not be referred to, and the output of `export` could not be applied."""

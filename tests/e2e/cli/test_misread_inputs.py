@@ -9,7 +9,7 @@ from cluster import CALM, DONE, PATIENCE_S, TOP, Cluster
 from waits import eventually, stays
 
 BACKEND = "10.77.0.201"  # No host has this address.
-SERVICE = f"service add names --vip web --to {BACKEND}"
+SERVICE = f"service add names --allow all --vip web --to {BACKEND}"
 
 
 @pytest.fixture(scope="module")

@@ -140,7 +140,8 @@ def test_backup_restores_pins_and_drains_in_a_new_cluster(cluster, tmp_path):
     # No server listens on these ports. With a short check interval, the first backend might be marked as
     # down before the second, and draining the second would then be rejected. The long interval prevents
     # that.
-    a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.1:5353,10.77.0.2:5353", "--every", "1m")
+    a.vipctl("service", "add", "dns", "--allow", "all", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.1:5353,10.77.0.2:5353",
+             "--every", "1m")
     a.vipctl("service", "drain", "dns", "10.77.0.2:5353")
     a.vipctl("check", "add", "never", "--file", "/nonexistent")
     # This VIP can never be held, so the restored document never takes full effect.

@@ -152,7 +152,7 @@ def node():
         node.vipctl("vip", "add", "10.77.1.8/16", "--name", "other")
         node.vipctl("vip", "add", "10.77.1.9/16", "--name", "v")
         node.vipctl("check", "add", "c", "--file", "/run")
-        node.vipctl("service", "add", "s", "--vip", "other", "--port", "80", "--to", "10.77.5.9")
+        node.vipctl("service", "add", "s", "--allow", "all", "--vip", "other", "--port", "80", "--to", "10.77.5.9")
         node.vipctl("notify", "add", "n", "--exec", "x")
         yield node
 
@@ -186,7 +186,7 @@ def format_document(kind, key, value):
     elif kind in ("vip", "check"):
         wanted[kind + "s"][kind[0]][key] = value
     elif kind == "service":
-        service = {"vips": ["other"], "ports": [80], "to": ["10.77.5.9"], "check": {}}
+        service = {"vips": ["other"], "ports": [80], "to": ["10.77.5.9"], "allow": "all", "check": {}}
         (service["check"] if key in SERVICE_CHECK_KEYS else service)[key] = value
         wanted = {"services": {"s": service}}
     elif kind == "notify":

@@ -24,7 +24,7 @@ def test_hanging_backends_leave_room_for_other_checks():
 
         def add_service(number, program):
             backends = ",".join(f"10.77.5.{i + 1}" for i in range(N_BACKENDS))
-            node.vipctl("service", "add", f"s{number}", "--vip", "web", "--port", str(8000 + number), "--to", backends,
+            node.vipctl("service", "add", f"s{number}", "--allow", "all", "--vip", "web", "--port", str(8000 + number), "--to", backends,
                         "--exec", program, *once)  # fmt: skip
 
         def count_started():

@@ -23,7 +23,7 @@ vip disable web --wait                      | 0 | vip-set web
 vip enable web --wait                       | 0 | vip-set web
 check add up --process init                 | 7 | check-set up
 check del up                                | 6 | check-delete up
-service add s --vip web --port 80 --to 10.77.0.1,10.77.0.2 --every 1h | 7 | service-add s
+service add s --allow all --vip web --port 80 --to 10.77.0.1,10.77.0.2 --every 1h | 7 | service-add s
 service drain s 10.77.0.1                   | 0 | service-drain s
 service del s                               | 6 | service-delete s
 notify add n --exec tell                    | 7 | notify-add n

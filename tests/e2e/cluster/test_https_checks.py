@@ -97,7 +97,7 @@ def test_localhost_finds_a_server_that_listens_only_on_ipv6(cluster):
 
 @pytest.mark.parametrize(("noun", "http", "tcp"), [
     ("check", "--http localhost:8080", "--tcp localhost:8080"),
-    ("service", f"--vip web --port 8080 --to {BACKEND} --http /", "--tcp"),
+    ("service", f"--allow all --vip web --port 8080 --to {BACKEND} --http /", "--tcp"),
 ])  # fmt: skip
 def test_host_and_expect_are_exported_and_cleared(cluster, noun, http, tcp, tmp_path):
     node = cluster["a"]
@@ -219,7 +219,7 @@ def test_backend_is_checked_by_https(cluster, mode, tmp_path):
 
         wait_until(is_so, f"the backend is {state}: {words}", every=0.1)
 
-    node.vipctl("service", "add", "api", "--vip", "web", "--port", "8443", "--to", BACKEND, "--mode", mode,
+    node.vipctl("service", "add", "api", "--allow", "all", "--vip", "web", "--port", "8443", "--to", BACKEND, "--mode", mode,
                 "--https", "/", "--ca", "ours.pem", *QUICK)  # fmt: skip
     wait_for_backend("up")
     document = tmp_path / "cluster.yaml"

@@ -18,7 +18,7 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
         flag.touch()
         a.vipctl("check", "add", "flag", "--file", flag)
         a.vipctl("vip", "add", vip, "--name", "web", "--require", "flag", "--wait")
-        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80,443", "--to", "10.77.0.250", "--http", "/health")
+        a.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80,443", "--to", "10.77.0.250", "--http", "/health")
         document = cluster.folder / "exported.yaml"
         document.write_text(a.vipctl_raw("export").stdout)
 

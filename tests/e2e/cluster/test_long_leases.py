@@ -47,7 +47,7 @@ def test_a_service_still_reaches_the_backend_on_a_node_that_has_lost_its_lease()
         (cluster.folder / "site").mkdir()
         (cluster.folder / "site" / "index.html").write_text("served")
         serve_folder(b.netns, "8080", cluster.folder / "site")
-        a.vipctl("service", "add", "site", "--vip", vip, "--port", "80", "--to", f"{b.ip4}:8080", "--wait")
+        a.vipctl("service", "add", "site", "--allow", "all", "--vip", vip, "--port", "80", "--to", f"{b.ip4}:8080", "--wait")
 
         def fetch_page():
             return run("ip", "netns", "exec", cluster.client, "curl", "-sm", "2", f"http://{vip.partition('/')[0]}/", check=False).stdout

@@ -104,7 +104,8 @@ def test_command_that_breaks_haproxy_stops_at_the_first_node(site, proxies, desk
 def add_service_on_nodes(cluster):
     cluster.add_vip(f"{VIP}/16", "--name", "web")
     backends = ",".join(node.ip4 for node in cluster)
-    cluster.any().vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h", "--wait")
+    cluster.any().vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h",
+                         "--wait")
 
 
 def test_node_with_the_last_working_backend_counts_against_redundancy(site, proxies):

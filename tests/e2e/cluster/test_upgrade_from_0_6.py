@@ -39,7 +39,7 @@ def test_a_service_with_one_backend_keeps_its_rule(release, survives, code):
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = start_release(cluster, release)
         cluster.add_vip(cluster.vip4(0), "--name", "web")
-        a.vipctl("service", "add", "admin", "--vip", "web", "--port", "80", "--to", c.endpoint)
+        a.vipctl("service", "add", "admin", "--allow", "all", "--vip", "web", "--port", "80", "--to", c.endpoint)
         finish_upgrade(a, b, c)
 
         done = a.vipctl_raw("maintenance", "run", "--yes", "--settle", "100ms", "--", "true")

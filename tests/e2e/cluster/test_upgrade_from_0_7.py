@@ -79,7 +79,7 @@ def add_sticky_service(cluster, stack):
         wait_listening(host.netns, f":{PORT}")
     ip_batch([f"addr add {client}/16 dev eth0" for client in CLIENTS], cluster.client)
     options = ["--to", ",".join(BACKENDS), "--sticky", "client", "--fall", "100"]  # A busy machine must not make a backend fail.
-    cluster["a"].vipctl("service", "add", "shop", "--vip", "web", "--port", str(PORT), *options, "--wait")
+    cluster["a"].vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", str(PORT), *options, "--wait")
 
 
 def wait_until_backends_are_used(cluster):

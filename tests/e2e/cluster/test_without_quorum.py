@@ -417,7 +417,7 @@ def test_a_survivor_runs_checks_hooks_routes_and_services_from_its_stored_log():
         stage.add_vips("--require", "ready", "--hook", "after-take=note,after-release=note")
         survivor.vipctl("vip", "set", STATELESS[0], "--route", "10.99.0.0/24 via 10.77.0.254")
         backends = ",".join(f"{node.ip4}:8080" for node in cluster)
-        survivor.vipctl("service", "add", "site", "--vip", STATELESS[0], "--port", "80", "--to", backends)
+        survivor.vipctl("service", "add", "site", "--allow", "all", "--vip", STATELESS[0], "--port", "80", "--to", backends)
         stage.wait_until_stored()
 
         with stage.observe():
@@ -456,7 +456,7 @@ def test_a_survivor_that_cannot_forward_services_reports_an_outage():
         survivor.extra["fence"] = "nftables"
         stage = Outage(cluster.start().wait_formed())
         stage.add_vips()
-        survivor.vipctl("service", "add", "site", "--vip", STATELESS[0], "--port", "80", "--to", "10.77.0.250:8080")
+        survivor.vipctl("service", "add", "site", "--allow", "all", "--vip", STATELESS[0], "--port", "80", "--to", "10.77.0.250:8080")
         stage.wait_until_stored()
 
         with stage.observe():

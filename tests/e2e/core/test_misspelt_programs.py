@@ -37,7 +37,8 @@ def test_a_dry_run_tells_the_services_of_one_document_apart():
     with Cluster(1, CALM) as cluster:
         node = cluster.start().wait_formed()["a"]
         document = cluster.folder / "cluster.yaml"
-        services = {name: {"vips": ["web"], "ports": [port], "to": ["10.77.0.201"]} for name, port in (("dns", "53/udp"), ("site", "80"))}
+        pool = {"vips": ["web"], "to": ["10.77.0.201"], "allow": "all"}
+        services = {"dns": {**pool, "ports": ["53/udp"]}, "site": {**pool, "ports": ["80"]}}
         document.write_text(json.dumps({"vips": {"web": {"address": "10.77.1.1/16"}}, "services": services}))
         node.vipctl("apply", "-f", document)
         node.vipctl("service", "set", "site", "--every", "3s")

@@ -57,8 +57,8 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         a, b = cluster["a"], cluster["b"]
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         assert a.rows("service", "list") == []
-        assert a.vipctl("service", "add", "shop", *SHOP, "--dry-run")["changed"] is False
-        added = a.vipctl("service", "add", "shop", *SHOP, "--wait")
+        assert a.vipctl("service", "add", "shop", "--allow", "all", *SHOP, "--dry-run")["changed"] is False
+        added = a.vipctl("service", "add", "shop", "--allow", "all", *SHOP, "--wait")
         assert added["changed"] and added["service"]["vips"] == ["web"], added
         run("ip", "netns", "exec", cluster.watcher, "curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:443/GPL-2")
         wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, "both are up")
@@ -73,11 +73,11 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         assert {"address", "port", "weight", "state", "connections", "why"} <= set(row["backends"][0])
 
         for code, cause, named, *args in [
-            (CONFLICT, "address-in-use", "443/tcp", "add", "x", "--vip", "10.77.1.1", "--port", "80,443", "--to", "10.77.0.9"),
-            (NOT_FOUND, "not-found", "web", "add", "x", "--vip", "wbe", "--port", "80", "--to", "10.77.0.9"),
-            (USAGE, "invalid-argument", "IPv6", "add", "x", "--vip", "web", "--port", "80", "--to", "fd77::9"),
-            (USAGE, "invalid-argument", "10.77.1.1", "add", "x", "--vip", "web", "--port", "80", "--to", "10.77.1.1"),
-            (USAGE, "invalid-argument", "--port", "add", "x", "--vip", "web", "--to", "10.77.0.9"),
+            (CONFLICT, "address-in-use", "443/tcp", "add", "x", "--allow=all", "--vip", "10.77.1.1", "--port", "80,443", "--to", "10.77.0.9"),
+            (NOT_FOUND, "not-found", "web", "add", "x", "--allow=all", "--vip", "wbe", "--port", "80", "--to", "10.77.0.9"),
+            (USAGE, "invalid-argument", "IPv6", "add", "x", "--allow=all", "--vip", "web", "--port", "80", "--to", "fd77::9"),
+            (USAGE, "invalid-argument", "10.77.1.1", "add", "x", "--allow=all", "--vip", "web", "--port", "80", "--to", "10.77.1.1"),
+            (USAGE, "invalid-argument", "--port", "add", "x", "--allow=all", "--vip", "web", "--to", "10.77.0.9"),
             (CONFLICT, "name-in-use", "shop", "add", "shop", *SHOP),
             (NOT_FOUND, "not-found", "shop", "show", "shp"),
             (NOT_FOUND, "not-found", "10.77.0.9", "drain", "shop", "10.77.0.9"),
@@ -136,7 +136,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         document.write_text(a.vipctl_raw("export").stdout)
         assert a.vipctl("diff", "-f", str(document))["differs"] is False
         revision = a.vipctl("diff", "-f", str(document))["revision"]
-        document.write_text("services: {dns: {vips: [www], ports: [53/udp], to: [10.77.0.201]}}\n")
+        document.write_text("services: {dns: {vips: [www], ports: [53/udp], to: [10.77.0.201], allow: all}}\n")
         changes = {row["name"]: row["change"] for row in a.vipctl("apply", "-f", str(document))["changes"]}
         assert changes == {"dns": "add", "shop": "delete"}
         assert [row["name"] for row in b.rows("service", "list")] == ["dns"]
@@ -157,8 +157,8 @@ def test_direct_backend_without_the_vip_fails_its_check(say):
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         for name, port in (("shop", "80"), ("dns", "53/udp")):
-            a.vipctl("service", "add", name, "--vip", "web", "--port", port, "--mode", "direct", "--to", "10.77.0.201,10.77.0.202",
-                     "--every", "500ms", "--wait")  # fmt: skip
+            a.vipctl("service", "add", name, "--allow", "all", "--vip", "web", "--port", port, "--mode", "direct",
+                     "--to", "10.77.0.201,10.77.0.202", "--every", "500ms", "--wait")  # fmt: skip
         for name in ("shop", "dns"):
             wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, "both have the VIP")
         ip("-n", servers[0].netns, "addr", "del", "10.77.1.1/32", "dev", "lo")
@@ -184,7 +184,7 @@ def test_node_that_cannot_run_services_reports_it(say):
         cluster["a"].extra["fence"] = "addresses"
         a = cluster.start()["a"]
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        done = a.vipctl_raw("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
+        done = a.vipctl_raw("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
         assert "the VIP's node cannot run services: services need the eBPF packet fence" in done.stderr, done
 
 
@@ -206,7 +206,7 @@ def test_new_leader_learns_backend_states_immediately():
             """Two periodic reports are a second apart, so they can never make this true. The service must be new, because a former
             leader keeps the reports that it has received."""
             a.vipctl("leader", "transfer", "a", "--wait")
-            a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443", "--wait")
+            a.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443", "--wait")
             wait_until(lambda: get_backend_states(a) == {"201": "up"}, "it is up")
             start = time.monotonic()
             for name in "bc":
@@ -238,7 +238,8 @@ def test_flapping_and_resetting_backends_are_handled(say):
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         often = ["--every", "200ms", "--time", "150ms", "--fall", "1", "--rise", "1"]
-        a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443,10.77.0.202:8443", *often, "--wait")
+        a.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "443",
+                 "--to", "10.77.0.201:8443,10.77.0.202:8443", *often, "--wait")
 
         def build_curl_command():
             return ["curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:443/GPL-2"]
@@ -261,7 +262,8 @@ def test_flapping_and_resetting_backends_are_handled(say):
 
         resets = spawn(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", RESETS, "10.77.0.203"])
         try:
-            a.vipctl("service", "add", "rude", "--vip", "web", "--port", "444", "--to", "10.77.0.203:8443", *often, "--wait")
+            a.vipctl("service", "add", "rude", "--allow", "all", "--vip", "web", "--port", "444", "--to", "10.77.0.203:8443", *often,
+                     "--wait")
             wait_until(lambda: get_backend_states(a, "rude") == {"203": "up"}, "it accepts connections")
             asked = ["ip", "netns", "exec", cluster.watcher, "curl", "-s", "-m", "5", "http://10.77.1.1:444/"]
             assert subprocess.run(asked, check=False).returncode in (7, 52, 55, 56), "the client hears of it at once"

@@ -42,7 +42,7 @@ def run_site(kind):
         words = [f"{VIP}/16", "--name", "db", *placement, "--stateless", "no" if kind == "exclusive" else "yes"]
         if kind == "service":
             cluster.add_vip(*words)
-            a.vipctl("service", "add", "app", "--vip", "db", "--port", PORT, "--to", a.ip4, "--every", "500ms")
+            a.vipctl("service", "add", "app", "--allow", "all", "--vip", "db", "--port", PORT, "--to", a.ip4, "--every", "500ms")
         else:
             a.vipctl("check", "add", "app", "--tcp", f"127.0.0.1:{PORT}", "--every", "500ms")
             cluster.add_vip(*words, "--require", "app")

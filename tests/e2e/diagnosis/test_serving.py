@@ -11,7 +11,7 @@ from receivers import WEB, run_inbox
 FAULTS = {
     "check": (["check add app --tcp 127.0.0.1:81 --every 200ms --time 200ms", "vip set web --require app"], "vip set web --require none"),
     "unit": (["vip set web --unit app --force"], "vip set web --unit none"),
-    "backends": (["service add site --vip web --port 81 --to 10.77.0.250 --every 200ms --time 200ms"], "service del site"),
+    "backends": (["service add site --allow all --vip web --port 81 --to 10.77.0.250 --every 200ms --time 200ms"], "service del site"),
 }
 
 

@@ -16,7 +16,7 @@ def test_summaries_name_the_fault_and_claim_nothing_unknown():
         a.link("down")
         wait_for_text("history --vip web", "interface failed")
 
-        c.vipctl("service", "add", "site", "--vip", "web", "--port", "81", "--to", "10.77.0.250")
+        c.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "81", "--to", "10.77.0.250")
         wait_for_text("status", "0 of 1 backends up")
         a.link("up")
         wait_for_text("plan --fail b", "expected to fail on every remaining node: web")

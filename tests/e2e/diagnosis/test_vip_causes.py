@@ -41,7 +41,7 @@ def list_messages_without_cause(node, commands):
 def test_backend_without_listener_fails_its_check(cluster):
     add_held_vip(cluster, 2, "front")
     backend = cluster["b"].endpoint.rsplit(":", 1)[0]
-    cluster.any().vipctl("service", "add", "web", "--vip", "front", "--port", "80", "--to", f"{backend}:81")
+    cluster.any().vipctl("service", "add", "web", "--allow", "all", "--vip", "front", "--port", "80", "--to", f"{backend}:81")
 
     def has_failed():
         return cluster.any().vipctl("service", "show", "web")["backends"][0]["cause"] == "check-fails"
@@ -87,7 +87,7 @@ def test_every_why_and_because_has_a_cause():
 
         add_held_vip(cluster, 2, "bound", "--nodes", "c")
         backend = cluster["b"].endpoint.rsplit(":", 1)[0]
-        node.vipctl("service", "add", "web", "--vip", "front", "--port", "80", "--to", f"{backend}:81")
+        node.vipctl("service", "add", "web", "--allow", "all", "--vip", "front", "--port", "80", "--to", f"{backend}:81")
         node.vipctl("notify", "add", "pager", "--webhook", f"http://{backend}:81/")
         cluster["c"].kill()
         wait_until(lambda: cluster.vip("bound").get("cause") == "owner-fenced", "the fencing of c", every=0.2)

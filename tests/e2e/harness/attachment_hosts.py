@@ -64,7 +64,7 @@ def serve_vip(start, interfaces="[eth0]"):
     with hold_vip(start, interfaces=interfaces) as node:
         ip("-n", node.cluster.client, "addr", "add", f"{BACKEND}/16", "dev", "eth0")
         with start_script(node.cluster.client, SERVER, BACKEND, 8080):
-            node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", f"{BACKEND}:8080", "--wait")
+            node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{BACKEND}:8080", "--wait")
             wait_service_answers(node.cluster.watcher)
             yield node
 

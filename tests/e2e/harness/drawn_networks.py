@@ -188,7 +188,8 @@ class Network(Cluster):
         for protocol in ("tcp", "udp"):
             ports = f"{PORT},{PORT_WITHOUT_DF}/{protocol}"
             options = ("--mode", self.plan.mode, "--tcp", "--on-fail", "keep", "--wait")
-            self.owner.vipctl("service", "add", protocol, "--vip", "web4,web6", "--port", ports, "--to", backends, *options)
+            self.owner.vipctl("service", "add", protocol, "--allow", "all", "--vip", "web4,web6", "--port", ports,
+                              "--to", backends, *options)
         wait_until(self._are_backends_up, "all backends pass", every=0.2)
 
     def _are_backends_up(self):

@@ -105,8 +105,8 @@ class Scene:
             query = ["ss", "-Hln", "-u" if mode == "udp" else "-t", "src", f"*:{at}" if mode == "direct" else f"[{address}]:{at}"]
             wait_until(lambda: ip("netns", "exec", netns, *query).stdout, f"{address} listens")
         pool = ",".join(f"{address}:{at}" if self.family == 4 else f"[{address}]:{at}" for _, address, at in backends)
-        self.a.vipctl("service", "add", mode, "--vip", "web", "--port", f"{port}/udp" if mode == "udp" else str(port), "--to", pool,
-                      *(["--mode", "direct"] if mode == "direct" else []), "--wait")  # fmt: skip
+        self.a.vipctl("service", "add", mode, "--allow", "all", "--vip", "web", "--port", f"{port}/udp" if mode == "udp" else str(port),
+                      "--to", pool, *(["--mode", "direct"] if mode == "direct" else []), "--wait")  # fmt: skip
         states = lambda: {row["state"] for row in self.a.vipctl("service", "show", mode)["backends"]}  # noqa: E731
         wait_until(lambda: states() == {"up"}, f"{mode}: all are up, and {vip} is served")
 

@@ -45,7 +45,8 @@ def run_vip_with_service(cluster, owner):
     with start_script(cluster.client, GREETER):
         wait_listening(cluster.client, ":8080")
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--prefer", f"{owner}=100")
-        cluster.any().vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080", "--wait")
+        cluster.any().vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080",
+                             "--wait")
         yield
 
 

@@ -109,7 +109,8 @@ def test_control_plane_behind_a_vip(cluster, say, stateless):
     wait_for_api(cluster)
 
     backends = ",".join(node.ip4 for node in cluster)
-    a.vipctl("service", "add", "api", "--vip", "api", "--port", "6443", "--to", backends, "--https", "/readyz", "--ca", "kubernetes.pem")
+    a.vipctl("service", "add", "api", "--allow", "all", "--vip", "api", "--port", "6443", "--to", backends, "--https", "/readyz",
+             "--ca", "kubernetes.pem")
     wait_until(lambda: [row["state"] for row in owner.vipctl("service", "show", "api")["backends"]] == ["down", "up", "up"],
                "the service knows the dead server", timeout=WAIT_S, every=0.5)  # fmt: skip
     for netns in (cluster.client, a.netns, b.netns, c.netns) * 2:

@@ -81,7 +81,7 @@ def test_services_keep_working_with_third_party_tcx_programs(what):
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", f"{SERVER_AT}:8080", "--wait")
+        a.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{SERVER_AT}:8080", "--wait")
         owner = cluster.owner("web")
         for side in programs.SIDES:  # The two programs are the packet fence and, after it, the program for services.
             wait_until(lambda side=side: len(programs.list_program_ids(owner, side=side)) == 2,

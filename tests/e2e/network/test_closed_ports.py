@@ -256,8 +256,8 @@ def test_services_and_kept_connections_work_through_a_move():
         site.set_vips("--stateless", "yes")
         a.vipctl("settings", "set", "drain-timeout=1h")
         options = ["--vip", VIP4, "--to", f"{backend}:8000", "--wait"]
-        a.vipctl("service", "add", "stream", "--port", str(SERVICE_PORT), "--check-port", "8001", *options)
-        a.vipctl("service", "add", "datagrams", "--port", f"{SERVICE_PORT}/udp", *options)
+        a.vipctl("service", "add", "stream", "--allow", "all", "--port", str(SERVICE_PORT), "--check-port", "8001", *options)
+        a.vipctl("service", "add", "datagrams", "--allow", "all", "--port", f"{SERVICE_PORT}/udp", *options)
         assert_closed(site)
 
         stream, datagrams = (site.stack.enter_context(site.open_socket(cluster.client, VIP4, protocol)) for protocol in (TCP, UDP))

@@ -126,7 +126,7 @@ def test_unnamed_vips_are_found_by_address_and_interface(cluster):
         (["vip", "add", "fe80::1/64", "--dev", "eth0"], CONFLICT, "gateway"),
         (["vip", "add", "fe80::2/64", "--dev", "eth0", "--bgp", "--force"], USAGE, "cannot be announced by BGP"),
         (["vip", "set", "gateway", "--dev", "lan1"], USAGE, "cannot be changed"),
-        (["service", "add", "web", "--vip", "gateway", "--port", "80", "--to", "fd77::c"], USAGE, "is link-local"),
+        (["service", "add", "web", "--allow", "all", "--vip", "gateway", "--port", "80", "--to", "fd77::c"], USAGE, "is link-local"),
     ],
 )
 def test_unsupported_uses_of_link_local_vips_are_rejected(cluster, words, code, message):

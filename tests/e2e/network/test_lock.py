@@ -47,7 +47,7 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
         vip = cluster.vip4(0)
         owner = cluster.add_vip(vip, "--name", "web", "--no-probe")
         successor = next(node for node in cluster if node is not owner)
-        owner.vipctl("service", "add", "site", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.250:9000", "--wait")
+        owner.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.250:9000", "--wait")
         logged = len(owner.log_text())
         with hold_rtnl_lock(owner.netns):
             successor.vipctl("vip", "move", "web", "--to", successor.name)
@@ -127,7 +127,7 @@ def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
         return sum(attached.has_balancer(node, "lo") for node in cluster)
 
     def add_service(node):
-        node.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
+        node.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
         wait_until(lambda: count_load_balancers() == len(cluster.nodes), "every node has attached the load balancer")
 
     with Cluster(3, profile=CALM) as cluster:

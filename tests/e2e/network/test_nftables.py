@@ -222,7 +222,7 @@ def test_clean_removes_everything_that_a_killed_daemon_has_left(fence):
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--route", "192.0.2.0/24 via 10.77.0.250")
         cluster.add_vip(cluster.vip4(1), "--vmac", "7")
         if fence == "kernel":
-            node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080")
+            node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080")
             wait_until(lambda: attached.has_balancer(node, "lo"), "services")
             wait_until(lambda: all(len(ids) == 2 for ids in list_tcx_programs(node)), "two programs at each tcx hook")
         node.kill()

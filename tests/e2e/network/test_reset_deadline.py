@@ -29,7 +29,7 @@ def test_connections_are_reset_while_service_maps_are_being_created():
                 assert server.stdout.readline() == b"ready\n"
                 client = Client(cluster, cluster.vip4(0))
                 hold.touch()
-                cluster["b"].vipctl("service", "add", "site", "--vip", "web", "--port", "81", "--to", "10.77.0.250")
+                cluster["b"].vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "81", "--to", "10.77.0.250")
                 wait_until(lambda: hold.stat().st_size > 0, "the worker for tables is busy")
 
                 cluster["b"].vipctl("vip", "move", "db", "--to", "b")

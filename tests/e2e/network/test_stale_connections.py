@@ -72,7 +72,7 @@ def test_udp_flows_of_nodes_and_their_containers_follow_the_vip(site):
     for node in (a, b):
         node.exec("nft", "-f", "-", input=RULES)
     backend = f"{CLIENTS[0]}:{SERVER_PORT}"
-    a.vipctl("service", "add", "logs", "--vip", VIP4, "--port", f"{SERVICE_PORT}/udp", "--to", backend, "--tcp", "--wait")
+    a.vipctl("service", "add", "logs", "--allow", "all", "--vip", VIP4, "--port", f"{SERVICE_PORT}/udp", "--to", backend, "--tcp", "--wait")
     hosts = b.netns, get_container(a), get_container(b)
     senders = [site.open_flows(ports=[PUBLISHED_PORT], kinds=[UDP], netns=netns) for netns in hosts]
     balanced = [site.open_flows([VIP4], [SERVICE_PORT], [UDP], netns) for netns in hosts]

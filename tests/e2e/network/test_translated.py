@@ -75,7 +75,8 @@ def test_doctor_reports_a_node_that_keeps_dropping_packets_for_a_vip(fence, has_
         site.begin()
         set_forwarding(c, 0)
         if has_service:
-            a.vipctl("service", "add", "shop", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{c.ip4}:{SERVER_PORT}", "--wait")
+            a.vipctl("service", "add", "shop", "--allow", "all", "--vip", VIP4, "--port", str(SERVICE_PORT),
+                     "--to", f"{c.ip4}:{SERVER_PORT}", "--wait")
         site.pin_client(c.mac())
         flows = site.open_flows([VIP4], [NFT_REDIRECT], [UDP])
 
@@ -116,7 +117,8 @@ def test_a_node_that_boots_without_a_quorum_translates_nothing(fence):
         a, _, c = site
         site.begin()
         if fence == "kernel":
-            a.vipctl("service", "add", "shop", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{a.ip4}:{SERVER_PORT}")
+            a.vipctl("service", "add", "shop", "--allow", "all", "--vip", VIP4, "--port", str(SERVICE_PORT),
+                     "--to", f"{a.ip4}:{SERVER_PORT}")
         site.move_vips(c)  # This proves that c has stored the VIPs.
         site.move_vips(a)
         assert c.terminate() == 0
@@ -185,7 +187,7 @@ def test_a_backend_gets_the_packets_of_its_service_and_translates_no_others():
     with Site("kernel") as site:
         a, _, c = site
         site.begin()
-        a.vipctl("service", "add", "shop", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{c.ip4}:{SERVER_PORT}")
+        a.vipctl("service", "add", "shop", "--allow", "all", "--vip", VIP4, "--port", str(SERVICE_PORT), "--to", f"{c.ip4}:{SERVER_PORT}")
         wait_for_service(site)
         site.wait_delivered(site.open_flows([VIP4], [SERVICE_PORT], [TCP]), "c")
         site.pin_client(c.mac())

@@ -54,7 +54,8 @@ def test_a_new_owner_starts_from_the_verdicts_of_the_old_one():
         a.vipctl("vip", "add", f"{GATEWAY}/24", "--name", "gateway", "--dev", "eth1", "--group", "front", "--wait")
         cluster.move("web", a)
         cluster.wait_held("web", "gateway")
-        a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", BACKEND, "--all-failed", "refuse", "--wait")
+        a.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", BACKEND, "--all-failed", "refuse",
+                 "--wait")
         eventually(b.log_text, lambda log: "backend-fails" in log)
         stays(lambda: list_lost_services(a), [], until=after(SETTLED_S), every=1)
         with connect(cluster) as connection:
@@ -77,7 +78,8 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
         ip_batch([f"route add unreachable {backend}"], b.netns)
         cluster.start().wait_formed()
         a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--wait")
-        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", f"{backend}:8080", "--every", "1s", "--wait")
+        a.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{backend}:8080", "--every", "1s",
+                 "--wait")
         eventually(lambda: list_lost_services(a), [("a", "site")], every=0.3)
         (prediction,) = a.vipctl("plan", "--fail", "a")["services"]
         assert "fail their check on b" in prediction["text"]
@@ -118,7 +120,8 @@ def test_the_plan_counts_the_connections_that_the_next_owner_cannot_forward(tmp_
         ip_batch([f"route add unreachable {missed}"], b.netns)
         cluster.start().wait_formed()
         a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--wait")
-        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", f"{reached}:8080,{missed}:8080", "--every", "1s")
+        a.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{reached}:8080,{missed}:8080",
+                 "--every", "1s")
 
         def predict():
             return a.vipctl("plan", "--fail", "a")["services"][0]["text"]
@@ -138,7 +141,7 @@ def test_a_fenced_node_gets_no_new_connections(tmp_path):
         a.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--wait")
         cluster.move("web", a)
         backends = ",".join(f"{node.ip4}:8080" for node in cluster)
-        a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h", "--wait")
+        a.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h", "--wait")
         eventually(b.log_text, lambda log: log.count("backend-passes") == 3)
         a.carry(False)
         a.kill()

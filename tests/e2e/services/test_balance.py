@@ -41,7 +41,7 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         points = ("before-take", "after-take", "before-release", "after-release")
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--hook", ",".join(f"{point}=nothing" for point in points), "--wait")
         pool = ",".join(f"{server}:8080" for server in SERVERS)
-        a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", pool, "--wait")
+        a.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", pool, "--wait")
         # Local processes of every node, including the owner, can use the service.
         for node in cluster:
             wait_until(lambda node=node: "hello" in run_script(node.netns, SINGLE_REQUEST), f"{node.name} is a client")
@@ -51,7 +51,7 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         for node in cluster:
             stack.enter_context(start_script(node.netns, SERVER, node.ip4, 9000))
         pool = ",".join(f"{node}:9000" for node in nodes)
-        a.vipctl("service", "add", "app", "--vip", "web", "--port", "81", "--to", pool, "--wait")
+        a.vipctl("service", "add", "app", "--allow", "all", "--vip", "web", "--port", "81", "--to", pool, "--wait")
         own = "10.77.0.250"
 
         def collect_server_client_pairs():
@@ -100,7 +100,8 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", ",".join(f"{one}:8080" for one in SERVERS), "--wait")
+        a.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80",
+                 "--to", ",".join(f"{one}:8080" for one in SERVERS), "--wait")
         owner = cluster.owner("web")
 
         def service_answers(netns=cluster.watcher):

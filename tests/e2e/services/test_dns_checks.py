@@ -34,7 +34,8 @@ def test_a_backend_must_answer_the_query(node):
         return [(backend["state"], "REFUSED" in str(backend.get("why"))) for backend in node.rows("service", "list")[0]["backends"]]
 
     node.vipctl("vip", "add", "10.77.1.1/16", "--name", "resolver", "--wait")
-    add = ("service", "add", "dns", "--vip", "resolver", "--port", "53/udp", "--to", f"{ANSWERS},{REFUSES},{HAS_NO_SERVER}")
+    add = ("service", "add", "dns", "--allow", "all", "--vip", "resolver", "--port", "53/udp",
+           "--to", f"{ANSWERS},{REFUSES},{HAS_NO_SERVER}")
     node.vipctl(*add, "--dns", f"www.test@{ANSWERS}", code=USAGE)
     node.vipctl(*add, "--dns", "www.test")
     eventually(read_states, [("up", False), ("down", True), ("down", False)], every=0.2)
@@ -43,7 +44,8 @@ def test_a_backend_must_answer_the_query(node):
 
 def test_a_name_server_that_drops_pings_passes_the_default_check(node):
     node.vipctl("vip", "add", "10.77.1.3/16", "--name", "quiet", "--wait")
-    node.vipctl("service", "add", "quiet", "--vip", "quiet", "--port", "53/udp", "--to", f"{ANSWERS},{HAS_NO_SERVER}", "--every", "200ms")
+    node.vipctl("service", "add", "quiet", "--allow", "all", "--vip", "quiet", "--port", "53/udp", "--to", f"{ANSWERS},{HAS_NO_SERVER}",
+                "--every", "200ms")
 
     def read_states():
         return [(backend["state"], backend.get("why")) for backend in node.vipctl("service", "show", "quiet")["backends"]]

@@ -44,7 +44,8 @@ def test_closed_connections_to_backends_on_nodes_do_not_block_a_drain(say):
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         for node in cluster:
             stack.enter_context(start_script(node.netns, SERVER, 9000))
-        a.vipctl("service", "add", "app", "--vip", "web", "--port", "80", "--to", ",".join(f"{node.ip4}:9000" for node in cluster))
+        a.vipctl("service", "add", "app", "--allow", "all", "--vip", "web", "--port", "80",
+                 "--to", ",".join(f"{node.ip4}:9000" for node in cluster))
 
         def get_backend_states():
             return {backend["state"] for backend in a.vipctl("service", "show", "app")["backends"]}

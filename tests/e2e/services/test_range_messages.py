@@ -23,7 +23,7 @@ def node():
     ("ports", f"--port 80,443 --to {BACKENDS}", False),
 ])
 def test_sticky_is_suggested_for_a_range_with_several_backends(node, name, options, is_suggested):
-    done = node.vipctl_raw("service", "add", name, "--vip", "web", *options.split())
+    done = node.vipctl_raw("service", "add", name, "--allow", "all", "--vip", "web", *options.split())
     assert (done.returncode, "--sticky" in done.stderr) == (0, is_suggested), done.stderr
 
 
@@ -31,7 +31,7 @@ def test_show_says_when_the_check_only_pings(node):
     def show_check():
         return next(line for line in node.vipctl_raw("service", "show", "rtp").stdout.splitlines() if line.startswith("check:"))
 
-    node.vipctl("service", "add", "rtp", "--vip", "web", "--port", "5000-5999", "--to", BACKENDS)
+    node.vipctl("service", "add", "rtp", "--allow", "all", "--vip", "web", "--port", "5000-5999", "--to", BACKENDS)
     assert "ping" in show_check()
     node.vipctl("service", "set", "rtp", "--check-port", "5060")
     assert "ping" not in show_check()
@@ -41,7 +41,7 @@ def test_backend_for_all_ports_is_named_without_a_port(node):
     backend = "10.77.0.203"
     for row in node.rows("service", "list"):  # The status lists only the first five backends that are down.
         node.vipctl("service", "del", row["name"])
-    node.vipctl("service", "add", "rest", "--vip", "web", "--port", "all", "--to", backend, "--fall", "1")
+    node.vipctl("service", "add", "rest", "--allow", "all", "--vip", "web", "--port", "all", "--to", backend, "--fall", "1")
     wait_until(lambda: any(row["kind"] == "backend-fails" for row in node.vipctl("history", "--service", "rest")),
                "the backend has failed", every=0.3)
     for command in ("history --service rest", "status -o json", "metrics", "explain service rest --client 10.77.0.9:1234"):

@@ -65,8 +65,8 @@ def test_idle_clients_are_reset_when_their_backend_dies(say):
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "nat", "--vip", "web", "--port", "81", "--to", f"{SECOND}:81", "--wait")
-        a.vipctl("service", "add", "direct", "--vip", "web", "--port", "82", "--to", FIRST, "--mode", "direct", "--wait")
+        a.vipctl("service", "add", "nat", "--allow", "all", "--vip", "web", "--port", "81", "--to", f"{SECOND}:81", "--wait")
+        a.vipctl("service", "add", "direct", "--allow", "all", "--vip", "web", "--port", "82", "--to", FIRST, "--mode", "direct", "--wait")
         owner = cluster.owner("web")
         other = next(node for node in cluster if node is not owner)
         places = {"outside": cluster.client, "on another node": other.netns, "on the owner": owner.netns}
@@ -125,7 +125,7 @@ def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translate
             stack.enter_context(start_script(node.netns, SILENT, node.ip4))
             wait_listening(node.netns, ":8080")
         pool = ",".join(f"{node.ip4}:8080" for node in scene.cluster)
-        scene.a.vipctl("service", "add", "app", "--vip", "web", "--port", "80", "--to", pool, "--wait")
+        scene.a.vipctl("service", "add", "app", "--allow", "all", "--vip", "web", "--port", "80", "--to", pool, "--wait")
         netns = {"outside": scene.cluster.client, "process": scene.b.netns, "container": scene.box}
         clients = {name: stack.enter_context(start_script(at, LISTEN, scene.a.ip4)) for name, at in netns.items()}
         lost = {name: int(client.stdout.readline()) for name, client in clients.items()}
@@ -154,7 +154,7 @@ def start_chat_service(cluster):
     a = cluster.start()["a"]
     cluster.wait_formed()
     a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-    a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
+    a.vipctl("service", "add", "chat", "--allow", "all", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
     return a
 
 
@@ -249,7 +249,8 @@ def test_backend_is_reset_together_with_its_client(say):
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "db", "--wait")
         check = ["--http", "/well", "--check-port", "8000", "--every", "500ms"]
-        a.vipctl("service", "add", "sql", "--vip", "db", "--port", "5432", "--to", f"{FIRST},{SECOND}=1", *check, "--wait")
+        a.vipctl("service", "add", "sql", "--allow", "all", "--vip", "db", "--port", "5432", "--to", f"{FIRST},{SECOND}=1", *check,
+                 "--wait")
 
         def build_psql_command(*words, address="10.77.1.1"):
             return ["ip", "netns", "exec", cluster.client, "psql", "-h", address, "-U", "postgres", "-qAt", *words]
@@ -310,7 +311,8 @@ def test_dead_udp_backends_stay_down_despite_icmp_rate_limits(say):
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         for name, port in ports.items():
-            a.vipctl("service", "add", name, "--vip", "web", "--port", f"{port}/udp", "--to", f"{FIRST},{SECOND}", "--wait")
+            a.vipctl("service", "add", name, "--allow", "all", "--vip", "web", "--port", f"{port}/udp", "--to", f"{FIRST},{SECOND}",
+                     "--wait")
 
         def get_backend_states():
             return {name: a.vipctl("service", "show", name)["backends"][0]["state"] for name in ports}

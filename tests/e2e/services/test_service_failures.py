@@ -84,7 +84,7 @@ def wait_for_events(node, service, *wanted):
 def test_clients_are_refused_while_no_backend_passes(cluster, vip, host, backends):
     node = cluster["a"]
     set_ready(cluster, 201)
-    node.vipctl("service", "add", "db", "--vip", vip, "--port", "80", "--to", backends, "--all-failed", "refuse", *QUICK)
+    node.vipctl("service", "add", "db", "--allow", "all", "--vip", vip, "--port", "80", "--to", backends, "--all-failed", "refuse", *QUICK)
     wait_for_answer(cluster.watcher, "201", host)
     set_ready(cluster)
     wait_for_answer(cluster.watcher, CURL_REFUSED, host)
@@ -102,7 +102,7 @@ def test_clients_are_refused_while_no_backend_passes(cluster, vip, host, backend
 
 def test_backup_is_used_only_while_all_others_fail(cluster):
     node = cluster["a"]
-    node.vipctl("service", "add", "db", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080",
+    node.vipctl("service", "add", "db", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080",
                 "--backup", "10.77.0.203:8080", *QUICK, "--wait")  # fmt: skip
     assert {request_name(cluster.watcher) for _ in range(20)} <= {"201", "202"}
     set_ready(cluster, 203)
@@ -124,7 +124,7 @@ def test_to_and_backup_each_replace_their_own_list(cluster, tmp_path):
         assert {row["port"] for row in backends} == {8080}
         return " ".join(row["address"][-1] + "*" * row.get("backup", False) for row in backends)
 
-    node.vipctl("service", "add", "db", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080")
+    node.vipctl("service", "add", "db", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080")
     assert change("--backup 10.77.0.202") == "1 2*"
     assert change("--backup 10.77.0.202") == "1 2*"
     assert change("--to 10.77.0.203:8080") == "2* 3"
@@ -148,7 +148,7 @@ def test_failures_of_backends_are_events_and_notifications(cluster):
 
         node.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops/api/v2/alerts")
         node.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager/api/v2/alerts", "--severity", "critical", "--vip", "web")
-        node.vipctl("service", "add", "shop", *TWO, *PATIENT, "--wait")
+        node.vipctl("service", "add", "shop", "--allow", "all", *TWO, *PATIENT, "--wait")
         assert read_metric(node, 'vipd_service_up{service="shop"}') == 1
         set_ready(cluster, 202)
         wait_for_alert("/ops/", "firing", alertname="VipdBackendDown", service="shop", backend="10.77.0.201:8080", severity="warning")
@@ -173,7 +173,7 @@ def test_failures_of_backends_are_events_and_notifications(cluster):
 
 def test_failure_of_drained_backend_is_no_event(cluster):
     node = cluster["a"]
-    node.vipctl("service", "add", "drained", *TWO, "--backup", "10.77.0.203:8080", *PATIENT, "--wait")
+    node.vipctl("service", "add", "drained", "--allow", "all", *TWO, "--backup", "10.77.0.203:8080", *PATIENT, "--wait")
     node.vipctl("service", "drain", "drained", "10.77.0.201")
     set_ready(cluster, 202, 203)
     wait_until(lambda: "404" in node.vipctl("service", "show", "drained")["backends"][0]["why"], "the drained backend fails")
@@ -188,7 +188,7 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
         return [row["cause"] for row in node.vipctl("status")["problems"] if row["check"] == "services"]
 
     set_ready(cluster, 201)
-    node.vipctl("service", "add", "writers", *TWO, "--role", "--all-failed", "refuse", *PATIENT)
+    node.vipctl("service", "add", "writers", "--allow", "all", *TWO, "--role", "--all-failed", "refuse", *PATIENT)
     wait_until(lambda: [row["state"] for row in node.vipctl("service", "show", "writers")["backends"]] == ["up", "standby"],
                "one backend is up, and one a standby")  # fmt: skip
     assert list_problems() == [] and node.vipctl("status")["services"]["down"] == []
@@ -212,7 +212,7 @@ def test_no_backend_is_up_before_the_load_balancer_is_attached_again(cluster):
     node = cluster["a"]
 
     def add_service_and_wait_until_up():
-        node.vipctl("service", "add", "again", *TWO, *QUICK)
+        node.vipctl("service", "add", "again", "--allow", "all", *TWO, *QUICK)
         wait_until(lambda: node.vipctl("service", "show", "again")["backends"][0]["state"] == "up", "a backend is up", every=0.01)
 
     add_service_and_wait_until_up()
@@ -225,7 +225,8 @@ def test_no_backend_is_up_before_the_load_balancer_is_attached_again(cluster):
 def test_backend_that_denies_the_role_is_not_used_until_fall(cluster):
     node = cluster["a"]
     set_ready(cluster, 201)
-    node.vipctl("service", "add", "denied", *TWO, "--role", "--all-failed", "refuse", "--http", "/ready", "--every", "3s", "--fall", "100")
+    node.vipctl("service", "add", "denied", "--allow", "all", *TWO, "--role", "--all-failed", "refuse", "--http", "/ready", "--every", "3s",
+                "--fall", "100")
     wait_for_answer(cluster.watcher, "201")
     set_ready(cluster)
     wait_for_answer(cluster.watcher, CURL_REFUSED)
@@ -234,7 +235,7 @@ def test_backend_that_denies_the_role_is_not_used_until_fall(cluster):
 def test_a_restarted_daemon_keeps_clients_away_from_a_failed_backend(cluster):
     node = cluster["a"]
     set_ready(cluster, 203)
-    node.vipctl("service", "add", "kept", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080",
+    node.vipctl("service", "add", "kept", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080",
                 "--backup", "10.77.0.203:8080", *QUICK)
     wait_until(lambda: any("backend" in row for row in node.vipctl("history", "--service", "kept")), "a failure", every=0.1)
     node.vipctl("service", "set", "kept", "--every", "10s", "--fall", "20")  # A new verdict takes longer than this test waits.
@@ -253,7 +254,8 @@ def test_backends_have_not_failed_because_a_nodes_own_link_was_down():
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         site.move("10.77.1.1/16", a)
         slow_to_recover = ["--every", "2s", "--fall", "2", "--rise", "100", "--all-failed", "refuse"]  # No wait of a test is that long.
-        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.199:8080", *slow_to_recover, "--wait")
+        a.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.199:8080", *slow_to_recover,
+                 "--wait")
         wait_for_answer(site.client, "served")
 
         b.link("down")

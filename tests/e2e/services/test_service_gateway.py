@@ -85,7 +85,8 @@ def single():
 
 
 def add_service(cluster, name, ports, *options, **expected):
-    return cluster["a"].vipctl("service", "add", name, "--vip", "web", "--port", ports, "--to", BACKENDS, *options, **expected)
+    return cluster["a"].vipctl("service", "add", name, "--allow", "all", "--vip", "web", "--port", ports,
+                               "--to", BACKENDS, *options, **expected)
 
 
 def wait_backends_up(cluster):
@@ -119,8 +120,8 @@ def start_download(cluster, ftp):
 
 def test_nginx_and_vsftpd_keep_their_clients_through_a_power_loss():
     with run_site(3) as (cluster, servers), contextlib.ExitStack() as stack:
-        cluster["a"].vipctl("service", "add", "web", "--vip", "web,web6", "--port", "80", "--to", f"{BACKENDS},{BACKENDS6}",
-                            "--mode", "dnat", "--on-fail", "keep", "--wait")  # fmt: skip
+        cluster["a"].vipctl("service", "add", "web", "--allow", "all", "--vip", "web,web6", "--port", "80",
+                            "--to", f"{BACKENDS},{BACKENDS6}", "--mode", "dnat", "--on-fail", "keep", "--wait")  # fmt: skip
         add_service(cluster, "ftp", "21,30000-60000", "--mode", "dnat", "--sticky", "client", "--on-fail", "keep", "--wait")
         wait_backends_up(cluster)
         # A client in the backends' own subnet appears as the VIP.

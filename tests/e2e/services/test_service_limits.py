@@ -31,7 +31,7 @@ def test_doctor_names_routes_that_replies_cannot_follow():
     with Cluster(1, separate=True) as cluster:
         a = cluster.start().wait_formed()["a"]
         cluster.add_vip(f"{VIP}/16")
-        a.vipctl("service", "add", "web", "--vip", VIP, "--port", str(PORT), "--to", ELSEWHERE)
+        a.vipctl("service", "add", "web", "--allow", "all", "--vip", VIP, "--port", str(PORT), "--to", ELSEWHERE)
         ip_batch(["route add default dev eth1", f"route add default via {ELSEWHERE} table 100", "rule add fwmark 1 table 100"], a.netns)
         [note] = expect_notes(a, "routing-table-unselected", 1)
         assert f"--rule 'from {VIP} table 100'" in note["command"]
@@ -48,7 +48,7 @@ def test_doctor_names_a_tunnel():
     with Cluster(1) as cluster:
         a = cluster.start().wait_formed()["a"]
         cluster.add_vip(f"{VIP}/16")
-        a.vipctl("service", "add", "web", "--vip", VIP, "--port", str(PORT), "--to", ELSEWHERE)
+        a.vipctl("service", "add", "web", "--allow", "all", "--vip", VIP, "--port", str(PORT), "--to", ELSEWHERE)
         with kernel.inside(a.netns, lambda: open_tunnel("vpn0")):
             ip_batch(["link set vpn0 up"], a.netns)
             [note] = expect_notes(a, "tunnel-not-balanced", 1)
@@ -63,7 +63,7 @@ def test_doctor_names_published_ports_that_local_clients_cannot_use():
         ip_batch([f"addr add {CONTAINER}/32 dev lo"], a.netns)
         add_nat_table(a.netns, "pods", make_dnat_rules(4, a.ip4, CONTAINER))
         with kernel.inside(a.netns, lambda: socket.create_server((CONTAINER, PORT), backlog=socket.SOMAXCONN)):
-            a.vipctl("service", "add", "web", "--vip", VIP, "--port", str(PORT), "--to", a.ip4)
+            a.vipctl("service", "add", "web", "--allow", "all", "--vip", VIP, "--port", str(PORT), "--to", a.ip4)
             expect_notes(a, "published-port-alone", 1)
             a.vipctl("service", "set", "web", "--add", ELSEWHERE)
             expect_notes(a, "published-port-proxied", 1)  # The server stands in for the proxy.

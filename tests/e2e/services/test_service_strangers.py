@@ -53,7 +53,7 @@ def test_one_client_cannot_exhaust_the_nat_ports_of_a_service(say):
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", SERVERS[0], "--wait")
+        a.vipctl("service", "add", "dns", "--allow", "all", "--vip", "web", "--port", "53/udp", "--to", SERVERS[0], "--wait")
         owner = cluster.owner("web")
         run_script(cluster.watcher, FLOOD)
 

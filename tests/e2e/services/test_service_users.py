@@ -84,7 +84,7 @@ def run_expecting_error(node, code, *args):
 def test_single_backends_can_be_added_and_removed(node):
     """With --add and --remove, a user need not repeat the whole pool, and does not undo another administrator's concurrent change."""
     change = ["service", "set", "shop"]
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202:8080=50")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202:8080=50")
     node.vipctl(*change, "--add", "10.77.0.203")
     assert get_backend_weights(node) == {"201:80": 100, "202:8080": 50, "203:80": 100}
     node.vipctl(*change, "--add", "10.77.0.203=7,10.77.0.202:8080")  # The first backend gets a new weight, and the second keeps its weight.
@@ -100,7 +100,8 @@ def test_single_backends_can_be_added_and_removed(node):
 
 def test_dry_run_predicts_which_connections_a_change_ends(running_cluster, node):
     """Removing a port or a VIP from a service ends its connections, exactly as the dry run predicts."""
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80,81", "--to", "10.77.0.201:80,10.77.0.202:80", "--wait")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80,81", "--to", "10.77.0.201:80,10.77.0.202:80",
+                "--wait")
     with contextlib.closing(connect_to_service(running_cluster)[0]) as one:
         wait_until(lambda: count_open_connections(node) == 1, "it is counted")
         planned = {}
@@ -121,7 +122,8 @@ def count_open_connections(node):
 def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
     """`explain service` must be right for clients outside the cluster, clients on the VIP's owner, IPv6
     clients, and a VIP that no node holds."""
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202,10.77.0.203", "--wait")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202,10.77.0.203",
+                "--wait")
 
     def explain_service_for_client(client):
         return node.vipctl("explain", "service", "shop", "--client", client)
@@ -143,19 +145,19 @@ def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
 
 
 def test_protocol_names_are_case_insensitive(node):
-    row = node.vipctl("service", "add", "shop", "--vip", "web", "--port", "25,53/UDP", "--to", "10.77.0.201")["service"]
+    row = node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "25,53/UDP", "--to", "10.77.0.201")["service"]
     assert (row["ports"], row["protocol"]) == ([25, 53], "udp")
 
 
 def test_health_check_on_another_port_is_shown(node):
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--check-port", "8080")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--check-port", "8080")
     assert "check: port 8080 every 1s" in node.vipctl_raw("service", "show", "shop", "-o", "table").stdout
     assert "up to the interval" in run_expecting_error(node, USAGE, "service", "set", "shop", "--time", "2s")
 
 
 def test_history_can_be_filtered_by_service(node):
     """The service has the same name as a VIP, whose events must not appear."""
-    node.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", "10.77.0.201")
+    node.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201")
     node.vipctl("service", "set", "web", "--sticky", "client")
     for command in ("history", "events"):
         assert [row["kind"] for row in node.vipctl(command, "--service", "web")][-2:] == ["service-add", "service-set"]
@@ -170,7 +172,8 @@ def test_a_backend_that_was_replaced_is_checked_before_it_is_used(running_cluste
     with contextlib.ExitStack() as stack:
         old = start_web_server(stack, running_cluster, 201)
         start_web_server(stack, running_cluster, 202)
-        node.vipctl("service", "add", "shop", "--vip", "web", "--port", "81", "--to", "10.77.0.201,10.77.0.202", "--fall", "100", "--wait")
+        node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "81", "--to", "10.77.0.201,10.77.0.202",
+                    "--fall", "100", "--wait")
         wait_until(lambda: get_backend_states(node) == ["up", "up"], "both are up")
         node.vipctl("service", "drain", "shop", "10.77.0.201", "--wait")
         old.kill()
@@ -206,7 +209,7 @@ def apply_services(node, *services):
 
 
 def describe_service(name, port, backend_port, vip="web"):
-    return f"{name}: {{vips: [{vip}], ports: [{port}], to: ['10.77.0.201:{backend_port}'], check: {{every: 3s, timeout: 3s}}}}"
+    return f"{name}: {{vips: [{vip}], ports: [{port}], to: ['10.77.0.201:{backend_port}'], allow: all, check: {{every: 3s, timeout: 3s}}}}"
 
 
 def test_document_warns_of_failing_backends_of_the_services_that_it_changes(node):
@@ -230,7 +233,7 @@ def test_document_does_not_warn_of_the_backends_of_a_disabled_vip(node):
 def test_service_change_warns_of_failing_backends_at_once(node):
     """A problem that no node can overcome is reported even without --wait."""
     change = ["service", "set", "shop"]
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
     assert node.vipctl_raw(*change, "--check-port", "8080", "--wait").stderr == ""
     done = node.vipctl_raw(*change, "--check-port", "82", "--fall", "100", "--wait", "--timeout", "60s")
     assert done.returncode == DONE and "backend 10.77.0.201:80: its last check failed: connection refused (2 of 2 " in done.stderr, done
@@ -248,7 +251,7 @@ def test_service_change_warns_of_failing_backends_at_once(node):
 def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
     """--allow also applies to the owner's own processes, and `explain` knows which source address they use."""
     own, outside = running_cluster.owner("web"), running_cluster.watcher
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
 
     def connect_from(netns):
         one = kernel.inside(netns, lambda: socket.create_connection(("10.77.1.1", 80), 1))
@@ -281,7 +284,7 @@ def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
 
 def test_ipv6_backend_that_seems_to_include_a_port_causes_a_warning(running_cluster, node):
     running_cluster["a"].vipctl("vip", "add", "fd77::1:1/64", "--name", "six")
-    add = ["service", "add", "shop", "--vip", "six", "--port", "80", "--to"]
+    add = ["service", "add", "shop", "--allow", "all", "--vip", "six", "--port", "80", "--to"]
     assert node.vipctl(*add, "[fd77::201]:80,fd77::202,fd77::192:168:0:11").get("warnings") is None
     for how in (["--dry-run"], []):
         warned = node.vipctl("service", "set", "shop", "--to", "fd77::201:80", *how)
@@ -305,7 +308,7 @@ def test_explain_without_a_client_port_lists_all_possible_backends(running_clust
 def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_cluster, node):
     """Health checks come from the node's own address. Client packets come from the VIP, which the backend's firewall drops."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 ip daddr 10.77.0.201 drop\n }\n}\n"
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
     wait_until(lambda: get_backend_states(node) == ["up", "up"], "both are up")
 
     def get_first_backend():
@@ -339,7 +342,8 @@ def start_connecting(port):
 
 def test_status_says_which_backends_are_down(node):
     assert "services" not in node.vipctl("status")
-    node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202:82,10.77.0.203", "--fall", "1")
+    node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80",
+                "--to", "10.77.0.201,10.77.0.202:82,10.77.0.203", "--fall", "1")
     node.vipctl("service", "drain", "shop", "10.77.0.203")
     wanted = {"total": 1, "backends": 3, "up": 1, "draining": 1, "down": ["shop 10.77.0.202:82"]}
     wait_until(lambda: node.vipctl("status")["services"] == wanted, "one is down")

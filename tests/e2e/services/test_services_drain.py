@@ -79,7 +79,7 @@ def test_backend_drain_ends_when_its_last_live_client_closes(say):
         ports = {"direct": 81, "nat": 82}
         for mode, port in ports.items():
             to = ",".join(f"{address}:81" for address in pools[mode])
-            a.vipctl("service", "add", mode, "--vip", "web", "--port", str(port), "--mode", mode, "--to", to, "--wait")
+            a.vipctl("service", "add", mode, "--allow", "all", "--vip", "web", "--port", str(port), "--mode", mode, "--to", to, "--wait")
 
         def count_connections(mode):
             return a.vipctl("service", "show", mode)["backends"][0]["connections"]
@@ -150,7 +150,7 @@ def test_a_udp_server_is_drained_without_loss(say):
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "log", "--vip", "web", "--port", "514/udp", "--to", ",".join(servers), "--wait")
+        a.vipctl("service", "add", "log", "--allow", "all", "--vip", "web", "--port", "514/udp", "--to", ",".join(servers), "--wait")
         senders = [stack.enter_context(start_script(netns, SENDER, 4000)) for netns in (cluster.watcher, cluster.owner("web").netns)]
         before_senders_end = "15s"  # They send for at least 20 s.
         a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", before_senders_end)

@@ -73,8 +73,8 @@ def test_a_planned_move_loses_no_packet(say):
             stack.enter_context(start_script(netns, ECHO, address))
             wait_listening(netns, ":9000")
         nodes = ",".join(f"{node.ip4}:9000" for node in cluster)
-        a.vipctl("service", "add", "nodes", "--vip", "web", "--port", "53/udp", "--to", nodes, "--wait")
-        a.vipctl("service", "add", "nat", "--vip", "web", "--port", "54/udp", "--to", "10.77.0.250:9000", "--wait")
+        a.vipctl("service", "add", "nodes", "--allow", "all", "--vip", "web", "--port", "53/udp", "--to", nodes, "--wait")
+        a.vipctl("service", "add", "nat", "--allow", "all", "--vip", "web", "--port", "54/udp", "--to", "10.77.0.250:9000", "--wait")
         states = lambda: {backend["state"] for row in a.rows("service", "list") for backend in row["backends"]}  # noqa: E731
         wait_until(lambda: states() == {"up"}, "all are up")
         command = ["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", COUNTING_CLIENT, "10.77.1.1", "53", "54"]

@@ -52,7 +52,7 @@ def fetch_page(cluster):
 def test_the_first_service_forwards_when_apply_has_waited(site, tmp_path):
     cluster, backend = site
     document = tmp_path / "cluster.yaml"
-    document.write_text(f'services:\n  web: {{vips: [web], ports: [80], to: ["{backend}"]}}\n')
+    document.write_text(f'services:\n  web: {{vips: [web], ports: [80], to: ["{backend}"], allow: all}}\n')
     cluster["a"].vipctl("apply", "-f", document, "--wait")
     assert fetch_page(cluster).endswith(b"hello")
 
@@ -71,7 +71,7 @@ def test_wait_covers_the_node_of_a_backend_that_may_not_hold_the_vip(site, tmp_p
         return "node a " in state["why"]
 
     a.stop()
-    b.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{a.ip4}:8080")
+    b.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{a.ip4}:8080")
     eventually(is_waiting_for_a, True)
     a.cont()
     b.vipctl("service", "set", "web", "--port", "80,81", "--wait")
@@ -84,7 +84,7 @@ def test_a_backend_on_a_node_that_cannot_run_services_is_reached_by_snat(site, t
     cluster, _ = site
     node = restart_with_fence(cluster[name], fence)
     serve_folder(node.netns, "8081", tmp_path)
-    node.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{node.ip4}:8081", "--wait")
+    node.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{node.ip4}:8081", "--wait")
     wait_until(lambda: can_connect(cluster), "the owner has learnt of the node's fault")
     assert fetch_page(cluster).endswith(b"hello")
     eventually(lambda: node.vipctl("service", "show", "web")["backends"][0]["state"], "up")
@@ -94,7 +94,7 @@ def test_a_backend_on_such_a_node_needs_the_vip_in_mode_direct(site, tmp_path):
     cluster, _ = site
     a = restart_with_fence(cluster["a"], "nftables")
     serve_folder(a.netns, "80", tmp_path)
-    a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", a.ip4, "--mode", "direct")
+    a.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", a.ip4, "--mode", "direct")
     eventually(lambda: a.vipctl("service", "show", "web")["backends"][0]["why"] or "", lambda why: "interface lo" in why)
 
 
@@ -105,7 +105,7 @@ def test_a_backend_gets_new_connections_right_after_its_daemon_has_stopped(site,
     serve_folder(a.netns, "8080", tmp_path)
     lengthen_leases(cluster)
     b.vipctl("leader", "transfer", "b", "--wait")  # So the owner answers `node show` from its own table.
-    b.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{a.ip4}:8080", "--wait")
+    b.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{a.ip4}:8080", "--wait")
     a.terminate()
     eventually(lambda: b.vipctl("node", "show", "a")["leaving"], True)
     assert fetch_page(cluster).endswith(b"hello")
@@ -114,7 +114,7 @@ def test_a_backend_gets_new_connections_right_after_its_daemon_has_stopped(site,
 def test_closed_connections_do_not_count_when_their_backend_becomes_the_owner(site):
     cluster, backend = site
     a = cluster["a"]
-    a.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", f"{backend},{a.cluster_ip4}:8080", "--wait")
+    a.vipctl("service", "add", "web", "--allow", "all", "--vip", "web", "--port", "80", "--to", f"{backend},{a.cluster_ip4}:8080", "--wait")
 
     def read_states():
         return {row["state"] for row in a.vipctl("service", "show", "web")["backends"]}

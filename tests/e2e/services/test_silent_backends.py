@@ -39,7 +39,8 @@ class Site:
         for name, address in {"web": f"{VIP}/16", "gateway": f"{GATEWAY}/24"}.items():
             self.node.vipctl("vip", "add", address, "--name", name, "--group", "front", "--wait")
         backends = ",".join(f"{self.subnet}.{number}" for number in NUMBERS)
-        self.node.vipctl("service", "add", "site", "--vip", "web", "--port", "80-90", "--to", backends, "--mode", mode, "--wait")
+        self.node.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80-90", "--to", backends, "--mode", mode,
+                         "--wait")
         eventually(lambda: [backend["state"] for backend in self.list_backends()], ["up", "up"])
 
     def add_server(self, stack, number):

@@ -174,7 +174,7 @@ class Site(Stage):
         if "service" in vip.features:
             backends = ",".join(f"{self.network[name].ip4}:{vip.server_port}" for name in self.plan.holders)
             ports = f"{SERVICE_PORT},{PORT_RANGE[0]}-{PORT_RANGE[-1]}" if "range" in vip.features else SERVICE_PORT
-            host.vipctl("service", "add", vip, "--vip", vip, "--port", ports, "--to", backends)
+            host.vipctl("service", "add", vip, "--allow", "all", "--vip", vip, "--port", ports, "--to", backends)
         if "gateway" in vip.features:
             self._add_dnat_service(host, vip)
 
@@ -184,7 +184,8 @@ class Site(Stage):
         backend.ip(f"route add default via {vip.address}")
         backend.start_nginx(GATEWAY_PORT)
         ip_batch([f"addr add {vip.distant_client}/32 dev lo"], self.network.client)
-        host.vipctl("service", "add", f"{vip}-dnat", "--vip", vip, "--port", GATEWAY_PORT, "--to", address, "--mode", "dnat")
+        host.vipctl("service", "add", f"{vip}-dnat", "--allow", "all", "--vip", vip, "--port", GATEWAY_PORT, "--to", address,
+                    "--mode", "dnat")
 
     def is_ready(self):
         """Moves the VIPs to their homes. Returns whether they are served there, and the site has all the redundancy that it can have."""
