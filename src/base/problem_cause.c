@@ -131,9 +131,6 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_MAINTENANCE_INTERRUPTED] = {"maintenance-interrupted", "maintenance", WARNING(900)},
     /** The nodes run different versions of vipd. */
     [PROBLEM_MIXED_VERSIONS] = {"mixed-versions", "versions", WARNING(3600)},
-    /** A setting has the [default of an earlier version](../changelog.md#defaults-that-have-changed).
-     * This is a note. */
-    [PROBLEM_EARLIER_DEFAULT] = {"earlier-default", "settings", SILENT},
     /** A VIP has never answered a probe, although its owner's own address does. This is a problem for an
      * IPv6 VIP with `--vmac`, and otherwise a note. */
     [PROBLEM_VIP_NEVER_ANSWERED] = {"vip-never-answered", "reached", WARNING(120)},

@@ -7,6 +7,7 @@
 
 #include "document/cluster_read_private.h"
 
+#include "base/retired_setting.h"
 #include "table/arbiter.h"
 #include "table/compact_spec.h"
 #include "table/defaults.h"
@@ -32,15 +33,34 @@ static int parse_voting(struct config_reader *reader, const struct document_node
     return read_rows(reader, value, VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, field);
 }
 
+static int ignore_value(struct config_reader *reader, const struct document_node *value, void *field)
+{
+    return 0;
+}
+
+/* Writes a key for each retired setting in `map`, and returns their number. The others get no key, so that no error suggests them. */
+static int make_retired_keys(const struct document_node *map, struct config_key ret[RETIRED_SETTINGS_N])
+{
+    int n = 0;
+
+    FOR_ALL(retired, RETIRED_SETTINGS) {
+        if (cluster_place(map, retired->name) != map) {
+            ret[n++] = (struct config_key){.name = retired->name, .kinds = CONFIG_SCALAR, .parse = ignore_value, .expects = "a single value"};
+        }
+    }
+    return n;
+}
+
 int cluster_read_settings(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     struct cluster_settings *ret = into;
     const struct document_node *hold = cluster_place(map, "hold-down");
     struct config_reader *config = &reader->config;
     struct settings *settings = &ret->settings;
-    struct config_key keys[ATTRIBUTES_MAX];
+    struct config_key keys[ATTRIBUTES_MAX + RETIRED_SETTINGS_N];
     int n = cluster_keys(SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N, keys);
 
+    n += make_retired_keys(map, keys + n);
     if (config_is_request(config)) {
         keys[n++] = (struct config_key){"voters", CONFIG_MAP, false, parse_voting, offsetof(struct cluster_settings, voting), "a map with the keys count and replace", "", NULL};
     }

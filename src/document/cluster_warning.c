@@ -7,6 +7,7 @@
 
 #include "document/cluster_warning.h"
 
+#include "base/retired_setting.h"
 #include "document/cluster_read_private.h"
 
 /* A key that restricts access or placement, or filters notifications. */
@@ -106,5 +107,22 @@ void cluster_warn_of_lifted_restrictions(const struct document *document, struct
     if (n_found > CLUSTER_WARNINGS_MAX) {
         value_say(arena, warnings, "warning: further keys that are none or empty are not shown (%u)",
                   n_found - CLUSTER_WARNINGS_MAX);
+    }
+}
+
+void cluster_note_retired_settings(const struct document *document, struct value_arena *arena,
+                                   struct value *warnings)
+{
+    if (document == NULL) {
+        return;
+    }
+    const struct document_node *settings = find_value(document_root(document), "settings");
+    if (settings == NULL) {
+        return;
+    }
+    FOR_ALL(retired, RETIRED_SETTINGS) {
+        if (find_value(settings, retired->name) != NULL) {
+            value_say(arena, warnings, RETIRED_SETTING_NOTICE, retired->name, retired->rule);
+        }
     }
 }

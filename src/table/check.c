@@ -188,7 +188,7 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
     } else if (settings->hold_after > 1000 || settings->hold_window_ms > HOLD_MAX_MS ||
                settings->hold_max_ms > HOLD_MAX_MS || settings->hold_first_ms > settings->hold_max_ms) {
         wrong = "hold-down: 'after' must be at most 1000, each time at most 1h, and 'first' at most 'max'";
-    } else if (settings->long_lease_ms > LONG_LEASE_MAX_MS) {
+    } else if (settings->retired.long_lease_ms > LONG_LEASE_MAX_MS) {
         wrong = "long-lease must be at most 30m";
     } else if (settings->drain_timeout_ms > DRAIN_TIMEOUT_MAX_MS) {
         wrong = "drain-timeout must be at most 24h";

@@ -16,8 +16,6 @@ struct changed_default
     uint32_t earlier_since; /* the first data format with the earlier value, or 0 if all older ones have it */
     uint32_t format;        /* the first data format with a newer default */
     uint32_t earlier_value;
-    bool (*affects)(const struct table *table); /* whether the setting makes a difference to this cluster */
-    const char *effect; /* what the new default does, as a clause for `vipctl doctor` */
 };
 
 extern const struct changed_default CHANGED_DEFAULTS[];

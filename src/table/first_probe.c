@@ -23,7 +23,8 @@ bool first_probe_guards_new_vips(const struct table *table, const struct command
     bool replaces_settings = command->type == COMMAND_APPLY && command->apply.has_settings;
     const struct settings *settings = replaces_settings ? &command->apply.settings : &table->settings;
 
-    return command->probe_rule == PROBE_RULE_GUARD && !settings->when_free;
+    /* An entry of an older format must have the effect that it has on the release that wrote it. */
+    return command->probe_rule == PROBE_RULE_GUARD && !settings->retired.when_free;
 }
 
 bool first_probe_release(struct vip *vip, const struct command *command)

@@ -19,6 +19,12 @@
 
 /* ------------------------------------------------------------------ format 10 */
 
+/* This format adds:
+ * - Nothing is stored for the retired settings (retired_values.h), or for long leases (leases.md).
+ */
+
+#define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
+
 /* ------------------------------------------------------------------ format 9 */
 
 /* This format adds:

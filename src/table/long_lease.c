@@ -17,7 +17,7 @@ void apply_long_lease(const struct apply *apply)
     case LONG_LEASE_NONE:
         state->phase = LONG_LEASE_GRANTED;
         state->granted_index = apply->index;
-        state->lease_ms = apply->table->settings.long_lease_ms;
+        state->lease_ms = apply->table->settings.retired.long_lease_ms;
         break;
     case LONG_LEASE_GRANTED:
         state->phase = LONG_LEASE_WITHDRAWN;

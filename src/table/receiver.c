@@ -453,6 +453,6 @@ bool receiver_filter_matches(const char *filter, const char *name)
 
 bool receiver_awaits_lone_resolution(const struct table *table, const struct receiver *receiver)
 {
-    return table->format >= LONE_RESOLUTION_FORMAT && !table->settings.has_basic_alarms &&
+    return table->format >= LONE_RESOLUTION_FORMAT && !table->settings.retired.has_basic_alarms &&
            receiver->unheld > 0;
 }

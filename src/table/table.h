@@ -19,6 +19,7 @@
 #include "table/maintenance.h"
 #include "table/pair.h"
 #include "table/receiver.h"
+#include "table/retired_values.h"
 #include "table/sessions.h"
 #include "table/service.h"
 
@@ -182,7 +183,6 @@ struct settings
     char bgp_communities[COMMUNITIES_SIZE]; /* The routes of all VIPs carry these (table/community.h). */
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
-    uint32_t long_lease_ms; /* the length of a long lease (table/long_lease.h); 0: there are none */
     uint32_t drain_timeout_ms; /* how long a drain waits for kept connections; 0: none are kept */
 
     /* The defaults of the following settings have changed (table/defaults.h). */
@@ -191,17 +191,11 @@ struct settings
     bool bgp_uses_port_179;
     bool bgp_uses_main_table;
     bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
-    bool has_basic_alarms;   /* Only some causes of problems are sent, and /healthz ignores the state of held VIPs. */
-    bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
     uint8_t min_lease;       /* enum min_lease */
-    bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
-    bool drain_keeps_vote; /* A drained node of a pair keeps its vote even without an arbiter. */
-    bool ignores_last_backends; /* The redundancy and a maintenance do not ask whether a service depends on a node. */
     uint32_t unit_failure_expiry_ms; /* how long a VIP avoids a node where its units have failed; 0: until a person clears that */
     uint32_t unit_kill_after_ms;     /* how long a unit that has failed its check may take to stop; 0: as long as systemd allows */
-    bool awaits_third_node; /* A cluster returns from one voter to three only when three nodes are in service. */
-    bool ignores_refused_clients; /* A VIP leaves a server that has stopped listening only when a check counts as failed. */
-    bool lacks_input_filter; /* The address of a Kubernetes Service also leads to the servers of its holder. */
+
+    struct retired_values retired;
 };
 #define UNIT_FAILURE_EXPIRY_MAX_MS 86400000u
 #define UNIT_KILL_AFTER_MAX_MS 300000u

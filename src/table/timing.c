@@ -201,6 +201,9 @@ bool settings_equal(const struct settings *a, const struct settings *b)
             return false;
         }
     }
+    if (!retired_values_equal(&a->retired, &b->retired)) {
+        return false;
+    }
     return streq(a->arbiter, b->arbiter) && streq(a->bgp_communities, b->bgp_communities);
 }
 

@@ -100,7 +100,7 @@ void clients_adjust_settings(struct settings *settings)
     settings->announce_interval_ms = 200;
     settings->announce_refresh_ms = 60000;
     settings->announce_rate = has_announce_rate() ? ANNOUNCE_RATE : 0;
-    settings->long_lease_ms = LONG_LEASE_DEFAULT_MS;
+    settings->retired.long_lease_ms = LONG_LEASE_DEFAULT_MS;
     settings->rebalance = false;
 }
 

@@ -402,7 +402,7 @@ void fsm_found(struct sim_node *node)
     command.found.settings = (struct settings){.announce_count = 3, .announce_interval_ms = 200, .announce_refresh_ms = 5000,
                                                .rebalance = world.seed % 5 != 4 || world.stalls};
     TEXT_COPY(command.found.settings.arbiter, pair_get_first_arbiter());
-    command.found.settings.long_lease_ms = long_leases_get_setting_ms();
+    command.found.settings.retired.long_lease_ms = long_leases_get_setting_ms();
     command.found.settings.drain_timeout_ms = world.stateless ? 30000 : 0; /* It allows the early failover of two nodes. */
     if (world.automatic) {
         command.found.settings.range = timing_range_default();

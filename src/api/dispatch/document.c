@@ -134,6 +134,7 @@ struct value *api_diff_document(const struct api_call *call)
     api_put_predicted_effects(call->arena, result, &effects);
     api_append_warnings(call->arena, warnings, effects.warnings);
     cluster_warn_of_lifted_restrictions(call->view->note->document, call->arena, warnings);
+    cluster_note_retired_settings(call->view->note->document, call->arena, warnings);
     api_put_warnings(call->arena, result, warnings);
     return result;
 }

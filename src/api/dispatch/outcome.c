@@ -14,6 +14,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/review/result_warnings.h"
+#include "base/retired_setting.h"
 #include "document/cluster_warning.h"
 #include "wire/value.h"
 
@@ -77,6 +78,17 @@ static struct value *wait_for(const struct api_view *view, const struct control_
     return view->note != NULL && view->note->wait != NULL ? view->note->wait : value_map(arena);
 }
 
+static void note_retired_settings(const struct api_call *call, struct value *warnings)
+{
+    FOR_ITEMS(item, call->request->args) {
+        const struct retired_setting *retired = retired_setting_find(item->key);
+
+        if (retired != NULL) {
+            value_say(call->arena, warnings, RETIRED_SETTING_NOTICE, retired->name, retired->rule);
+        }
+    }
+}
+
 /* Returns the warnings of the review, and those about the table after the change. `vips` has the rows of the VIPs that the request names. */
 static struct value *collect_warnings(const struct api_call *call, const struct outcome *outcome, const struct value *vips)
 {
@@ -88,6 +100,10 @@ static struct value *collect_warnings(const struct api_call *call, const struct 
     if (note != NULL) {
         api_append_warnings(call->arena, warnings, value_get(note->changes, "warnings"));
         cluster_warn_of_lifted_restrictions(note->document, call->arena, warnings);
+        cluster_note_retired_settings(note->document, call->arena, warnings);
+    }
+    if (streq(op, "settings.set")) {
+        note_retired_settings(call, warnings);
     }
     if (call->request->dry_run) {
         api_append_warnings(call->arena, warnings, note != NULL ? note->effects.warnings : NULL);

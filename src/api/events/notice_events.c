@@ -162,7 +162,7 @@ static enum severity get_severity_of_past_outage(const struct table *table, cons
                                                  const struct history *outage)
 {
     const int slot = table_receiver_by_name(table, receiver->name);
-    bool is_basic = table->settings.has_basic_alarms;
+    bool is_basic = table->settings.retired.has_basic_alarms;
 
     if (slot == SLOT_NONE) {
         return SEVERITY_WARNING;

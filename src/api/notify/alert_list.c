@@ -467,7 +467,7 @@ void alert_list_collect(const struct api_call *call, struct alert_list *ret)
     struct collector collector = {
         .call = call,
         .list = ret,
-        .has_basic_alarms = call->table->settings.has_basic_alarms,
+        .has_basic_alarms = call->table->settings.retired.has_basic_alarms,
         .n_warnings = count_open_warnings(call->table),
     };
 

@@ -16,7 +16,6 @@
 #include "api/events/notice_events.h"
 #include "api/problems/condition_text.h"
 #include "api/problems/dead_disk.h"
-#include "api/problems/defaults.h"
 #include "api/problems/duplicates.h"
 #include "api/problems/finding.h"
 #include "api/problems/heartbeat_network.h"
@@ -551,7 +550,6 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
         api_add_differing_gateways_problem(call);
         api_add_redundancy_finding(call);
         api_add_heartbeat_network_note(call, asked);
-        api_add_earlier_default_findings(call);
         api_add_default_ok_findings(call);
     }
     return api_take_findings(call, false);
@@ -656,7 +654,7 @@ struct value *api_run_doctor(const struct api_call *call)
 
     api_append_finding_rows(call, problems, rows);
     api_append_finding_rows(call, api_take_findings(&looking, true), rows);
-    struct value *result = value_row(call->arena, "healthy %d, node %s, alarms %s", healthy, asked, call->table->settings.has_basic_alarms ? "basic" : "all");
+    struct value *result = value_row(call->arena, "healthy %d, node %s, alarms %s", healthy, asked, call->table->settings.retired.has_basic_alarms ? "basic" : "all");
     api_put_outage_summary(call, result);
     return value_fill(call->arena, result, "rows %p", rows);
 }

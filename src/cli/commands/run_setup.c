@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/retired_setting.h"
 #include "cli/cli.h"
 
 #define KEY_BYTES 32
@@ -122,7 +123,6 @@ static const struct setting
     { "arbiter", NULL, "arbiter", SETTING_WORD },
     { "drain-timeout", NULL, "drain_timeout_ms", SETTING_DURATION },
     { "failback", NULL, "failback_ms", SETTING_FAILBACK },
-    { "long-lease", NULL, "long_lease_ms", SETTING_DURATION },
     { "rebalance", NULL, "rebalance", SETTING_WORD },
     { "hold-down.after", "hold_down", "after", SETTING_COUNT },
     { "hold-down.window", "hold_down", "window_ms", SETTING_DURATION },
@@ -145,17 +145,9 @@ static const struct setting
     { "bgp.port", "bgp", "port", SETTING_WORD },
     { "bgp.table", "bgp", "table", SETTING_WORD },
     { "min-lease", NULL, "min_lease", SETTING_WORD },
-    { "alarms", NULL, "alarms", SETTING_WORD },
-    { "flap-damping", NULL, "flap_damping", SETTING_WORD },
-    { "backend-redundancy", NULL, "backend_redundancy", SETTING_WORD },
-    { "input-filter", NULL, "input_filter", SETTING_WORD },
-    { "move-on-refusal", NULL, "move_on_refusal", SETTING_WORD },
-    { "pair-drain", NULL, "pair_drain", SETTING_WORD },
     { "pair-voters", NULL, "pair_voters", SETTING_WORD },
     { "unit-failure-expiry", NULL, "unit_failure_expiry_ms", SETTING_DURATION },
     { "unit-kill-after", NULL, "unit_kill_after_ms", SETTING_DURATION },
-    { "restore-votes", NULL, "restore_votes", SETTING_WORD },
-    { "when-free", NULL, "when_free", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },
     { "voters.replace", "voters", "replace_ms", SETTING_DURATION },
 };
@@ -224,6 +216,12 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
     }
     char name[128];
     TEXT_PRINT(name, "%.*s", (int)n, word);
+    const struct retired_setting *retired = retired_setting_find(name);
+    if (retired != NULL && equals != NULL) {
+        /* The daemon gives the notice, because one of an earlier release still has the setting. */
+        args_put(args, retired->key, build_setting_value(args, SETTING_DURATION, equals + 1));
+        return 0;
+    }
     const char *near = vipd_near(name, names, SETTINGS_N);
     return complain(cli, ERROR_INVALID_ARGUMENT, "vipctl settings set --help lists the settings",
                     near != NULL ? "there is no setting \"%s\"; did you mean \"%s\"?" : "there is no setting \"%s\"",

@@ -89,7 +89,7 @@ static bool is_vip_to_test(const struct context *context, int slot, int check)
     if (!vip_is_there(vip) || !has_bit(table_checks_of(table, vip), check)) {
         return false;
     }
-    if (table->settings.has_basic_alarms || table_service_of_vip(table, slot) != NULL) {
+    if (table->settings.retired.has_basic_alarms || table_service_of_vip(table, slot) != NULL) {
         return false;
     }
     return netlink_has(context->netlink, &vip->address.addr);

@@ -63,7 +63,7 @@ static void append_address(struct address_list *list, const struct addr *addr)
 
 static bool needs_filter(const struct table *table, const struct vip *vip)
 {
-    return !table->settings.lacks_input_filter && managed_is_vip_only_translated(table, vip);
+    return !table->settings.retired.lacks_input_filter && managed_is_vip_only_translated(table, vip);
 }
 
 /* The address of a deleted VIP stays in the list until the kernel no longer has it. */

@@ -24,7 +24,7 @@ static bool has_no_voter_to_spare(const struct core *core)
 
 static bool are_long_leases_needed(const struct core *core)
 {
-    return core->table->format >= LONG_LEASE_FORMAT && core->table->settings.long_lease_ms != 0 &&
+    return core->table->format >= LONG_LEASE_FORMAT && core->table->settings.retired.long_lease_ms != 0 &&
            has_no_voter_to_spare(core);
 }
 
@@ -37,7 +37,7 @@ static bool is_long_lease_grant_due(struct core *core, time_ns now, struct actio
     if (core->lead.no_spare_voter_since == 0) {
         core->lead.no_spare_voter_since = now;
     }
-    time_ns delay = MIN(GRANT_DELAY_MAX_NS, core->table->settings.long_lease_ms * MS / 4);
+    time_ns delay = MIN(GRANT_DELAY_MAX_NS, core->table->settings.retired.long_lease_ms * MS / 4);
     if (now < core->lead.no_spare_voter_since + delay) {
         core_deadline(actions, core->lead.no_spare_voter_since + delay);
         return false;
@@ -65,7 +65,7 @@ static bool is_next_long_lease_phase_due(struct core *core, time_ns now, struct 
     case LONG_LEASE_NONE:
         return is_long_lease_grant_due(core, now, actions);
     case LONG_LEASE_GRANTED:
-        return !are_long_leases_needed(core) || state->lease_ms != core->table->settings.long_lease_ms;
+        return !are_long_leases_needed(core) || state->lease_ms != core->table->settings.retired.long_lease_ms;
     case LONG_LEASE_WITHDRAWN:
         core->lead.no_spare_voter_since = 0;
         return have_all_applied_long_lease_withdrawal(core);

@@ -57,6 +57,7 @@ bool apply_store_settings(const struct apply *apply, const struct settings *sett
     if (apply->command->format < table->format) {
         /* The command was proposed just before the switch of the format, and must not undo it. */
         defaults_copy_missing(&next, &table->settings, apply->command->format);
+        retired_values_fill_missing(&next.retired, table->format);
     }
     bool other_settings_changed = !settings_equal(&table->settings, &next);
     if (next.range.fastest_ms != table->settings.range.fastest_ms ||

@@ -137,11 +137,6 @@ const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
 /* The rows of SETTING_ATTRIBUTES are sorted by name, which is the order in which changes are shown to
  * users. */
 const struct attribute SETTING_ATTRIBUTES[] = {
-    /** With `all`, notifications [warn of every lasting problem](messages.md#alerts). With `basic`, they
-     * report only outages and failures, `/healthz` ignores the faults of held VIPs, and weighted checks
-     * only rank the nodes. */
-    {"alarms", 0, &ATTRIBUTE_WORD, MEMBER(settings, has_basic_alarms), .since = 8, .words = {"all", "basic"},
-     .help = "whether notifications warn of every lasting problem, and /healthz fails while a held VIP is not served"},
     {"announce", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys count, interval and refresh, and optionally rate",
      .help = "gratuitous ARP and unsolicited neighbour advertisements"},
     {"announce.count", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_count), .min = 1, .max = 100, .standard = 5,
@@ -160,8 +155,6 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      * name of a program. */
     {"arbiter", 0, &ATTRIBUTE_ARBITER, MEMBER(settings, arbiter), .since = 6,
      .help = "decides which of two nodes takes over: auto, none, gateway, or a program in hooks-dir"},
-    {"backend-redundancy", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_last_backends), .since = 8, .words = {"on", "off"},
-     .help = "whether the redundancy counts a service's backends, and a maintenance refuses to stop the last working ones"},
     {"bgp", .type = &ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
     /** Default: none. */
     {"bgp.as", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
@@ -185,8 +178,6 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      * soon as that node can hold it. With a time such as `10m`, it returns when the node has been able to for
      * that long. */
     {"failback", 0, &ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs return to their preferred nodes"},
-    {"flap-damping", 0, &ATTRIBUTE_WORD, MEMBER(settings, lacks_flap_damping), .since = 7, .words = {"on", "off"},
-     .help = "whether a VIP stays away from a node that has lost it three times in a row"},
     {"hold-down", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys after, window, first and max",
      .help = "how long a flapping node is kept from holding VIPs"},
     {"hold-down.after", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, hold_after), .max = 1000, .standard = 5,
@@ -197,34 +188,15 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "length of the first hold-down; each further one is twice as long"},
     {"hold-down.max", 0, &ATTRIBUTE_TIME, MEMBER(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
      .help = "maximum length of a hold-down; 0s disables hold-downs"},
-    /** With `on`, the address of a Kubernetes Service [does not lead to the nodes' own
-     * servers](threat-model.md#the-author-of-a-kubernetes-service). */
-    {"input-filter", 0, &ATTRIBUTE_WORD, MEMBER(settings, lacks_input_filter), .since = 9, .words = {"on", "off"},
-     .help = "whether the nodes drop untranslated connections to the address of a Kubernetes Service"},
-    /** If a voter fails while another one is down, each remaining voter [keeps its
-     * VIPs](without-quorum.md#long-leases) for this time. `0s` turns that off. */
-    {"long-lease", 0, &ATTRIBUTE_TIME, MEMBER(settings, long_lease_ms), .since = LONG_LEASE_FORMAT, .min = 1000, .max = LONG_LEASE_MAX_MS,
-     .standard = LONG_LEASE_DEFAULT_MS, .or_zero = true, .expected = "0s (none), or a time from 1s to 30m",
-     .help = "how long an owner keeps its VIPs if a voter fails while another one is down"},
     /** This sets the lease of a node without delays under [automatic timing](timing.md#automatic-timing). */
     {"min-lease", 0, &ATTRIBUTE_WORD, MEMBER(settings, min_lease), .since = 7, .words = {"auto", "timing", "patient"},
      .standard = MIN_LEASE_PATIENT, .standard_since = PATIENT_LEASE_FORMAT,
      .help = "how the shortest lease of the automatic timing depends on a node's VIPs"},
-    /** With `on`, a stateless VIP [leaves a server that has stopped listening](../configure/health.md#restart-a-server)
-     * without waiting for `fall` runs of its check. */
-    {"move-on-refusal", 0, &ATTRIBUTE_WORD, MEMBER(settings, ignores_refused_clients), .since = 9, .words = {"on", "off"},
-     .help = "whether the first refused client starts the required checks of a stateless VIP"},
-    /** With `moves-vote`, a drain in a pair without an arbiter makes the other node the only voter, so you
-     * can cut the drained host's power. With `keeps-vote`, the drained node votes until it stops. */
-    {"pair-drain", 0, &ATTRIBUTE_WORD, MEMBER(settings, drain_keeps_vote), .since = 8, .words = {"moves-vote", "keeps-vote"},
-     .help = "whether a drain makes the other node the only voter in a cluster of two that has no arbiter"},
     /** With `one`, [only one node votes](arbiters.md#use-only-one-voter) in a pair without an arbiter. */
     {"pair-voters", 0, &ATTRIBUTE_WORD, MEMBER(settings, pair_has_one_voter), .since = 7, .words = {"both", "one"},
      .help = "which nodes vote in a cluster of two that has no arbiter"},
     {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
      .help = "whether VIPs are moved automatically to spread them evenly"},
-    {"restore-votes", 0, &ATTRIBUTE_WORD, MEMBER(settings, awaits_third_node), .since = 8, .words = {"on", "off"},
-     .help = "whether a cluster returns to three voters while one of the three nodes is absent or drained"},
     /** Default: `auto`. The [timing](timing.md): `auto`, one of the profiles `fast`, `default` and `wan`, or
      * a map of timeouts. */
     {"timing", .type = &ATTRIBUTE_TIMING, .since = 2, .help = "how quickly a failure is detected"},
@@ -236,8 +208,6 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      * only systemd's own timeout applies. */
     {"unit-kill-after", 0, &ATTRIBUTE_TIME, MEMBER(settings, unit_kill_after_ms), .since = 8, .max = UNIT_KILL_AFTER_MAX_MS, .standard = 5000,
      .expected = "a time of at most 5m", .help = "how long a systemd unit that has failed its check may take to stop"},
-    {"when-free", 0, &ATTRIBUTE_WORD, MEMBER(settings, when_free), .since = 7, .words = {"off", "on"},
-     .help = "whether a new VIP whose address another host uses is taken once that host stops replying"},
 };
 const int SETTING_ATTRIBUTES_N = LENGTH(SETTING_ATTRIBUTES);
 

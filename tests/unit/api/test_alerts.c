@@ -215,9 +215,9 @@ static void test_problem_without_an_event_is_sent_unless_alarms_are_basic(void *
 {
     struct story *story = *state;
 
-    story->cluster->table->settings.has_basic_alarms = true;
+    story->cluster->table->settings.retired.has_basic_alarms = true;
     assert_string_equal(receive_after(story, "fill_disk b; wait 15s", &first), "");
-    story->cluster->table->settings.has_basic_alarms = false;
+    story->cluster->table->settings.retired.has_basic_alarms = false;
     assert_matches(receive_after(story, "wait 15s", &first),
                    "warning firing: node b: the disk is almost full*");
     assert_matches(first.json, "*\"VipdProblem\"*\"node\": \"b\", \"cause\": \"disk-full\"*");
@@ -242,7 +242,7 @@ static void test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic(void **
 {
     struct story *story = *state;
 
-    story->cluster->table->settings.has_basic_alarms = true;
+    story->cluster->table->settings.retired.has_basic_alarms = true;
     story->cluster->table->checks[0].spec.weight = 10;
     table_index(story->cluster->table);
     assert_matches(receive_after(story, "fail_check abc; wait 5s", &first), "warning firing: *");
@@ -271,12 +271,12 @@ static void test_unannounced_outage_pages_only_if_alarms_are_basic(void **state)
     struct story *story = *state;
 
     for (int lacked_quorum = 0; lacked_quorum <= 1; lacked_quorum++) {
-        story->cluster->table->settings.has_basic_alarms = false;
+        story->cluster->table->settings.retired.has_basic_alarms = false;
         record_past_outage(story, "web", lacked_quorum);
         assert_matches(receive_after(story, "", &first), "warning firing: *VIP web was down*");
         assert_string_equal(receive_after(story, "", &first), "");
 
-        story->cluster->table->settings.has_basic_alarms = true;
+        story->cluster->table->settings.retired.has_basic_alarms = true;
         record_past_outage(story, "web", lacked_quorum);
         assert_matches(receive_after(story, "", &first), "critical firing: *VIP web was down*");
         assert_string_equal(receive_after(story, "", &first),
@@ -535,7 +535,7 @@ static void test_announced_outage_pages_once_if_alarms_are_basic(void **state)
 {
     struct story *story = *state;
 
-    story->cluster->table->settings.has_basic_alarms = true;
+    story->cluster->table->settings.retired.has_basic_alarms = true;
     assert_matches(receive_after(story, "limit c web; kill c; wait 10s", &first), "critical firing: DOWN: *");
     assert_matches(receive_after(story, "limit abc web; wait 5s", &second), "critical resolved: *");
     assert_matches(second.json, "*\"VipdOutage\"*");
@@ -585,7 +585,7 @@ static void test_metric_counts_problems_whatever_is_sent(void **state)
 {
     struct story *story = *state;
 
-    story->cluster->table->settings.has_basic_alarms = true;
+    story->cluster->table->settings.retired.has_basic_alarms = true;
     story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
     assert_string_equal(list_counted_problems(story, ""), "");
     assert_string_equal(list_counted_problems(story, "fill_disk ab; defend c web"),
@@ -616,7 +616,7 @@ static void test_problem_of_an_older_format_is_resolved_after_the_switch(void **
     struct table *table = story->cluster->table;
 
     table->format = ALERTS_FORMAT - 1;
-    table->settings.has_basic_alarms = true;
+    table->settings.retired.has_basic_alarms = true;
     table->nodes[2].reads_last = table->format; /* Node c is upgraded while it is down. */
     assert_string_equal(receive_after(story, "limit c web; kill c", &first),
                         "critical firing: DOWN: 1 VIP is not held by any node; node c failed");

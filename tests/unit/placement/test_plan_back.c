@@ -464,7 +464,7 @@ static void not_before_its_hold_down(void **state)
     fitness[0][0].falls = 3;
     assert_int_equal(plan(), 0);
     assert_int_equal(scratch.ripe_ms, 9900);
-    table.settings.lacks_flap_damping = true;
+    table.settings.retired.lacks_flap_damping = true;
     fitness[0][0].falls = 5;
     assert_int_equal(plan(), 1);
     fitness[0][0].falls = 7;

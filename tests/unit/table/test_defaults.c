@@ -68,7 +68,6 @@ static void assert_defaults_of_format(uint32_t format)
         assert_int_equal(value == change->earlier_value, is_earlier);
         assert_int_equal(value, defaults_get_value(setting, format));
     }
-    assert_int_equal(table.settings.long_lease_ms, LONG_LEASE_DEFAULT_MS);
 }
 
 static void test_cluster_of_each_format_keeps_its_defaults(void **state)
@@ -99,14 +98,41 @@ static void test_cluster_that_went_through_format_6_has_its_defaults(void **stat
 static void test_cluster_that_went_through_format_7_has_its_rules(void **state)
 {
     create_cluster(6);
-    assert_true(table.settings.ignores_last_backends);
-    assert_false(table.settings.drain_keeps_vote);
+    assert_true(table.settings.retired.ignores_last_backends);
+    assert_false(table.settings.retired.drain_keeps_vote);
     switch_format(7);
-    assert_false(table.settings.ignores_last_backends);
-    assert_true(table.settings.drain_keeps_vote);
-    switch_format(FORMAT_LAST);
-    assert_false(table.settings.ignores_last_backends);
-    assert_true(table.settings.drain_keeps_vote);
+    assert_false(table.settings.retired.ignores_last_backends);
+    assert_true(table.settings.retired.drain_keeps_vote);
+    switch_format(9);
+    assert_false(table.settings.retired.ignores_last_backends);
+    assert_true(table.settings.retired.drain_keeps_vote);
+}
+
+static void test_switch_to_format_10_drops_the_retired_values(void **state)
+{
+    const struct retired_values none = {0};
+
+    create_cluster(5);
+    switch_format(9);
+    restore_from_snapshot();
+    assert_true(table.settings.retired.lacks_input_filter);
+    const struct command late = {.type = COMMAND_SETTINGS, .format = 9, .settings = table.settings};
+    switch_format(RETIRED_SETTINGS_FORMAT);
+    assert_true(retired_values_equal(&table.settings.retired, &none));
+    commit(&late);
+    assert_true(retired_values_equal(&table.settings.retired, &none));
+}
+
+/* A node of 0.9 counts this entry as a change, and the revision must be the same on all nodes. */
+static void test_change_of_a_retired_value_in_format_9_is_a_revision(void **state)
+{
+    create_cluster(9);
+    struct command command = {.type = COMMAND_SETTINGS, .format = 9, .settings = table.settings};
+    uint64_t revision = table.revision;
+
+    command.settings.retired.lacks_flap_damping = true;
+    commit(&command);
+    assert_true(table.revision > revision);
 }
 
 static void test_only_a_cluster_created_with_format_8_is_patient(void **state)
@@ -132,17 +158,16 @@ static void test_command_from_before_the_switch_keeps_the_stored_value(void **st
     table.settings.pair_has_one_voter = false;
     commit(&(struct command){.type = COMMAND_SETTINGS, .format = 5, .settings = table_settings_default()});
     assert_false(table.settings.pair_has_one_voter);
-    assert_true(table.settings.when_free);
 }
 
 static void test_when_free_of_a_document_applies_to_its_own_vips(void **state)
 {
     struct command command = {.type = COMMAND_APPLY, .probe_rule = PROBE_RULE_GUARD};
 
-    create_cluster(FORMAT_LAST);
+    create_cluster(9);
     assert_true(first_probe_guards_new_vips(&table, &command));
     command.apply.has_settings = true;
-    command.apply.settings.when_free = true;
+    command.apply.settings.retired.when_free = true;
     assert_false(first_probe_guards_new_vips(&table, &command));
 }
 
@@ -152,6 +177,8 @@ int main(void)
         cmocka_unit_test(test_cluster_of_each_format_keeps_its_defaults),
         cmocka_unit_test(test_cluster_that_went_through_format_6_has_its_defaults),
         cmocka_unit_test(test_cluster_that_went_through_format_7_has_its_rules),
+        cmocka_unit_test(test_switch_to_format_10_drops_the_retired_values),
+        cmocka_unit_test(test_change_of_a_retired_value_in_format_9_is_a_revision),
         cmocka_unit_test(test_only_a_cluster_created_with_format_8_is_patient),
         cmocka_unit_test(test_command_from_before_the_switch_keeps_the_stored_value),
         cmocka_unit_test(test_when_free_of_a_document_applies_to_its_own_vips),
