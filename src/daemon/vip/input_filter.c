@@ -61,11 +61,6 @@ static void append_address(struct address_list *list, const struct addr *addr)
     list->items[list->n++] = *addr;
 }
 
-static bool needs_filter(const struct table *table, const struct vip *vip)
-{
-    return !table->settings.retired.lacks_input_filter && managed_is_vip_only_translated(table, vip);
-}
-
 /* The address of a deleted VIP stays in the list until the kernel no longer has it. */
 static struct address_list list_addresses(struct input_filter *filter)
 {
@@ -73,7 +68,7 @@ static struct address_list list_addresses(struct input_filter *filter)
     struct address_list list = {0};
 
     FOR_USED_VIPS(slot, vip, table) {
-        if (needs_filter(table, vip)) {
+        if (managed_is_vip_only_translated(table, vip)) {
             append_address(&list, &vip->address.addr);
         }
     }
@@ -114,7 +109,7 @@ static bool must_close_ports(void *ud, const struct addr *addr)
     const struct table *table = filter->context->table;
     int slot = table_vip_by_addr(table, addr);
 
-    if (slot == SLOT_NONE || !needs_filter(table, &table->vips[slot])) {
+    if (slot == SLOT_NONE || !managed_is_vip_only_translated(table, &table->vips[slot])) {
         return false;
     }
     if (has_address(&filter->settled, addr) && has_address(&filter->write.addresses, addr)) {

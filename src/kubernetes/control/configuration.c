@@ -132,20 +132,6 @@ static void update_document(struct configuration *configuration, const struct ku
     configuration->refused_document = 0;
 }
 
-/* A cluster from before vipd 0.9 has no input filter until its administrator switches it on. */
-static void warn_of_exposed_servers(const struct kube_settings *settings, struct events *events)
-{
-    static const char MESSAGE[] =
-        "The author of a Service can expose the nodes' own servers, such as SSH. To prevent that, run "
-        "`vipctl settings set input-filter=on` in a pod of vipd. If a proxy listens on the nodes at a "
-        "Service's address, first give its pool `vip: {ports: all}`";
-    bool is_off = false;
-
-    if (inspect_input_filter(&is_off) && is_off) {
-        (void)events_post_warning(events, &settings->object, "NodeServersExposed", 0, MESSAGE);
-    }
-}
-
 bool configuration_update(struct configuration *configuration, const struct kube_settings *settings,
                           struct leadership *leadership, struct events *events)
 {
@@ -154,7 +140,6 @@ bool configuration_update(struct configuration *configuration, const struct kube
         return false;
     }
     /* A Warning that cannot be posted is tried again in the next pass. */
-    warn_of_exposed_servers(settings, events);
     if (configuration->refused_document != 0) {
         const char *error = configuration->document_error;
         (void)events_post_warning(events, &settings->object, "InvalidCluster", cluster_digest_text(error),

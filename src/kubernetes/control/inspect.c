@@ -141,17 +141,6 @@ bool inspect_voters(unsigned *ret)
     return true;
 }
 
-bool inspect_input_filter(bool *ret_is_off)
-{
-    AUTO_REPLY struct vipd_reply *reply = read_from_leader("settings", NULL);
-
-    if (reply == NULL) {
-        return false;
-    }
-    *ret_is_off = streq(daemon_get_text(vipd_reply_result(reply), "input_filter"), "off");
-    return true;
-}
-
 /* ---------------------------------------------------------------- VIPs */
 
 /* Describes the attributes that the library knows. */

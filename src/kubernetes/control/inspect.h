@@ -17,10 +17,6 @@ bool inspect_objects(struct cluster *cluster);
 /* Reads the setting voters.count. */
 bool inspect_voters(unsigned *ret);
 
-/* Reads whether the setting input-filter is off. A daemon that does not know the setting has no such value.
- */
-bool inspect_input_filter(bool *ret_is_off);
-
 /* Reads only the VIPs, as this node knows them. That needs no quorum. */
 bool inspect_local_vips(struct cluster *cluster);
 
