@@ -308,7 +308,7 @@ uint32_t plan_get_return_delay_ms(const struct table *table, uint32_t n_falls)
     static const struct backoff FLAPPING = {.free = 2, .first_ms = FLAPPING_HOLD_DOWN_MS, .max_delay_ms = 2 * FLAPPING_HOLD_DOWN_MS};
     uint32_t hold_ms = backoff_delay_ms(plan_hold_down(table), n_falls);
 
-    if (table->settings.retired.lacks_flap_damping || table->settings.hold_max_ms == 0) {
+    if (table->settings.hold_max_ms == 0) {
         return hold_ms;
     }
     return MAX(backoff_delay_ms(FLAPPING, n_falls), hold_ms);

@@ -464,16 +464,7 @@ static void not_before_its_hold_down(void **state)
     fitness[0][0].falls = 3;
     assert_int_equal(plan(), 0);
     assert_int_equal(scratch.ripe_ms, 9900);
-    table.settings.retired.lacks_flap_damping = true;
-    fitness[0][0].falls = 5;
-    assert_int_equal(plan(), 1);
-    fitness[0][0].falls = 7;
-    assert_int_equal(plan(), 0);
-    assert_int_equal(scratch.ripe_ms, 1900);
-    fitness[0][0].falls = 100;
-    assert_int_equal(plan(), 0);
-    assert_int_equal(scratch.ripe_ms, 7900);
-    fitness[0][0].since_ms = 92000;
+    fitness[0][0].since_ms = 90000;
     assert_int_equal(plan(), 1);
 }
 
