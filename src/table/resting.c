@@ -71,9 +71,6 @@ bool resting_depends_on_nodes(const struct table *table, const struct service *s
 
 const struct service *resting_find_dependent_service(const struct table *table, int node)
 {
-    if (table->settings.retired.ignores_last_backends) {
-        return NULL;
-    }
     FOR_FIRST(service, table->services, table->services_end) {
         if (resting_depends_on_nodes(table, service, 1ull << node)) {
             return service;

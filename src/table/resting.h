@@ -15,8 +15,7 @@ uint32_t resting_get_backends(const struct service *service);
  * `nodes`. A service with a role check never counts, because another backend may take the role. */
 bool resting_depends_on_nodes(const struct table *table, const struct service *service, uint64_t nodes);
 
-/* Returns a service that depends on `node` in that way, or NULL. With `backend-redundancy: off`, the result
- * is always NULL. */
+/* Returns a service that depends on `node` in that way, or NULL. */
 const struct service *resting_find_dependent_service(const struct table *table, int node);
 
 /* Lets the backends on `node` rest. */

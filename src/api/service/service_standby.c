@@ -129,9 +129,6 @@ struct unfit_standby api_find_unfit_standby(const struct api_call *call, int own
 {
     const struct table *table = call->table;
 
-    if (table->settings.retired.ignores_last_backends) {
-        return (struct unfit_standby){0};
-    }
     for (int slot = 0; slot < table->services_end; slot++) {
         const struct service *service = &table->services[slot];
 

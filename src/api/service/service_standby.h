@@ -23,8 +23,7 @@ struct unfit_standby
     int node;
 };
 
-/* Finds an unfit standby among the nodes that may get a VIP from `owner`. With `backend-redundancy: off`,
- * there is none. */
+/* Finds an unfit standby among the nodes that may get a VIP from `owner`. */
 struct unfit_standby api_find_unfit_standby(const struct api_call *call, int owner);
 
 /* Finds a service of the VIP in `vip_slot` for which `standby` is unfit. */
