@@ -15,7 +15,7 @@ bool early_move_suits_vip(const struct table *table, const struct vip *vip)
 
 uint64_t early_move_get_checks(const struct table *table, const struct vip *vip)
 {
-    if (table->settings.retired.ignores_refused_clients || !early_move_suits_vip(table, vip)) {
+    if (table->format < EARLY_MOVE_FORMAT || !early_move_suits_vip(table, vip)) {
         return 0;
     }
     return table_checks_of(table, vip) & table->required;

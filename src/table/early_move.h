@@ -13,7 +13,7 @@ struct stopped_servers
     uint64_t index;  /* the last log entry that the node had applied at the latest such failure */
 };
 
-/* Returns whether the VIP is of a kind that moves early, regardless of the setting and of its checks. */
+/* Returns whether the VIP is of a kind that moves early, regardless of its checks. */
 bool early_move_suits_vip(const struct table *table, const struct vip *vip);
 
 /* Returns the checks whose failure can move the VIP early. The set is empty if the VIP never moves early. */

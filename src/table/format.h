@@ -54,6 +54,7 @@
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */
 #define DRAIN_FLOWS_FORMAT 9 /* Nodes reject a datagram with the flag for `began_in_drain`. */
+#define EARLY_MOVE_FORMAT 9 /* A move cannot have the cause `clients-refused`. */
 #define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
 #define LONE_RESOLUTION_FORMAT 9 /* The resolution of a past outage may share a message with other news. */

@@ -62,7 +62,7 @@ static void other_vips_stay(void **state)
     add_vip(NODE_A);
     assert_int_equal(plan(), 1);
     assert_move(0, 3, NODE_B, REASON_HEALTH);
-    table.settings.retired.ignores_refused_clients = true;
+    table.format = EARLY_MOVE_FORMAT - 1;
     assert_int_equal(plan(), 0);
 }
 
