@@ -45,7 +45,7 @@ static bool does_drained_node_of_pair_vote(const struct table *table)
     /* With `arbiter: auto`, only the takeover terms show whether the pair has chosen its gateway. */
     bool has_arbiter = arbiter_is_named(&table->settings) || table->pair.arbiter[0] != '\0';
 
-    return table->format >= EPOCH_FORMAT && (has_arbiter || table->settings.retired.drain_keeps_vote);
+    return table->format >= EPOCH_FORMAT && has_arbiter;
 }
 
 static bool does_drain_move_vote(const struct core *core)
