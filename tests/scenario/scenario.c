@@ -718,7 +718,6 @@ static void do_entry(char **words, int n)
             const struct attribute *setting = defaults_get_setting(change);
             attribute_set_number(setting, &table->settings, defaults_get_value(setting, table->format));
         }
-        retired_values_fill_missing(&table->settings.retired, table->format);
     } else if (!strcmp(kind, "arbiter")) {
         TEXT_COPY(table->settings.arbiter, words[1]);
     } else if (!strcmp(kind, "terms")) {
