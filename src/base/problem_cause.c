@@ -12,12 +12,12 @@
 /* A silent cause is a note, or an outage, a lost quorum or an event reports it already. */
 #define SILENT {ALERT_SOURCE_NONE}
 #define WARNING(delay_s) {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, delay_s}
-#define NAMED(severity, name, begins, ends) {ALERT_SOURCE_PROBLEM, severity, name, 0, true, begins, ends}
+#define NAMED(severity, name, begins, ends) {ALERT_SOURCE_PROBLEM, severity, name, 0, begins, ends}
 #define OUTAGE(name, begins) \
-    {ALERT_SOURCE_OUTAGE, SEVERITY_CRITICAL, name, 0, true, begins, "the outage of VIP {subject} has ended"}
-#define NO_QUORUM {ALERT_SOURCE_NODE_ITSELF, SEVERITY_CRITICAL, "VipdNoQuorum", 10, true}
+    {ALERT_SOURCE_OUTAGE, SEVERITY_CRITICAL, name, 0, begins, "the outage of VIP {subject} has ended"}
+#define NO_QUORUM {ALERT_SOURCE_NODE_ITSELF, SEVERITY_CRITICAL, "VipdNoQuorum", 10}
 #define NODE_FAILED \
-    {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_NODE_DOWN, 0, true, \
+    {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_NODE_DOWN, 0, \
      "node {node} failed (heartbeat timeout)", "node {node} is back"}
 
 static const struct problem_cause_row CAUSES[] = {
@@ -48,7 +48,7 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_NODE_DOWN] = {"node-down", "node", NODE_FAILED},
     /** vipd was shut down cleanly on a node. */
     [PROBLEM_NODE_STOPPED] = {"node-stopped", "node",
-        {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, "VipdNodeDown", 120, false,
+        {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, "VipdNodeDown", 120,
         "node {node} was shut down, and has not returned", "node {node} is back"}},
     /** Two nodes reject each other's connections. */
     [PROBLEM_NODE_REJECTED] = {"node-rejected", "node", NODE_FAILED},
@@ -111,7 +111,7 @@ static const struct problem_cause_row CAUSES[] = {
         OUTAGE("VipdVipDown", "VIP {subject} is not held, and waits for a long lease to expire")},
     /** A VIP has moved automatically at least six times in ten minutes. */
     [PROBLEM_VIP_FLAPPING] = {"vip-flapping", "moves",
-        {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 10, false,
+        {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 10,
         NULL, "no VIP is flapping any more"}},
     /** A VIP is held, but does not answer probes. */
     [PROBLEM_VIP_UNREACHABLE] = {"vip-unreachable", "reached",
@@ -141,7 +141,7 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_TWO_VOTERS] = {"two-voters", "redundancy", WARNING(120)},
     /** A pair has no arbiter, so it does not fail over automatically. This is a note. */
     [PROBLEM_NO_ARBITER] = {"no-arbiter", "redundancy",
-        {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 30, false,
+        {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 30,
         "the pair cannot use its gateway as the arbiter, so it does not fail over",
         "the pair no longer waits for its gateway"}},
     /** The arbiter program does not support [trials](arbiters.md#trials-of-the-arbiter). This is

@@ -136,7 +136,6 @@ struct alert_rule
     enum severity severity;
     const char *name;
     uint32_t delay_s; /* The problem must last this long. */
-    bool is_basic;    /* The alert is also sent with `alarms: basic`. */
     /* These templates have the placeholders {node}, {subject} and {backend}. Without `begins`, the summary is
      * the problem's detail. */
     const char *begins;

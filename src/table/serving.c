@@ -32,12 +32,11 @@ bool serving_depends_on_weighted_checks(const struct table *table, const struct 
 {
     uint64_t checks = table_checks_of(table, vip);
 
-    return !table->settings.retired.has_basic_alarms && checks != 0 && (checks & table->required) == 0;
+    return checks != 0 && (checks & table->required) == 0;
 }
 
 /* A weighted check only ranks the nodes. But if a VIP has no other checks, and they all fail everywhere, then
- * nothing shows that its application runs. With basic alarms that is no fault, because such a check may be a
- * mere preference. */
+ * nothing shows that its application runs. */
 static struct fault find_fault_of_weighted_checks(const struct table *table, const struct vip *vip)
 {
     uint64_t checks = table_checks_of(table, vip);
@@ -70,7 +69,7 @@ static const struct check_spec *find_failing_required_check(const struct table *
 const char *serving_find_lost_tracked_link(const struct table *table, const struct vip *vip,
                                            const struct tracked_link *tracked, unsigned n_tracked)
 {
-    if (n_tracked == 0 || table->settings.retired.has_basic_alarms) {
+    if (n_tracked == 0) {
         return NULL;
     }
     return track_find_down_in_report(table, vip, tracked, n_tracked);
@@ -165,10 +164,7 @@ bool serving_fault_needs_long_grace(const struct table *table, int slot)
 {
     const struct fault fault = find_fault(table, slot);
 
-    if (fault.kind == CONDITION_UNIT_FAILED) {
-        return !table->settings.retired.has_basic_alarms;
-    }
-    return fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
+    return fault.kind == CONDITION_UNIT_FAILED || fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
 }
 
 /* On average, the first of `n_runs` comes half an interval after the change. */

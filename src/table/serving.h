@@ -21,7 +21,7 @@ bool serving_find_condition(const struct table *table, int slot, struct conditio
 bool serving_fault_needs_long_grace(const struct table *table, int slot);
 
 /* Returns the name of a tracked interface without which the VIP is not served, or NULL. `tracked` is what its
- * holder reports. With basic alarms, tracked interfaces only select the nodes. */
+ * holder reports. */
 const char *serving_find_lost_tracked_link(const struct table *table, const struct vip *vip,
                                            const struct tracked_link *tracked, unsigned n_tracked);
 

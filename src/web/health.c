@@ -44,21 +44,17 @@ static bool is_critical_finding(const struct vipd_value *doctor_result, const st
 /* Returns the text of the first problem that explains an outage, or NULL if no outage counts. */
 static const char *describe_outage(const struct vipd_value *doctor_result)
 {
-    bool counts_held_vips = has_text(doctor_result, "alarms", "all");
-
     if (get_uint(doctor_result, "outages") == 0) {
         return NULL;
     }
     FOR_EACH(finding, vipd_get(doctor_result, "rows")) {
         const char *cause = get_text(finding, "cause");
-        bool is_about_held_vip = streq(cause, "vip-not-serving") || streq(cause, "vip-unreachable");
 
-        if (is_listed(cause, OUTAGE_CAUSES, LENGTH(OUTAGE_CAUSES)) &&
-            (counts_held_vips || !is_about_held_vip)) {
+        if (is_listed(cause, OUTAGE_CAUSES, LENGTH(OUTAGE_CAUSES))) {
             return get_text(finding, "text");
         }
     }
-    return counts_held_vips ? "a VIP is not served" : NULL;
+    return "a VIP is not served";
 }
 
 /* Returns why this node or the whole cluster is not healthy, or NULL if it is. */

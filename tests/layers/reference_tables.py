@@ -121,7 +121,7 @@ def make_metric_tables():
 
 
 def list_alert_rules():
-    """Yields (cause, severity, alert, delay in seconds, whether `alarms: basic` sends it) for the causes that are not silent."""
+    """Yields (cause, severity, alert, delay in seconds) for the causes that are not silent."""
     source = read_source("base/problem_cause.c")
     names = dict(re.findall(r'#define (ALERT_NAME_\w+) ("\w+")', read_source("base/problem_cause.h")))
     macros = {name: (parameters, body) for name, parameters, body in re.findall(r"#define (\w+)(?:\((.*?)\))?[\s\\]+\{([^\n]*)", source)}
@@ -133,9 +133,8 @@ def list_alert_rules():
             values = dict(zip(parameters.split(", "), arguments.rstrip(")").split(", ")))
             fields = [values.get(field, field) for field in body.rstrip("}").split(", ")]
         if fields[0] != "ALERT_SOURCE_NONE":
-            severity, alert, delay_s, *rest = (field.rstrip(",") for field in fields[1:])
-            is_basic = rest[:1] == ["true"]
-            yield word, severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s), is_basic
+            severity, alert, delay_s = (field.rstrip(",") for field in fields[1:4])
+            yield word, severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s)
 
 
 def make_alert_tables():
@@ -143,10 +142,10 @@ def make_alert_tables():
     for cause, *columns in list_alert_rules():
         causes[tuple(columns)].append(f"`{cause}`")
 
-    lines = ["| Alert | Severity | Causes | Delay | With `alarms: basic` |", "|---|---|---|---|---|"]
-    for (severity, alert, delay_s, is_basic), words in sorted(causes.items(), key=lambda item: (item[0][0], item[0][2])):
+    lines = ["| Alert | Severity | Causes | Delay |", "|---|---|---|---|"]
+    for (severity, alert, delay_s), words in sorted(causes.items(), key=lambda item: (item[0][0], item[0][2])):
         delay = f"{delay_s // 60} min" if delay_s >= 60 else f"{delay_s} s"
-        lines.append(f"| `{alert}` | {severity} | {', '.join(words)} | {delay if delay_s else 'none'} | {'yes' if is_basic else 'no'} |")
+        lines.append(f"| `{alert}` | {severity} | {', '.join(words)} | {delay if delay_s else 'none'} |")
     return {"alerts": lines}
 
 

@@ -157,20 +157,13 @@ static bool would_miss_outage(const struct table *table, const struct receiver *
 }
 
 /* Returns the severity of the event that records a past outage. The outage is over, so nobody needs to be
- * woken. But with basic alarms, a receiver relies on a page for every outage. */
+ * woken. */
 static enum severity get_severity_of_past_outage(const struct table *table, const struct receiver *receiver,
                                                  const struct history *outage)
 {
     const int slot = table_receiver_by_name(table, receiver->name);
-    bool is_basic = table->settings.retired.has_basic_alarms;
 
-    if (slot == SLOT_NONE) {
-        return SEVERITY_WARNING;
-    }
-    if (is_basic && outage->no_majority) {
-        return SEVERITY_CRITICAL;
-    }
-    if (!is_basic && !would_miss_outage(table, receiver, outage)) {
+    if (slot == SLOT_NONE || !would_miss_outage(table, receiver, outage)) {
         return SEVERITY_WARNING;
     }
     return has_alert_announced_outage(table, slot, outage) ? SEVERITY_WARNING : SEVERITY_CRITICAL;

@@ -22,7 +22,6 @@ struct collector
     const struct api_call *call;
     struct alert_list *list;     /* NULL if the problems are only counted */
     struct alert_counts *counts; /* NULL if they are listed */
-    bool has_basic_alarms;
     bool is_outage_undecided;
     uint64_t outages[VIPS_MAX / 64];
     uint32_t n_warnings; /* those that the table has, and the new ones */
@@ -353,7 +352,7 @@ static void add_cause_of_outage(struct collector *collector, const struct proble
 {
     const struct table *table = collector->call->table;
     const struct alert critical = describe_problem(table, problem, SEVERITY_CRITICAL);
-    bool may_page = collector->counts != NULL || collector->has_basic_alarms || !has_vip_paged(table, vip);
+    bool may_page = collector->counts != NULL || !has_vip_paged(table, vip);
 
     if (may_page || alerts_find(&table->alerts, critical.key) != NULL) {
         add_outage(collector, problem, text);
@@ -423,7 +422,7 @@ static void collect_problem(struct collector *collector, const struct problem *p
 {
     const struct alert_rule *rule = alert_rules_get(problem->cause);
 
-    if (rule->source != ALERT_SOURCE_PROBLEM || (collector->has_basic_alarms && !rule->is_basic)) {
+    if (rule->source != ALERT_SOURCE_PROBLEM) {
         return;
     }
     if (problem->cause == PROBLEM_ADDRESS_CONFLICT) {
@@ -467,7 +466,6 @@ void alert_list_collect(const struct api_call *call, struct alert_list *ret)
     struct collector collector = {
         .call = call,
         .list = ret,
-        .has_basic_alarms = call->table->settings.retired.has_basic_alarms,
         .n_warnings = count_open_warnings(call->table),
     };
 

@@ -38,7 +38,7 @@ struct alert_counts
 };
 
 /* Counts the problems from which alert_list_collect() makes alerts. The result depends neither on the
- * receivers, nor on the setting `alarms`, nor on the capacity of the list. */
+ * receivers nor on the capacity of the list. */
 void alert_list_count(const struct api_call *call, struct alert_counts *ret);
 
 /* Appends a template of struct alert_rule to `out`, with the alert's labels filled in. */

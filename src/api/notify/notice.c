@@ -475,7 +475,7 @@ static void set_notice_severity_and_flags(struct notice *notice)
             all_resolved = false;
         }
     }
-    if (notice->n_alerts > 0 && !notice->view->table->settings.retired.has_basic_alarms) {
+    if (notice->n_alerts > 0) {
         notice->missed = 0; /* The message is the incident of its alerts, and is resolved with them. */
     }
     if (notice->n_alerts > 0) {

@@ -258,7 +258,7 @@ static void note_vips_that_never_answered(const struct api_call *call)
                    first->name, others, owner),
         &(struct finding){
             .cause = PROBLEM_VIP_NEVER_ANSWERED,
-            .ok = !may_be_rpfilter || call->table->settings.retired.has_basic_alarms,
+            .ok = !may_be_rpfilter,
             .node = owner,
             .vip = first->name,
             .effect = "a firewall drops the probes, and may drop the clients too",

@@ -80,7 +80,7 @@ static bool parse_local_dns_check(const struct context *context, int check, stru
     return ret->is_own_address || sockaddr_is_local(&ret->at.addr);
 }
 
-/* A service takes a VIP's queries elsewhere. With basic alarms, a cluster keeps its earlier rules. */
+/* A service takes a VIP's queries elsewhere. */
 static bool is_vip_to_test(const struct context *context, int slot, int check)
 {
     const struct table *table = context->table;
@@ -89,7 +89,7 @@ static bool is_vip_to_test(const struct context *context, int slot, int check)
     if (!vip_is_there(vip) || !has_bit(table_checks_of(table, vip), check)) {
         return false;
     }
-    if (table->settings.retired.has_basic_alarms || table_service_of_vip(table, slot) != NULL) {
+    if (table_service_of_vip(table, slot) != NULL) {
         return false;
     }
     return netlink_has(context->netlink, &vip->address.addr);

@@ -379,7 +379,6 @@ static enum quorum_action decide_message(const struct quorum_alert *alert, const
     const struct alert_delivery *delivery = &alert->deliveries[slot];
     const struct quorum_receiver receiver = {
         .min_severity = table->receivers[slot].severity,
-        .has_basic_alarms = table->settings.retired.has_basic_alarms,
         .has_leader_paged = open_pages_cover_vips(table, slot, alert->doubted.current),
         .has_paged = delivery->has_paged,
         .delivered = delivery->delivered,

@@ -40,7 +40,7 @@ void doubted_vips_update(struct doubted_vips *doubted, const uint64_t vips[VIPS_
 static bool is_page_outdated(const struct doubted_vips *doubted, const struct quorum_receiver *receiver,
                              uint64_t now_ms)
 {
-    if (receiver->has_basic_alarms || !receiver->has_paged) {
+    if (!receiver->has_paged) {
         return false;
     }
     return doubted->served_ms != 0 && now_ms >= doubted->served_ms + RECOVERY_MS;
@@ -50,7 +50,7 @@ static bool is_page_outdated(const struct doubted_vips *doubted, const struct qu
  * had its resolution from a leader that this node does not reach. */
 static bool is_covered_by_leader(const struct doubted_vips *doubted, const struct quorum_receiver *receiver)
 {
-    if (receiver->has_basic_alarms || !receiver->has_leader_paged) {
+    if (!receiver->has_leader_paged) {
         return false;
     }
     return memcmp(doubted->current, doubted->always, sizeof doubted->current) == 0;

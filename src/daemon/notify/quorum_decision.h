@@ -22,7 +22,6 @@ struct doubted_vips
 struct quorum_receiver
 {
     enum severity min_severity;
-    bool has_basic_alarms;
     bool has_leader_paged;   /* A leader's page is open for each VIP that is in doubt now. */
     bool has_paged;          /* A page of this node may have arrived, and has not been resolved. */
     enum severity delivered; /* that of this node's last message about this loss, or SEVERITY_INFO */

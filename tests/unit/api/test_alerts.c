@@ -211,14 +211,11 @@ static void test_stopped_node_is_a_warning_once_it_lasts(void **state)
     assert_all_is_resolved(*state);
 }
 
-static void test_problem_without_an_event_is_sent_unless_alarms_are_basic(void **state)
+static void test_problem_without_an_event_is_sent(void **state)
 {
     struct story *story = *state;
 
-    story->cluster->table->settings.retired.has_basic_alarms = true;
-    assert_string_equal(receive_after(story, "fill_disk b; wait 15s", &first), "");
-    story->cluster->table->settings.retired.has_basic_alarms = false;
-    assert_matches(receive_after(story, "wait 15s", &first),
+    assert_matches(receive_after(story, "fill_disk b; wait 15s", &first),
                    "warning firing: node b: the disk is almost full*");
     assert_matches(first.json, "*\"VipdProblem\"*\"node\": \"b\", \"cause\": \"disk-full\"*");
 
@@ -238,17 +235,6 @@ static void test_weighted_check_that_fails_everywhere_is_an_outage(void **state)
                    "critical firing: VIP web is held, but*");
 }
 
-static void test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic(void **state)
-{
-    struct story *story = *state;
-
-    story->cluster->table->settings.retired.has_basic_alarms = true;
-    story->cluster->table->checks[0].spec.weight = 10;
-    table_index(story->cluster->table);
-    assert_matches(receive_after(story, "fail_check abc; wait 5s", &first), "warning firing: *");
-    assert_string_equal(receive_after(story, "wait 10s", &first), "");
-}
-
 /* Records that the VIP was not held during the last 20 seconds. */
 static void record_past_outage(struct story *story, const char *name, bool lacked_quorum)
 {
@@ -266,21 +252,13 @@ static void record_past_outage(struct story *story, const char *name, bool lacke
     story_commit(story, &command);
 }
 
-static void test_unannounced_outage_pages_only_if_alarms_are_basic(void **state)
+static void test_unannounced_outage_is_only_a_warning(void **state)
 {
     struct story *story = *state;
 
     for (int lacked_quorum = 0; lacked_quorum <= 1; lacked_quorum++) {
-        story->cluster->table->settings.retired.has_basic_alarms = false;
         record_past_outage(story, "web", lacked_quorum);
         assert_matches(receive_after(story, "", &first), "warning firing: *VIP web was down*");
-        assert_string_equal(receive_after(story, "", &first), "");
-
-        story->cluster->table->settings.retired.has_basic_alarms = true;
-        record_past_outage(story, "web", lacked_quorum);
-        assert_matches(receive_after(story, "", &first), "critical firing: *VIP web was down*");
-        assert_string_equal(receive_after(story, "", &first),
-                            "critical resolved: resolved: every VIP is held again");
         assert_string_equal(receive_after(story, "", &first), "");
     }
 }
@@ -531,17 +509,6 @@ static void test_alertmanager_gets_a_defended_address_as_a_warning(void **state)
     assert_matches(second.json, "*VipdAddressConflict*\"severity\": \"warning\"*");
 }
 
-static void test_announced_outage_pages_once_if_alarms_are_basic(void **state)
-{
-    struct story *story = *state;
-
-    story->cluster->table->settings.retired.has_basic_alarms = true;
-    assert_matches(receive_after(story, "limit c web; kill c; wait 10s", &first), "critical firing: DOWN: *");
-    assert_matches(receive_after(story, "limit abc web; wait 5s", &second), "critical resolved: *");
-    assert_matches(second.json, "*\"VipdOutage\"*");
-    assert_string_equal(receive_after(story, "wait 5s", &second), "");
-}
-
 static void test_unreachable_vip_is_recorded_as_an_outage(void **state)
 {
     const char *const outage[REPORT_PHRASES_MAX] = {"kind=outage subject=web"};
@@ -585,7 +552,6 @@ static void test_metric_counts_problems_whatever_is_sent(void **state)
 {
     struct story *story = *state;
 
-    story->cluster->table->settings.retired.has_basic_alarms = true;
     story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
     assert_string_equal(list_counted_problems(story, ""), "");
     assert_string_equal(list_counted_problems(story, "fill_disk ab; defend c web"),
@@ -616,7 +582,6 @@ static void test_problem_of_an_older_format_is_resolved_after_the_switch(void **
     struct table *table = story->cluster->table;
 
     table->format = ALERTS_FORMAT - 1;
-    table->settings.retired.has_basic_alarms = true;
     table->nodes[2].reads_last = table->format; /* Node c is upgraded while it is down. */
     assert_string_equal(receive_after(story, "limit c web; kill c", &first),
                         "critical firing: DOWN: 1 VIP is not held by any node; node c failed");
@@ -679,17 +644,15 @@ int main(void)
         STORY_TEST(test_short_outage_pages_nobody),
         STORY_TEST(test_overdue_move_is_an_outage),
         STORY_TEST(test_stopped_node_is_a_warning_once_it_lasts),
-        STORY_TEST(test_problem_without_an_event_is_sent_unless_alarms_are_basic),
+        STORY_TEST(test_problem_without_an_event_is_sent),
         STORY_TEST(test_weighted_check_that_fails_everywhere_is_an_outage),
-        STORY_TEST(test_weighted_check_only_ranks_the_nodes_if_alarms_are_basic),
-        STORY_TEST(test_unannounced_outage_pages_only_if_alarms_are_basic),
+        STORY_TEST(test_unannounced_outage_is_only_a_warning),
         STORY_TEST(test_power_cut_reaches_a_receiver_of_only_critical_messages),
         STORY_TEST(test_open_page_about_the_quorum_covers_the_rest_of_the_outage),
         STORY_TEST(test_open_page_about_the_quorum_hides_no_later_outage),
         STORY_TEST(test_node_that_starts_after_a_clean_stop_has_not_failed),
         STORY_TEST(test_alertmanager_gets_the_true_times_of_a_short_outage),
         STORY_TEST(test_alertmanager_gets_a_defended_address_as_a_warning),
-        STORY_TEST(test_announced_outage_pages_once_if_alarms_are_basic),
         STORY_TEST(test_unreachable_vip_is_recorded_as_an_outage),
         STORY_TEST(test_alerts_of_a_removed_node_do_not_end_as_a_repair),
         STORY_TEST(test_end_of_flapping_has_its_own_sentence),

@@ -174,7 +174,6 @@ static void test_outage_spans_the_attempts(void **state)
 
 static void test_units_that_have_failed_get_the_grace_of_a_restart(void **state)
 {
-    cluster->table->settings.retired.has_basic_alarms = false;
     fail_units_on(NODE_B);
     fail_units_on(NODE_C);
     cluster_pass(cluster, 5000);

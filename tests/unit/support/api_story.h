@@ -519,7 +519,6 @@ static inline void story_open(struct story *story)
 
     struct cluster *cluster = story->cluster;
     cluster->table->format = FORMAT_LAST;
-    cluster->table->settings.retired.has_basic_alarms = false;
     cluster->daemon.names_interfaces = true;
     cluster->daemon.checks = story->own_checks;
     cluster->daemon.report = story_get_report;
