@@ -1,21 +1,19 @@
-"""A cluster that the real vipd 0.5 has created behaves as before after an upgrade. Only new clusters get new defaults."""
+"""A cluster that the real vipd 0.5 has created keeps its BGP settings and its single voter after an upgrade."""
 
-import json
 import re
 
 import pytest
 
 from bgp_fabric import AS, VIP
 from bgp_routers import BIRD_BASE, Network
-from cluster import CALM, DONE, VIPD, Cluster, run, wait_until
-from other_hosts import wait_for_conflict, Rogue
+from cluster import CALM, VIPD, Cluster, run, wait_until
 from pairs import Pair
 from releases import BUILD_S, RELEASE_0_5, build_vipd, finish_upgrade, upgrade_node
 
 pytestmark = [pytest.mark.release, pytest.mark.limit(BUILD_S + 60)]
 
-EARLIER = {"as_path": "short", "extensions": "off", "port": "179", "table": "main", "pair_voters": "one", "when_free": "on"}
-CURRENT = {"as_path": "long", "extensions": "on", "port": "7479", "table": "separate", "pair_voters": "both", "when_free": "off"}
+EARLIER = {"as_path": "short", "extensions": "off", "port": "179", "table": "main", "pair_voters": "one"}
+CURRENT = {"as_path": "long", "extensions": "on", "port": "7479", "table": "separate", "pair_voters": "both"}
 
 
 @pytest.fixture(scope="module")
@@ -26,13 +24,6 @@ def old_vipd():
 def get_settings(node):
     settings = node.vipctl("settings")
     return {key: value for key, value in {**settings, **settings["bgp"]}.items() if key in CURRENT}
-
-
-def list_suggestions(node):
-    """Returns the NAME=VALUE of each setting that `doctor` suggests. None of them may count as a problem."""
-    rows = [row for row in json.loads(node.vipctl_raw("doctor", "-o", "json").stdout)["rows"] if row["cause"] == "earlier-default"]
-    assert all(row["ok"] for row in rows)
-    return [row["command"].removeprefix("vipctl settings set ") for row in rows]
 
 
 def list_voters(node):
@@ -65,7 +56,6 @@ def test_pair_keeps_its_voter_and_its_failover(old_vipd):
         pair.wait_formed()
         pair.move(vip, b)
         assert list_voters(a) == ["a"]
-        assert list_suggestions(a) == ["alarms=all", "pair-voters=both", "when-free=off"]
 
         with pair.witness(vip) as witness:
             pair.power_off(b)
@@ -93,25 +83,13 @@ def test_pair_that_had_two_voters_keeps_both(old_vipd):
         assert a.vipctl("settings")["arbiter"] == ""
 
 
-def test_new_vip_is_taken_when_the_other_host_has_left(old_vipd):
-    with Cluster(1, profile=CALM) as cluster:
-        a = cluster["a"].start(vipd=old_vipd)
-        cluster.wait_formed()
-        finish_upgrade(a)
-        with Rogue(cluster).has(cluster.vip4(0)):
-            a.vipctl("vip", "add", cluster.vip4(0), "--name", "web")
-            wait_for_conflict(cluster, "web")
-        cluster.wait_held("web")
-
-
 def test_documents_and_recovery_keep_the_settings(old_vipd):
     with Pair(profile=CALM) as pair:
         a, b = start_old_pair(pair, old_vipd)
         old_export = a.vipctl_raw("export").stdout
         upgrade_node(a)
         apply_text(a, "settings: {announce: {count: 7}, when-free: on}")
-        assert a.vipctl_raw("settings", "set", "when-free=off").returncode != DONE
-        assert get_settings(a) == EARLIER and list_suggestions(a) == []
+        assert get_settings(a) == EARLIER
 
         finish_upgrade(b)
         assert apply_text(a, old_export)["changed"]
@@ -128,7 +106,7 @@ def test_documents_and_recovery_keep_the_settings(old_vipd):
 
     with Cluster(1, profile=CALM) as cluster:
         (a,) = cluster.start().wait_formed()
-        assert get_settings(a) == CURRENT and list_suggestions(a) == []
+        assert get_settings(a) == CURRENT
         apply_text(a, backup)
         assert get_settings(a) == EARLIER
         a.vipctl("rollback", a.rows("revisions")[0]["revision"])
@@ -188,7 +166,7 @@ def test_routers_see_no_change_until_the_settings_are_changed(old_vipd):
 
         network.filter_at_router("delete table inet strict\n")
         network.restart_router(Network.router)
-        a.vipctl("settings", "set", *list_suggestions(a))
+        a.vipctl("settings", "set", "bgp.as-path=long", "bgp.extensions=on", "bgp.port=7479", "bgp.table=separate", "pair-voters=both")
         assert get_settings(a) == CURRENT
         for node in network:
             wait_until(lambda: ":7479 " in node.exec("ss", "-Htln").stdout, f"BIRD on {node.name} has the new port")

@@ -2,15 +2,15 @@
 
 import pytest
 
-from cluster import CALM, DONE, Cluster, wait_until
-from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade, upgrade_node
+from cluster import CALM, Cluster, wait_until
+from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
 
 pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 60)]
 
 
 @pytest.mark.parametrize("leader", ["a", "c"], ids=["new-leader", "old-leader"])
 def test_cluster_serves_during_and_after_its_upgrade(leader):
-    old_vipd = build_vipd(RELEASE_0_7)
+    old_vipd = build_vipd(LAST_RELEASE)
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = (node.start(vipd=old_vipd) for node in cluster)
         cluster.wait_formed()
@@ -26,7 +26,6 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
             upgrade_node(a)
             if cluster.leader().name != leader:
                 a.vipctl("leader", "transfer", leader, "--wait")
-            assert a.vipctl_raw("settings", "set", "min-lease=patient").returncode != DONE
             for node in (b, a, b):
                 cluster.move(vip, node)
                 wait_until(lambda: witness.answering(vip) == [node.name], f"{node.name} answers")
@@ -38,23 +37,3 @@ def test_cluster_serves_during_and_after_its_upgrade(leader):
             cluster.wait_held(vip)
             witness.assert_single()
         assert not a.vipctl("diff", "-f", document)["differs"]
-        assert a.vipctl("settings")["min_lease"] == "auto"
-        a.vipctl("settings", "set", "min-lease=patient")
-
-
-def test_drained_node_of_a_pair_keeps_its_vote_until_the_setting_changes():
-    old_vipd = build_vipd(RELEASE_0_7)
-    with Cluster(2, profile=CALM) as cluster:
-        a, b = (node.start(vipd=old_vipd) for node in cluster)
-        cluster.wait_formed()
-        a.vipctl("settings", "set", "arbiter=none")
-        finish_upgrade(b, a)
-        wait_until(lambda: "pair" in a.vipctl("status"), "the two voters form a pair")
-
-        a.vipctl("drain", "b", "--wait")
-        cluster.add_vip(cluster.vip4(0), "--name", "web")  # The leader would have demoted b before this change.
-        assert a.vipctl("node", "show", "b")["role"] == "voter"
-        assert "vipctl settings set pair-drain=moves-vote" in a.vipctl_raw("doctor").stdout
-
-        a.vipctl("settings", "set", "pair-drain=moves-vote")
-        wait_until(lambda: a.vipctl("node", "show", "b")["role"] == "standby", "b has handed its vote over")

@@ -129,11 +129,7 @@ def test_node_with_the_last_working_backend_counts_against_redundancy(site, prox
 
     maintenance = ("maintenance", "run", "--dry-run", "--nodes", "b", "--", "true")
     assert node.vipctl_raw(*maintenance).returncode == UNSAFE
-    node.vipctl("settings", "set", "backend-redundancy=off")
-    wait_until(lambda: node.vipctl("status")["survives"], "only the VIPs count")
-    assert node.vipctl_raw(*maintenance).returncode == DONE
 
-    node.vipctl("settings", "set", "backend-redundancy=on")
     proxies["b"].kill()
     eventually(lambda: node.vipctl_raw("status").stdout, lambda text: "Redundancy: OK for the services that work" in text)
 

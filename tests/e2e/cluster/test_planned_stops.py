@@ -131,7 +131,6 @@ def test_a_reboot_while_the_third_node_is_off_leaves_three_voters():
     """Any two nodes are then a quorum, so the rebooted node and the third one bring the VIP up."""
     with Cluster(3) as cluster:
         a, b, c = cluster.start().wait_formed()
-        a.vipctl("settings", "set", "long-lease=0")
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
         with cluster.witness(vip) as witness:

@@ -23,14 +23,8 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         a = cluster.start().wait_formed()["a"]
         eventually(lambda: (version := a.vipctl("version"))["reads"].endswith(f" {version['format']}"), what="the newest format")
         assert not a.vipctl("diff", "-f", FOLDER / f"format-{data_format}.yaml", "--force")["differs"]
-        assert a.vipctl("settings")["backend_redundancy"] == ("on" if data_format == 7 else "off")  # Format 8 was given `off`.
-        assert a.vipctl("settings")["alarms"] == ("basic" if data_format < 8 else "all")
         assert a.vipctl("settings")["min_lease"] == "timing"  # The clusters of formats 7 and 8 were given this value.
         assert (a.vipctl("settings")["unit_failure_expiry_ms"] == 0) == (data_format < 8)
         assert (a.vipctl("settings")["unit_kill_after_ms"] == 0) == (data_format < 8)
-        assert a.vipctl("settings")["restore_votes"] == ("off" if data_format < 8 else "on")
-        assert a.vipctl("settings")["move_on_refusal"] == ("off" if data_format < 9 else "on")
-        assert a.vipctl("settings")["input_filter"] == ("off" if data_format < 9 else "on")
-        assert a.vipctl("settings")["pair_drain"] == ("keeps-vote" if data_format >= 7 else "moves-vote")
         with cluster.witness("10.77.9.1") as witness:
             cluster.wait_served(witness, "10.77.9.1")

@@ -1,17 +1,15 @@
 """Tests that the manual of vipd 0.7 still holds for a cluster that 0.7 has made, after its upgrade to this version."""
 
 import contextlib
-import json
 import socket
 
 import kernel
 import pytest
 from backend_hosts import BackendHost
 from cluster import CALM, PATIENCE_S, UNSAFE, Cluster, ip, ip_batch
-from receivers import WEB, run_inbox
 from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade, upgrade_node
 from restarts import client_can_ping
-from waits import eventually, stays, wait_listening
+from waits import eventually, wait_listening
 
 pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 120)]
 
@@ -127,42 +125,6 @@ def test_connection_that_began_in_a_drain_survives_a_move_to_a_node_with_0_7():
         cluster.move("web", cluster["a"])
         with drain_under_a_client(cluster):
             move_to_another_node(cluster)
-
-
-def test_weighted_check_that_fails_everywhere_only_ranks_the_nodes():
-    with run_cluster_of_0_7(1) as cluster:
-        node = cluster["a"]
-        node.vipctl("check", "add", "wanted", "--file", cluster.folder / "wanted", "--weight", "50")
-        node.vipctl("vip", "set", "web", "--require", "wanted", "--prefer", "a=100")
-        upgrade(cluster)
-        eventually(lambda: node.vipctl("check", "show", "wanted")["nodes"], {"a": "fails"})
-        eventually(lambda: client_can_ping(cluster, VIP))
-        stays(lambda: cluster.vip("web")["serving"])
-
-        node.vipctl("settings", "set", "alarms=all")
-        eventually(lambda: cluster.vip("web")["serving"], False)
-
-
-def test_critical_receiver_learns_of_a_power_cut():
-    with run_cluster_of_0_7(3) as cluster, run_inbox(cluster) as list_messages:
-
-        def list_messages_since_report():
-            """Returns the severity and the status of the message that reports the outage, and of all later ones."""
-            bodies = [json.loads(message["body"]) for message in list_messages("http")]
-            for position, body in enumerate(bodies):
-                if any(alert["labels"]["alertname"] == "VipdOutage" for alert in body["alerts"]) and "no quorum for a time" in body["text"]:
-                    return [(later["severity"], later["status"]) for later in bodies[position:]]
-            return []
-
-        cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
-        upgrade(cluster)
-        for node in cluster:
-            node.kill()
-        eventually(lambda: not any(node.has(VIP) for node in cluster), what="the address has expired")
-        cluster.start().wait_formed()
-
-        assert eventually(list_messages_since_report)[0] == ("critical", "firing")
-        eventually(lambda: list_messages_since_report()[-1], ("critical", "resolved"))
 
 
 def test_interface_is_tracked_by_any_name_that_the_daemon_knows(tmp_path):

@@ -114,13 +114,6 @@ def test_the_controller_trusts_a_new_certificate_authority(bed):
     bed.serve("after")
 
 
-def test_a_cluster_without_the_input_filter_gets_a_warning(bed):
-    bed.serve("web")
-    assert bed.list_messages("vipd", "NodeServersExposed") == []
-    bed.node.vipctl("settings", "set", "input-filter=off")
-    eventually(lambda: bed.list_messages("vipd", "NodeServersExposed"), every=0.1)
-
-
 @pytest.mark.release
 def test_no_service_gets_an_address_that_another_host_answers_for(bed):
     host = Rogue(bed.cluster)

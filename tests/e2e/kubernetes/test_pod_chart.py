@@ -154,10 +154,7 @@ def test_an_installation_of_the_last_release_works_as_before_after_its_upgrade(l
             lab.wait_rolled_out()
             eventually(lambda: lab.vipctl("version")["format"], lambda data_format: data_format >= 9, every=0.5)
             assert read_moves(lab) == moves and all(talk(client) for client in clients)
-        assert reaches_node(proxied) and lab.helm_try(**MISTAKES) is None
-        assert "input-filter=on" in lab.wait_event("vipd", "NodeServersExposed", "configmaps", NAMESPACE)
-
-        lab.lab("kubectl", "-n", NAMESPACE, "exec", "ds/vipd", "--", "vipctl", "settings", "set", "input-filter=on")
+        assert lab.helm_try(**MISTAKES) is None
         eventually(lambda: reaches_node(proxied), False)
         lab.wait_answer(web)
         lab.helm_upgrade(pools={"lan": {**POOLS["lan"], "vip": {"ports": "all"}}})

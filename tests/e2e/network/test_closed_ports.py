@@ -16,7 +16,7 @@ import pytest
 import kernel
 from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, wait_until
-from releases import BUILD_S, RELEASE_0_8, build_vipd, finish_upgrade
+from releases import BUILD_S, RELEASE_0_9, build_vipd, finish_upgrade
 from reported import list_findings
 from restarts import client_can_ping, restart_daemon
 from waits import eventually
@@ -365,20 +365,26 @@ def test_a_new_address_of_a_service_is_never_open_and_a_restart_restores_the_fil
 
 @pytest.mark.late
 @pytest.mark.limit(BUILD_S + 60)
-def test_an_upgraded_cluster_has_no_input_filter_until_the_setting_is_on():
+def test_an_upgraded_cluster_gets_the_input_filter():
+    """The client tries the node's own server, at a port of the Service that nothing translates."""
     with Cluster(1) as cluster, contextlib.ExitStack() as stack:
-        site, a = Site(cluster, stack), cluster["a"]
-        a.start(vipd=build_vipd(RELEASE_0_8))
+        stack.callback(os.sched_setaffinity, 0, os.sched_getaffinity(0))
+        a = cluster["a"].start(vipd=build_vipd(RELEASE_0_9))
         cluster.wait_formed()
-        cluster.add_vip(f"{VIP4}/16", "--ports", PORTS, "--managed-by", "kubernetes")
-        finish_upgrade(a)
-        eventually(lambda: a.vipctl_raw("doctor").stdout, lambda text: "vipctl settings set input-filter=on" in text, every=0.1)
-        site.wait_open(VIP4, OPEN, TCP)
-        assert list_input_filters(a) == []
-        a.vipctl("settings", "set", "input-filter=on")
-        eventually(lambda: list_input_filters(a), every=0.1)
+        os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+        site = TranslatedSite(cluster, stack)
+        a.exec("nft", "-f", "-", input=f"""table ip proxy {{
+            chain prerouting {{
+                type nat hook prerouting priority -100;
+                ip daddr {VIP4} udp dport {OPEN} dnat to {a.ip4}
+            }}
+        }}""")
         a.vipctl("settings", "set", "input-filter=off")
-        eventually(lambda: list_input_filters(a), [], every=0.1)
+        cluster.add_vip(f"{VIP4}/16", "--ports", PORTS, "--managed-by", "kubernetes")
+        site.wait_open(VIP4, OPEN, TCP)
+
+        finish_upgrade(a)
+        eventually(lambda: site.is_open(VIP4, OPEN, TCP), False, every=0.1)
 
 
 @both_fences

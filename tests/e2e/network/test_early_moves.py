@@ -12,7 +12,6 @@ import pytest
 import kernel
 from cluster import CALM, PATIENCE_S, Cluster
 from published_ports import NFT_DNAT, SERVER_PORT, TCP, UDP, VIP4, VIP6, VIPS, Site, get_container
-from releases import BUILD_S, RELEASE_0_8, build_vipd, finish_upgrade
 from service_probes import read_metric
 from waits import eventually, stays
 
@@ -242,26 +241,3 @@ def test_a_server_that_crashes_again_and_again_does_not_get_the_vip_back_at_once
             restarted = time.monotonic()
     proxies.wait_for_vips_on(a)
     assert time.monotonic() - restarted >= 10
-
-
-@pytest.mark.late
-@pytest.mark.limit(BUILD_S + 60)
-def test_an_upgraded_cluster_refuses_clients_until_the_setting_is_on():
-    with open_proxies(vipd=build_vipd(RELEASE_0_8)) as proxies:
-        a, b = proxies.cluster
-        finish_upgrade(b, a)
-        eventually(proxies.get_verdicts, {"a": "passes", "b": "passes"})
-        eventually(lambda: a.vipctl_raw("doctor").stdout, lambda text: "vipctl settings set move-on-refusal=on" in text)
-        proxies.move_vips(a)
-        proxies.serve_once(VIP4)
-        with proxies.failing_check(a):
-            assert proxies.connect(VIP4) == REFUSED_AT_ONCE
-        assert proxies.list_early_moves() == []
-
-        a.vipctl("leader", "transfer", "a", "--wait")
-        a.vipctl("settings", "set", "move-on-refusal=on")
-        eventually(lambda: a.vipctl("settings")["move_on_refusal"], "on")
-        proxies.serve_once(VIP4)
-        with proxies.failing_check(a):
-            assert proxies.connect(VIP4) in HELD_BACK
-            proxies.wait_for_vips_on(b)

@@ -230,7 +230,7 @@ def test_node_with_a_flapping_link_is_held_down(cluster):
             wait_until(lambda: cluster.owner(WEB) is node, "it is back")
     assert len(list_vip_moves(cluster)) - before == 5
     assert cluster.owner(WEB) is not node
-    node.vipctl("settings", "set", "flap-damping=off")
+    node.vipctl("settings", "set", "hold-down.max=0")
     wait_until(lambda: cluster.owner(WEB) is node, "it is back")
     assert WEB in list_findings(node, "vip-flapping")[0]["text"]
 

@@ -94,7 +94,6 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
         for change, undo in [
             (("vip", "set", "web", "--nodes", "a,c"), ("vip", "set", "web", "--nodes", "all")),
             (("vip", "set", "web", "--route", f"{backend}/32 dev eth0 metric 5"), ("vip", "set", "web", "--route", "none")),
-            (("settings", "set", "backend-redundancy=off"), ("settings", "set", "backend-redundancy=on")),
         ]:
             a.vipctl(*change)
             eventually(lambda: a.vipctl("status")["survives"], True, f"the service survives after {change}")
