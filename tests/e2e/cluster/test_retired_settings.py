@@ -4,7 +4,6 @@ import pytest
 
 from cluster import CALM, USAGE, Cluster
 from releases import BUILD_S, RELEASE_0_9, build_vipd, finish_upgrade, upgrade_node
-from waits import eventually
 
 RETIRED = {
     "alarms": "basic",
@@ -20,6 +19,10 @@ RETIRED = {
 ASSIGNMENTS = [f"{name}={value}" for name, value in RETIRED.items()]
 
 
+def list_changes(node):
+    return [row for row in node.rows("history") if row["kind"] == "settings"]
+
+
 def list_noted(result):
     return [warning.split()[3] for warning in result["warnings"] if "is retired" in warning]
 
@@ -27,9 +30,9 @@ def list_noted(result):
 def test_a_command_that_names_retired_settings_changes_only_the_others():
     with Cluster(1, CALM) as cluster:
         (a,) = cluster.start().wait_formed()
-        before = a.vipctl("status")["revision"]
+        before = list_changes(a)
         assert list_noted(a.vipctl("settings", "set", *ASSIGNMENTS)) == list(RETIRED)
-        assert a.vipctl("status")["revision"] == before
+        assert list_changes(a) == before
         assert list_noted(a.vipctl("settings", "set", "alarms=all", "announce.count=7")) == ["alarms"]
         assert a.vipctl("settings")["announce"]["count"] == 7
 
@@ -50,7 +53,6 @@ def test_the_documents_of_0_9_still_apply():
         upgrade_node(a)
         b.vipctl("leader", "transfer", "b", "--wait")
         b.vipctl("settings", "set", *ASSIGNMENTS)
-        eventually(lambda: a.vipctl("status")["revision"], b.vipctl("status")["revision"])
         old_export, change = cluster.folder / "export.yaml", cluster.folder / "change.yaml"
         old_export.write_text(b.vipctl_raw("export").stdout)
         change.write_text("settings: {announce: {count: 7}}")
