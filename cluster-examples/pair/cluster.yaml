@@ -1,4 +1,4 @@
-# A new pair would choose its gateway as the arbiter. The tour begins without one, to show the difference.
+# A pair accepts an exclusive VIP only after this choice. The tour begins without an arbiter, and then sets one.
 settings: {arbiter: none}
 vips:
   web: {address: 10.0.0.50/24}

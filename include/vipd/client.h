@@ -267,7 +267,7 @@ const char *vipd_version(void);
  *   maintenance.resume: run?, runner, again? (retry, done) -> the same
  *   leader.transfer: node? -> the same
  *   settings.set: announce: {count?, interval_ms?, refresh_ms?}, hold_down: {after?, window_ms?, first_ms?, max_ms?}, failback_ms,
- *       arbiter (auto, none, gateway, a program), rebalance (never, auto), pair_voters (both, one), drain_timeout_ms,
+ *       arbiter (unset, none, gateway, a program), rebalance (never, auto), pair_voters (both, one), drain_timeout_ms,
  *       unit_failure_expiry_ms, unit_kill_after_ms,
  *       timing (a profile, {profile?, interval_ms?, suspect_ms?, promise_ms?, margin_ms?, election_ms?},
  *       or {profile: "auto", fastest?, slowest?}), voters: {count?, replace_ms?}: all or none -> the same

@@ -221,9 +221,6 @@ NODISCARD int api_document_text(const struct api_view *view, const struct contro
 /* What this node alone can know of itself, which it tells the leader: {rows: findings, checks: {name: output} of those that fail}. */
 struct value *api_own_report(const struct api_view *view, struct value_arena *arena);
 
-/* Returns what `arbiter: auto` makes of the gateway, by the trials that both nodes have reported. */
-enum api_gateway_choice api_choose_gateway(const struct api_view *view, struct value_arena *arena);
-
 /* Answer a request of kind READ, OWN or WAIT; also any other kind, with a refusal. The reply's strings and values are
  * the arena's; should it be too small, the reply is a refusal that needs none. */
 void api_read(const struct api_view *view, const struct control_request *request, struct value_arena *arena,

@@ -122,7 +122,6 @@ X(ARBITER, LOG_NOTE, "the other node of the pair is unreachable, so this node qu
 X(RESIGNED, LOG_WARN, "the disk of this node hangs, so it lets the other node of the pair take over", "repair the disk; this node then rejoins by itself")
 X(ARBITER_FAILED, LOG_WARN, "the arbiter did not answer, so this node does not take over", "repair the arbiter; if the other node is off, run vipctl takeover NODE here")
 X(ARBITER_UNUSABLE, LOG_WARN, "the arbiter has failed a trial, so the failure of either node could take all VIPs down", "repair the arbiter; vipctl doctor shows when it works again")
-X(GATEWAY_WITHDRAWN, LOG_WARN, "the gateway has failed its trial, so the pair has no arbiter until it passes again", "vipctl status shows the reason; if a node fails meanwhile, run vipctl takeover NODE on the other one")
 X(CLAIM_OWED, LOG_WARN, "the arbiter has not recorded the takeover by this node, and could let the other node take over too", "repair the arbiter, and keep the other node off until then")
 X(TAKEOVER, LOG_WARN, "this node is taking over, and becomes the only voter", "")
 X(SUPERSEDED, LOG_WARN, "another node took over without the last entries of this node's log", "look for lost changes with vipctl diff -f FILE")

@@ -139,11 +139,13 @@ static const struct problem_cause_row CAUSES[] = {
     /** The cluster has only two voters, and loses its quorum if either fails. It cannot work as a pair,
      * because it has further nodes or has not finished an [upgrade](../operate/upgrading.md). */
     [PROBLEM_TWO_VOTERS] = {"two-voters", "redundancy", WARNING(120)},
-    /** A pair has no arbiter, so it does not fail over automatically. This is a note. */
+    /** A pair has no arbiter, so its exclusive VIPs do not fail over automatically. With
+     * `arbiter=none`, this is only a note. */
     [PROBLEM_NO_ARBITER] = {"no-arbiter", "redundancy",
         {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 30,
-        "the pair cannot use its gateway as the arbiter, so it does not fail over",
-        "the pair no longer waits for its gateway"}},
+        "the pair has no arbiter, so its exclusive VIPs do not fail over: add a witness, or run "
+        "vipctl settings set arbiter=none, gateway or a program",
+        "the pair has chosen how its exclusive VIPs fail over"}},
     /** The arbiter program does not support [trials](arbiters.md#trials-of-the-arbiter). This is
      * a note. */
     [PROBLEM_ARBITER_UNTRIED] = {"arbiter-untried", "arbiter", SILENT},
@@ -280,9 +282,6 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_UNIT_MISCONFIGURED] = {"unit-misconfigured", "units", WARNING(120)},
     /** A node of a pair cannot use the arbiter. */
     [PROBLEM_ARBITER_UNUSABLE] = {"arbiter-unusable", "arbiter", WARNING(10)},
-    /** A pair's arbiter is [a gateway that `auto` would
-       decline](arbiters.md#gateways-that-auto-declines). */
-    [PROBLEM_GATEWAY_UNSUITABLE] = {"gateway-unsuitable", "arbiter", WARNING(10)},
     /** A pair's heartbeats share a link with VIPs, but not with the gateway that is its arbiter. The VIPs of
      * a node that loses this link do not fail over. */
     [PROBLEM_HEARTBEATS_OFF_GATEWAY_LINK] = {"heartbeats-off-gateway-link", "arbiter", WARNING(120)},

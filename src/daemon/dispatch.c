@@ -509,9 +509,6 @@ static void poll_arbiter_trials(struct dispatcher *dispatcher)
 
     program_trial_poll(modules->program_trial);
     gateway_trial_poll(modules->gateway_trial);
-    gateway_trial_record_choice(modules->gateway_trial, view_choose_gateway(modules->view));
-    core_set_approved_gateway(dispatcher->core, gateway_trial_get_approved(modules->gateway_trial));
-    core_set_rejected_gateway(dispatcher->core, gateway_trial_get_rejected(modules->gateway_trial));
 }
 
 /* A stop also waits until the new owners know the port forwards, to whose clients they send tickle ACKs. */

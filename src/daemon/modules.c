@@ -364,13 +364,6 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
     holder_survey_handle_message(modules->holder_survey, table, message);
 }
 
-static void on_gateway_advertised(void *ud, const char *dev)
-{
-    struct modules *modules = ud;
-
-    gateway_trial_handle_vrrp_advertisement(modules->gateway_trial, dev);
-}
-
 /*
  * Updates the states of VIPs in the load balancer's eBPF maps. One use is before addresses are added, so
  * that a VIP's services work as soon as its address exists.
@@ -474,7 +467,6 @@ static const struct conflict_ops CONFLICT_OPS = {
     .vip_claimed = on_vip_claimed,
     .neighbour_seen = on_neighbour_seen,
     .message_seen = on_arp_nd_message,
-    .gateway_advertised = on_gateway_advertised,
 };
 
 static const struct addresses_ops ADDRESSES_OPS = {

@@ -90,8 +90,8 @@ static int parse_settings(struct config_reader *reader, const struct document_no
     wanted.settings.range = table->settings.range;
     /* The document may have been written for any release, so it changes these settings only by naming them. */
     defaults_copy_missing(&wanted.settings, &table->settings, FORMAT_FIRST);
-    if (arbiter_is_auto(&table->settings) && cluster_place(value, "arbiter") == value) {
-        TEXT_COPY(wanted.settings.arbiter, ARBITER_AUTO_STORED);
+    if (cluster_place(value, "arbiter") == value) {
+        TEXT_COPY(wanted.settings.arbiter, arbiter_get_default(table->format));
     }
     int rv = cluster_read_settings(cluster_of(reader), value, &wanted);
     into->has_settings = true;

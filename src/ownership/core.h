@@ -209,10 +209,6 @@ bool core_has_any_address(const struct core *core);
 void core_set_last_majority_time(struct core *core, int64_t alive_ms);
 /* Whether this node's kernel has connections of services: also of one that was deleted a moment before its VIP. */
 void core_forwards(struct core *core, bool forwards);
-/* Names the gateway that `arbiter: auto` may use, because both nodes have tried it. Family 0 means none. */
-void core_set_approved_gateway(struct core *core, struct addr gateway);
-/* Names the gateway that `arbiter: auto` must stop using, because it has failed the trials. Family 0 means none. */
-void core_set_rejected_gateway(struct core *core, struct addr gateway);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
 int64_t core_get_unheld_since_ms(const struct core *core, int vip);
 /* The leader's record of a VIP's present outage (docs/design/serving.md). */

@@ -718,8 +718,6 @@ struct core
         time_ns awaited_by; /* a VIP that nobody has waits until then for a node that it prefers; 0 = none does */
         uint64_t purged; /* table->changed when tombstones were last looked at */
         uint64_t usable; /* at the last plan */
-        struct addr approved_gateway; /* from core_set_approved_gateway() */
-        struct addr rejected_gateway; /* from core_set_rejected_gateway() */
         time_ns usable_since[NODES_MAX]; /* without a break, as long as this one leads */
         struct /* fitness.c */
         {

@@ -1,36 +1,58 @@
 #include "table/arbiter.h"
 
 #include "table/lookup.h"
+#include "table/stateless.h"
 
-bool arbiter_is_auto(const struct settings *settings)
+bool arbiter_is_unset(const struct settings *settings)
 {
-    return streq(settings->arbiter, ARBITER_AUTO_STORED);
+    return streq(settings->arbiter, ARBITER_UNSET_STORED);
 }
 
 bool arbiter_is_named(const struct settings *settings)
 {
-    return settings->arbiter[0] != '\0' && !arbiter_is_auto(settings);
+    return settings->arbiter[0] != '\0' && !arbiter_is_unset(settings);
 }
 
-bool arbiter_is_strict(const struct table *table)
+const char *arbiter_get_default(uint32_t format)
 {
-    return arbiter_is_auto(&table->settings) && table->format >= ARBITER_STRICT_FORMAT &&
-           !table->keeps_unsuitable_gateway;
+    return format >= ARBITER_AUTO_FORMAT ? ARBITER_UNSET_STORED : "";
 }
 
-void arbiter_switch_format(struct table *table, uint32_t format)
+bool arbiter_awaits_choice(const struct table *table, const struct settings *settings)
 {
     int n_nodes = 0;
 
-    if (table->format >= ARBITER_STRICT_FORMAT || format < ARBITER_STRICT_FORMAT) {
-        return;
+    if (table->format < ARBITER_UNSET_FORMAT || !arbiter_is_unset(settings)) {
+        return false;
     }
     FOR_EACH_NODE(slot, node, table) {
+        if (node->removing) {
+            continue;
+        }
+        if (node->witness) {
+            return false;
+        }
         n_nodes++;
     }
-    /* The upgrade may have stopped a node, which leaves a pair with one voter and without terms. */
-    bool is_pair = n_nodes >= 2 && __builtin_popcountll(table->voters) <= 2;
-    table->keeps_unsuitable_gateway = is_pair && arbiter_is_auto(&table->settings);
+    return n_nodes == 2;
+}
+
+bool arbiter_is_needed_by_vip(const struct table *table, const struct vip *vip)
+{
+    return vip_is_there(vip) && !stateless_applies_to_vip(table, vip) && !vip->settings.every_node;
+}
+
+bool arbiter_is_missing(const struct table *table)
+{
+    if (!arbiter_awaits_choice(table, &table->settings)) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->settings.enabled && arbiter_is_needed_by_vip(table, vip)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool links_share_subnet(const struct link *a, const struct link *b)
@@ -79,15 +101,4 @@ struct addr arbiter_choose_gateway(const struct table *table)
         }
     }
     return chosen;
-}
-
-bool arbiter_awaits_gateway(const struct table *table)
-{
-    return table->pair.number != 0 && table->pair.arbiter[0] == '\0' && arbiter_is_auto(&table->settings) &&
-           __builtin_popcountll(table->voters) == 2;
-}
-
-struct addr arbiter_find_gateway_to_try(const struct table *table)
-{
-    return arbiter_awaits_gateway(table) ? arbiter_choose_gateway(table) : table->pair.gateway;
 }

@@ -8,15 +8,9 @@
 #include "table/timing.h"
 
 const struct changed_default CHANGED_DEFAULTS[] = {
-    {"bgp.as-path", 0, 6, true},
-    {"bgp.extensions", 0, 6, true},
-    {"bgp.port", 0, 6, true},
-    {"bgp.table", 0, 6, true},
-    {"min-lease", 0, 7, MIN_LEASE_TIMING},
-    {"min-lease", 7, 8, MIN_LEASE_AUTO},
-    {"pair-voters", 0, 6, true},
-    {"unit-failure-expiry", 0, 8, 0},
-    {"unit-kill-after", 0, 8, 0},
+    {"bgp.as-path", 0, 6, true}, {"bgp.extensions", 0, 6, true},        {"bgp.port", 0, 6, true},
+    {"bgp.table", 0, 6, true},   {"min-lease", 0, 7, MIN_LEASE_TIMING}, {"min-lease", 7, 8, MIN_LEASE_AUTO},
+    {"pair-voters", 0, 6, true}, {"unit-failure-expiry", 0, 8, 0},      {"unit-kill-after", 0, 8, 0},
 };
 const int CHANGED_DEFAULTS_N = LENGTH(CHANGED_DEFAULTS);
 
@@ -98,7 +92,6 @@ void defaults_switch_format(struct table *table, uint32_t format)
     if (table->format < ALERTS_FORMAT && format >= ALERTS_FORMAT) {
         table->alerts.first_entry = table->n_history;
     }
-    arbiter_switch_format(table, format);
     table->format = format;
     defaults_fill_missing(&table->settings, format);
 }

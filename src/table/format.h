@@ -21,8 +21,10 @@
 
 /* This format adds:
  * - Nothing is stored for the retired settings (retired_values.h), or for long leases (leases.md).
+ * - The value `auto` of the setting `arbiter` becomes `unset` (pairs.md).
  */
 
+#define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 
 /* ------------------------------------------------------------------ format 9 */
@@ -102,7 +104,6 @@
  */
 
 #define ALERTS_FORMAT 8 /* Open problems are found in the history. */
-#define ARBITER_STRICT_FORMAT 8 /* `arbiter: auto` also uses an unsuitable gateway. */
 #define BACKEND_NODE_REPORTS_FORMAT 8 /* A node that only runs a backend of a service does not report on it. */
 #define BRANCH_FORMAT 8 /* Nodes do not describe their branches. */
 #define DNS_CHECKS_FORMAT 8 /* There is no kind of check `dns`. */

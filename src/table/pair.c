@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
-#include "table/arbiter.h"
 
 enum arbiter_kind pair_get_arbiter_kind(const struct pair_terms *terms)
 {
@@ -79,7 +78,6 @@ void apply_pair(const struct apply *apply)
         /* The pair's takeover terms decide whose acks a lease needs, so rule L5 treats a change of these
          * terms like a change of the voters. */
         table->voters_index = apply->index;
-        table->keeps_unsuitable_gateway &= arbiter_is_auto(&table->settings);
         break;
     case PAIR_RECORD_SPLIT_BRAIN:
         add_takeover_event(apply, HISTORY_SPLIT_BRAIN);

@@ -273,7 +273,7 @@ struct table
     uint64_t voters_told;  /* those that history knows of */
     struct voting voting;
     struct pair_terms pair;
-    bool keeps_unsuitable_gateway; /* The pair had `arbiter: auto` in format 7 (table/arbiter.h). */
+    bool keeps_unsuitable_gateway; /* Formats 8 and 9 store this flag, which has no effect. */
     struct takeover takeover;
     struct epoch epoch;
     struct long_lease long_lease;

@@ -7,7 +7,6 @@
 
 #include "fuzz.h"
 #include "wire/arp_nd.h"
-#include "wire/vrrp.h"
 
 #define ETHERNET 14u
 #define IPV6 40u
@@ -91,23 +90,12 @@ static void check(const uint8_t *frame, size_t size)
     }
 }
 
-/* The same sockets receive VRRP. A frame can advertise only an address that it contains. */
-static void check_vrrp(const uint8_t *frame, size_t size)
-{
-    static const struct addr GATEWAYS[] = {{.family = 4, .bytes = {10, 0, 0, 1}}, {.family = 6, .bytes = {0xfe, 0x80, [15] = 1}}};
-
-    FOR_ALL(gateway, GATEWAYS) {
-        FUZZ_CHECK(!vrrp_advertises_address(frame, size, gateway) || memmem(frame, size, gateway->bytes, addr_size(gateway)) != NULL);
-    }
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     uint8_t *mended = malloc(size > 0 ? size : 1);
 
     FUZZ_CHECK(mended != NULL);
     check(data, size);
-    check_vrrp(data, size);
     if (size > 0) {
         memcpy(mended, data, size);
     }

@@ -13,7 +13,7 @@ static bool repeats_problem(const struct finding *later, const struct finding *e
         return earlier->cause == PROBLEM_VIP_NOT_SERVING && are_texts_equal(later->vip, earlier->vip);
     }
     /* Both nodes try the same arbiter. */
-    if (later->cause == PROBLEM_ARBITER_UNUSABLE || later->cause == PROBLEM_GATEWAY_UNSUITABLE) {
+    if (later->cause == PROBLEM_ARBITER_UNUSABLE) {
         return earlier->cause == later->cause && are_texts_equal(later->effect, earlier->effect);
     }
     return false;

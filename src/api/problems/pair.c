@@ -211,39 +211,8 @@ static void add_untried_program_note(const struct api_call *call, const char *pr
         });
 }
 
-static void add_unsuitable_gateway_problem(const struct api_call *call, const char *reason)
-{
-    api_add_finding(
-        call,
-        api_format(call, "the gateway %s is not suitable as the arbiter: %s",
-                   ADDR_TEXT(&call->table->pair.gateway), reason),
-        &(struct finding){
-            .cause = PROBLEM_GATEWAY_UNSUITABLE,
-            .effect = "one fault can take all VIPs down, or leave them on both nodes",
-            .advice =
-                "add a witness or set an arbiter program (docs/start/two-machines.md), or fail over only "
-                "by hand: vipctl settings set arbiter=none",
-            .command = "vipctl settings set arbiter=none",
-        });
-}
-
-static bool has_differing_gateways(const struct api_call *call)
-{
-    return pair_get_arbiter_kind(&call->table->pair) == ARBITER_GATEWAY && api_do_gateway_macs_differ(call);
-}
-
-void api_add_differing_gateways_problem(const struct api_call *call)
-{
-    if (has_differing_gateways(call)) {
-        add_unsuitable_gateway_problem(
-            call, "it is redundant, because it replies to the two nodes from different MAC addresses");
-    }
-}
-
 static void add_gateway_finding(const struct api_call *call, const struct addr *gateway)
 {
-    const struct api_arbiter_trial *trial = &call->daemon->pair.trial;
-
     api_add_heartbeat_link_problem(call);
     if (api_get_own_trial_state(call, ADDR_TEXT(gateway)) != API_TRIAL_FAILED) {
         api_add_ok_finding(
@@ -251,8 +220,6 @@ static void add_gateway_finding(const struct api_call *call, const struct addr *
             "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
             "each other's ARP packets",
             ADDR_TEXT(gateway));
-    } else if (trial->fault == API_GATEWAY_UNSUITABLE) {
-        add_unsuitable_gateway_problem(call, trial->failure);
     } else {
         add_failed_trial_problem(call, "gateway");
     }
@@ -340,26 +307,32 @@ static int count_members(const struct table *table)
     return n_members;
 }
 
-/* Returns why `arbiter: auto` does not use the gateway, or NULL if it does or has not decided. */
-static const char *find_gateway_failure(const struct api_call *call)
+static const char *describe_lack_of_arbiter(const struct api_call *call)
 {
-    const char *failure = NULL;
+    return api_format(
+        call, "the pair has no arbiter: if a node fails, its %ss are down until you run vipctl takeover",
+        api_name_vip_that_needs_quorum(call));
+}
 
-    if (!arbiter_awaits_gateway(call->table) ||
-        api_judge_gateway_trials(call, &failure) != API_TRIAL_FAILED) {
-        return NULL;
+void api_add_missing_arbiter_problem(const struct api_call *call)
+{
+    if (!arbiter_is_missing(call->table)) {
+        return;
     }
-    return failure;
+    api_add_finding(call, describe_lack_of_arbiter(call),
+                    &(struct finding){
+                        .cause = PROBLEM_NO_ARBITER,
+                        .advice = API_PAIR_CHOICES,
+                        .command = "vipctl settings set arbiter=none  # or gateway, or a program",
+                    });
 }
 
 static void add_no_arbiter_note(const struct api_call *call)
 {
-    const char *message = api_format(
-        call, "the pair has no arbiter: if a node fails, its %ss are down until you run vipctl takeover",
-        api_name_vip_that_needs_quorum(call));
-    const char *failure = find_gateway_failure(call);
-
-    api_add_finding(call, failure != NULL ? api_format(call, "%s (%s)", message, failure) : message,
+    if (arbiter_is_missing(call->table)) {
+        return; /* That is a problem, and not just a note. */
+    }
+    api_add_finding(call, describe_lack_of_arbiter(call),
                     &(struct finding){
                         .cause = PROBLEM_NO_ARBITER,
                         .ok = true,
@@ -391,20 +364,17 @@ bool api_survivor_lacks_arbiter(const struct api_call *call, int lost)
     if (call->table->pair.number == 0) {
         return false;
     }
-    FOR_BITS(node, call->table->voters) {
+    FOR_BITS(node, call->table->voters & ~(UINT64_C(1) << lost)) {
         FOR_ITEMS(row, value_get(api_get_node_self_diagnostics(call, node), "rows")) {
-            /* Only its host notices that the gateway is a guest, although the other node would miss it. */
-            bool affects_both = streq(value_get_string(row, "cause", ""),
-                                      problem_cause_to_string(PROBLEM_GATEWAY_UNSUITABLE));
             bool is_problem =
                 streq(value_get_string(row, "check", ""), "arbiter") && !value_get_bool(row, "ok", false);
 
-            if (is_problem && (node != lost || affects_both)) {
+            if (is_problem) {
                 return true;
             }
         }
     }
-    return has_differing_gateways(call);
+    return false;
 }
 
 void api_put_pair(const struct api_call *call, struct value *result)
@@ -416,13 +386,8 @@ void api_put_pair(const struct api_call *call, struct value *result)
     }
     const char *gateway =
         terms->gateway.family != 0 ? api_format(call, "%s", ADDR_TEXT(&terms->gateway)) : NULL;
-    const char *failure = find_gateway_failure(call);
-    struct value *pair = value_row(call->arena, "arbiter %s, gateway %s?, gateway_failure %s?",
-                                   terms->arbiter, gateway, failure);
+    struct value *pair = value_row(call->arena, "arbiter %s, gateway %s?", terms->arbiter, gateway);
 
-    if (arbiter_awaits_gateway(call->table) && failure == NULL && api_has_quorum(call->view)) {
-        value_fill(call->arena, pair, "trying_gateway %d", true);
-    }
     if (gateway != NULL) {
         value_fill(call->arena, pair, "assumes %s", GATEWAY_ASSUMPTION);
     }

@@ -15,6 +15,11 @@ struct value;
 
 #define API_ARBITER_DETAIL_SIZE 256
 
+/* The advice for a pair that has or wants an exclusive VIP, and whose arbiter is unset. */
+#define API_PAIR_CHOICES                                                                                     \
+    "for automatic failover, add a witness or choose an arbiter (docs/start/two-machines.md); to fail over " \
+    "only by hand, run vipctl settings set arbiter=none"
+
 /* The last answer of the arbiter to this node. */
 enum api_arbiter_state
 {
@@ -68,8 +73,8 @@ const char *api_format_takeover_from_peer(const struct api_call *call);
  * arbiter has yet to record a takeover. */
 void api_add_arbiter_finding(const struct api_call *call);
 
-/* Adds a problem if the reports of both nodes together show that their arbiter is a redundant gateway. */
-void api_add_differing_gateways_problem(const struct api_call *call);
+/* Adds a problem if the pair has an exclusive VIP, and nobody has chosen whether it has an arbiter. */
+void api_add_missing_arbiter_problem(const struct api_call *call);
 
 /* Adds a finding which warns that, with only two voters, the failure of one node takes VIPs down. Adds
  * nothing for a pair that has an arbiter. */

@@ -178,7 +178,7 @@ bool review_host_needs_of_vip(struct review *review, const struct vip_change *vi
 /* Returns the keyword from which a program's name differs only in case or punctuation, or NULL. */
 static const char *find_mistyped_arbiter_keyword(const char *program)
 {
-    static const char *const KEYWORDS[] = {ARBITER_AUTO_WORD, "gateway", "none"};
+    static const char *const KEYWORDS[] = {"auto", "gateway", "none", "unset"};
     char letters[HOOK_PROGRAM_SIZE] = "";
     size_t len = 0;
 

@@ -346,7 +346,7 @@ static bool apply_rules(struct review *review)
     }
     review_bgp_settings(review);
     return review_drain(review) && review_removal(review) && review_arbiter(review) &&
-           review_notifications(review);
+           review_exclusive_vips_of_pair(review) && review_notifications(review);
 }
 
 bool api_review_change(const struct api_call *call, const struct change *change, struct value_arena *arena,

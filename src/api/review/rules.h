@@ -55,6 +55,9 @@ bool review_checks(struct review *review);
 /* Objects if a mistyped keyword would be taken for the name of an arbiter program. */
 bool review_arbiter(struct review *review);
 
+/* Objects to a new exclusive VIP in a pair whose arbiter is unset. */
+bool review_exclusive_vips_of_pair(struct review *review);
+
 /* Objects if two VIPs of one group are to be kept apart. */
 bool review_apart_rules(struct review *review);
 

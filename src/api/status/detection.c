@@ -39,7 +39,7 @@ static void detect_recorded_node_faults(const struct api_call *call, struct prob
 
     /* A pair that has chosen to have no arbiter needs no warning, nor does one whose VIPs need none. */
     add_if_present(call, list, make_problem(PROBLEM_NO_ARBITER, ALERT_SUBJECT_NONE, SLOT_NONE, SLOT_NONE),
-                   false, arbiter_awaits_gateway(table) && !stateless_covers_all_vips(table));
+                   false, arbiter_is_missing(table));
     FOR_EACH_NODE(slot, node, table) {
         add_if_present(call, list, make_problem(PROBLEM_PACKET_FENCE, ALERT_SUBJECT_NONE, SLOT_NONE, slot),
                        false, node_faults_include_packet_fence(&node->faults));

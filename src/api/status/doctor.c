@@ -547,7 +547,7 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
         api_add_circular_check_findings(call);
         api_add_timing_finding(call);
         api_add_notification_findings(call);
-        api_add_differing_gateways_problem(call);
+        api_add_missing_arbiter_problem(call);
         api_add_redundancy_finding(call);
         api_add_heartbeat_network_note(call, asked);
         api_add_default_ok_findings(call);

@@ -316,7 +316,6 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *status)
     const struct vipd_value *pair = vipd_get(status, "pair");
     const char *arbiter = get_text(pair, "arbiter");
     const char *gateway = get_text_or(pair, "gateway", NULL);
-    const char *failure = get_text_or(pair, "gateway_failure", NULL);
 
     if (pair == NULL) {
         return 0;
@@ -328,17 +327,11 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *status)
     if (arbiter[0] == '\0' && (get_bool(status, "survives") || get_bool(status, "all_stateless"))) {
         return 0; /* No VIP needs an arbiter. */
     }
-    if (get_bool(pair, "trying_gateway")) {
-        say(cli, "Arbiter: none yet; the nodes are trying the gateway\n");
-    } else if (arbiter[0] == '\0') {
+    if (arbiter[0] == '\0') {
         say(cli, "Arbiter: none, so a failed node's %sVIPs wait for vipctl takeover\n",
             get_bool(status, "has_stateless") ? "exclusive " : "");
     } else {
         say(cli, "Arbiter: %s\n", CLEAN(arbiter));
-    }
-    if (failure != NULL) {
-        say(cli, "  Reason: %s\n", CLEAN(failure));
-        return 2;
     }
     return 1;
 }

@@ -15,7 +15,6 @@
 #include "base/secret.h"
 #include "cli/setup/earlier_node.h"
 #include "cli/setup/host.h"
-#include "cli/setup/pair_advice.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
 /* vipctl prints a hint about firewalls if the node is not up by then. */
@@ -267,8 +266,8 @@ static void query_join_progress(struct cli *cli, const struct host *host, struct
     }
 }
 
-/* Waits until the new node is up. In a cluster of three or more nodes it also waits for three voters, because
- * nodes that joined earlier may be promoted after this one. Returns 0 or an exit code. */
+/* Waits until the new node is up. It also waits until a pair has two voters, or a larger cluster three,
+ * because nodes that joined earlier may be promoted after this one. Returns 0 or an exit code. */
 static int wait_until_node_is_up(struct cli *cli, struct host *host, const char *listen,
                                  struct join_progress *ret)
 {
@@ -289,8 +288,9 @@ static int wait_until_node_is_up(struct cli *cli, struct host *host, const char 
             if (first_up_ms == 0) {
                 first_up_ms = now;
             }
+            bool is_lone_witness = ret->n_nodes < REDUNDANT_VOTERS_MIN && has_option(cli, "witness");
             bool expects_promotions =
-                ret->n_nodes >= REDUNDANT_VOTERS_MIN && ret->n_voters < REDUNDANT_VOTERS_MIN;
+                ret->n_voters < MIN(ret->n_nodes, REDUNDANT_VOTERS_MIN) && !is_lone_witness;
             if (!expects_promotions || now - first_up_ms > PROMOTION_TIMEOUT_MS) {
                 return 0;
             }
@@ -336,6 +336,13 @@ static void print_join_result(struct cli *cli, const struct host *host, const st
         progress->n_voters, progress->n_voters == 1 ? "s" : "");
 }
 
+static void print_advice_for_pair(struct cli *cli)
+{
+    say(cli, "Two nodes fail stateless VIPs over without further setup (vipctl vip add --stateless yes).\n"
+             "Exclusive VIPs need a tie-breaker: a third host that joins with --witness, or an arbiter\n"
+             "(docs/start/two-machines.md).\n");
+}
+
 /* Starts vipd on a host that the cluster has added, and waits until the node is up. Returns the exit code. */
 static int start_joined_node(struct cli *cli, struct host *host, const struct join_reply *reply)
 {
@@ -352,18 +359,9 @@ static int start_joined_node(struct cli *cli, struct host *host, const struct jo
     if (err != 0) {
         return err;
     }
-    AUTO_REPLY struct vipd_reply *status = NULL;
-    if (progress.n_nodes == 2 && !has_option(cli, "witness")) {
-        status = pair_advice_wait_for_arbiter(cli);
-        struct join_progress latest;
-        query_join_progress(cli, host, &latest); /* The node may have become a voter meanwhile. */
-        if (latest.is_up) {
-            progress = latest;
-        }
-    }
     print_join_result(cli, host, reply, &progress);
     if (progress.n_nodes == 2 && !is_json(cli)) {
-        pair_advice_print(cli, status);
+        print_advice_for_pair(cli);
     }
     return 0;
 }

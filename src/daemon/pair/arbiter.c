@@ -226,7 +226,7 @@ static void fill_gateway_arbiter_state(const struct arbiter *arbiter, struct api
     }
 }
 
-struct api_arbiter_trial arbiter_get_trial(const struct arbiter *arbiter)
+static struct api_arbiter_trial get_trial(const struct arbiter *arbiter)
 {
     if (pair_get_arbiter_kind(&arbiter->context->table->pair) == ARBITER_PROGRAM) {
         return *program_trial_get_result(arbiter->deps.program_trial);
@@ -237,7 +237,7 @@ struct api_arbiter_trial arbiter_get_trial(const struct arbiter *arbiter)
 struct api_pair arbiter_get_state(const struct arbiter *arbiter)
 {
     struct api_pair state = {.owed_claim = owed_claim_get_state(arbiter->deps.owed_claim),
-                             .trial = arbiter_get_trial(arbiter)};
+                             .trial = get_trial(arbiter)};
     struct pair_peer peer;
 
     if (!pair_peer_find(arbiter->context, arbiter->deps.raft, &peer)) {

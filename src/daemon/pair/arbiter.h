@@ -47,9 +47,6 @@ bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const c
  * `stored`, if one of them is a voter of a pair. */
 void arbiter_owe_claim(struct arbiter *arbiter, const struct table *stored, uint64_t off);
 
-/* Returns the result of this node's trial of the arbiter, or of the gateway that may become the arbiter. */
-struct api_arbiter_trial arbiter_get_trial(const struct arbiter *arbiter);
-
 /* Returns the state of the pair for `vipctl status`. The member `peer` is empty if the Raft log has no
  * takeover terms in force. */
 struct api_pair arbiter_get_state(const struct arbiter *arbiter);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "table/arbiter.h"
 #include "table/link_gateway.h"
 #include "io/net/sockaddr.h"
 
@@ -125,7 +124,7 @@ void gateway_group_free(struct gateway_group *group)
 static struct membership find_wanted_membership(const struct gateway_group *group)
 {
     const struct report *report = own_report_get(group->own_report);
-    struct membership wanted = {.gateway = arbiter_find_gateway_to_try(group->context->table)};
+    struct membership wanted = {.gateway = group->context->table->pair.gateway};
 
     if (wanted.gateway.family == 0) {
         return wanted;

@@ -220,18 +220,6 @@ static bool leads_to_gateway(const struct presence *presence, const struct link 
     return link->up && link_has_gateway(link, gateway) && !is_alternative_name(presence, link);
 }
 
-const struct link *presence_find_gateway_link(const struct presence *presence, const struct addr *gateway)
-{
-    const struct report *report = own_report_get(presence->deps.own_report);
-
-    FOR_FIRST(link, report->links, report->n_links) {
-        if (leads_to_gateway(presence, link, gateway)) {
-            return link;
-        }
-    }
-    return NULL;
-}
-
 static void solicit_gateway(struct presence *presence, const struct addr *gateway)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
@@ -319,9 +307,9 @@ void presence_send_arbiter_round(struct presence *presence, uint64_t peer)
     solicit_gateway(presence, &presence->context->table->pair.gateway);
 }
 
-void presence_send_trial_round(struct presence *presence, uint64_t peer, const struct addr *gateway,
-                               unsigned number)
+void presence_send_trial_round(struct presence *presence, uint64_t peer, unsigned number)
 {
+    const struct addr *gateway = &presence->context->table->pair.gateway;
     const struct peer_addresses addresses = list_peer_addresses(presence, peer, gateway);
 
     if (addresses.n > 0) {
@@ -385,7 +373,7 @@ static bool is_from_peer(const struct presence *presence, const struct arp_nd *m
     return peer != SLOT_NONE && member_mac_is_of_node(table, peer, &message->sender, message->mac);
 }
 
-static bool is_gateway_link(const struct presence *presence, const char *dev)
+bool presence_is_gateway_link(const struct presence *presence, const char *dev)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
     const struct link *link = link_named(report->links, report->n_links, dev);
@@ -397,7 +385,7 @@ static void handle_message_of_peer(struct presence *presence, const struct arp_n
 {
     struct addr claimed;
 
-    if (!do_all_links_count(presence) && !is_gateway_link(presence, dev)) {
+    if (!do_all_links_count(presence) && !presence_is_gateway_link(presence, dev)) {
         return;
     }
     report_peer_reply(presence,

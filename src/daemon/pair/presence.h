@@ -38,16 +38,15 @@ void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
  */
 void presence_send_arbiter_round(struct presence *presence, uint64_t peer);
 
-/* Sends the round `number` of a trial of `gateway`. It has the frames of presence_send_arbiter_round() for a
- * silent peer without VIPs. The replies are not posted. */
-void presence_send_trial_round(struct presence *presence, uint64_t peer, const struct addr *gateway,
-                               unsigned number);
+/* Sends the round `number` of a trial of the gateway. It has the frames of presence_send_arbiter_round() for
+ * a silent peer without VIPs. The replies are not posted. */
+void presence_send_trial_round(struct presence *presence, uint64_t peer, unsigned number);
 
 /* Returns whether this node is probing the other one for a takeover. */
 bool presence_is_probing(const struct presence *presence);
 
-/* Returns the first interface that is up and leads to `gateway`, or NULL. */
-const struct link *presence_find_gateway_link(const struct presence *presence, const struct addr *gateway);
+/* Returns whether the interface `dev` leads to the gateway that is the pair's arbiter. */
+bool presence_is_gateway_link(const struct presence *presence, const char *dev);
 
 /* Returns whether the message answers a request of this host for `gateway`. */
 bool presence_is_reply_of_gateway(const struct presence *presence, const struct addr *gateway,

@@ -12,7 +12,6 @@
 #include "daemon/programs/listing.h"
 #include "io/net/device.h"
 #include "io/process/pages.h"
-#include "table/arbiter.h"
 
 #define HEARD_MS 3000       /* who said nothing for longer is not heard; those that rest speak more often */
 #define INTRUDER_MS 3600000 /* for which people are told */
@@ -368,21 +367,6 @@ void view_send_report(struct view_source *r)
         r->told_hash = hash;
         r->told_ms = daemon_now_ms();
     }
-}
-
-enum api_gateway_choice view_choose_gateway(struct view_source *r)
-{
-    const struct table *table = r->context->table;
-
-    if (!arbiter_is_auto(&table->settings) || arbiter_find_gateway_to_try(table).family == 0 || !core_is_leader(r->context->core)) {
-        return API_GATEWAY_UNCHANGED;
-    }
-    /* Only the trials are needed, and this runs too often to build a whole view. */
-    const struct api_daemon daemon = {.id = r->context->self, .pair.trial = arbiter_get_trial(r->deps.arbiter), .report = report_of, .reports_ud = r};
-    const struct api_view view = {.table = table, .core = r->context->core, .daemon = &daemon};
-    AUTO_ARENA(arena, REPORT_BYTES);
-
-    return api_choose_gateway(&view, &arena);
 }
 
 void view_store_report(struct view_source *r, uint64_t from, const void *bytes, size_t len)

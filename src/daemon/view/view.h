@@ -88,10 +88,6 @@ void view_send_report(struct view_source *source);
 /* Stores the diagnostics that another node has sent in the encoded request "node.report". */
 void view_store_report(struct view_source *source, uint64_t from, const void *bytes, size_t len);
 
-/* Returns what this node makes of both nodes' trials of the gateway, if it leads a pair with `arbiter: auto`.
- */
-enum api_gateway_choice view_choose_gateway(struct view_source *source);
-
 /* Records since when this node has had no leader. Call it regularly. */
 void view_poll_leader(struct view_source *r);
 

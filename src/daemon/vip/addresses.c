@@ -7,7 +7,6 @@
 #include "daemon/timer.h"
 #include "daemon/vip/interim.h"
 #include "io/net/announce.h"
-#include "table/arbiter.h"
 #include "table/pair.h"
 #include "table/vmac.h"
 
@@ -184,7 +183,7 @@ static bool should_pace_after_takeover(const struct context *context)
             return false;
         }
     }
-    return arbiter_is_auto(&table->settings) || streq(table->settings.arbiter, PAIR_GATEWAY_ARBITER);
+    return streq(table->settings.arbiter, PAIR_GATEWAY_ARBITER);
 }
 
 /* Returns how long the repeats of the VIP's announcement must leave room for the probes of the gateway, or 0.

@@ -16,11 +16,9 @@
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
-#include "table/arbiter.h"
 #include "table/link_gateway.h"
 #include "table/vmac.h"
 #include "table/zone.h"
-#include "wire/vrrp.h"
 
 #define USERS_MAX 4096 /* the last ones, more or less */
 #define NEAR 4         /* places that one has */
@@ -331,16 +329,6 @@ static void on_router(void *ud, const uint8_t mac[6])
     }
 }
 
-static void on_vrrp_frame(void *ud, const uint8_t *frame, size_t size, const char *dev)
-{
-    struct conflict_detector *detector = ud;
-    const struct addr gateway = arbiter_find_gateway_to_try(detector->context->table);
-
-    if (detector->context->caught_up && vrrp_advertises_address(frame, size, &gateway)) {
-        detector->ops->gateway_advertised(detector->ud, dev);
-    }
-}
-
 static void on_message(void *ud, const struct arp_nd *message, const char *dev)
 {
     struct conflict_detector *detector = ud;
@@ -361,7 +349,7 @@ static bool is_own(void *ud, const uint8_t mac[6])
 
 static void list_peer_addresses(const struct context *context, struct peer_addresses *ret)
 {
-    const struct addr gateway = arbiter_find_gateway_to_try(context->table);
+    const struct addr gateway = context->table->pair.gateway;
 
     ret->n = 0;
     if (gateway.family == 0) {
@@ -414,8 +402,7 @@ bool conflict_table_changed(struct conflict_detector *detector, uint64_t address
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         has_macs |= vip->settings.vmac != 0;
     }
-    /* A pair listens for VRRP to find out whether its gateway is redundant. */
-    return watch_set_routers(detector->watch, has_macs || peer.n > 0);
+    return watch_set_routers(detector->watch, has_macs);
 }
 
 void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names)
@@ -442,8 +429,7 @@ void conflict_free(struct conflict_detector *detector)
 
 int conflict_open(struct conflict_detector *detector)
 {
-    static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message,
-                                           .vrrp_frame = on_vrrp_frame};
+    static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message};
     static const struct probe_ops PROBE = {.wanted = probe_wanted, .is_last_resort = is_last_resort_probe, .over = on_probed};
     int rv = watch_init(&detector->watch, detector->context->loop, detector->context->workers[WORKER_KERNEL], &WATCH, detector);
     if (rv != 0) {

@@ -19,8 +19,6 @@ struct conflict_ops
     void (*neighbour_seen)(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
     /* An ARP or ND message has arrived. With `arbiter=gateway`, that includes all of the other node's. */
     void (*message_seen)(void *ud, const struct arp_nd *message, const char *dev);
-    /* A VRRP router has advertised the gateway that is, or may become, the arbiter of a pair. */
-    void (*gateway_advertised)(void *ud, const char *dev);
 };
 
 struct conflict_detector *conflict_new(const struct context *context, const struct conflict_ops *ops,

@@ -245,10 +245,10 @@ static void report_cluster_size(struct import *import, const struct ka_config *c
         import->has_pair_note = true;
     }
     if (n_machines == 2 && !import->draft.prefers_stateless) {
-        import_add_note(
-            import, IMPORT_NOTE, at, "",
-            "a cluster of two machines needs an arbiter to fail over when either machine crashes. A new pair "
-            "uses its gateway if it can, but a witness is safer (see docs/start/two-machines.md)");
+        import_add_note(import, IMPORT_NOTE, at, "",
+                        "a cluster of two machines needs a witness or an arbiter to fail exclusive VIPs "
+                        "over, and refuses "
+                        "them until you have chosen (see docs/start/two-machines.md)");
     }
 }
 

@@ -223,9 +223,6 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
 
     watch->frames++;
     if (is_vrrp_frame(port->protocol, frame, size)) {
-        if (watch->ops.vrrp_frame != NULL) {
-            watch->ops.vrrp_frame(watch->ud, frame, size, dev);
-        }
         watch->ops.router(watch->ud, frame + ETH_ALEN);
         return;
     }

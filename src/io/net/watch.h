@@ -27,8 +27,6 @@ struct watch_ops
     bool (*own)(void *ud, const uint8_t mac[6]);
     /* This optional callback receives every ARP or ND message that passes the filter. */
     void (*message)(void *ud, const struct arp_nd *message, const char *dev);
-    /* This optional callback receives each frame for which router() is called. */
-    void (*vrrp_frame)(void *ud, const uint8_t *frame, size_t size, const char *dev);
 };
 
 struct worker;

@@ -11,41 +11,15 @@
 /* This promise does not depend on the timing, so that a change of the timing needs no new terms. */
 #define GATEWAY_PROMISE_MS 1000
 
-void core_set_approved_gateway(struct core *core, struct addr gateway)
+/* Returns the arbiter for the pair's takeover terms, which never say `unset`. */
+static const char *resolve_arbiter(const struct table *table)
 {
-    core->lead.approved_gateway = gateway;
-}
-
-void core_set_rejected_gateway(struct core *core, struct addr gateway)
-{
-    core->lead.rejected_gateway = gateway;
-}
-
-/* Returns whether the gateway of the terms in force stays the arbiter of `auto`. */
-static bool keeps_gateway(const struct core *core)
-{
-    /* While the other node's acks are late, a withdrawal may never commit, and would forbid a takeover (P3).
-     */
-    return !addr_equal(&core->table->pair.gateway, &core->lead.rejected_gateway) ||
-           core->pair.solicited_at != 0;
-}
-
-/* Returns the arbiter for the pair's takeover terms, which never say `auto`. */
-static const char *resolve_arbiter(const struct core *core)
-{
-    const struct table *table = core->table;
-
-    if (!arbiter_is_auto(&table->settings)) {
+    if (!arbiter_is_unset(&table->settings)) {
         return table->settings.arbiter;
     }
-    struct addr gateway = arbiter_choose_gateway(table);
-    if (gateway.family == 0) {
-        return "";
-    }
-    if (addr_equal(&gateway, &table->pair.gateway)) {
-        return keeps_gateway(core) ? PAIR_GATEWAY_ARBITER : "";
-    }
-    return addr_equal(&gateway, &core->lead.approved_gateway) ? PAIR_GATEWAY_ARBITER : "";
+    /* A gateway that an earlier version has chosen stays the arbiter until the upgrade is complete. */
+    bool keeps_gateway = table->format < ARBITER_UNSET_FORMAT && table->pair.gateway.family != 0;
+    return keeps_gateway ? PAIR_GATEWAY_ARBITER : "";
 }
 
 /* Returns the pair's takeover terms that follow from the cluster's settings. Their `number` is left 0. */
@@ -54,7 +28,7 @@ static struct pair_terms make_takeover_terms(const struct core *core)
     const struct table *table = core->table;
     struct pair_terms terms = {0};
 
-    TEXT_COPY(terms.arbiter, resolve_arbiter(core));
+    TEXT_COPY(terms.arbiter, resolve_arbiter(table));
     if (streq(terms.arbiter, PAIR_GATEWAY_ARBITER)) {
         terms.gateway = arbiter_choose_gateway(table);
         bool is_fixed = table->format >= EPOCH_FORMAT && RULE(P2_TIMING);

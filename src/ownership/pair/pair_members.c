@@ -37,12 +37,9 @@ bool pair_needs_two_voters(const struct core *core)
 
 bool pair_has_only_two_candidates(const struct core *core)
 {
-    const struct settings *settings = &core->table->settings;
-    bool has_arbiter =
-        arbiter_is_named(settings) || (arbiter_is_auto(settings) && !settings->pair_has_one_voter);
     uint64_t candidates = core->table->voters;
 
-    if (core->table->format < EPOCH_FORMAT || !has_arbiter) {
+    if (core->table->format < EPOCH_FORMAT || !arbiter_is_named(&core->table->settings)) {
         return false;
     }
     FOR_MEMBERS_OF(slot, member, core) {
@@ -70,8 +67,7 @@ bool pair_needs_terms(const struct core *core)
         return false;
     }
     /* A further member does not end a pair before it votes. Its lease needs the acks of both voters, so the
-     * promises of the node that takes over cover it. A long lease would outlast the wait of P5.
-     * `auto` does not make a larger cluster depend on the gateway just because a node is away. */
-    bool has_arbiter = arbiter_is_named(&table->settings) || pair_has_only_two_candidates(core);
+     * promises of the node that takes over cover it. A long lease would outlast the wait of P5. */
+    bool has_arbiter = arbiter_is_named(&table->settings);
     return table->pair.number != 0 || (has_arbiter && table->long_lease.phase == LONG_LEASE_NONE);
 }

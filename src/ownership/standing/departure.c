@@ -42,7 +42,7 @@ bool departure_is_own_stop_recorded(const struct core *core)
  * the drained one is switched off, and a takeover by hand needs no vote. */
 static bool does_drained_node_of_pair_vote(const struct table *table)
 {
-    /* With `arbiter: auto`, only the takeover terms show whether the pair has chosen its gateway. */
+    /* The takeover terms in force may still name an arbiter that the setting has dropped. */
     bool has_arbiter = arbiter_is_named(&table->settings) || table->pair.arbiter[0] != '\0';
 
     return table->format >= EPOCH_FORMAT && has_arbiter;

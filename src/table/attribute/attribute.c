@@ -150,11 +150,11 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"announce.rate", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
      .help = "maximum announcements per second from one node, for switches that rate-limit ARP"},
-    /** Default: `auto`. The [tie-breaker of a
-     * pair](../start/two-machines.md#give-exclusive-vips-a-tie-breaker): `auto`, `none`, `gateway`, or the
-     * name of a program. */
+    /** Default: `unset`. The [tie-breaker of a
+     * pair](../start/two-machines.md#give-exclusive-vips-a-tie-breaker): `none`, `gateway`, or the name of
+     * a program. `unset` acts as `none`, but a pair then refuses new exclusive VIPs. `auto` means `unset`. */
     {"arbiter", 0, &ATTRIBUTE_ARBITER, MEMBER(settings, arbiter), .since = 6,
-     .help = "decides which of two nodes takes over: auto, none, gateway, or a program in hooks-dir"},
+     .help = "decides which of two nodes takes over: unset, none, gateway, or a program in hooks-dir"},
     {"bgp", .type = &ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
     /** Default: none. */
     {"bgp.as", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,

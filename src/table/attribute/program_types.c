@@ -75,15 +75,16 @@ static int parse_arbiter(struct config_reader *reader, const struct document_nod
 {
     const struct table *table = cluster_of(reader)->table;
     char *field = attribute_get_parsed_field(reader, object);
+    bool is_keyword = streq(value->text, "unset") || streq(value->text, "auto");
 
-    /* An upgraded cluster may use a program of that name. */
-    if (!streq(value->text, ARBITER_AUTO_WORD) || streq(table->settings.arbiter, ARBITER_AUTO_WORD)) {
+    /* An upgraded cluster may use a program that has a keyword's name. */
+    if (!is_keyword || streq(table->settings.arbiter, value->text)) {
         return parse_hook_program_name(reader, value, field);
     }
     if (table->format < ARBITER_AUTO_FORMAT) {
         return cluster_refuse_format(cluster_of(reader), value, ARBITER_AUTO_FORMAT);
     }
-    text_copy_padded(field, HOOK_PROGRAM_SIZE, ARBITER_AUTO_STORED, strlen(ARBITER_AUTO_STORED));
+    text_copy_padded(field, HOOK_PROGRAM_SIZE, ARBITER_UNSET_STORED, strlen(ARBITER_UNSET_STORED));
     return 0;
 }
 
@@ -91,8 +92,8 @@ static void format_arbiter(struct attribute_writer *writer, const struct attribu
 {
     const char *arbiter = attribute_get_field(row, object);
 
-    if (streq(arbiter, ARBITER_AUTO_STORED)) {
-        writer->put_keyword(writer, ARBITER_AUTO_WORD);
+    if (streq(arbiter, ARBITER_UNSET_STORED)) {
+        writer->put_keyword(writer, writer->table->format >= ARBITER_UNSET_FORMAT ? "unset" : "auto");
     } else if (arbiter[0] == '\0' && !writer->is_reply) {
         writer->put_keyword(writer, "none");
     } else {
@@ -103,7 +104,7 @@ static void format_arbiter(struct attribute_writer *writer, const struct attribu
 const struct attribute_type ATTRIBUTE_ARBITER = {
     .kinds = CONFIG_SCALAR | CONFIG_NONE,
     .form = FORM_TEXT,
-    .expects = "auto, none, gateway, or a program name",
+    .expects = "unset, none, gateway, or a program name",
     .parse = parse_arbiter,
     .format = format_arbiter,
 };

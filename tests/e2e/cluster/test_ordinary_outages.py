@@ -66,7 +66,7 @@ FORCE = ["takeover a --force"]
 TAKE_B = ["takeover b"]
 UNDRAIN = ["undrain b"]
 
-ARBITERS = ["none", "auto", "shared-folder"]
+ARBITERS = ["none", "gateway", "shared-folder"]
 # Each row has a story, and the commands that each of the arbiters needs.
 PAIR_ROWS = {
     "owner-dies": ("cut_power a", TAKE, AUTO, AUTO),
@@ -115,7 +115,7 @@ CALM_ROWS = {
     "advice-names-third": ("none", f"{ADD_UNSTARTED}; move b; move a; cut_power a", ["takeover a c"]),
     "drained-is-switched-off": ("none", "vipctl drain b --wait; cut_power b; kill a; start a; expect_holder a", AUTO),
     "drained-with-third": ("gateway", f"{ADD_UNSTARTED}; vipctl drain b --wait; cut_power a; expect_only_voter b", UNDRAIN),
-    "pairs-again-with-third": ("auto", f"{ADD_UNSTARTED}; terminate b; expect_only_voter a; start b; expect_pair", AUTO),
+    "pairs-again-with-third": ("gateway", f"{ADD_UNSTARTED}; terminate b; expect_only_voter a; start b; expect_pair", AUTO),
 }
 # CI runs these rows with the default timing. The other ones are left to `tests/run --release`.
 PAIR_ROWS_IN_CI = {("owner-dies", arbiter) for arbiter in [*ARBITERS, "etcd"]}

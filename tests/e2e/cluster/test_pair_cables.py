@@ -95,30 +95,11 @@ def count_peak(times):
 
 
 @pytest.mark.release
-def test_the_trials_send_at_most_15_arp_frames_a_second(say):
-    times = []
-    with Pair(profile=CALM) as pair:
-        a, _ = pair.form()
-
-        def has_chosen_gateway():
-            times.extend(read_arp_times(capture))
-            return "gateway" in a.vipctl("status").get("pair", {})
-
-        with kernel.inside(pair.bridge, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)) as capture:
-            capture.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
-            capture.bind(("p-b", ETH_P_ALL))
-            a.vipctl("settings", "set", "arbiter=auto")
-            wait_until(has_chosen_gateway, "the trials pass", every=0.1)
-    say(f"{len(times)} frames, at most {count_peak(times)} in a second")
-    assert count_peak(times) <= 15
-
-
-@pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.parametrize(("n_vips", "rate"), [(1, 0), (3, 0), (12, 5)])
 @pytest.mark.short_lease
 def test_a_takeover_sends_at_most_15_arp_frames_a_second(n_vips, rate, say):
-    with Pair("auto", profile=SHORT_LEASE) as pair:
+    with Pair("gateway", profile=SHORT_LEASE) as pair:
         a, b = pair.form()
         a.vipctl("settings", "set", f"announce.rate={rate}")
         vips = [pair.vip4(number).split("/")[0] for number in range(n_vips)]

@@ -243,7 +243,7 @@ def test_a_story_with_an_excused_violation_is_no_pass():
 def test_seeds_draw_every_shape_feature_and_step():
     drawn = [draw(seed) for seed in range(200)]
     assert {plan.shape for plan, _ in drawn} == set(NODE_NAMES)
-    assert {plan.arbiter for plan, _ in drawn} == {None, "none", "auto", *ARBITERS}
+    assert {plan.arbiter for plan, _ in drawn} == {None, "none", *ARBITERS}
     assert {plan.fence for plan, _ in drawn} == {"kernel", "nftables"}
     assert any(vip.features >= {"check", "unit"} for plan, _ in drawn for vip in plan.vips), "no check has the scope owner"
     assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == {*FEATURE_CHANCES, *SERVICE_FEATURE_CHANCES}

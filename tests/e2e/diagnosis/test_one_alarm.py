@@ -86,9 +86,8 @@ def test_a_page_overtakes_the_rate_limit():
         assert "critical firing" in list_states(received, "/pager")
 
 
-@pytest.mark.parametrize("arbiter, cause", [("gateway", "arbiter-unusable"), pytest.param("auto", "no-arbiter", marks=pytest.mark.release)])
-def test_a_pair_that_loses_its_gateway_warns(arbiter, cause):
-    with Pair(arbiter, SWITCHED_GATEWAY, profile=CALM) as pair:
+def test_a_pair_that_loses_its_gateway_warns():
+    with Pair("gateway", SWITCHED_GATEWAY, profile=CALM) as pair:
         DaemonStage(pair).gateway("on")
         a, _ = pair.form()
         pair.add_vip(pair.vip4(0))
@@ -101,7 +100,7 @@ def test_a_pair_that_loses_its_gateway_warns(arbiter, cause):
                 labels = [alert["labels"] for message in list_messages(received, "/ops") for alert in message["alerts"]]
                 return {each.get("cause") for each in labels if each["severity"] == "warning"}
 
-            eventually(list_warned_causes, lambda causes: cause in causes)
+            eventually(list_warned_causes, lambda causes: "arbiter-unusable" in causes)
 
 
 def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages():

@@ -324,15 +324,17 @@ class Cluster:
     separate    they speak over a network of their own (eth1), so that VIPs and cluster traffic fail apart
     founders    how many of the nodes are the founding voters (default: all)
     names       of the nodes (default: a, b, c, ...); at most 13 bytes, for the interfaces named after them
+    arbiter     the choice that two nodes make when they have formed a cluster, so that they accept exclusive VIPs
     """
 
     live = []  # those to be cleaned up, should the program end in their middle
     failed = []  # The Remains of those that a failure has ended.
 
-    def __init__(self, n=3, profile=CALM, over_ipv6=False, separate=False, founders=None, name=None, names=NAMES):
+    def __init__(self, n=3, profile=CALM, over_ipv6=False, separate=False, founders=None, name=None, names=NAMES, arbiter="none"):
         self.prefix = f"vipd-e2e-{secrets.token_hex(6)}"
         self.name = name or f"e2e-{secrets.token_hex(3)}"
         self.names = names
+        self.arbiter = arbiter
         self.profile, self.over_ipv6, self.separate = profile, over_ipv6, separate
         self.bridge, self.client, self.watcher = (f"{self.prefix}-{what}" for what in ("bridge", "client", "witness"))
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix=f"{self.prefix}-"))
@@ -511,6 +513,8 @@ class Cluster:
         wait_until(formed, f"a cluster of {', '.join(wanted)}", timeout=timeout, every=0.03)
         if self.formed_ms is None:
             self.formed_ms = time.time() * 1000
+            if len(self.founders) == 2 and self.any().vipctl("settings").get("arbiter") == "unset" != self.arbiter:
+                self.any().vipctl("settings", "set", f"arbiter={self.arbiter}")
         return self
 
     def are_links_checked(self, at):

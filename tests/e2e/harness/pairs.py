@@ -23,11 +23,10 @@ class Pair(Cluster):
 
     def __init__(self, arbiter="none", gateway=GATEWAY, **options):
         self.gateway = gateway
-        self.arbiter = arbiter
         self.etcd = None
-        if arbiter not in ("none", "auto", "gateway") and options.get("profile", CALM) == CALM:
+        if arbiter not in ("none", "unset", "gateway") and options.get("profile", CALM) == CALM:
             options["profile"] = CALM_WITH_PROGRAM
-        super().__init__(2, founders=1, **options)
+        super().__init__(2, founders=1, arbiter=arbiter, **options)
         self.shared_folder = self.folder / "shared"
 
     def form(self):
@@ -96,7 +95,7 @@ class Pair(Cluster):
         return self
 
     def is_paired(self):
-        wanted = {"none": "", "auto": "gateway"}.get(self.arbiter, self.arbiter)
+        wanted = "" if self.arbiter in ("none", "unset") else self.arbiter
         terms = self.any().vipctl("status").get("pair", {})
         return terms.get("arbiter") == wanted and (wanted != "gateway" or "gateway" in terms)
 

@@ -386,11 +386,11 @@ static void test_node_that_may_still_win_yields_only_after_a_series_of_defeats(v
     assert_int_not_equal(bed->core->pair.yield_at, 0);
 }
 
-static void lead_with_automatic_arbiter(struct bed *bed)
+static void lead_with_unset_arbiter(struct bed *bed)
 {
     struct report report = bed_report(0, true);
 
-    TEXT_COPY(bed->table->settings.arbiter, ARBITER_AUTO_STORED);
+    TEXT_COPY(bed->table->settings.arbiter, ARBITER_UNSET_STORED);
     bed->table->settings.pair_has_one_voter = false;
     FOR_BITS(node, bed->table->voters) {
         struct link *link = &bed->table->nodes[node].links[0];
@@ -420,16 +420,14 @@ static bool withdraws_terms(struct bed *bed)
     return false;
 }
 
-static void test_rejected_gateway_is_withdrawn_only_while_the_other_node_acks(void **state)
+static void test_gateway_that_nobody_has_chosen_is_withdrawn_when_the_format_switches(void **state)
 {
     struct bed *bed = *state;
 
-    lead_with_automatic_arbiter(bed);
+    bed->table->format = ARBITER_UNSET_FORMAT - 1;
+    lead_with_unset_arbiter(bed);
     assert_false(withdraws_terms(bed));
-    assert_int_equal(run_until_takeover(bed, 140, 280, true), 0);
-    core_set_rejected_gateway(bed->core, bed->table->pair.gateway);
-    assert_false(withdraws_terms(bed));
-    bed_acked(bed, NODE_B);
+    bed->table->format = ARBITER_UNSET_FORMAT;
     assert_true(withdraws_terms(bed));
 }
 
@@ -448,8 +446,9 @@ int main(void)
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_wins_no_later_comparison,
                                         set_up_pair_with_gateway, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_rejected_gateway_is_withdrawn_only_while_the_other_node_acks,
-                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_gateway_that_nobody_has_chosen_is_withdrawn_when_the_format_switches,
+            set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_reply_after_the_end_of_the_lease_does_not_revive_it,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_nobody_has_a_lease_while_a_member_is_awaited,

@@ -249,8 +249,6 @@ class PagingReferee(Referee):
         def list_open():
             status = self.site.console.read_status()
             causes = {problem["cause"] for problem in status.get("problems", [])}
-            if "gateway_failure" in status.get("pair", {}):  # No repair makes a redundant gateway fit to be the arbiter.
-                causes.add("no-arbiter")
             alerts = [labels for labels in self.site.list_firing_alerts() if labels.get("cause") not in causes]
             return [*alerts, *(group for pager in self.site.pagers for group in pager.open_pages)]
 

@@ -182,8 +182,7 @@ class Plan:
         return draw_weighted(rng, self.shape_weights)
 
     def _draw_arbiter(self, rng):
-        arbiter = rng.choice(["none", *ARBITERS])
-        return fork_rng(rng, "arbiter").choice(["auto", "gateway"]) if arbiter == "gateway" else arbiter
+        return rng.choice(["none", *ARBITERS])
 
     def _draw_vips(self, rng):
         return [self._draw_vip(rng, number) for number in range(rng.randint(2, len(VIP_NAMES)))]
@@ -232,21 +231,22 @@ class SimplePlan(Plan):
 
 class ReturnsPlan(SimplePlan):
     shape_weights = {"pair": 5, "witness": 2, "three": 9, "five": 1, "growing": 3}
-    arbiter_weights = {"none": 2, "auto": 1}
+    arbiter_weights = {"none": 2, "gateway": 1}
     cluster_network_chance = 0.5
 
 
 class SingleFaultsPlan(SimplePlan):
     shape_weights = {"pair": 8, "witness": 1, "three": 1}
-    arbiter_weights = {"auto": 6, "gateway": 1, "shared-folder": 1}
+    arbiter_weights = {"gateway": 7, "shared-folder": 1}
     storage_network_chance, rooms_chance, standby_chance = 0.5, 0.55, 0.15
     is_whole_before_faults = True
 
     def __init__(self, rng):
         super().__init__(rng)
-        # The manual forbids the setting `arbiter=gateway` with such routers.
-        if self.holders == list(ROOMS) and self.arbiter != "gateway" and rng.random() < self.rooms_chance:
+        if self.holders == list(ROOMS) and rng.random() < self.rooms_chance:
             self.routers = Routers(draw_weighted(rng, ROUTER_WEIGHTS), rng.choice(VRRP_ADVERTS_S))
+        if self.routers and self.arbiter == "gateway":
+            self.arbiter = "none"  # The manual forbids the setting `arbiter=gateway` with such routers.
 
     def _draw_shape(self, rng):
         shape = super()._draw_shape(rng)

@@ -66,14 +66,11 @@ class Site(Stage):
         first, *others = self.members
         # Each join takes as long as a lease, so a slow profile is set afterwards.
         token = first.vipctl("init", "--address", first.node.endpoint, *(["--timing", "default"] if profile else []))["token"]
-        sets_arbiter = self.plan.arbiter not in (None, "auto")
-        if sets_arbiter:
-            first.vipctl("settings", "set", "arbiter=none")  # The pair must not choose the gateway meanwhile.
         for host in others:
             self.join(host, token)
         if profile:
             first.vipctl("settings", "set", f"timing={profile}", "--wait")
-        if sets_arbiter:
+        if self.plan.arbiter:
             first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
         if not self.plan.moves_on_refusal:
             first.vipctl("settings", "set", "move-on-refusal=off")
@@ -198,8 +195,6 @@ class Site(Stage):
         if strays:
             return False
         status = self.console.read_status()
-        if self.plan.routers and "gateway_failure" in status.get("pair", {}):  # The pair has declined its gateway.
-            return all(row["status"] == "up" for row in status["nodes"])
         is_complete = "pair" in status if self.plan.arbiter == "none" else status.get("survives")
         # The observer probes every node for every VIP, which the nodes report if nothing else happens for a while.
         return is_complete and all(problem["cause"] == "vip-packets-dropped" for problem in status["problems"])
