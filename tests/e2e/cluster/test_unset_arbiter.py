@@ -41,7 +41,7 @@ def test_a_new_pair_refuses_exclusive_vips_until_somebody_has_chosen():
         cluster.add_vip(stateless, "--name", "proxy", "--group", "front", "--stateless", "yes")
         a.vipctl("vip", "set", "proxy", "--stateless", "no", code=UNSAFE)
         a.vipctl("group", "set", "front", "--stateless", "no", code=UNSAFE)
-        vips = f"vips: {{proxy: {{address: {stateless}, group: front, stateless: yes}}, db: {{address: {exclusive}}}}}\n"
+        vips = f"vips: {{proxy: {{address: {stateless}, group: front, stateless: true}}, db: {{address: {exclusive}}}}}\n"
         apply_text(a, f"settings: {{arbiter: auto}}\n{vips}", code=UNSAFE)
         assert a.vipctl("settings")["arbiter"] == "unset"
         assert "no-arbiter" not in list_problems(a)
