@@ -335,6 +335,7 @@ class Cluster:
         self.name = name or f"e2e-{secrets.token_hex(3)}"
         self.names = names
         self.arbiter = arbiter
+        self.has_chosen_arbiter = False
         self.profile, self.over_ipv6, self.separate = profile, over_ipv6, separate
         self.bridge, self.client, self.watcher = (f"{self.prefix}-{what}" for what in ("bridge", "client", "witness"))
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix=f"{self.prefix}-"))
@@ -513,9 +514,16 @@ class Cluster:
         wait_until(formed, f"a cluster of {', '.join(wanted)}", timeout=timeout, every=0.03)
         if self.formed_ms is None:
             self.formed_ms = time.time() * 1000
-            if len(self.founders) == 2 and self.any().vipctl("settings").get("arbiter") == "unset" != self.arbiter:
-                self.any().vipctl("settings", "set", f"arbiter={self.arbiter}")
+        if len(wanted) == 2 and 2 in (len(self.nodes), len(self.founders)):
+            self._choose_arbiter_once()
         return self
+
+    def _choose_arbiter_once(self):
+        if self.has_chosen_arbiter:
+            return
+        self.has_chosen_arbiter = True
+        if self.arbiter != "unset" and self.any().vipctl("settings").get("arbiter") == "unset":
+            self.any().vipctl("settings", "set", f"arbiter={self.arbiter}")
 
     def are_links_checked(self, at):
         """Returns whether the node `at` knows of every working node if other hosts reply to it in the VIPs' subnets (link_checks.py)."""
