@@ -271,7 +271,7 @@ const char *vipd_version(void);
  *       unit_failure_expiry_ms, unit_kill_after_ms,
  *       timing (a profile, {profile?, interval_ms?, suspect_ms?, promise_ms?, margin_ms?, election_ms?},
  *       or {profile: "auto", fastest?, slowest?}), voters: {count?, replace_ms?}: all or none -> the same
- *   takeover: peer (a node that is off), peers? (all of them) -> {changed, node, peer, long_lease?, peers?, last_event_ms?}
+ *   takeover: peer (a node that is off), peers? (all of them) -> {changed, node, peer, peers?, last_event_ms?}
  *   takeover.report -> between nodes only: the end of the sender's log
  *   uptime.report -> between nodes only: when the sender has served its VIPs without a quorum
  *   node.add: node, address, credential? -> the same

@@ -233,8 +233,6 @@ const struct service_silence *core_get_service_silence(const struct core *core, 
 bool core_was_vip_answering(const struct core *core, int vip);
 /* Returns whether a planned move waits for the previous owner, on which the VIP still answers. */
 bool core_answers_on_previous_owner(const struct core *core, int slot, time_ns now);
-/* Returns for how long the voters' long promises let this node keep its VIPs without further acks, or 0. */
-uint32_t core_get_long_lease_ms(const struct core *core, time_ns now);
 /* For how long this node has had no lease, ms; 0: it has one, or never had any. */
 uint64_t core_get_ms_without_lease(const struct core *core, time_ns now);
 /* How long the stages of an event of the history took, as this node measured it; CORE_STAGE_UNKNOWN: it did not, or not yet. */

@@ -109,7 +109,7 @@ struct stateless_report
 
 #define DNS_MUTE_MAX 4 /* A heartbeat has room for this many VIPs in `dns_mute`. */
 
-/* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero except in a pair, and with long leases. */
+/* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero except in a pair. */
 struct lease_history
 {
     uint32_t leased_s; /* the seconds since the process first had a lease, rounded down */
@@ -214,7 +214,7 @@ struct answer
     bool acked;
     uint64_t applied; /* the voter's; one snapshot with the reports */
     uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent; 0 = not told (format 1) */
-    uint64_t long_lease_index; /* Since format 6: the grant under which the ack is also a long promise, or 0. */
+    uint64_t long_lease_index; /* Only an older version sets or reads this: the grant under which the ack is also a long promise. */
     uint32_t epoch; /* Since format 7: the epoch of the voter's table. */
     uint32_t silence_ms; /* Since format 7: how late one of the receiver's last heartbeats came, or 0 (delay.c). */
     bool is_returning;   /* Since format 8: as in struct heartbeat. */

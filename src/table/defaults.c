@@ -92,6 +92,10 @@ void defaults_switch_format(struct table *table, uint32_t format)
     if (table->format < ALERTS_FORMAT && format >= ALERTS_FORMAT) {
         table->alerts.first_entry = table->n_history;
     }
+    if (format >= RETIRED_SETTINGS_FORMAT) {
+        /* The leader has ended the long leases before it proposed this format. */
+        table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE};
+    }
     table->format = format;
     defaults_fill_missing(&table->settings, format);
 }

@@ -200,7 +200,6 @@
 #define HANDOVER_FORMAT 6 /* The leader would fence a node that waits for a handover. */
 #define HTTPS_FORMAT 6 /* A check has neither HTTPS nor {address}. */
 #define KERNEL_ERRORS_FORMAT 6 /* A node does not report the errors of its kernel. */
-#define LONG_LEASE_FORMAT 6 /* There are no long leases. */
 #define MORE_LINKS_FORMAT 6 /* A node reports at most LINKS_MAX_FORMAT_5 interfaces, and not whether it has more. */
 #define NEIGHBOR_DETAILS_FORMAT 6 /* A BGP session is reported without struct neighbor_details. */
 #define NODE_FAULTS_FORMAT 6 /* A node does not report that its kernel has rejected a program. */

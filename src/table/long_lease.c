@@ -4,12 +4,13 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/format.h"
 
 void apply_long_lease(const struct apply *apply)
 {
     struct long_lease *state = &apply->table->long_lease;
 
-    if (state->index != apply->command->long_lease.index) {
+    if (apply->table->format >= RETIRED_SETTINGS_FORMAT || state->index != apply->command->long_lease.index) {
         refuse(apply, OUTCOME_STALE, "the long leases were changed in the meantime");
         return;
     }

@@ -61,7 +61,9 @@ static void begin_epoch(const struct apply *apply)
             table->epoch.awaited |= 1ull << slot;
         }
     }
-    table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE, .index = apply->index};
+    if (table->format < RETIRED_SETTINGS_FORMAT) {
+        table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE, .index = apply->index};
+    }
     table->takeover.is_in_history = true;
     apply_add_history_event(apply, HISTORY_TAKEOVER, REASON_CRASH, SLOT_NONE, voter,
                             table->nodes[voter].name);

@@ -14,7 +14,7 @@ static const char *const QUORUM_CHECKS[] = {"quorum", "leader"};
 
 /* An outage of a VIP has one of these causes. */
 static const char *const OUTAGE_CAUSES[] = {"vip-not-serving", "vip-move-overdue", "vip-unreachable",
-                                            "long-lease-wait", "vip-unheld"};
+                                            "vip-unheld"};
 
 static bool is_listed(const char *word, const char *const *words, size_t n_words)
 {

@@ -21,6 +21,10 @@ function(simulator name)
   target_compile_options(${name} PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/rules.h -Wall -Wextra -Wshadow
     -Wconversion -Wswitch-enum -Wvla -Wmissing-prototypes -Wno-unused-parameter -Werror=unused-result ${ARGN})
   target_link_libraries(${name} PRIVATE PkgConfig::RAFT ${MSGPACK})
+  # release_0_9.c adds the long leases of vipd 0.9 to these functions.
+  foreach(wrapped voter_answer_heartbeat lease_answer long_lease_update pair_get_continued_lease_end long_lease_propose_next_phase)
+    target_link_options(${name} PRIVATE LINKER:--wrap=${wrapped})
+  endforeach()
 endfunction()
 
 # A sanitized build tests the simulator and the product's parts in it for the sanitizers' sake, on few seeds; the other one
@@ -79,7 +83,7 @@ add_test(NAME sim_voters_auto COMMAND sim --voters --auto --seeds 61..90)
 add_test(NAME sim_pair COMMAND sim --pair --seeds 1..200)
 add_test(NAME sim_pair_restarts COMMAND sim --pair --restarts --answers --faults 100 --seeds 201..260)
 set_tests_properties(sim_pair sim_pair_restarts PROPERTIES COST 40)
-# Voters stay away until no further one may fail, and the others get long leases.
+# Voters stay away until no further one may fail, and those that run vipd 0.9 get long leases.
 add_test(NAME sim_long_leases COMMAND sim --long-leases --faults 100 --seeds 1..80)
 set_tests_properties(sim_long_leases PROPERTIES COST 40)
 # Hosts are switched off, an administrator takes over, and they return.

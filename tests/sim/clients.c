@@ -5,7 +5,6 @@
 
 #include "blows.h"
 #include "table/check_spec.h"
-#include "table/long_lease.h"
 
 #define SECOND (1000 * MS)
 #define POLL_NS (4 * MS)
@@ -100,7 +99,6 @@ void clients_adjust_settings(struct settings *settings)
     settings->announce_interval_ms = 200;
     settings->announce_refresh_ms = 60000;
     settings->announce_rate = has_announce_rate() ? ANNOUNCE_RATE : 0;
-    settings->retired.long_lease_ms = LONG_LEASE_DEFAULT_MS;
     settings->rebalance = false;
 }
 

@@ -386,7 +386,7 @@ void fsm_found(struct sim_node *node)
         node->table->applied < consensus_barrier(node->consensus)) {
         return;
     }
-    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST, .at_ms = 1700000000000};
+    struct command command = {.type = COMMAND_FOUND, .format = release_0_9_get_first_format(), .at_ms = 1700000000000};
     memset(nodes, 0, sizeof nodes);
     for (int i = 0; i < world.n; i++) {
         if (!world.nodes[i].out) {

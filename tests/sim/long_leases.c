@@ -1,6 +1,6 @@
 /*
  * The mode --long-leases: so many voters are cut off that one more failure would end the majority, and the
- * remaining voters therefore get leases that last much longer.
+ * remaining voters that run vipd 0.9 (release_0_9.c) therefore get leases that last much longer.
  *
  * When the absent voters return, a voter that owns VIPs is often cut off in the same moment. The others then
  * have a majority again, and must wait until the long lease that they promised to that node has ended.

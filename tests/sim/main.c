@@ -48,7 +48,7 @@ static const char *USAGE =
     "  --fast-failover    as --clients --auto, and a power loss may cost 80 ms, and a stall nothing\n"
     "  --blows NAME,...   as --clients, with only these blows (blows.c)\n"
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
-    "  --long-leases      voters stay away until no further one may fail, and the others get long leases\n"
+    "  --long-leases      voters stay away until no further one may fail, and those of vipd 0.9 get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"

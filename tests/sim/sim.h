@@ -297,6 +297,14 @@ struct call /* a client's change that was proposed here */
     int session;
 };
 
+/* What a daemon of vipd 0.9 has beside the core of this version (release_0_9.c). */
+struct old_daemon
+{
+    bool is_running;
+    uint64_t phase_index;     /* the phase of long leases that `acked` is about */
+    time_ns acked[NODES_MAX]; /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
+};
+
 struct sim_node
 {
     int slot;      /* the host: not its slot in a table */
@@ -310,6 +318,8 @@ struct sim_node
     uint32_t winning_epoch;
     bool out;        /* at the beginning it is no member */
     bool founder_witness;
+    struct old_daemon old;
+    bool was_upgraded; /* The host has run this version. */
     bool is_off; /* The host has lost power, and has not started yet. */
     enum node_role role;
     struct sim_disk disk;
@@ -686,6 +696,11 @@ void yield_cut_disk(struct sim_node *node); /* Call it when the process has ende
 void long_leases_start_mode(void);
 uint32_t long_leases_get_setting_ms(void);
 void long_leases_handle_timer(const struct timer *timer);
+
+/* release_0_9.c */
+void release_0_9_choose_version(struct sim_node *node); /* for a daemon that starts */
+uint32_t release_0_9_get_first_format(void);            /* in which the cluster is founded */
+uint32_t release_0_9_get_format(const struct sim_node *node); /* the newest that the node's daemon reads */
 
 /* pair.c */
 void pair_start_mode(void);

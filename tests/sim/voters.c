@@ -53,7 +53,6 @@ void voters_start_mode(void)
 {
     state =
         (struct voters_state){.chance = {world.seed * 151 + 3}, .phase_at = world.now, .faulty = UINT64_MAX};
-    /* With the longest time, the remaining voters have long leases at the replacement. */
     state.voting.replace_ms = world.seed % 3 == 0 ? 12000 : 1000;
     state.voting.count = world.n >= 5 && world.seed % 2 == 0 ? 5 : 3;
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);

@@ -229,13 +229,6 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
     const char *names = api_join_node_names(call, loss->silent, LISTED_SILENT_NODES_MAX);
     const char *vip = api_name_vip_that_needs_quorum(call);
 
-    uint32_t long_lease_ms = core_get_long_lease_ms(call->core, call->now);
-    if (long_lease_ms > 0) {
-        return api_format(call,
-                          "This node keeps its %ss for another %u s, because it has a long lease. Do not "
-                          "restart vipd here, or they go down. The other %ss may be down.",
-                          vip, long_lease_ms / 1000, vip);
-    }
     if (n_silent < loss->n_needed) {
         return api_format(call, "All %ss may be down, because no quorum is possible without %s.", vip, names);
     }
@@ -388,7 +381,7 @@ static void add_cluster_link_problem(const struct api_call *call)
 }
 
 /* Returns the Unix time since which this node has had no quorum. The end of its lease shows that time, so the
- * result is 0 while a long lease continues. */
+ * result is 0 while the lease continues. */
 static int64_t estimate_loss_of_quorum_ms(const struct api_call *call)
 {
     if (core_is_leased(call->core, call->now)) {

@@ -139,10 +139,6 @@ static struct problem explain_unserved_vip(const struct api_call *call, int slot
     switch (served.state) {
     case SERVED_MOVING:
         problem.cause = PROBLEM_VIP_MOVE_OVERDUE;
-        if (standing_awaits_long_lease(call->core, slot, call->now)) {
-            problem.cause = PROBLEM_LONG_LEASE_WAIT;
-            problem.is_observed = true;
-        }
         break;
     case SERVED_UNREACHABLE:
         problem.cause = PROBLEM_VIP_UNREACHABLE;
@@ -189,11 +185,6 @@ static void detect_further_faults(const struct api_call *call, struct problem_li
     }
     if (is_unreachable && reason != PROBLEM_VIP_UNREACHABLE) {
         add_if_present(call, list, make_problem(PROBLEM_VIP_UNREACHABLE, ALERT_SUBJECT_VIP, slot, vip->owner),
-                       true, false);
-    }
-    if (reason != PROBLEM_LONG_LEASE_WAIT && vip->prev != SLOT_NONE &&
-        standing_awaits_long_lease(call->core, slot, call->now)) {
-        add_if_present(call, list, make_problem(PROBLEM_LONG_LEASE_WAIT, ALERT_SUBJECT_VIP, slot, SLOT_NONE),
                        true, false);
     }
 }

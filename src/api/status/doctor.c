@@ -417,39 +417,6 @@ static void find_unheld(const struct api_call *call)
                     });
 }
 
-/* Reports the VIPs that no other node may take until the long lease of `node` has expired. */
-static void find_long_lease_wait(const struct api_call *call, int node)
-{
-    const struct node *fenced = &call->table->nodes[node];
-    const char *first = NULL;
-    uint32_t n = 0;
-
-    if (fenced->status != NODE_FENCED) {
-        return;
-    }
-    FOR_PROBLEMS(problem, &call->findings->objects) {
-        if (problem_is_observed_as(problem, PROBLEM_LONG_LEASE_WAIT) && call->table->vips[problem->subject].prev == node) {
-            first = n == 0 ? call->table->vips[problem->subject].name : first;
-            n++;
-        }
-    }
-    if (n == 0) {
-        return;
-    }
-    const char *others = n > 1 ? api_format(call, " and %u more", n - 1) : "";
-    api_add_finding(call, api_format(call, "VIP %s%s cannot fail over until the long lease of %s expires", first, others, fenced->name),
-                    &(struct finding){
-                        .cause = PROBLEM_LONG_LEASE_WAIT,
-                        .is_derived = true,
-                        .node = fenced->name,
-                        .vip = first,
-                        .since_ms = fenced->since_ms,
-                        .effect = api_format(call, "if %s is off, clients get no answer until then, which takes up to %ju s from the return of the quorum", fenced->name,
-                                             (uintmax_t)(long_lease_get_promise_ms(&call->table->long_lease) + 999) / 1000),
-                        .command = api_format(call, "vipctl takeover %s  # only if %s is off", fenced->name, fenced->name),
-                    });
-}
-
 /* Whether it was nobody's wish. */
 static bool is_unasked(enum reason reason)
 {
@@ -529,7 +496,6 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
             find_node(call, slot);
             find_broken_paths(call, slot);
             find_slow(call, slot);
-            find_long_lease_wait(call, slot);
             api_add_bgp_findings(call, slot);
             api_add_route_error_findings(call, slot);
         }

@@ -171,7 +171,6 @@ struct value *api_show_status(const struct api_call *call)
     put_slow_disks(call, result);
     put_kept_connections(call, result);
     api_put_pair(call, result);
-    value_put_bool(call->arena, result, "long_leases", call->table->long_lease.phase != LONG_LEASE_NONE);
     put_problems(call, result);
     api_put_node_loss_analysis(call, result);
     return result;

@@ -98,7 +98,7 @@ static const struct core *get_holding_core(const struct api_call *call)
     return call->daemon->holder != NULL ? call->daemon->holder : call->core;
 }
 
-/* A long lease outlasts the loss of an interface, so the node still holds the VIP. */
+/* A lease may outlast the loss of an interface, so the node still holds the VIP. */
 static bool find_own_interface_fault(const struct api_call *call, int slot, int self, struct condition *ret)
 {
     const struct report *report = core_report(get_holding_core(call));

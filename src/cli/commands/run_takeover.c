@@ -35,10 +35,7 @@ static void print_takeover_result(struct cli *cli, const struct vipd_value *resu
     const char *peer = cli->n_args > 1 ? join_named_nodes(cli, names) : get_text(result, "peer");
     int64_t last_event_ms = get_int(result, "last_event_ms");
 
-    if (get_bool(result, "long_lease")) {
-        say(cli, "The cluster %s waiting for the long lease of %s.\n",
-            cli->options.dry_run ? "would stop" : "has stopped", peer);
-    } else if (!get_bool(result, "changed")) {
+    if (!get_bool(result, "changed")) {
         say(cli, "Node %s is already the only voter.\n", self);
     } else if (cli->options.dry_run) {
         say(cli, "Node %s would take over from %s (--dry-run).\n", self, peer);

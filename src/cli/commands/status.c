@@ -766,9 +766,6 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     n_used_rows += print_arbiter(cli, status);
     if (!get_bool(daemon, "quorum")) {
         n_used_rows += print_note_on_stopped_nodes(cli, nodes);
-    } else if (get_bool(status, "long_leases")) {
-        say(cli, "Long leases: if one more voter fails, the other nodes keep their VIPs for a while\n");
-        n_used_rows++;
     }
     print_node_failure_tolerance(cli, status);
     print_maintenance_summary(cli, vipd_get(status, "maintenance"));

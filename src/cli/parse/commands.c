@@ -429,9 +429,7 @@ static const struct command table[] = {
         "have stored are lost. First make sure that they are powered off. The command is refused (exit code\n"
         "3) while one still answers in any way, even to ARP. If a host runs and its vipd stays stopped, give\n"
         "--force. On a terminal, the command asks for confirmation. Later,\n"
-        "start the nodes in any order; they rejoin automatically.\n"
-        "With a quorum, the command stops the wait for the long lease of NODE to expire (see\n"
-        "docs/repair/quorum.md).",
+        "start the nodes in any order; they rejoin automatically.",
         "  vipctl takeover b --dry-run\n  vipctl takeover b\n  vipctl takeover b c\n", takeover_options, 1, CLI_WORDS_MAX, true, run_takeover,
     },
     {

@@ -56,9 +56,6 @@ static void reply_to_takeover_request(const struct call_takeover *handler, struc
     struct value *result =
         value_row(&arena, "changed %d, node %s, peer %s", has_changed, handler->context->name, peer);
 
-    if (handler->token == call->token && handler->peer.terms.number == 0) {
-        value_put_bool(&arena, result, "long_lease", true);
-    }
     if (call->request.dry_run) {
         value_put_bool(&arena, result, "dry_run", true);
         value_put_bool(&arena, result, "would_change", has_changed);
@@ -157,72 +154,6 @@ static void take_over_unless_arbiter_refuses(struct call_takeover *handler, stru
     }
 }
 
-/* Returns the slot of the named node if the cluster may be waiting for the end of its long lease, and
- * otherwise SLOT_NONE. */
-static int find_node_with_long_lease(const struct context *context, const char *name)
-{
-    int named = table_node_find(context->table, name);
-
-    if (named == SLOT_NONE || context->table->long_lease.phase == LONG_LEASE_NONE ||
-        context->table->nodes[named].status != NODE_FENCED) {
-        return SLOT_NONE;
-    }
-    return core_has_quorum(context->core, daemon_now()) ? named : SLOT_NONE;
-}
-
-/* Proposes the entry which says that the fenced node's lease has ended. */
-static bool propose_end_of_lease(struct call_takeover *handler, const struct call *call, int slot)
-{
-    const struct node *node = &handler->context->table->nodes[slot];
-    struct command command = {
-        .type = COMMAND_CLEAR,
-        .at_ms = daemon_wall_ms(),
-        .node = {.node = (int8_t)slot, .fence = node->fence, .since = node->since},
-    };
-
-    TEXT_PRINT(command.who, "uid %u on %.13s", call->uid, call_origin(call));
-    return raft_node_propose(handler->deps.raft, &command) != 0;
-}
-
-static void advance_request_to_end_long_lease(struct call_takeover *handler, struct call *call, int slot)
-{
-    const struct node *node = &handler->context->table->nodes[slot];
-
-    if (!core_is_leader(handler->context->core)) {
-        if (!call->local || !call_forward_to_leader(call, NULL)) {
-            call_no_quorum(call);
-        }
-        return;
-    }
-    if (handler->token != call->token) {
-        struct pair_peer peer = {.id = node->id};
-        TEXT_COPY(peer.name, node->name);
-        begin_peer_liveness_test(handler, call, &peer);
-    }
-    if (handler->has_taken_over || refuse_if_peer_answers(handler, call)) {
-        return;
-    }
-    if (!liveness_count_silence(&handler->test)) {
-        presence_solicit_peer_and_gateway(handler->deps.presence, node->id);
-    } else if (call->request.dry_run) {
-        reply_to_takeover_request(handler, call, node->name, true);
-    } else {
-        handler->has_taken_over = propose_end_of_lease(handler, call, slot);
-    }
-}
-
-/* Returns whether the current takeover has taken effect. In a pair, this node must lead as the only voter. In
- * a larger cluster, the other node must have been removed, or the end of its lease recorded. */
-static bool is_takeover_complete(const struct call_takeover *handler)
-{
-    const struct node *peer = context_find_node(handler->context, handler->peer.id);
-
-    if (handler->peer.terms.number != 0) {
-        return is_leader_and_only_voter(handler->context);
-    }
-    return peer == NULL || peer->status == NODE_CLEARED;
-}
-
 static bool log_has_only_stateless_vips(struct fsm *fsm)
 {
     AUTO_FREE struct table *table = fsm_build_stored_table(fsm);
@@ -258,7 +189,6 @@ static bool refuse_if_vip_is_exclusive(struct call_takeover *handler, struct cal
 static void advance_takeover_request(struct call_takeover *handler, struct call *call)
 {
     const char *name = value_get_string(call->request.args, "peer", "");
-    int leased = find_node_with_long_lease(handler->context, name);
     bool is_begun = handler->token == call->token;
     struct pair_peer peer;
 
@@ -268,14 +198,9 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     if (!is_begun && lost_quorum_handle(handler->lost_quorum, call)) {
         return;
     }
-    if (value_get(call->request.args, "peers") != NULL &&
-        (leased != SLOT_NONE || handler->context->table->pair.number != 0)) {
+    if (value_get(call->request.args, "peers") != NULL && handler->context->table->pair.number != 0) {
         call_refuse(call, ERROR_INVALID_ARGUMENT, "vipctl status shows the command",
                     "name only the node that the cluster is waiting for");
-        return;
-    }
-    if (leased != SLOT_NONE) {
-        advance_request_to_end_long_lease(handler, call, leased);
         return;
     }
     if (!call->local && !is_begun) {
@@ -288,7 +213,7 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     if (!pair_peer_find(handler->context, handler->deps.raft, &peer)) {
         if (!is_begun) {
             reply_to_takeover_outside_pair(handler, call, name);
-        } else if (is_takeover_complete(handler)) {
+        } else if (is_leader_and_only_voter(handler->context)) {
             reply_to_takeover_request(handler, call, handler->peer.name, handler->has_taken_over);
         } else if (!handler->has_taken_over) {
             (void)refuse_if_peer_answers(handler, call);

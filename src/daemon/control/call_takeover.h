@@ -2,9 +2,8 @@
 #define VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 
 /* Handles the request "takeover", with which the user declares that a node is powered off. In a pair, the
- * remaining node then becomes the only voter. In a larger cluster, the leader stops waiting for the end of
- * that node's long lease. In both cases, vipd first probes whether the node still responds. Any other
- * lost quorum is handled by lost_quorum.h. */
+ * remaining node then becomes the only voter. vipd first probes whether the other node still responds. Any
+ * other lost quorum is handled by lost_quorum.h. */
 
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"

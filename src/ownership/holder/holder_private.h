@@ -66,7 +66,7 @@ void outage_start_on_release(struct core *core, int vip, time_ns now); /* this n
 void outage_end_on_hold(struct core *core, int vip, time_ns now);     /* this node has it */
 void outage_record_lease_change(struct core *core, bool running, time_ns now); /* this node's own has begun, or ended */
 void outage_forget_lost_majority(struct core *core);
-/* Returns the last heartbeat of a node that has since stopped serving, or fallen silent, under a long lease; or 0. */
+/* Returns the last heartbeat of a pair's node that has since stopped serving, or fallen silent; or 0. */
 time_ns outage_find_interruption(const struct core *core, int node, time_ns now);
 /* Forgets the interruptions that are over, because the leader has seen them. */
 void outage_forget_interruptions(struct core *core);

@@ -20,8 +20,8 @@
  */
 #define RELEASE_PENDING NEVER
 
-/* A shorter silence of a node with a long lease is no outage. */
-#define INTERRUPTION_MIN_NS (2000 * MS)
+/* A heartbeat dates the end of a lease with an error of up to this time. */
+#define LAPSE_ERROR_MAX_NS (2000 * MS)
 /* An arbiter's takeover is an ordinary failover, and follows the end of a promise within this time. */
 #define ARBITER_DELAY_MAX_NS (4000 * MS)
 
@@ -176,13 +176,6 @@ static bool is_link_up_in(const struct report *report, const char *name)
     return false;
 }
 
-/* Returns whether a node's lease may outlast the quorum. That of a pair's node does until the other takes
- * over. */
-static bool may_lease_outlast_quorum(const struct core *core)
-{
-    return core->table->long_lease.phase != LONG_LEASE_NONE || core->pair.has_two_voters;
-}
-
 static bool has_any_link_gone_down(const struct report *before, const struct report *after)
 {
     FOR_FIRST(link, before->links, before->n_links) {
@@ -216,7 +209,8 @@ struct lease_history outage_get_lease_history(const struct core *core, time_ns n
 {
     struct lease_history history = {0};
 
-    if (!may_lease_outlast_quorum(core) || core->outage.first_leased == 0) {
+    /* Only in a pair does a lease outlast the quorum, until the other node takes over. */
+    if (!core->pair.has_two_voters || core->outage.first_leased == 0) {
         return history;
     }
     history.leased_s = (uint32_t)((now - core->outage.first_leased) / MS / 1000);
@@ -262,17 +256,16 @@ void outage_record_adoption(struct core *core, time_ns now)
     }
 }
 
-static bool is_silent_under_long_lease(const struct core *core, int node, time_ns now)
+static bool is_silent_in_pair(const struct core *core, int node, time_ns now)
 {
-    time_ns silence_min =
-        in_set(core->outage.paired, node) ? core_promise(core) + ARBITER_DELAY_MAX_NS : INTERRUPTION_MIN_NS;
+    time_ns silence_min = core_promise(core) + ARBITER_DELAY_MAX_NS;
 
     return in_set(core->outage.long_leased, node) && now >= core->hearing[node].heard + silence_min;
 }
 
 time_ns outage_find_interruption(const struct core *core, int node, time_ns now)
 {
-    if (is_silent_under_long_lease(core, node, now)) {
+    if (is_silent_in_pair(core, node, now)) {
         return core->hearing[node].heard;
     }
     return core->outage.interrupted[node];
@@ -283,7 +276,7 @@ void outage_forget_interruptions(struct core *core)
     memset(core->outage.interrupted, 0, sizeof core->outage.interrupted);
 }
 
-/* A long lease outlasts a daemon that hangs or is cut off, but neither a reboot nor the loss of a cable. It
+/* A pair's lease outlasts a daemon that hangs or is cut off, but neither a reboot nor the loss of a cable. It
  * outlasts a restart only if the new process has adopted the addresses. */
 static bool reports_interruption(const struct hearing *before, const struct heartbeat *heartbeat, time_ns now)
 {
@@ -293,23 +286,22 @@ static bool reports_interruption(const struct hearing *before, const struct hear
     if (heartbeat->boot_id != before->last.boot_id || has_lost_addresses) {
         return true;
     }
-    return lapse_age != 0 && lapse_age <= now - before->heard + INTERRUPTION_MIN_NS;
+    return lapse_age != 0 && lapse_age <= now - before->heard + LAPSE_ERROR_MAX_NS;
 }
 
-/* This node keeps its own long lease without a quorum, so `alone_ms` does not date the other nodes' outages.
+/* A pair's node keeps its lease without a quorum, so `alone_ms` does not date the other nodes' outages.
  */
 static void record_interruption(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
 {
     const struct hearing *hearing = &core->hearing[node];
 
-    if (is_silent_under_long_lease(core, node, now) && reports_interruption(hearing, heartbeat, now)) {
+    if (is_silent_in_pair(core, node, now) && reports_interruption(hearing, heartbeat, now)) {
         core->outage.interrupted[node] = hearing->heard;
     } else if (core->lead.leader != 0 && core->lead.leader != core->self) {
         core->outage.interrupted[node] = 0;
     }
     /* A takeover discards the heartbeats themselves. */
     bit_put(&core->outage.long_leased, (unsigned)node, heartbeat->lease_history.leased_s != 0);
-    bit_put(&core->outage.paired, (unsigned)node, core->pair.has_two_voters);
 }
 
 /* Looks at a heartbeat before it is acked. If the other voter of a pair has a lease before this process has

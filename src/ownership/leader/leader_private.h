@@ -64,9 +64,9 @@ void epoch_propose_confirmation(struct core *core, struct actions *actions);
 
 /* ---------------------------------------------------------------- long_lease_phases.c */
 
-/* On the leader: proposes to grant long leases, to withdraw them, or to complete their withdrawal, when that
+/* On the leader: proposes to withdraw long leases, or to complete their withdrawal, when that
  * is due. Returns whether it proposed a command. */
-bool long_lease_propose_next_phase(struct core *core, time_ns now, struct actions *actions);
+bool long_lease_propose_next_phase(struct core *core, struct actions *actions);
 
 /* ---------------------------------------------------------------- maintenance.c */
 

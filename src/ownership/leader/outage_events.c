@@ -147,13 +147,6 @@ static bool has_event_stateless_vip(const struct core *core)
     return false;
 }
 
-/* A node that was fenced before the grant has had no long lease. */
-static bool may_have_had_long_lease(const struct table *table, const struct node *node)
-{
-    return table->long_lease.phase != LONG_LEASE_NONE &&
-           (node->status == NODE_ADMITTED || node->fence > table->long_lease.granted_index);
-}
-
 /* Returns whether a node that has not returned with the quorum could have held one of the event's VIPs. */
 static bool may_absent_node_have_served(const struct core *core)
 {
@@ -161,12 +154,13 @@ static bool may_absent_node_have_served(const struct core *core)
         core->outage_record.was_held) {
         return false;
     }
-    bool has_stateless_vip = has_event_stateless_vip(core);
+    if (!has_event_stateless_vip(core)) {
+        return false;
+    }
     FOR_EACH_NODE(slot, node, core->table) {
         bool is_absent = slot != core->slot && core->hearing[slot].heard < core->outage_record.tracked_since;
 
-        if (is_absent && node->gen != 0 && !node->witness &&
-            (has_stateless_vip || may_have_had_long_lease(core->table, node))) {
+        if (is_absent && node->gen != 0 && !node->witness) {
             return true;
         }
     }

@@ -83,8 +83,8 @@ int outage_find_last_holder(const struct core *core, const struct vip *vip)
     return SLOT_NONE;
 }
 
-/* A stateless VIP does not wait for the end of a long lease. */
-static void note_outage_under_long_lease(struct core *core, int slot, time_ns now)
+/* A stateless VIP does not wait for a takeover. */
+static void note_interruption_in_pair(struct core *core, int slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
     int holder = outage_find_last_holder(core, vip);
@@ -144,7 +144,7 @@ void outage_start_tracking(struct core *core, time_ns now)
         if (!bit_get(core->outage_record.had, (unsigned)i)) {
             continue;
         }
-        note_outage_under_long_lease(core, i, now);
+        note_interruption_in_pair(core, i, now);
         if (!lacked_majority) {
             continue;
         }
@@ -157,7 +157,7 @@ void outage_start_tracking(struct core *core, time_ns now)
     }
 }
 
-/* Under a long lease, an owner may have served for some or all of the time in which this node was down or
+/* In a pair, an owner may have served for some or all of the time in which this node was down or
  * cut off. Only a current heartbeat shows that. */
 void outage_correct_presumption(struct core *core, int slot, time_ns now)
 {

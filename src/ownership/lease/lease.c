@@ -6,7 +6,6 @@
 
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_private.h"
-#include "ownership/lease/long_lease.h"
 #include "ownership/lease/released.h"
 
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
@@ -63,9 +62,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
     }
     if (answer->acked && (answer->run == core->run || !RULE(N1_RUN))) {
         core->lease.kept = 0;
-        if (take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now)) {
-            long_lease_record_ack(core, voter, answer, core->lease.acked[voter]);
-        }
+        (void)take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now);
     }
     FOR_FIRST(p, answer->promises, answer->n_promises) {
         int fenced = table_node_by_id(core->table, p->node);
@@ -139,13 +136,6 @@ void lease_update(struct core *core)
         ends[v] = sent ? sent + slew_shorten(core, lease) : 0;
         full[v] = sent ? sent + lease : 0;
     }
-    /* A long promise continues this node's own ack, so the kernel never has a lease of more than the usual length. */
-    if (in_set(core->table->voters, core->slot)) {
-        FOR_BITS(v, core->table->voters) {
-            time_ns long_end = MIN(long_lease_get_end(core, v), ends[core->slot]);
-            ends[v] = MAX(ends[v], long_end);
-        }
-    }
     time_ns majority_end = lease_get_time_of_majority(core, ends);
     if (core->last_now < majority_end) {
         pair_record_majority_lease(core);
@@ -179,7 +169,6 @@ void lease_return_promises(struct core *core, uint32_t n_leased_vips, time_ns no
         core->lease.answered = core->lease.end = 0;
         core->voter.promised[core->slot] = 0;
         memset(core->lease.acked, 0, sizeof core->lease.acked);
-        memset(core->long_lease.acked, 0, sizeof core->long_lease.acked);
     }
     uint64_t hears = (core->lease.answered | 1ull << core->slot) & core->table->voters;
     if (core->lease.returned && __builtin_popcountll(hears) >= majority_of(core->table->voters)) {

@@ -161,7 +161,7 @@ static bool fits_into_heartbeat(const struct core *core, int node, const struct 
     if ((answer->n_released > 0 || answer->partial_node != 0) && released_voter_needs_relay(core, heartbeat)) {
         return false;
     }
-    return answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->silence_ms == 0 && answer->resigned_number == 0;
+    return answer->acked && answer->n_promises == 0 && answer->silence_ms == 0 && answer->resigned_number == 0;
 }
 
 /* Between voters, each of which speaks to the other once an interval, an ack need not be a datagram of its own: it may go with the next heartbeat
@@ -215,7 +215,6 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
     if (answer->acked) {
         time_ns since = last->run == heartbeat->run ? last->since : now;
         *last = (struct supported){heartbeat->run, heartbeat->seq, before, since};
-        answer->long_lease_index = long_lease_promise(core, node, now);
     }
     core->voter.owed[node] = (struct ack){0};
     bool is_sent_early = may_send_heartbeat_early(core, node, now);

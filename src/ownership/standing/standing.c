@@ -97,19 +97,6 @@ uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_n
     return survivors.has_quorum ? ~survivors.holders : lost;
 }
 
-bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now)
-{
-    const struct table *table = core->table;
-    const struct vip *moving = &table->vips[vip];
-
-    if (table->long_lease.phase == LONG_LEASE_NONE || moving->owner == SLOT_NONE ||
-        moving->prev == SLOT_NONE) {
-        return false;
-    }
-    return table->nodes[moving->prev].status == NODE_FENCED &&
-           !core_previous_owner_has_released(core, vip, now);
-}
-
 uint64_t standing_get_reported_failures(const struct core *core, int node)
 {
     const struct heartbeat *last = &core->hearing[node].last;

@@ -46,8 +46,6 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
  */
 uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now);
 
-/* Returns whether a VIP's new owner waits for a fenced node, which may still have a long lease. */
-bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now);
 
 /* Returns the checks that fail on the node by its latest heartbeat. The table lacks them while it cannot
  * change. */

@@ -166,9 +166,7 @@ static void add_pending_release(const struct core *core, const struct vip *vip, 
 {
     const struct node *previous = &core->table->nodes[vip->prev];
 
-    if (standing_awaits_long_lease(core, list->vip, now)) {
-        conditions_add(list, CONDITION_AWAITING_LONG_LEASE, previous->name);
-    } else if (previous->status == NODE_ADMITTED && units_follow_vip(core->table, vip)) {
+    if (previous->status == NODE_ADMITTED && units_follow_vip(core->table, vip)) {
         conditions_add(list, CONDITION_AWAITING_UNIT_STOP, previous->name);
     } else {
         conditions_add(list, CONDITION_AWAITING_RELEASE, previous->name);

@@ -7,7 +7,6 @@ import pytest
 from bgp_fabric import AS, VIP, VIP6
 from bgp_routers import BIRD_BASE, ROUTER_AS, Network, get_router_lines, list_announced
 from cluster import CALM, TOP, ip_batch, run, wait_until
-from restarts import CALM_LEASE_MS, get_own_lease_ms
 from service_probes import read_metric
 from waits import after, eventually
 
@@ -192,26 +191,25 @@ def test_last_sessions_of_a_dead_node_are_not_shown_as_current():
 
 
 def test_node_without_a_quorum_knows_only_its_own_sessions():
-    with Network(3, profile=CALM) as network:
-        network.start_with_bgp().wait_sessions_up(6)
-        c = network["c"]
-        c.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--nodes", "c", "--wait")
+    """The node of a pair keeps its VIP when the other one fails."""
+    with Network(2, profile=CALM) as network:
+        network.start_with_bgp().wait_sessions_up(4)
+        b = network["b"]
+        b.vipctl("settings", "set", "arbiter=none")
+        b.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--nodes", "b", "--wait")
+        wait_until(lambda: "pair" in b.vipctl("status"), "the two voters form a pair")
 
         def read_states():
-            return {(row["node"], row["state"]) for row in c.vipctl("bgp")["rows"]}
+            return {(row["node"], row["state"]) for row in b.vipctl("bgp")["rows"]}
 
         network["a"].kill()
-        wait_until(lambda: c.vipctl("status")["long_leases"], "long leases are granted")
-        have_earlier_acks_expired = after(CALM_LEASE_MS / 1000)
-        wait_until(lambda: have_earlier_acks_expired() and get_own_lease_ms(c) > 0, "b has acked a long lease of c")
-        network["b"].kill()
-        eventually(read_states, {("a", "unknown"), ("b", "unknown"), ("c", "up")})
-        eventually(lambda: network.vip("web", at=c)["served"])
+        eventually(read_states, {("a", "unknown"), ("b", "up")})
+        eventually(lambda: network.vip("web", at=b)["served"])
 
-        network.kill_bird(c.netns)
-        eventually(read_states, {("a", "unknown"), ("b", "unknown"), ("c", "down")})
-        assert read_metric(c, 'vipd_bgp_session_up{neighbor="10.77.0.250",dev="eth0"}') == 0
-        eventually(lambda: "no BGP session" in network.vip("web", at=c).get("serving_why", ""))
+        network.kill_bird(b.netns)
+        eventually(read_states, {("a", "unknown"), ("b", "down")})
+        assert read_metric(b, 'vipd_bgp_session_up{neighbor="10.77.0.250",dev="eth0"}') == 0
+        eventually(lambda: "no BGP session" in network.vip("web", at=b).get("serving_why", ""))
 
 
 def test_routed_vip_has_an_outage_while_no_node_has_a_session():

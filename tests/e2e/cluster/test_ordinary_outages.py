@@ -95,7 +95,7 @@ THREE_ROWS = {
     "switch-reboots": ("unplug abc; wait; plug abc", AUTO),
     "blackout-two-boot": ("cut_power abc; boot bc", AUTO),
     "blackout-one-boots": ("cut_power abc; boot b", ["takeover a c"]),
-    "uneven-blackout": ("repair c; cut_power ab; boot bc", TAKE),
+    "uneven-blackout": ("repair c; cut_power ab; boot bc", AUTO),
     "ups-at-once": ("shut_down abc; boot bc", AUTO),
     "ups-20ms-apart": ("shut_down cba 0.02; boot bc", AUTO),
     "ups-in-turn": ("shut_down c; shut_down b; shut_down a; boot bc", TAKE),

@@ -171,7 +171,7 @@ THREE_ROWS = {
     "owner-behind-firewall": "partition a; wait; expect_served abc; heal; expect_leased",
     "island-returns": "partition a; port a off; expect_served bc; wait; port a on; wait; expect_served bc",
     "bystander-returns": "port c off; expect_by_link c; port c on; wait; expect_leased; expect_served a",
-    "long-lease": "repair c; cut_power a; expect_served b; boot c; wait; expect_served bc",
+    "death-in-repair": "repair c; cut_power a; expect_served b; boot c; wait; expect_served bc",
     "hung-holder-returns": (
         "partition b; partition c; pause c; cut_power a; expect_served b; resume c; pause b; expect_served c; resume b; "
         "wait; expect_served c"

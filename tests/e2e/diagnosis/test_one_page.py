@@ -68,13 +68,10 @@ def test_a_power_cut_is_reported_to_a_receiver_of_only_critical_messages():
 
 @pytest.mark.release
 def test_a_node_without_a_quorum_does_not_page_for_its_own_pause():
-    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+    with Pair(profile=CALM) as cluster, run_inbox(cluster.form()) as received:
         cluster.add_vip(cluster.vip4(0), "--name", "db", "--nodes", "a")
-        cluster["a"].vipctl("settings", "set", "long-lease=3m")
         add_pager(cluster)
         stage = DaemonStage(cluster)
-        stage.play("cut_power c")
-        wait_until(lambda: cluster["a"].vipctl("status")["long_leases"], "a has a long lease")
         stage.play("cut_power b")
         stays(lambda: list_messages(received), [], until=after(13))
         stage.play("stall a 4")

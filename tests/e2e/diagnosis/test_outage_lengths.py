@@ -98,7 +98,7 @@ def test_each_reported_length_is_that_of_the_client(site, fault, say):
 
 def cut_off_as_next_leader(cluster, a, b):
     """b leads, and appends an entry that a does not get. So only b can win the next election."""
-    wait_until(lambda: a.vipctl("status")["long_leases"] and (b.data / "alive").exists(), "a and b have long leases", every=0.1)
+    wait_until(lambda: (b.data / "alive").exists(), "b has noted its quorum", every=0.1)
     wait_until(lambda: b.vipctl_raw("leader", "transfer", "b", "--wait").returncode == DONE, "b is the leader")
     cluster.block(["a"], ["b"])
     assert b.vipctl_raw("check", "add", "marker", "--file", "/", "--timeout", "1s").returncode != DONE
@@ -108,12 +108,11 @@ ABSENCES = {"power": (Pair.power_off, Pair.power_on), "cable": (lambda node: nod
 
 
 @pytest.mark.parametrize("absence", ABSENCES)
-def test_a_leader_that_was_absent_records_no_outage_of_an_owner_with_a_long_lease(absence):
+def test_a_leader_that_was_absent_records_no_outage_of_the_other_node_of_a_pair(absence):
     leave, come_back = ABSENCES[absence]
-    with Cluster(3, CALM) as cluster:
-        a, b, c = cluster.start().wait_formed()
+    with Pair(profile=CALM) as cluster:
+        a, b = cluster.form()
         cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "a")
-        Pair.power_off(c)
         cut_off_as_next_leader(cluster, a, b)
         leave(b)
         stays(lambda: a.has(VIP), until=after(BLACKOUT_S))

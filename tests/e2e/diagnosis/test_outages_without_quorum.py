@@ -9,6 +9,7 @@ import kernel
 import pytest
 from cluster import CALM, Cluster, ip_batch, wait_until
 from outage_client import PORT, TOLERANCE_S, VIP, can_connect, list_recorded_lengths, measure_gaps
+from pairs import Pair
 from receivers import WEB, run_inbox
 from stories import DaemonStage
 from waits import after, eventually, stays
@@ -34,9 +35,11 @@ class Server:
 
 @contextlib.contextmanager
 def run_site(kind):
-    """Node a serves the VIP without a quorum. It is the owner, unless the kind is "successor". A check or a service watches the server."""
-    with Cluster(3, CALM) as cluster, contextlib.closing(Server([cluster["a"], cluster["b"]])) as server:
-        a = cluster.start().wait_formed()["a"]
+    """Node a serves the VIP without a quorum. It is the owner, unless the kind is "successor". A check or a service watches the server.
+    Only a pair keeps an exclusive VIP without a quorum."""
+    cluster = Pair(profile=CALM) if kind == "exclusive" else Cluster(3, CALM)
+    with cluster, contextlib.closing(Server([cluster["a"], cluster["b"]])) as server:
+        a = (cluster.form() if kind == "exclusive" else cluster.start().wait_formed())["a"]
         server.start()
         placement = ["--nodes", "a,b", "--prefer", "b"] if kind == "successor" else ["--nodes", "a"]
         words = [f"{VIP}/16", "--name", "db", *placement, "--stateless", "no" if kind == "exclusive" else "yes"]
@@ -48,9 +51,8 @@ def run_site(kind):
             cluster.add_vip(*words, "--require", "app")
         wait_until(lambda: all((node.data / "alive").exists() for node in cluster), "the nodes have noted their quorum")
         stage = DaemonStage(cluster)
-        stage.play("cut_power c")
-        if kind == "exclusive":
-            wait_until(lambda: a.vipctl("status")["long_leases"], "a has a long lease")
+        if kind != "exclusive":
+            stage.play("cut_power c")
         yield cluster, stage, server
 
 
@@ -112,7 +114,7 @@ def test_the_history_has_a_fault_that_no_leader_has_seen():
 
 
 @pytest.mark.parametrize("interface", ["eth0", "uplink"])
-def test_an_owner_with_a_long_lease_does_not_serve_without_its_interfaces(interface):
+def test_an_owner_without_a_quorum_does_not_serve_without_its_interfaces(interface):
     with run_site("exclusive") as (cluster, stage, _):
         a = cluster["a"]
         ip_batch(["link add uplink type veth peer name switch", "link set switch up", "link set uplink up"], a.netns)
@@ -142,7 +144,7 @@ def test_a_lone_owner_is_advised_to_repair_its_server():
     [("yes", "bc", True), ("no", "bc", None), pytest.param("yes", "abc", None, marks=pytest.mark.release)],
 )
 def test_a_length_is_an_upper_bound_while_a_node_that_may_have_served_is_absent(is_stateless, booted, at_most):
-    """The nodes fail together, so none has a long lease for an exclusive VIP."""
+    """An absent node cannot have served an exclusive VIP."""
     with Cluster(3, CALM) as cluster:
         cluster.start().wait_formed()
         cluster.add_vip(f"{VIP}/16", "--name", "db", "--prefer", "a", "--stateless", is_stateless)

@@ -111,7 +111,7 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{alertname="VipdServedWithoutQuorum", severity="ticket"}', value: 1}]
 
-  - name: the majority is lost; a keeps db under a long lease for ten minutes, and old is disabled
+  - name: the majority is lost; a keeps db for ten minutes, and old is disabled
     interval: 15s
     input_series:
       - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x4 0x60'}

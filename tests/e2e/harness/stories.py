@@ -19,7 +19,7 @@ from cluster import CRASH_SIGNALS, DONE, NOT_FOUND, PATIENCE_S, SafetyViolation,
 SWITCHED_GATEWAY = "10.77.0.249"  # This is a second address of the client, so a story can remove it.
 SETTLE_S = 4  # This outlasts a lease and an arbiter's takeover.
 REBOOT_S = 5
-REPAIR_S = 13  # The other nodes have long leases by then.
+REPAIR_S = 13  # This is longer than a reboot.
 PERSON_TRIES_S, PERSON_TIMEOUT = 3, "2s"
 RETRY_S = 0.1
 ARGUMENT_PATTERNS = {

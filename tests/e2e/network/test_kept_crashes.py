@@ -51,25 +51,6 @@ def test_a_client_whose_reset_was_withheld_need_not_send_again():
         assert [count_retransmissions(client) for client, _ in pairs] == n_before
 
 
-def test_a_long_lease_does_not_delay_the_resets():
-    """With c off, the cluster cannot fence a. Node b keeps its own lease for minutes. Half of the clients only wait."""
-    with open_site() as site:
-        a, b, c = site.cluster
-        site.add_vips()
-        site.cluster.add_vip(f"{EXCLUSIVE_VIP}/16")
-        site.cluster.move(EXCLUSIVE_VIP, b)
-        busy = site.connect(a)
-        pairs = busy + site.connect(a)
-        wait_until(lambda: read_metric(b, "vipd_connections_learned_total") >= len(pairs), "b knows the sockets", every=0.1)
-        cut_power([c])
-        wait_until(lambda: b.vipctl("status")["long_leases"], "b has a long lease", every=0.1)
-        cut_power([a])
-        wait_until(lambda: all(map(b.has, VIPS)), "b has the VIPs")
-        for client, _ in busy:
-            client.send(b"q")
-        expect_reset(pairs)
-
-
 @pytest.mark.release
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_stopping_keeper_waits_for_its_lease_as_long_as_any_other(returns):

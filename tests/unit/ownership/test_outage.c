@@ -326,7 +326,7 @@ static void test_stored_start_is_cleared_if_its_outage_gets_no_event(void **stat
 }
 
 /* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. */
-static void lose_owner_with_long_lease(void)
+static void lose_owner_of_pair(void)
 {
     add_movable_vip("web", "10.0.0.50/24", 1);
     cluster->table->format = FORMAT_LAST;
@@ -338,9 +338,9 @@ static void lose_owner_with_long_lease(void)
 }
 
 /* The owner returns, and then a is elected. */
-static void silence_owner_with_long_lease(bool does_reboot)
+static void silence_owner_of_pair(bool does_reboot)
 {
-    lose_owner_with_long_lease();
+    lose_owner_of_pair();
     cluster->silent[1] = false;
     if (does_reboot) {
         cluster->boot_ids[1]++;
@@ -351,15 +351,15 @@ static void silence_owner_with_long_lease(bool does_reboot)
     cluster_pass(cluster, 3000);
 }
 
-static void test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat(void **state)
+static void test_outage_of_owner_of_pair_starts_at_its_last_heartbeat(void **state)
 {
-    silence_owner_with_long_lease(true);
+    silence_owner_of_pair(true);
     assert_consecutive_outages((unsigned[]){20000}, 1);
 }
 
-static void test_owner_with_long_lease_that_was_restarted_without_its_addresses_has_an_outage(void **state)
+static void test_owner_of_pair_that_was_restarted_without_its_addresses_has_an_outage(void **state)
 {
-    lose_owner_with_long_lease();
+    lose_owner_of_pair();
     cluster->silent[1] = false;
     cluster->restarts[1]++;
     cluster->lease_histories[1].leased_s = 0;
@@ -370,11 +370,11 @@ static void test_owner_with_long_lease_that_was_restarted_without_its_addresses_
 }
 
 /* After a takeover, the owner's lease may count as expired before the leader's first scan. */
-static void test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_expired(void **state)
+static void test_outage_of_owner_of_pair_is_dated_after_its_lease_has_expired(void **state)
 {
     struct table *table = cluster->table;
 
-    lose_owner_with_long_lease();
+    lose_owner_of_pair();
     table->nodes[1].status = NODE_CLEARED;
     table->nodes[1].since_ms = cluster_view(cluster).wall_ms;
     table->vips[0].settings.nodes = 1;
@@ -385,9 +385,9 @@ static void test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_ex
     assert_consecutive_outages((unsigned[]){20000}, 1);
 }
 
-static void test_owner_with_long_lease_that_was_only_silent_has_no_outage(void **state)
+static void test_owner_of_pair_that_was_only_silent_has_no_outage(void **state)
 {
-    silence_owner_with_long_lease(false);
+    silence_owner_of_pair(false);
     assert_consecutive_outages(NULL, 0);
 }
 
@@ -536,19 +536,18 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_stored_start_is_cleared_if_its_outage_gets_no_event,
                                         open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(
-            test_owner_with_long_lease_that_was_restarted_without_its_addresses_has_an_outage,
-            open_test_cluster, close_test_cluster),
+            test_owner_of_pair_that_was_restarted_without_its_addresses_has_an_outage, open_test_cluster,
+            close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_outage_of_owner_with_long_lease_starts_at_its_last_heartbeat,
+        cmocka_unit_test_setup_teardown(test_outage_of_owner_of_pair_starts_at_its_last_heartbeat,
                                         open_test_cluster, close_test_cluster),
-        cmocka_unit_test_setup_teardown(
-            test_outage_of_owner_with_long_lease_is_dated_after_its_lease_has_expired, open_test_cluster,
-            close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_outage_of_owner_of_pair_is_dated_after_its_lease_has_expired,
+                                        open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_before_a_late_election_starts_at_the_last_heartbeat,
                                         open_test_cluster, close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_owner_with_long_lease_that_was_only_silent_has_no_outage,
+        cmocka_unit_test_setup_teardown(test_owner_of_pair_that_was_only_silent_has_no_outage,
                                         open_test_cluster, close_test_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,7 +29,7 @@ struct report_case
 {
     const char *name;
     struct uptime reports[2];
-    bool has_long_lease; /* The leader then infers no outage. */
+    bool has_kept_lease; /* The leader then infers no outage. */
     int earlier_fault_s; /* The VIP's service has failed for this long before the loss. */
     int later_fault_s;   /* It fails for this long after the return of the quorum. */
     struct expected_event events[EVENTS_MAX];
@@ -51,7 +51,7 @@ static const struct report_case CASES[] = {
      .events = {{10, 20, .was_held = true}, {30, 45, .was_held = true}}},
     {"a pause of the daemon during a fault",
      {{.served = {2, {{0, 10}, {50, 60}}}, .faulty = {2, {{10, 30}, {35, 50}}}}},
-     .has_long_lease = true,
+     .has_kept_lease = true,
      .events = {{10, 50, .was_held = true}}},
     {"a fault after a boot", {{.served = {1, {{30, 60}}}, .faulty = {1, {{20, 30}}}}}, .events = {{0, 30}}},
     {"a fault on a node while another one served",
@@ -115,7 +115,7 @@ static int64_t play_case(struct cluster *cluster, const struct report_case *test
     cluster->silent[1] = cluster->silent[2] = true;
     cluster_pass(cluster, LOSS_S * 1000);
     cluster->silent[1] = cluster->silent[2] = false;
-    cluster->lease_histories[1].leased_s = test->has_long_lease ? 1000 : 0;
+    cluster->lease_histories[1].leased_s = test->has_kept_lease ? 1000 : 0;
     set_service_failing(cluster, test->later_fault_s != 0);
     FOR_ALL(report, test->reports) {
         cluster_pass(cluster, 300);

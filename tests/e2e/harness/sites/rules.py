@@ -133,7 +133,6 @@ class Referee:
         status = self.site.console.read_status()
         conditions = {
             "no-quorum": status.get("node_quorum") is False,
-            "long-leases": status.get("long_leases"),
             "node-off": state.off,
             "node-unplugged": state.unplugged,
             "node-partitioned": state.partitioned,
