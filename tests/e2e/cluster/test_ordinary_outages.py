@@ -88,8 +88,6 @@ PAIR_ROWS = {
     "survivor-drained": ("vipctl drain b --wait; cut_power a", TAKE + UNDRAIN, UNDRAIN, UNDRAIN),
     "third-unstarted": ("vipctl node add c 10.77.0.241:7400; wait 1; cut_power b", AUTO, AUTO, AUTO),
 }
-NO_LONG_LEASES = "vipctl settings set long-lease=0"  # A failover would wait for minutes.
-NO_RESTORED_VOTES = "vipctl settings set restore-votes=off"
 THREE_ROWS = {
     "owner-dies": ("cut_power a", AUTO),
     "switch-reboots": ("unplug abc; wait; plug abc", AUTO),
@@ -103,8 +101,7 @@ THREE_ROWS = {
     "two-reboot-at-once": ("reboot bc", AUTO),
     "crash-in-repair": ("repair c; cut_power b; wait 5; boot b", AUTO),
     "death-in-repair": ("repair c; cut_power a", ["takeover a c"]),
-    "reboot-and-death-in-repair": (f"{NO_LONG_LEASES}; repair c; reboot b; expect_voters abc; cut_power a; boot c", AUTO),
-    "reboot-and-death-without-restored-votes": (f"{NO_RESTORED_VOTES}; repair c; reboot b; wait; cut_power a; boot c", TAKE),
+    "reboot-and-death-in-repair": ("repair c; reboot b; expect_voters abc; cut_power a; boot c", AUTO),
 }
 ADD_UNSTARTED = "vipctl node add c 10.77.0.241:7400"
 # These rows of a pair are not about the timing, so they have the timing CALM. Each has its arbiters, a story, and the commands.

@@ -123,9 +123,10 @@ def test_a_server_that_stops_refuses_no_client(seed, say):
 def test_refused_clients_are_found():
     plan, _ = draw(REFUSAL_SEEDS[0], has_keepalived=True)
     with contextlib.ExitStack() as stack:
+        plan.fence = "nftables"  # Only the eBPF packet fence notices refused clients.
         site = Site(plan, stack)
         site.start("wan")
-        site.console.vipctl("settings", "set", "move-on-refusal=off")  # The referee goes by the plan, in which it is on.
+        plan.fence = "kernel"  # The referee goes by the plan.
         referee = Referee(site)
         for kind in refusals.KINDS:
             referee.run_step(kind(plan))
@@ -263,15 +264,15 @@ def test_keepalived_changes_nothing_else_that_a_seed_draws():
 
 
 def list_server_faults(seed):
-    """Returns the setting `move-on-refusal` with the kind of each fault of the stateless VIP's server."""
-    plan, steps = draw(seed, has_keepalived=True)
-    return [(plan.moves_on_refusal, type(step)) for step in steps if type(step) in refusals.KINDS]
+    """Returns the kind of each fault of the stateless VIP's server."""
+    _, steps = draw(seed, has_keepalived=True)
+    return [type(step) for step in steps if type(step) in refusals.KINDS]
 
 
-def test_seeds_draw_each_fault_of_a_server_with_either_setting():
+def test_seeds_draw_each_fault_of_a_server():
     drawn = {fault for seed in range(200) for fault in list_server_faults(seed)}
-    assert drawn == {(is_on, kind) for is_on in (False, True) for kind in refusals.KINDS}
-    assert all(set(list_server_faults(seed)) == {(True, kind) for kind in refusals.KINDS} for seed in REFUSAL_SEEDS)
+    assert drawn == set(refusals.KINDS)
+    assert all(set(list_server_faults(seed)) == set(refusals.KINDS) for seed in REFUSAL_SEEDS)
     assert not any(map(list_server_faults, KEEPALIVED_SEEDS))
 
 

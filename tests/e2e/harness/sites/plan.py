@@ -131,7 +131,6 @@ class Plan:
     stateless_vip = keepalived_vip = None  # These are not among `vips`, so that the story and the other rules leave them out.
     further_vips = ()  # A site that has these has a switch that limits ARP.
     announce_rate = 0  # This is the setting `announce.rate`.
-    moves_on_refusal = True  # This is the setting `move-on-refusal`.
     is_whole_before_faults = False  # The story mends each fault before the next one.
 
     def __init__(self, rng):
@@ -208,8 +207,6 @@ class Plan:
             vips += f"; stateless, beside keepalived; its server breaks with that of {self.stateless_vip.follows}"
         if self.further_vips:
             vips += f"; {len(self.further_vips)} more like it; the switch limits ARP, and announce.rate is {self.announce_rate}"
-        if not self.moves_on_refusal:
-            vips += "; move-on-refusal is off"
         return f"nodes {nodes}{arbiter}; fence {self.fence}{network}{vips}"
 
 

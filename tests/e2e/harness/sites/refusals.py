@@ -9,7 +9,6 @@ from sites.plan import State
 from sites.story import CHECK_VERDICT_S, Step
 
 FAULT_COUNTS = [0, 1, 2, 2]
-SETTING_ON_CHANCE = 0.75
 FIT_S = 8  # A node whose server has returned passes a default check by then, and no longer doubts it.
 REFUSED = "not connected, ConnectionRefusedError"
 
@@ -74,10 +73,10 @@ def list_places(plan, story, fault):
 
 
 def add_faults(rng, plan, story):
-    """Draws the plan's setting `move-on-refusal`, and inserts faults between the steps of the story."""
+    """Inserts faults between the steps of the story."""
     if "check" not in plan.stateless_vip.features:
         return
-    plan.moves_on_refusal = rng.random() < SETTING_ON_CHANCE
+    rng.random()  # Without this draw, the seeds that tests name would have other stories.
     for _ in range(rng.choice(FAULT_COUNTS)):
         fault = rng.choice(KINDS)(plan)
         story.insert(rng.choice(list_places(plan, story, fault)), fault)
@@ -86,8 +85,6 @@ def add_faults(rng, plan, story):
 def find_obstacle(site, holder):
     """Returns why the manual does not promise an early move away from that node, or None if it does."""
     plan, state, vip = site.plan, site.state, site.plan.stateless_vip
-    if not plan.moves_on_refusal:
-        return "move-on-refusal is off"
     if plan.fence != "kernel":
         return "the nodes lack the eBPF packet fence"
     status = site.hosts[holder].read_status()

@@ -72,8 +72,6 @@ class Site(Stage):
             first.vipctl("settings", "set", f"timing={profile}", "--wait")
         if self.plan.arbiter:
             first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
-        if not self.plan.moves_on_refusal:
-            first.vipctl("settings", "set", "move-on-refusal=off")
         for vip in self.plan.all_vips:
             self._add_vip(first, vip)
             self._start_client(vip)
