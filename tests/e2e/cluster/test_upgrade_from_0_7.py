@@ -11,7 +11,7 @@ from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade, upgrade_n
 from restarts import client_can_ping
 from waits import eventually, wait_listening
 
-pytestmark = [pytest.mark.late, pytest.mark.limit(BUILD_S + 120)]
+pytestmark = [pytest.mark.release, pytest.mark.limit(BUILD_S + 120)]
 
 VIP = "10.77.1.1"
 BACKENDS = ["10.77.0.201", "10.77.0.202"]

@@ -19,7 +19,7 @@ RELEASE_0_7 = "9a853cd6"
 RELEASE_0_8 = "c6ea4f89"
 RELEASE_0_9 = "afba243e"
 LAST_RELEASE = RELEASE_0_9
-RELEASES_IN_CI = (RELEASE_0_7, RELEASE_0_8, RELEASE_0_9)  # A test that needs another has the marker `release`.
+RELEASES_IN_CI = (LAST_RELEASE,)  # A test that needs another has the marker `release`.
 BUILD_S = 1200  # A test may wait this long for the build, which has to share the processors with other tests.
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
