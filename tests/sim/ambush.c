@@ -29,7 +29,7 @@ static const unsigned SPRINGS[TRIGGERS_N] = {
 #define DO(deed) (1u << DEED_##deed)
 
 /* Those whose stages belong together; the others are put together by chance. */
-static const struct stage KNOWN[][STAGES] = {
+static const struct sim_stage KNOWN[][STAGES] = {
     /* a node does not learn that it is fenced, and voters forget their promises to it, which the leader had none of */
     {{TRIGGER_FENCE, DO(BLIND)}},
     {{TRIGGER_FENCE, DO(BLIND) | DO(MUTE)}},
@@ -110,7 +110,7 @@ static uint64_t soon(void)
 }
 
 /* Whether the ambush is now at a stage that waits for this; of a node that its first stage took for all of them. */
-static const struct stage *springs(struct ambush *ambush, enum trigger trigger, int node)
+static const struct sim_stage *springs(struct ambush *ambush, enum trigger trigger, int node)
 {
     if (ambush->fault == NULL || ambush->until < world.now) {
         return NULL;
@@ -118,7 +118,7 @@ static const struct stage *springs(struct ambush *ambush, enum trigger trigger, 
     if (ambush->stage > 0 && ambush->patience < world.now) {
         ambush->stage = 0;
     }
-    const struct stage *stage = &ambush->fault->stages[ambush->stage];
+    const struct sim_stage *stage = &ambush->fault->stages[ambush->stage];
     int wanted = ambush->stage > 0 ? ambush->node : ambush->fault->node;
     if (stage->trigger != trigger || (wanted >= 0 && wanted != node) ||
         (ambush->stage == 0 && !chance_permille(&world.work, SPRINGS[trigger]))) {
@@ -141,7 +141,7 @@ void ambush_trigger(enum trigger trigger, int node)
         heard_again(node);
     }
     for (int i = 0; i < AMBUSHES; i++) {
-        const struct stage *stage = springs(&world.ambushes[i], trigger, node);
+        const struct sim_stage *stage = springs(&world.ambushes[i], trigger, node);
 
         if (stage == NULL) {
             continue;

@@ -118,7 +118,7 @@ enum deed
     DEEDS_N,
 };
 #define STAGES 3
-struct stage
+struct sim_stage
 {
     enum trigger trigger;
     unsigned deeds; /* a set; none = there is no such stage */
@@ -133,7 +133,7 @@ struct fault
     enum fault_moment moment;
     unsigned arg;      /* of the moment, or of the kind: channels, directions, a set, permille, ppm, an address */
     unsigned arg2;
-    struct stage stages[STAGES]; /* of an ambush */
+    struct sim_stage stages[STAGES]; /* of an ambush */
 };
 
 struct schedule

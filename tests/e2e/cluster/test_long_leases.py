@@ -65,10 +65,15 @@ def test_an_upgraded_voter_waits_out_the_long_lease_that_it_has_promised():
 @pytest.mark.limit(BUILD_S + 90)
 def test_an_upgraded_leader_ends_the_long_leases():
     with Cluster(3, CALM) as cluster:
-        a, b, _ = cluster
-        start_with_long_lease(cluster, "8s")
+        a, b, c = cluster
+        start_with_long_lease(cluster, "30m")
         restart_daemon(b)
         wait_until(lambda: b.vipctl_raw("leader", "transfer", "b", "--wait").returncode == DONE, "b is the leader")
-        wait_until(lambda: not a.vipctl("status")["long_leases"], "the long leases have ended", every=0.1)
+        cluster.add_vip(cluster.vip4(9), "--nodes", "a")  # When a reports this VIP, it has applied the withdrawal.
         with cluster.witness(PREFIX) as witness:
             assert cluster.wait_served(witness, PREFIX) is a
+            cut_power([a])
+            restore_power([c])
+            c.start(vipd=build_vipd(RELEASE_0_9))
+            cluster.wait_served(witness, PREFIX, but=["a"])
+            witness.assert_single()
