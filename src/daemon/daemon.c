@@ -472,6 +472,7 @@ static int open_data_directory(struct daemon *d)
     if (err != 0) {
         return err;
     }
+    keys_open(modules->keys, modules->storage);
     links_set_credential(modules->links, credential_get_public_key(credentials_get_own(modules->credentials)));
     links_set_yield_time(modules->links, yield_load_time(modules->storage));
     d->context.identity = store_identity(storage_store(modules->storage));

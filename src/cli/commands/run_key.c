@@ -317,7 +317,7 @@ static void advise(struct cli *cli, struct holders *holders, const char *key, bo
             sep = ", ";
         }
     }
-    say(cli, *sep == ' ' ? "" : ": a node uses the first key in that file when it starts\n");
+    say(cli, *sep == ' ' ? "" : "\n");
 }
 
 static int rotate_cluster_key(struct cli *cli, struct holders *holders)

@@ -275,7 +275,7 @@ static const struct vipd_value *find_stale_key_file(struct cli *cli, struct vipd
     args_put_text(memory, row, "cause", problem_cause_to_string(PROBLEM_KEY_FILE_STALE));
     vipd_put(memory, row, "ok", vipd_new_bool(memory, false));
     args_put_text(memory, row, "text", FORMAT_TEMP("this node uses key %s, but its key file begins with key %s", used, first));
-    args_put_text(memory, row, "effect", "After a restart, it would use that key. Remove the old key from key-file on every node.");
+    args_put_text(memory, row, "effect", "After a restart, it would use that key, unless a rotation has retired it. Remove the old key from key-file on every node.");
     args_put_text(memory, row, "command", "vipctl key list");
     return row;
 }

@@ -1,7 +1,8 @@
 /* The cluster's keys of this node, and their change while it runs (docs/operate/security.md).
  *
- * Happy path: the start takes what the configuration read; SIGHUP takes the file as it is then. A change for the whole
- * cluster is driven by `vipctl key rotate`, step by step on each node: accept, use, renew, drop. Failure modes: the file
+ * Happy path: the start takes what the configuration read; SIGHUP takes the file as it is then. Both skip a retired key.
+ * A change for the whole cluster
+ * is driven by `vipctl key rotate`, step by step on each node: accept, use, renew, drop. Failure modes: the file
  * cannot be read, or holds what is no key: all stays as it was, and that is said. The file has two keys, and the node uses
  * a third: refused, since nobody could say which is to go. */
 
@@ -12,10 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/cluster/retired_keys.h"
+
 struct keys
 {
     const struct context *context;
     const struct members *members;
+    struct storage *storage;
+    uint64_t chosen_id;      /* the key that a rotation has chosen since the daemon's start, or 0 */
     struct config_keys keys; /* the one in use first */
 };
 
@@ -32,6 +37,12 @@ struct keys *keys_new(const struct context *context, const struct members *membe
 void keys_free(struct keys *self)
 {
     free(self);
+}
+
+void keys_open(struct keys *self, struct storage *storage)
+{
+    self->storage = storage;
+    retired_keys_remove_from(self->storage, &self->keys);
 }
 
 void keys_close(struct keys *self)
@@ -76,6 +87,7 @@ void keys_reload(struct keys *self)
         log_write(LOG_KEYS_BAD, "what=\"%s\"", error);
         return;
     }
+    retired_keys_remove_from(self->storage, &keys);
     take(self, &keys);
     peers_renew(members_peers(self->members));
 }
@@ -109,6 +121,7 @@ int keys_use(struct keys *self, uint64_t id)
             memcpy(keys.key[0], self->keys.key[i], sizeof keys.key[0]);
             memcpy(keys.key[i], self->keys.key[0], sizeof keys.key[0]);
             take(self, &keys);
+            self->chosen_id = id;
             return 0;
         }
     }
@@ -119,6 +132,10 @@ void keys_drop_second_key(struct keys *self)
 {
     WIPED struct config_keys keys = {.n = 1};
 
+    /* A node that has restarted or reloaded in the middle of a rotation uses the old key again, and must not retire the new one. */
+    if (self->keys.n > 1 && tls_key_id(self->keys.key[0]) == self->chosen_id) {
+        retired_keys_record_rotation(self->storage, tls_key_id(self->keys.key[1]), self->chosen_id);
+    }
     memcpy(keys.key[0], self->keys.key[0], sizeof keys.key[0]);
     take(self, &keys);
 }

@@ -5,12 +5,16 @@
  * uses one key, and may accept a second one. */
 
 #include "daemon/cluster/members.h"
+#include "daemon/cluster/storage.h"
 #include "daemon/context.h"
 
 struct keys;
 
 struct keys *keys_new(const struct context *context, const struct members *members);
 void keys_free(struct keys *keys);
+
+/* Drops a retired key that the key file still has. The storage must be open, and no key in use yet. */
+void keys_open(struct keys *keys, struct storage *storage);
 
 /* Erases the keys from memory. */
 void keys_close(struct keys *keys);
@@ -31,7 +35,7 @@ NODISCARD int keys_accept(struct keys *keys, const struct config_keys *file, cha
 /* Uses the accepted key with that id from now on. Returns 0, or -ENOENT if this node does not accept it. */
 NODISCARD int keys_use(struct keys *keys, uint64_t id);
 
-/* Stops accepting any key but the one in use. */
+/* Stops accepting any key but the one in use, and retires the key that a rotation has replaced. */
 void keys_drop_second_key(struct keys *keys);
 
 #endif

@@ -80,6 +80,10 @@ def test_the_key_is_changed_under_ping(cluster, say):
         for kept in [node.log, *(path for path in node.data.rglob("*") if path.is_file())]:
             for key in (old, new):  # it is in its file and nowhere else
                 assert key.strip().encode() not in kept.read_bytes() and bytes.fromhex(key) not in kept.read_bytes(), kept
+    cluster["b"].restart()  # Its file still begins with the old key.
+    cluster["a"].signal(signal.SIGHUP)
+    cluster.wait_formed()
+    assert [row["keys"] for row in keys(cluster["b"]).values()] == [[new_id]] * 3
     again = cluster["c"].vipctl_raw("key", "rotate")  # nothing is left to do but this
     assert again.returncode == 0 and "remove the other key from key-file on a, b, c" in again.stdout, again
     for node in cluster:
