@@ -7,10 +7,12 @@ services:
     vips: [shop]
     ports: [80]
     to: {"10.0.0.4:8080": {}, "10.0.0.5:8080": {}, "10.0.0.6:8080": {}}
+    allow: all                     # The service is public.
     check: {http: /, every: 500ms, fall: 2}
   films:                           # DSR: the backends reply directly to clients.
     vips: [films]
     ports: [8000]
     mode: direct
     to: [10.0.0.4, 10.0.0.5, 10.0.0.6]
+    allow: all
     on-fail: keep                  # Keep connections if a busy backend fails its check.

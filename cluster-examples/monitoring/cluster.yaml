@@ -8,4 +8,5 @@ services:
   metrics:                                  # The backends are the nodes' web servers.
     vips: [web]
     ports: [7481]
+    allow: [10.0.0.0/24]
     to: {"10.0.0.1:7480": {}, "10.0.0.2:7480": {}, "10.0.0.3:7480": {}}

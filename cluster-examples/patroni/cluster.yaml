@@ -8,11 +8,13 @@ services:
   writers:
     vips: [pool]
     ports: [5432]
+    allow: [10.0.0.0/24]
     to: [10.0.0.1, 10.0.0.2, 10.0.0.3]
     check: {http: /primary, port: 8008, role: true, every: 500ms, timeout: 500ms}
     all-failed: refuse
   readers:
     vips: [pool]
     ports: [5433]
+    allow: [10.0.0.0/24]
     to: ["10.0.0.1:5432", "10.0.0.2:5432", "10.0.0.3:5432"]
     check: {http: /read-only, port: 8008}

@@ -400,6 +400,7 @@ static void write_service_line(struct import *import, const struct draft_service
     add_attribute(&line, "sticky", service->is_sticky ? "client" : NULL);
     add_attribute(&line, "on-fail", service->keeps ? "keep" : NULL);
     add_attribute(&line, "check", format_service_check(import, service));
+    add_attribute(&line, "allow", "all");
     finish_yaml_object_line(import, &line, service->at);
 }
 
@@ -434,10 +435,9 @@ void draft_write_document(struct import *import)
                        "settings that it could not convert.\n"
                        "#\n"
                        "#     vipctl diff -f FILE     shows what would change\n"
-                       "#     vipctl apply -f FILE    applies the changes. Each section in this file "
-                       "replaces that section in the cluster,\n"
-                       "#                             so first add any VIPs that the cluster already has "
-                       "(see `vipctl export`).\n"
+                       "#     vipctl apply -f FILE    applies the changes. First add any VIPs that the "
+                       "cluster already has\n"
+                       "#                             (see `vipctl export`).\n"
                        "\n",
                        import->draft.origin);
     if (import->draft.writes_only_checks) {

@@ -341,7 +341,7 @@ static bool apply_rules(struct review *review)
     if (pass.changes_nodes && !review_vips(review, &pass)) {
         return false;
     }
-    if (!review_nodes_of_changed_services(review)) {
+    if (!review_nodes_of_changed_services(review) || !review_clients_of_services(review)) {
         return false;
     }
     review_bgp_settings(review);

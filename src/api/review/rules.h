@@ -88,6 +88,9 @@ bool review_move_of_vip(struct review *review, const struct vip_change *vip);
 /* Warns if a VIP with a service is limited to nodes that cannot forward services. */
 bool review_nodes_of_vip_with_service(struct review *review, const struct vip_change *vip);
 
+/* Objects if a service would newly accept every client, although its `allow` does not say `all`. */
+bool review_clients_of_services(struct review *review);
+
 /* Warns if a service is added or changed, although no node of one of its VIPs can forward it. */
 bool review_nodes_of_changed_services(struct review *review);
 

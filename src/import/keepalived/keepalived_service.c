@@ -727,11 +727,11 @@ static void report_lost_access_control(struct import *import, const struct draft
         import_add_note(import, IMPORT_LOST, service->at, "virtual_server",
                         "the nodes' firewall does not apply to the ports of a service, and with `mode: nat` "
                         "the backends see the VIP instead of the client's address (SNAT). If you restrict "
-                        "clients on the nodes or on the backends, use the service's `allow` list instead");
+                        "clients on the nodes or on the backends, replace `allow: all` with their networks");
     } else if (import->draft.n_services == 0) {
         import_add_note(import, IMPORT_LOST, service->at, "virtual_server",
                         "the nodes' firewall does not apply to the ports of a service. If you restrict "
-                        "clients there, use the service's `allow` list instead");
+                        "clients there, replace `allow: all` with their networks");
     }
 }
 

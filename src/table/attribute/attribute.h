@@ -43,6 +43,7 @@ struct attribute
      * gives a list with the text of each option. Default values are not written to documents.
      */
     bool is_lenient;
+    bool is_always_exported; /* A document names the attribute even if it is empty. */
 
     const char *option; /* the name of vipctl's option, or NULL if it equals `name` */
     char letter;        /* vipctl's short option, or 0 if there is none */

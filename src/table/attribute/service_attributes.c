@@ -277,6 +277,10 @@ static void format_networks(struct attribute_writer *writer, const struct attrib
 {
     const struct service *service = object;
 
+    if (service->n_allow == 0) {
+        writer->put_keyword(writer, "all");
+        return;
+    }
     writer->begin_list(writer);
     FOR_FIRST(network, service->allow, service->n_allow) {
         writer->put_string(writer, PREFIX_TEXT(network));
@@ -394,9 +398,9 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
         .value = "reset|keep", .help = "when a backend fails: reset its open TCP connections (default), or keep them"},
     [SERVICE_ALL_FAILED] = {"all-failed", 0, &ATTRIBUTE_WORD, FIELD(refuse), .since = 6, .max = 1, .words = {"use", "refuse"}, .is_lenient = true,
         .value = "use|refuse", .help = "when every backend fails its health check: use all backends anyway (default), or refuse clients"},
-    /** Default: `all`. */
-    [SERVICE_ALLOW] = {"allow", .type = &NETWORK_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8", .is_lenient = true,
-        .value = "PREFIX,..", .help = "accept only clients from these networks; \"all\" accepts every client"},
+    /** Default: required. */
+    [SERVICE_ALLOW] = {"allow", .type = &NETWORK_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8", .is_lenient = true, .is_always_exported = true,
+        .value = "PREFIX,..", .help = "accept only clients from these networks; \"all\" makes the service public"},
     [SERVICE_MANAGED_BY] = MANAGED_BY_ROW(0, FIELD(managed_by)),
     [SERVICE_CHECK] = {"check", .type = &ATTRIBUTE_SECTION, .max = SERVICE_ATTRIBUTES_N - SERVICE_CHECK - 1, .or_zero = true, .expected = "a map, like {http: /healthz, every: 1s}"},
     [SERVICE_HTTP] = {"http", .type = &CHECK_METHOD, .expected = "a path, like /healthz", .is_lenient = true,
