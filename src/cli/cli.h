@@ -162,8 +162,8 @@ struct secret
 };
 /* The word itself, a file that has it, or - and NULL: standard input. 0, or an exit code after the complaint. */
 int secret_read_argument(struct cli *cli, const struct secret *secret, const char *word, char ret[SECRET_SIZE]);
-/* After a password was printed: a warning where that is a file that others can read. */
-void secret_warn_if_output_is_readable(const char *what);
+/* Call this before printing a secret. If standard output is a regular file, it gets the mode 0600, or a warning that names `what`. */
+void secret_protect_output(const char *what);
 /* run_join.c. Puts the parts of an invitation together, and says so; the new argc. */
 int arguments_merge_wrapped_invitation(int argc, char **argv);
 /* options.c. Value of one of the command's own options, the last one given; NULL. A flag: "". */

@@ -90,6 +90,12 @@ struct cluster_settings
     struct voting voting; /* `voters`, in a request */
 };
 
+/* Returns the settings that an export leaves out, and that `apply --prune` gives to those that a document omits. */
+struct settings cluster_get_default_settings(const struct table *table);
+
+/* Returns the values of the settings that the document omits, which depend on reader->omission. */
+struct settings cluster_get_omitted_settings(const struct cluster_reader *reader);
+
 /* Whether it changes anything. */
 bool cluster_changes(const struct apply_command *apply);
 
@@ -102,6 +108,7 @@ struct cluster_text
 {
     struct buffer to;
     bool hides; /* what may be a secret in the URLs of webhooks */
+    const struct settings *defaults; /* Unless this is NULL, settings with these values are left out. */
     bool is_file; /* a long map takes two lines, to fit a terminal, and an address of IPv6 has quotes */
     /* Whose names values have: of the table, or, where a document is given, of that */
     const struct table *table;

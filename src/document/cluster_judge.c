@@ -320,7 +320,8 @@ static int deleted_vips(struct cluster_reader *reader)
                 .reason = REASON_DELETED, .moved = table->vips[slot].moved};
         }
     }
-    if (all > 1 && into->changes.n_deletes == all && !reader->force) {
+    /* Without --prune, the caller refuses every deletion. */
+    if (all > 1 && into->changes.n_deletes == all && !reader->force && reader->omission != OMISSION_KEEPS) {
         return cluster_hint(reader, ERROR_UNSAFE,
             config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
                 "none of the cluster's %u VIPs is in this document, so all would be deleted", all),
@@ -331,7 +332,7 @@ static int deleted_vips(struct cluster_reader *reader)
 
 /* ------------------------------------------------------------------ notifications */
 
-/* An export for who may only look has no secrets: where that is applied, the cluster's own URL stays. */
+/* An export has no secrets unless it is asked for them: where that is applied, the cluster's own URL stays. */
 int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *wanted)
 {
     struct receiver *receiver = &wanted->spec.receiver;
@@ -346,7 +347,7 @@ int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *want
         return 0;
     }
     return config_refuse(&reader->config, cluster_place(wanted->at, "webhook"),
-                         "'%.60s' is a URL whose secret part is hidden: expected the full URL, which vipctl export shows to administrators",
+                         "'%.60s' is a URL whose secret part is hidden: expected the full URL, which vipctl export --secrets shows",
                          receiver->target);
 }
 

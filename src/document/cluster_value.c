@@ -178,6 +178,7 @@ static struct yaml_writer make_yaml_writer(struct cluster_text *text)
         .table = text->table,
         .is_file = text->is_file,
         .hides_secrets = text->hides,
+        .defaults = text->defaults,
         .put_string = put_string,
         .put_keyword = put_keyword,
         .put_bool = put_bool,

@@ -7,32 +7,24 @@
 #include "table/arbiter.h"
 #include "table/attribute/type.h"
 #include "table/format.h"
-#include "table/timing.h"
-
-/* Programs expect the plain word `auto` for the default bounds, so a comment shows these two settings. */
-static void put_implied_bounds(const struct settings *settings, struct cluster_text *text)
-{
-    const struct timing_range implied = timing_range_default();
-
-    if (settings->range.fastest_ms != implied.fastest_ms || settings->range.slowest_ms != implied.slowest_ms) {
-        return;
-    }
-    buffer_print(&text->to, "\n  # auto is short for {fastest: %s, slowest: %s}", timing_get_step_name(implied.fastest_ms),
-                 timing_get_step_name(implied.slowest_ms));
-}
 
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)
 {
+    bool is_empty = true;
+
     buffer_append(&text->to, "settings:");
     for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next_sibling(row)) {
-        if (table->format >= row->since) {
+        bool is_default = text->defaults != NULL && attribute_is_setting_equal(row, &table->settings, text->defaults);
+
+        if (table->format >= row->since && !is_default) {
             buffer_print(&text->to, "\n  %s: ", row->name);
             cluster_put_value(text, row, &table->settings);
+            is_empty = false;
         }
-        if (table->format >= row->since && row->type == &ATTRIBUTE_TIMING) {
-            put_implied_bounds(&table->settings, text);
-        }
+    }
+    if (is_empty) {
+        buffer_append(&text->to, " {}");
     }
     buffer_append(&text->to, "\nvoters: ");
     cluster_put_attributes(text, VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting);

@@ -351,7 +351,7 @@ def measure_many_vips(rounds):
         settings = "bgp: true, nodes: [a, b], prefer: {a: 100}, failback: auto"
         vips = [f"  v{i}: {{address: 10.9.{1 + i // 200}.{1 + i % 200}/32, {settings}}}\n" for i in range(MANY_VIPS)]
         document.write_text("vips:\n" + "".join(vips))
-        cluster.any().vipctl("apply", "-f", document, "--force", "--wait", timeout=DEADLINE_S)
+        cluster.any().vipctl("apply", "--prune", "-f", document, "--force", "--wait", timeout=DEADLINE_S)
         timing = cluster.any().vipctl("settings")["timing"]
         lease_ms = timing["promise_ms"] - timing["margin_ms"] - timing["interval_ms"]  # The lease ends no sooner than this.
         for _ in range(rounds):

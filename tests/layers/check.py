@@ -41,7 +41,7 @@ MAY_INCLUDE = {
     "https": {"base", "io/check"},
     "fdstore": {"base"},
     "units": {"base"},
-    "cli": {"base", "import"},  # besides the public library in include/vipd/
+    "cli": {"base", "import", "yaml_stream"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
     "kubernetes": {"base", "table"},  # It uses the public library, and of the table only the limits and the syntax of ports.
 }

@@ -330,7 +330,7 @@ check 'the package again' apt-get -q -y install --no-install-recommends vipd
 check 'vipctl init, of a new cluster' vipctl init --cluster vm --address 10.99.0.1
 others_join
 soon 'its nodes are up' all_up
-check 'the backup is applied' vipctl apply -f /run/saved.yaml --state --wait --timeout 60s
+check 'the backup is applied' vipctl apply -f /run/saved.yaml --prune --state --wait --timeout 60s
 check 'the VIP is held' grep -q '^web .* held' <(vipctl vip list)
 systemctl stop other-b other-c
 apt-get -q -y purge vipd >/dev/null

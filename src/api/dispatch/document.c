@@ -30,6 +30,20 @@
 
 /* ------------------------------------------------------------------ diff and apply */
 
+static enum cluster_omission get_omission(const struct api_call *call)
+{
+    if (streq(call->request->op, "rollback")) {
+        return OMISSION_ROLLS_BACK;
+    }
+    return value_as_bool(api_get_arg(call, "prune"), false) ? OMISSION_RESETS : OMISSION_KEEPS;
+}
+
+/* Only --prune and a rollback delete objects, whether or not the request has --force. Returns false after rejecting the request. */
+static bool validate_deletions(const struct api_call *call, const struct cluster_document *document)
+{
+    return get_omission(call) != OMISSION_KEEPS || api_require_no_deletions(call, document);
+}
+
 /* Reads and judges into the scratch's document; false after the refusal. */
 static bool judge(const struct api_call *call, bool force, struct cluster_document **ret)
 {
@@ -38,6 +52,7 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
     struct cluster_reader reader = { .config = { .document = note == NULL ? NULL : note->document, .error = error },
                                      .table = call->table,
                                      .into = &call->scratch->document,
+                                     .omission = get_omission(call),
                                      .force = force,
                                      .when_free = value_as_bool(api_get_arg(call, "when_free"), false) };
 
@@ -64,7 +79,7 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
 static bool keep(const struct api_call *call, struct command *command)
 {
     struct api_scratch *scratch = call->scratch;
-    struct buffer text = api_write_document(call->table, false);
+    struct buffer text = api_write_document_to_keep(call->table);
     size_t size = text.bytes != NULL ? text.used : SIZE_MAX;
     uint32_t kept_size = (uint32_t)size;
     bool fits = size <= KEPT_BYTES_MAX_1 && size <= sizeof scratch->kept, kept = true;
@@ -83,14 +98,19 @@ static bool keep(const struct api_call *call, struct command *command)
 }
 
 #define NOT_KEPT "the current document is too large to keep, so this apply could not be rolled back"
-#define NOT_KEPT_HINT "save it to a file with vipctl export, then use --force to apply anyway"
+#define NOT_KEPT_HINT "save it to a file with vipctl export --state, then use --force to apply anyway"
 
-/* Builds and reviews the command that an apply would propose. Returns false after rejecting the request. */
-static bool preview(const struct api_call *call, bool force, struct command *ret, struct value **ret_warnings)
+/* Builds and reviews the command that an apply would propose. With `is_lenient`, nothing is refused for being unsafe. Returns false after
+ * rejecting the request. */
+static bool preview(const struct api_call *call, bool is_lenient, struct command *ret, struct value **ret_warnings)
 {
+    bool force = is_lenient || call->request->force;
     struct cluster_document *document;
 
     if (!judge(call, force, &document)) {
+        return false;
+    }
+    if (!is_lenient && !validate_deletions(call, document)) {
         return false;
     }
     *ret = (struct command){.type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .is_forced = force, .apply = document->changes};
@@ -110,7 +130,7 @@ struct value *api_diff_document(const struct api_call *call)
     struct command command;
     struct outcome outcome;
 
-    if (!preview(call, call->request->force, &command, &warnings)) {
+    if (!preview(call, false, &command, &warnings)) {
         if (reply->code != CONTROL_UNSAFE) {
             return NULL;
         }
@@ -203,7 +223,7 @@ bool api_apply_document(const struct api_call *call, struct command *command)
     if (!revision_is(call)) {
         return false;
     }
-    if (!judge(call, call->request->force, &document)) {
+    if (!judge(call, call->request->force, &document) || !validate_deletions(call, document)) {
         return false;
     }
     api_get_document_name(call->request, source);

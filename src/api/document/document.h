@@ -16,11 +16,13 @@ struct value *api_list_revisions(const struct api_call *call);
 /* Stores in `ret` the name that messages use for the request's document: its file name or "revision N". */
 void api_get_document_name(const struct control_request *request, char ret[API_SOURCE_SIZE]);
 
-/*
- * Writes the cluster's configuration as a YAML document, without secrets if `hides` is true. Returns a
- * buffer whose `bytes` the caller frees; `bytes` is NULL if memory ran out.
+/* Writes the document that a rollback restores. It has the secrets, and names every setting, so that it keeps
+ * its meaning if a default changes. The caller frees the buffer's `bytes`, which is NULL if memory ran out.
  */
-struct buffer api_write_document(const struct table *table, bool hides);
+struct buffer api_write_document_to_keep(const struct table *table);
+
+/* Returns false after rejecting the request if the validated `document` deletes any object. */
+bool api_require_no_deletions(const struct api_call *call, const struct cluster_document *document);
 
 /*
  * Adds to `result` a row for each part of the configuration, such as a VIP or a service, that the validated

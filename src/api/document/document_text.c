@@ -123,9 +123,9 @@ static bool has_secrets(const struct table *table)
     return has;
 }
 
-struct buffer api_write_document(const struct table *table, bool hides)
+static struct buffer write_document(const struct table *table, bool hides, const struct settings *defaults)
 {
-    struct cluster_text text = { .to.lost = 1, .hides = hides };
+    struct cluster_text text = { .to.lost = 1, .hides = hides, .defaults = defaults };
 
     for (size_t size = DOCUMENT_SIZE_MAX; text.to.lost > 0; size *= 2) { /* as much of it as is written takes memory */
         free(text.to.bytes);
@@ -137,10 +137,16 @@ struct buffer api_write_document(const struct table *table, bool hides)
     return text.to;
 }
 
+struct buffer api_write_document_to_keep(const struct table *table)
+{
+    return write_document(table, false, NULL);
+}
+
 struct value *api_export_document(const struct api_call *call)
 {
     bool hides = !value_as_bool(api_get_arg(call, "secrets"), false);
-    struct buffer text = api_write_document(call->table, hides);
+    const struct settings defaults = cluster_get_default_settings(call->table);
+    struct buffer text = write_document(call->table, hides, &defaults);
     struct value *pieces = value_array(call->arena);
 
     if (text.bytes == NULL) {

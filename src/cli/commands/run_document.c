@@ -12,6 +12,7 @@
 
 #include "base/file.h"
 #include "cli/cli.h"
+#include "cli/commands/older_leader.h"
 #include "import/import.h"
 
 #define MARK "#: "
@@ -233,15 +234,20 @@ static bool is_fed(void)
     return ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
-/* Arguments with the document that -f names, whose text the caller frees; NULL after the complaint, *ret_code is then the exit code. */
-static struct vipd_args *document_args(struct cli *cli, int *ret_code, char **ret_text)
+struct document_file
+{
+    const char *name; /* for messages */
+    char *text;
+};
+
+/* Reads the document that the command line names. Returns 0, and then the caller frees the text, or an exit code. */
+static int read_document(struct cli *cli, struct document_file *ret)
 {
     const char *path = arguments_option(cli, "file");
     char *text = NULL;
 
     if (path != NULL && cli->n_args > 0) {
-        *ret_code = complain(cli, ERROR_CONFLICTING_OPTIONS, NULL, "there are two documents, %s and %s", path, cli->args[0]);
-        return NULL;
+        return complain(cli, ERROR_CONFLICTING_OPTIONS, NULL, "there are two documents, %s and %s", path, cli->args[0]);
     }
     if (cli->n_args > 0) {
         path = cli->args[0];
@@ -249,29 +255,41 @@ static struct vipd_args *document_args(struct cli *cli, int *ret_code, char **re
         path = "-";
     }
     if (path == NULL) {
-        *ret_code = complain(cli, ERROR_INVALID_ARGUMENT, "for example: -f cluster.yaml; -f - reads standard input", "%s needs a document: -f FILE",
-                 cli->command->words);
-        return NULL;
+        return complain(cli, ERROR_INVALID_ARGUMENT, "for example: -f cluster.yaml; -f - reads standard input", "%s needs a document: -f FILE",
+                        cli->command->words);
     }
-    *ret_code = read_file(cli, path, &text);
-    if (*ret_code == 0 && import_recognizes_config(text)) {
-        *ret_code = complain(cli, ERROR_INVALID_DOCUMENT, "convert the file with vipctl import", "%s is another program's configuration", path);
+    int err = read_file(cli, path, &text);
+    if (err != 0) {
+        return err;
+    }
+    if (import_recognizes_config(text)) {
         free(text);
+        return complain(cli, ERROR_INVALID_DOCUMENT, "convert the file with vipctl import", "%s is another program's configuration", path);
     }
-    if (*ret_code != 0) {
-        return NULL;
-    }
+    *ret = (struct document_file){ .name = streq(path, "-") ? "stdin" : path, .text = text };
+    return 0;
+}
+
+/* Returns the arguments of "diff" or "apply". */
+static struct vipd_args *document_args(struct cli *cli, const struct document_file *file)
+{
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *pieces = vipd_new_array(args);
-    size_t len = strlen(text);
+    size_t len = strlen(file->text);
+
     for (size_t at = 0; at < len; at += PIECE_BYTES) {
         char piece[PIECE_BYTES + 1];
-        TEXT_COPY(piece, text + at);
+        TEXT_COPY(piece, file->text + at);
         vipd_push(args, pieces, vipd_new_text(args, piece));
     }
-    *ret_text = text;
     args_put(args, "text", pieces);
-    args_text(args, "name", streq(path, "-") ? "stdin" : path);
+    args_text(args, "name", file->name);
+    if (has_option(cli, "prune")) {
+        args_bool(args, "prune", true);
+    }
+    if (has_option(cli, "when-free")) {
+        args_bool(args, "when_free", true);
+    }
     return args;
 }
 
@@ -336,15 +354,14 @@ static void show_changes(struct cli *cli, const struct vipd_value *result)
 int run_diff(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    char *text = NULL;
-    int r;
-    struct vipd_args *args = document_args(cli, &r, &text);
+    struct document_file file = { 0 };
+    int r = read_document(cli, &file);
 
-    free(text);
-    if (args == NULL) {
+    if (r != 0) {
         return r;
     }
-    r = cli_call(cli, "diff", args, &reply);
+    AUTO_FREE char *text = file.text;
+    r = cli_call(cli, "diff", document_args(cli, &file), &reply);
     if (r != 0) {
         return r;
     }
@@ -364,13 +381,12 @@ int run_diff(struct cli *cli)
         show_effects(cli, result);
         say(cli, "the cluster is at revision %ju\n", get_uint(result, "revision"));
     }
+    struct cli aloud = *cli;
+    aloud.format = FORMAT_TABLE; /* the changes are the JSON answer */
     if (vipd_get(result, "unsafe") != NULL) {
-        struct cli aloud = *cli;
-        aloud.format = FORMAT_TABLE; /* the changes are the JSON answer, and have it */
-        r = complain(&aloud, ERROR_UNSAFE, get_text_or(result, "hint", NULL), "%s",
-                     get_text(result, "unsafe"));
+        return complain(&aloud, ERROR_UNSAFE, get_text_or(result, "hint", NULL), "%s", get_text(result, "unsafe"));
     }
-    return r;
+    return older_leader_is_possible(cli) ? older_leader_validate_preview(&aloud, text, result) : 0;
 }
 
 /* Sends what changes the cluster as a whole, and shows what it did; frees args. *ret_committed: the cluster has taken it, also where that is
@@ -409,27 +425,55 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, bool 
     return 0;
 }
 
+/* Has the leader try the document, and refuses what only an older leader would do. `*revision` is that of --if-rev, or 0, and becomes the
+ * one that was tried. Returns 0 or an exit code. */
+static int preview_at_older_leader(struct cli *cli, const struct document_file *file, uint64_t *revision)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+    const struct vipd_options user_options = cli->options;
+    struct vipd_args *args = document_args(cli, file);
+
+    if (has_option(cli, "if-rev")) {
+        args_int(args, "if_rev", *revision);
+    }
+    cli->options.dry_run = true;
+    cli->options.wait = false;
+    int err = cli_call(cli, "apply", args, &reply);
+    cli->options = user_options;
+    if (err != 0) {
+        return err;
+    }
+    *revision = get_uint(vipd_reply_result(reply), "revision");
+    return older_leader_validate_preview(cli, file->text, vipd_reply_result(reply));
+}
+
 int run_apply(struct cli *cli)
 {
     const char *if_rev = arguments_option(cli, "if-rev");
+    struct document_file file = { 0 };
     uint64_t revision = 0;
-    char *text = NULL;
     bool committed;
-    int r;
 
     if (if_rev != NULL && !arguments_number(if_rev, INT64_MAX, &revision)) {
         return not_a_revision(cli, if_rev);
     }
-    struct vipd_args *args = document_args(cli, &r, &text);
-    if (args == NULL) {
+    int r = read_document(cli, &file);
+    if (r != 0) {
         return r;
     }
-    if (if_rev != NULL) {
-        args_int(args, "if_rev", revision);
+    AUTO_FREE char *text = file.text;
+    if (has_option(cli, "when-free") && cli->options.timeout_ms == 0) {
+        cli->options.timeout_ms = WHEN_FREE_MS;
     }
-    if (has_option(cli, "when-free")) {
-        args_bool(args, "when_free", true);
-        cli->options.timeout_ms = cli->options.timeout_ms == 0 ? WHEN_FREE_MS : cli->options.timeout_ms;
+    if (older_leader_is_possible(cli)) {
+        r = preview_at_older_leader(cli, &file, &revision);
+        if (r != 0) {
+            return r;
+        }
+    }
+    struct vipd_args *args = document_args(cli, &file);
+    if (if_rev != NULL || revision != 0) {
+        args_int(args, "if_rev", revision);
     }
     r = change(cli, "apply", args, &committed);
     if (committed && has_option(cli, "state") && !cli->options.dry_run) {
@@ -438,7 +482,6 @@ int run_apply(struct cli *cli)
             r = done == VIPD_TIMEOUT ? VIPD_TIMEOUT : VIPD_FAILED; /* a refusal would say that nothing was changed */
         }
     }
-    free(text);
     return r;
 }
 
@@ -472,25 +515,42 @@ static void print_export(struct cli *cli, const struct vipd_value *result)
     }
 }
 
+/* Requests the document, with its secrets if an option asks for them. Returns 0 or an exit code. */
+static int request_export(struct cli *cli, struct vipd_reply **ret)
+{
+    struct vipd_reply *reply = NULL;
+
+    if (!has_option(cli, "secrets") && !has_option(cli, "state")) {
+        return cli_call(cli, "export", NULL, ret);
+    }
+    struct vipd_args *args = vipd_args_new();
+    args_bool(args, "secrets", true);
+    int err = cli_ask(cli, "export", args, &reply);
+    if (err == 0 && vipd_reply_code(reply) == VIPD_DONE) {
+        *ret = reply;
+        return 0;
+    }
+    if (err != 0 || has_option(cli, "secrets") || !streq(vipd_reply_cause(reply), error_cause_get_word(ERROR_NOT_ALLOWED))) {
+        return cli_failed(cli, err, reply);
+    }
+    vipd_reply_free(reply);
+    fputs("vipctl: warning: this backup has no secrets, such as the URLs of webhooks, because only administrators may read them\n", stderr);
+    return cli_call(cli, "export", NULL, ret);
+}
+
 int run_export(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    struct vipd_args *args = vipd_args_new();
+    int r = request_export(cli, &reply);
 
-    /* in full for who may apply it; else without the secrets of webhooks */
-    args_bool(args, "secrets", true);
-    bool quiet = cli->quiet;
-    cli->quiet = true;
-    int r = cli_call(cli, "export", args, &reply);
-    cli->quiet = quiet;
-    if (r != 0) {
-        r = cli_call(cli, "export", NULL, &reply);
-    }
     if (r != 0) {
         return r;
     }
     const struct vipd_value *result = vipd_reply_result(reply);
     bool state = has_option(cli, "state");
+    if (get_bool(result, "secrets")) {
+        secret_protect_output("the URLs of webhooks, which are passwords");
+    }
     if (!is_json(cli) || cli->format == FORMAT_YAML) { /* the document is YAML */
         print_export(cli, result);
         if (state) {
@@ -505,9 +565,6 @@ int run_export(struct cli *cli)
             print_close(cli);
         }
         print_close(cli);
-    }
-    if (get_bool(result, "secrets")) {
-        secret_warn_if_output_is_readable("the URLs of webhooks, which are passwords");
     }
     return r;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/commands/older_leader.h"
 
 #define DRAIN_TIMEOUT_MS 30000u /* default timeout of `service drain --wait` */
 
@@ -32,6 +33,11 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
 
 int run_service_add(struct cli *cli)
 {
+    if (!has_option(cli, "allow") && !cli->options.force && older_leader_is_possible(cli)) {
+        return complain(cli, ERROR_UNSAFE,
+                        "add --allow with your networks, or --allow all for a public service",
+                        "service %s does not name its clients", cli->args[0]);
+    }
     return send_service_definition(cli, "service.add", "added");
 }
 

@@ -308,6 +308,7 @@ int run_keygen(struct cli *cli)
         }
         return r;
     }
+    secret_protect_output("the cluster's key");
     if (is_json(cli)) {
         text[2 * KEY_BYTES] = '\0';
         print_open(cli, NULL, '{');
@@ -316,7 +317,6 @@ int run_keygen(struct cli *cli)
     } else {
         fputs(text, cli->out);
     }
-    secret_warn_if_output_is_readable("the cluster's key");
     return 0;
 }
 

@@ -102,8 +102,11 @@ static const struct option_spec events_options[] = {
     { 0 },
 };
 
+#define PRUNE { "prune", 0, NULL, "delete the objects, and reset the settings, that a section of the document omits" }
+
 static const struct option_spec diff_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
+    PRUNE,
     { 0 },
 };
 
@@ -111,6 +114,7 @@ static const struct option_spec diff_options[] = {
 
 static const struct option_spec apply_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
+    PRUNE,
     IF_REV,
     { "when-free", 0, NULL, "if a node still has a VIP's address (for example, from keepalived), wait up to a minute, or --timeout, until it is removed; if another host has the address, take it once that host stops replying" },
     { "state", 0, NULL, "also restore the pins, drains and node roles that export --state wrote" },
@@ -123,7 +127,8 @@ static const struct option_spec rollback_options[] = {
 };
 
 static const struct option_spec export_options[] = {
-    { "state", 0, NULL, "also write pins, drains and manually assigned node roles, as comments" },
+    { "secrets", 0, NULL, "include the secret URLs of webhooks; a file that gets them gets the mode 0600" },
+    { "state", 0, NULL, "make a backup: include the secrets, and write pins, drains and manually assigned node roles as comments" },
     { 0 },
 };
 
@@ -443,11 +448,11 @@ static const struct command table[] = {
     },
     {
         "service add", "NAME", SERVICES, "Load-balance a port of a VIP over backends",
-        "--vip, --port and --to are required. The node that holds the VIP forwards connections to the\n"
-        "backends that pass their health check. Connections survive when the VIP moves. The command is\n"
+        "--vip, --port, --to and --allow are required. The node that holds the VIP forwards connections to\n"
+        "the backends that pass their health check. Connections survive when the VIP moves. The command is\n"
         "refused (exit code 7) if another service already uses that port of the VIP. See docs/configure/services.md.",
-        "  vipctl service add web --vip web --port 80 --to 10.0.0.11,10.0.0.12 --http /ok\n"
-        "  vipctl service add dns --vip web --port 53/udp --to 10.0.0.21,10.0.0.22\n",
+        "  vipctl service add web --vip web --port 80 --to 10.0.0.11 --allow all\n"
+        "  vipctl service add db --vip web --port 5432 --to 10.0.0.21 --allow 10.0.0.0/8\n",
         service_options, 1, 1, true, run_service_add,
     },
     {
@@ -587,8 +592,9 @@ static const struct command table[] = {
         "only what differs, and makes either all changes or none. It changes nothing if the document has an\n"
         "error (exit code 2, with line and column), if the change is unsafe, for example because no node\n"
         "has an interface for a VIP (exit code 3, unless you give --force), or if the cluster is not at the revision\n"
-        "given by --if-rev (exit code 7).",
-        "  vipctl apply -f cluster.yaml --wait\n  vipctl apply -f cluster.yaml --if-rev 1234\n"
+        "given by --if-rev (exit code 7). Without --prune, a setting that the document omits keeps its value, and a\n"
+        "document that would delete an object is refused (exit code 3), even with --force.",
+        "  vipctl apply -f cluster.yaml --wait\n  vipctl apply -f cluster.yaml --prune\n  vipctl apply -f cluster.yaml --if-rev 1234\n"
         "  vipctl apply -f cluster.yaml --dry-run\n",
         apply_options, 0, 1, true, run_apply,
     },
@@ -599,8 +605,8 @@ static const struct command table[] = {
     },
     {
         "export", "", DOCUMENT, "Print the cluster configuration as YAML",
-        "Applying the output to the same cluster changes nothing. docs/operate/backup.md explains how to build a new\n"
-        "cluster from it.",
+        "The output omits secrets, and the settings that have their default. Applying it to the same cluster changes\n"
+        "nothing. docs/operate/backup.md explains how to build a new cluster from a backup.",
         "  vipctl export > cluster.yaml\n  vipctl export --state > backup.yaml\n", export_options, 0, 0, false, run_export,
     },
     {
@@ -736,7 +742,7 @@ static const struct command table[] = {
     {
         "init", "", SETUP, "Create a cluster with this host as first node",
         "The command writes the node configuration file and the cluster key, starts vipd, and prints the\n"
-        "command with which other hosts can join.",
+        "token with which other hosts can join.",
         "  vipctl init\n  vipctl init --cluster prod --address 10.1.0.1\n", init_options, 0, 0, true, run_init,
     },
     {
@@ -747,10 +753,10 @@ static const struct command table[] = {
     },
     {
         "join", "[TOKEN]", SETUP, "Add this host to an existing cluster",
-        "TOKEN is the join token that vipctl init or vipctl invite printed, a file that contains the token,\n"
-        "or - for standard input. The command returns when the node is up. Do not run it with sudo, which\n"
-        "would write the token to the system log: vipctl calls sudo itself.",
-        "  vipctl join vipd1:...\n  vipctl join vipd1:... --witness\n  vipctl join - < token\n", join_options, 0, 1, true,
+        "The command asks for the join token that vipctl init or vipctl invite printed, or reads it from standard\n"
+        "input. It returns when the node is up. TOKEN is a file that contains the token, or the token itself, which\n"
+        "the shell's history and the log of sudo then record.",
+        "  vipctl join\n  vipctl join --witness\n  vipctl join < token\n", join_options, 0, 1, true,
         run_join,
     },
     {

@@ -46,17 +46,17 @@ int run_invite(struct cli *cli)
         return err;
     }
     const struct vipd_value *result = vipd_reply_result(reply);
+    secret_protect_output(INVITATION_DESCRIPTION);
     if (is_json(cli)) {
         print_value(cli, NULL, result);
     } else {
         say(cli, "%s\n", get_text(result, "token"));
         if (isatty(STDOUT_FILENO)) {
             fflush(cli->out);
-            fprintf(stderr, "\non each new host, until %s:  vipctl join %s\n",
-                    TIME(get_int(result, "until_ms")), get_text(result, "token"));
+            fprintf(stderr, "\nuntil %s, run vipctl join on each new host, and paste this token\n",
+                    TIME(get_int(result, "until_ms")));
         }
     }
-    secret_warn_if_output_is_readable(INVITATION_DESCRIPTION);
     return 0;
 }
 
@@ -85,7 +85,7 @@ static int wait_for_bootstrap(struct cli *cli, struct host *host)
     }
     return complain(cli, ERROR_TIMEOUT,
                     "vipctl doctor shows what it is waiting for; afterwards, vipctl invite prints the join "
-                    "command for the next host",
+                    "token for the next host",
                     "vipd is running, but is not the leader yet");
 }
 
@@ -95,6 +95,9 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
 {
     const char *token = get_text_or(invitation, "token", NULL);
 
+    if (token != NULL) {
+        secret_protect_output(INVITATION_DESCRIPTION);
+    }
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
         print_text(cli, "cluster", config->cluster);
@@ -108,14 +111,15 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
         print_close(cli);
     } else if (token != NULL) {
         say(cli,
-            "vipd is running. Run this on each additional host, before %s:\n\n"
-            "    vipctl join %s\n\n"
+            "vipd is running. Before %s, run `sudo vipctl join` on each\n"
+            "additional host, and paste this secret token:\n\n"
+            "    %s\n\n"
             "A cluster of three nodes survives the failure of any one. The third host may only vote\n"
             "(--witness). Two nodes rely on their gateway instead: see docs/start/two-machines.md.\n"
             "The nodes must be able to reach each other on this port, over both TCP and UDP.\n",
             TIME(get_int(invitation, "until_ms")), token);
     } else {
-        say(cli, "Then `vipctl invite` prints the join command for the next host.\n");
+        say(cli, "Then `vipctl invite` prints the join token for the next host.\n");
     }
 }
 
@@ -144,7 +148,6 @@ static int start_new_cluster(struct cli *cli, struct host *host, const struct ho
         return err;
     }
     print_init_result(cli, host, config, vipd_reply_result(invitation));
-    secret_warn_if_output_is_readable(INVITATION_DESCRIPTION);
     return 0;
 }
 

@@ -1,10 +1,13 @@
 /* Handles the secrets that pass through vipctl: invitations, webhook URLs and the cluster key. The aim is
  * that other users of the host can read them neither in the process list nor in a file. */
 
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -58,6 +61,36 @@ static int decode_and_validate_secret(struct cli *cli, const struct secret *secr
     return 0;
 }
 
+static struct termios terminal_with_echo;
+
+static void restore_echo_and_die(int signal_number)
+{
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &terminal_with_echo); /* The process ends in any case. */
+    (void)signal(signal_number, SIG_DFL);
+    (void)raise(signal_number);
+}
+
+/* Prompts for a line, which the terminal does not show. Returns false at the end of the input. */
+static bool prompt_without_echo(const char *what, char ret[SECRET_SIZE])
+{
+    if (tcgetattr(STDIN_FILENO, &terminal_with_echo) != 0) {
+        return false;
+    }
+    struct termios silent = terminal_with_echo;
+    silent.c_lflag &= ~(tcflag_t)ECHO;
+    sighandler_t on_interrupt = signal(SIGINT, restore_echo_and_die);
+
+    /* These calls fail only if the terminal has gone, and then the read fails too. */
+    (void)tcsetattr(STDIN_FILENO, TCSANOW, &silent);
+    fprintf(stderr, "Paste the %s (it is not shown): ", what);
+    bool has_line = fgets(ret, SECRET_SIZE, stdin) != NULL;
+    /* Further lines of a pasted secret are discarded, because the shell would put them into its history. */
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &terminal_with_echo);
+    (void)signal(SIGINT, on_interrupt);
+    fputc('\n', stderr);
+    return has_line;
+}
+
 /* Reads a secret from standard input, with a prompt if that is a terminal. Returns 0 or an exit code. */
 static int read_secret_from_stdin(struct cli *cli, const struct secret *secret, char ret[SECRET_SIZE])
 {
@@ -65,8 +98,7 @@ static int read_secret_from_stdin(struct cli *cli, const struct secret *secret, 
         size_t len = fread(ret, 1, SECRET_SIZE - 1, stdin);
         return decode_and_validate_secret(cli, secret, "standard input", ret, len);
     }
-    fprintf(stderr, "The %s: ", secret->what);
-    if (fgets(ret, SECRET_SIZE, stdin) == NULL || strstr(ret, secret->mark) == NULL) {
+    if (!prompt_without_echo(secret->what, ret) || strstr(ret, secret->mark) == NULL) {
         return complain(cli, ERROR_INVALID_ARGUMENT, secret->hint, "the input is not a valid %s",
                         secret->what);
     }
@@ -93,13 +125,15 @@ int secret_read_argument(struct cli *cli, const struct secret *secret, const cha
     return decode_and_validate_secret(cli, secret, word, ret, (size_t)len);
 }
 
-void secret_warn_if_output_is_readable(const char *what)
+void secret_protect_output(const char *what)
 {
     struct stat file;
 
-    if (fstat(STDOUT_FILENO, &file) == 0 && S_ISREG(file.st_mode) &&
-        (file.st_mode & (S_IRGRP | S_IROTH)) != 0) {
+    if (fstat(STDOUT_FILENO, &file) != 0 || !S_ISREG(file.st_mode)) {
+        return;
+    }
+    if (fchmod(STDOUT_FILENO, S_IRUSR | S_IWUSR) != 0 && (file.st_mode & (S_IRGRP | S_IROTH)) != 0) {
         fprintf(stderr, "vipctl: other users can read this file, which contains %s\n", what);
-        fputs("        run chmod 600 on the file, and set umask 077 before you create another one\n", stderr);
+        fprintf(stderr, "        its mode cannot be set to 0600: %s\n", strerror(errno));
     }
 }

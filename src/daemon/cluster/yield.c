@@ -33,7 +33,7 @@ static int save_document(struct storage *storage, const struct table *table, con
     if (fd < 0) {
         return -errno;
     }
-    struct buffer document = api_write_document(table, false);
+    struct buffer document = api_write_document_to_keep(table);
     if (document.bytes == NULL) {
         return -ENOMEM;
     }

@@ -71,7 +71,7 @@ static bool update_pools(struct configuration *configuration, const struct kube_
     return !has_daemon_failed;
 }
 
-static json_t *make_apply(const char *document)
+static json_t *make_apply(const char *document, bool prunes)
 {
     json_t *pieces = must_exist(json_array());
 
@@ -82,13 +82,14 @@ static json_t *make_apply(const char *document)
         document += piece_len;
         len -= piece_len;
     }
-    return must_exist(json_pack("{s:o, s:s}", "text", pieces, "name", "values.yaml"));
+    return must_exist(json_pack("{s:o, s:s, s:b}", "text", pieces, "name", "values.yaml", "prune", prunes));
 }
 
 /* Returns whether the document is applied. */
-static bool apply_document(struct configuration *configuration, const char *document, uint64_t digest)
+static bool apply_document(struct configuration *configuration, const struct kube_settings *settings,
+                           uint64_t digest)
 {
-    AUTO_JSON json_t *args = make_apply(document);
+    AUTO_JSON json_t *args = make_apply(settings->document, settings->prunes);
     char message[DAEMON_MESSAGE_SIZE];
 
     if (digest == configuration->refused_document && clock_now_ms() < configuration->document_retry_ms) {
@@ -123,7 +124,7 @@ static void update_document(struct configuration *configuration, const struct ku
         fnv64_update(cluster_digest_text(founder), settings->document, strlen(settings->document));
     TEXT_PRINT(wanted, "%016" PRIx64, digest);
     if (!streq(wanted, applied)) {
-        if (settings->document[0] != '\0' && !apply_document(configuration, settings->document, digest)) {
+        if (settings->document[0] != '\0' && !apply_document(configuration, settings, digest)) {
             return;
         }
         leadership_write(leadership, leadership->applied_document, DOCUMENT_DIGEST_SIZE, wanted);

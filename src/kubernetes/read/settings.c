@@ -12,6 +12,7 @@ static bool read_settings(struct object *object, const json_t *json)
     settings->pools = must_copy(json_get_text(data, "pools"));
     settings->document = must_copy(json_get_text(data, "cluster"));
     settings->document_sets_voters = streq(json_get_text(data, "clusterSetsVoters"), "true");
+    settings->prunes = streq(json_get_text(data, "prune"), "true");
     settings->is_class_only = streq(json_get_text(data, "classOnly"), "true");
     settings->has_kube_proxy = !streq(json_get_text(data, "kubeProxy"), "false");
     return streq(object->name, CHART_OBJECT_NAME);

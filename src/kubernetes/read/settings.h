@@ -11,6 +11,7 @@ struct kube_settings
     char *pools;    /* JSON, see pools.h */
     char *document; /* a cluster document, or "" */
     bool document_sets_voters;
+    bool prunes; /* What the document omits is deleted or reset. */
     bool is_class_only;
     bool has_kube_proxy;
 };

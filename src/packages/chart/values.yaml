@@ -28,6 +28,9 @@ daemon: pod
 # A cluster document, which is applied when it changes (docs/reference/cluster-document.md).
 cluster: {}
 
+# With true, that document deletes the objects and resets the settings that it omits, as vipctl apply --prune does.
+prune: false
+
 # Further keys of the node configuration file, such as bgp (docs/reference/configuration.md).
 node: {}
 

@@ -11,6 +11,14 @@
 
 struct cluster_document;
 
+/* What becomes of a setting that a section of the document omits. */
+enum cluster_omission
+{
+    OMISSION_KEEPS = 0,  /* It keeps its value. */
+    OMISSION_RESETS,     /* It gets its default, as with --prune. */
+    OMISSION_ROLLS_BACK, /* It gets the value that it had in the release that kept the document. */
+};
+
 struct cluster_reader
 {
     struct config_reader config; /* This member must come first, because parsers receive its address. */
@@ -19,6 +27,7 @@ struct cluster_reader
     /* The names of the health checks that the document defines, by slot. Where one is NULL, the table's
      * name applies. */
     const char *check_names[CHECKS_MAX];
+    enum cluster_omission omission;
     bool force;
     bool when_free;               /* An address that a host still has as its own may soon be free. */
     bool previews_when_free;      /* Nothing is changed, and such an address counts as free already. */

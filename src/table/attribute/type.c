@@ -56,6 +56,17 @@ bool attribute_is_equal(const struct attribute *row, const void *a, const void *
     return attribute_get_number(row, a) == attribute_get_number(row, b);
 }
 
+bool attribute_is_setting_equal(const struct attribute *row, const struct settings *a,
+                                const struct settings *b)
+{
+    for (const struct attribute *inner = row; inner < attribute_next_sibling(row); inner++) {
+        if (!attribute_is_equal(inner, a, b)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void attribute_copy(const struct attribute *row, void *to, const void *from)
 {
     if (row->type->copy != NULL) {
@@ -254,6 +265,19 @@ void attribute_format_comma_list(struct attribute_writer *writer, const struct a
     writer->end(writer);
 }
 
+static bool is_left_out_of_map(const struct attribute_writer *writer, const struct attribute *row,
+                               const void *object)
+{
+    /* An object's name is the key of its map. */
+    if (row->type == &ATTRIBUTE_NAME || row->since > writer->table->format) {
+        return true;
+    }
+    if (is_setting(row)) {
+        return writer->defaults != NULL && attribute_is_setting_equal(row, object, writer->defaults);
+    }
+    return !row->is_always_exported && attribute_is_omitted(row, object);
+}
+
 void attribute_format_map(struct attribute_writer *writer, const struct attribute rows[], int n,
                           const void *object)
 {
@@ -261,9 +285,7 @@ void attribute_format_map(struct attribute_writer *writer, const struct attribut
     for (const struct attribute *row = rows; row < rows + n; row = attribute_next_sibling(row)) {
         const void *part = (const char *)object + attribute_get_struct_offset(row);
 
-        /* An object's name is the key of its map. A document shows every setting, also with its default. */
-        if (row->type == &ATTRIBUTE_NAME || row->since > writer->table->format ||
-            (!is_setting(row) && attribute_is_omitted(row, part))) {
+        if (is_left_out_of_map(writer, row, part)) {
             continue;
         }
         writer->put_key(writer, attribute_get_short_name(row));

@@ -151,6 +151,10 @@ bool attribute_is_omitted(const struct attribute *row, const void *object);
 /* Returns whether the attribute has the same value in two objects. The order of a list matters. */
 bool attribute_is_equal(const struct attribute *row, const void *a, const void *b);
 
+/* Returns whether a setting, or every setting of a section, has the same value in both structs. */
+bool attribute_is_setting_equal(const struct attribute *row, const struct settings *a,
+                                const struct settings *b);
+
 /* Copies an attribute from one struct vip_settings to another. */
 void attribute_copy(const struct attribute *row, void *to, const void *from);
 

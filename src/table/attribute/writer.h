@@ -15,6 +15,7 @@ struct attribute_writer
     bool is_reply; /* The output is a reply, in which a few values have another form than in a document. */
     bool is_file;  /* The output is a whole document, not a line of a diff. */
     bool hides_secrets;
+    const struct settings *defaults; /* Unless this is NULL, settings with these values are left out. */
 
     /* A string gets quotes if YAML needs them, and a keyword never does. */
     void (*put_string)(struct attribute_writer *writer, const char *text);

@@ -40,7 +40,7 @@ def use_shared_network(shared_network):
     yield shared_network
     shared_network.start().wait_formed()
     (shared_network.folder / "empty.yaml").write_text("vips: {}\nservices: {}\n")
-    shared_network.any().vipctl("apply", "-f", shared_network.folder / "empty.yaml", "--force", "--wait", timeout=120)
+    shared_network.any().vipctl("apply", "-f", shared_network.folder / "empty.yaml", "--prune", "--force", "--wait", timeout=120)
 
 
 def add_vip_on(network, address, name, node, *options):

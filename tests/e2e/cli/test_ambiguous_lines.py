@@ -107,7 +107,7 @@ DRY_RUNS = [
     ("notify set ops --severity info", "notify set ops --severity critical"),
     ("settings set announce.count=9", "settings set announce.count=5"),
     ("node set c --name d", "node set c --role auto"),
-    ("apply -f DB --force", "apply -f ALL"),
+    ("apply -f DB --prune --force", "apply -f ALL"),
     ("vip announce db", None),
     ("maintenance run --nodes c -- true", None),
 ]

@@ -4,7 +4,6 @@ import re
 import signal
 
 import pytest
-import yaml
 from cluster import CALM, DONE, PATIENCE_S, TOP, Cluster
 from waits import eventually, stays
 
@@ -47,26 +46,12 @@ def list_documented_settings():
     return set(re.findall(r"^\| `([a-z.-]+)` \|", section, re.MULTILINE))
 
 
-def test_settings_and_export_list_every_setting(node):
+def test_settings_lists_every_setting(node):
     expected = list_documented_settings()
     shown = {line.split()[0] for line in node.vipctl_raw("settings").stdout.splitlines()}
-    exported = set()
-    for name, value in yaml.safe_load(node.vipctl_raw("export").stdout)["settings"].items():
-        exported |= {name, *(f"{name}.{key}" for key in value)} if isinstance(value, dict) else {name}
 
     assert "drain-timeout" in expected
-    assert expected - exported == set()
     assert expected - shown - {name.partition(".")[0] for name in shown} == set()
-
-
-def test_an_export_shows_the_bounds_of_the_automatic_timing():
-    with Cluster(1, profile=None) as cluster:
-        (a,) = cluster.start().wait_formed()
-        text = a.vipctl_raw("export").stdout
-        shown = a.vipctl("settings")["timing"]
-
-        assert yaml.safe_load(text)["settings"]["timing"] == "auto"
-        assert f"{{fastest: {shown['fastest']}, slowest: {shown['slowest']}}}" in text
 
 
 def test_dry_run_warns_if_no_node_of_the_vip_can_forward():

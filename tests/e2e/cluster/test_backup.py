@@ -41,7 +41,7 @@ def test_a_cluster_is_restored_on_new_hosts(say, tmp_path):
         a = bootstrap_cluster(hosts)
         assert a.rows("vip", "list") == []
         a.vipctl("apply", "-f", file, "--dry-run")
-        a.vipctl("apply", "-f", file, "--state", "--wait")
+        a.vipctl("apply", "-f", file, "--prune", "--state", "--wait")
         held = {"web": "held", "db": "held"}  # With automatic timing, a stall can move a VIP at any moment.
         wait_until(lambda: {row["name"]: row["state"] for row in a.rows("vip", "list")} == held, "both VIPs are held")
         wait_until(lambda: strip_export_metadata(export_state(a)) == strip_export_metadata(saved), "the new cluster is as the old one")

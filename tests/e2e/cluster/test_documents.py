@@ -47,11 +47,11 @@ vips:
 def test_apply_diff_export(cluster, document):
     node = cluster["b"]
     base = document(BASE)
-    told = node.vipctl("diff", "-f", base)
+    told = node.vipctl("diff", "--prune", "-f", base)
     assert told["differs"] and told["add"] == 3
-    assert node.vipctl("apply", "-f", base, "--dry-run")["changed"] is False
+    assert node.vipctl("apply", "--prune", "-f", base, "--dry-run")["changed"] is False
     assert node.rows("vip", "list") == []
-    done = node.vipctl("apply", "-f", base, "--wait")
+    done = node.vipctl("apply", "--prune", "-f", base, "--wait")
     assert done["changed"] and {row["name"] for row in done["changes"]} == {"web", "web-v4", "web-v6", "db"}
     rows = {row["name"]: row for row in node.rows("vip", "list")}
     assert {row["state"] for row in rows.values()} == {"held"}
@@ -60,20 +60,20 @@ def test_apply_diff_export(cluster, document):
     assert (rows["web-v4"]["owner"], rows["db"]["owner"]) in (("a", "b"), ("c", "a"))
     # the same again, from any node: nothing
     for other in cluster:
-        again = other.vipctl("apply", "-f", base)
+        again = other.vipctl("apply", "--prune", "-f", base)
         assert again["changed"] is False and again["revision"] == done["revision"]
     assert sum(row["kind"] == "apply" for row in node.rows("history")) == 1
-    assert not node.vipctl("diff", "-f", base)["differs"]
+    assert not node.vipctl("diff", "--prune", "-f", base)["differs"]
     # export says the same; so does a pipe
     exported = node.vipctl_raw("export").stdout
-    assert not node.vipctl("diff", "-f", document(exported, "out.yaml"))["differs"]
+    assert not node.vipctl("diff", "--prune", "-f", document(exported, "out.yaml"))["differs"]
     done = run("/bin/sh", "-c", f"{VIPCTL(node)} export | {VIPCTL(node)} diff -f -", check=False)
     assert done.returncode == DONE and "nothing would change" in done.stdout
     # renamed in place, one gone, one new
     before = node.vipctl("vip", "show", "web-v4")["moved"]
     text = BASE.replace("  web-v4:", "  front:").replace("[web-v4]", "[front]")
     text = text.replace("  web-v6: {address: \"fd77::50/64\"", "  more: {address: 10.77.1.51/16")
-    node.vipctl("apply", "-f", document(text), "--wait")
+    node.vipctl("apply", "--prune", "-f", document(text), "--wait")
     rows = {row["name"]: row for row in node.rows("vip", "list")}
     assert set(rows) == {"front", "more", "db"} and {row["state"] for row in rows.values()} == {"held"}
     assert rows["front"]["moved"] == before
@@ -91,7 +91,7 @@ def test_the_history_of_two_that_swap_names(cluster, document):
     before = {name: [row["number"] for row in node.rows("history", "--vip", name)] for name in ("one", "two")}
     text = node.vipctl_raw("export").stdout
     swapped = text.replace("one:", "three:").replace("two:", "one:").replace("three:", "two:")
-    node.vipctl("apply", "-f", document(swapped))
+    node.vipctl("apply", "--prune", "-f", document(swapped))
     for name, was in (("one", "two"), ("two", "one")):
         told = node.rows("history", "--vip", name)
         renamed = [row for row in told if row.get("was")]  # under load it may have been moved before, too, or after
@@ -109,18 +109,18 @@ def VIPCTL(node):
 
 def test_revisions_and_rollback(cluster, document):
     node = cluster["a"]
-    node.vipctl("apply", "-f", document(BASE), "--wait")
+    node.vipctl("apply", "--prune", "-f", document(BASE), "--wait")
     was = node.vipctl_raw("export").stdout
-    revision = node.vipctl("diff", "-f", document(BASE))["revision"]
-    assert node.vipctl("apply", "-f", document(BASE), "--if-rev", str(revision))["changed"] is False
+    revision = node.vipctl("diff", "--prune", "-f", document(BASE))["revision"]
+    assert node.vipctl("apply", "--prune", "-f", document(BASE), "--if-rev", str(revision))["changed"] is False
     # somebody else changes it meanwhile
     cluster["c"].vipctl("vip", "add", "10.77.1.70/16", "--name", "other", "--wait")
-    refused = node.vipctl("apply", "-f", document(BASE), "--if-rev", str(revision), code=CONFLICT)
+    refused = node.vipctl("apply", "--prune", "-f", document(BASE), "--if-rev", str(revision), code=CONFLICT)
     assert str(revision) in refused["error"] and "diff" in refused["hint"]
     assert cluster.vip("other")
-    now = node.vipctl("diff", "-f", document(BASE))
+    now = node.vipctl("diff", "--prune", "-f", document(BASE))
     assert now["delete"] == 1
-    node.vipctl("apply", "-f", document(BASE), "--if-rev", str(now["revision"]), "--wait")
+    node.vipctl("apply", "--prune", "-f", document(BASE), "--if-rev", str(now["revision"]), "--wait")
     assert cluster.vip("other") is None
     kept = [row["revision"] for row in node.vipctl("revisions")]
     assert now["revision"] in kept
@@ -129,29 +129,29 @@ def test_revisions_and_rollback(cluster, document):
     node.vipctl("rollback", str(now["revision"]), "--if-rev", str(now["revision"]), code=CONFLICT)
     node.vipctl("rollback", str(now["revision"]), "--if-rev", str(told["revision"]), "--wait")
     assert cluster.owner("other")
-    node.vipctl("apply", "-f", document(was), "--wait")
+    node.vipctl("apply", "--prune", "-f", document(was), "--wait")
     # a drain is no change of configuration, and a move by hand neither
-    revision = node.vipctl("diff", "-f", document(BASE))["revision"]
+    revision = node.vipctl("diff", "--prune", "-f", document(BASE))["revision"]
     node.vipctl("vip", "move", "web-v4", "--to", "c", "--wait")
-    assert not node.vipctl("diff", "-f", document(BASE))["differs"]
-    assert node.vipctl("diff", "-f", document(BASE))["revision"] == revision
+    assert not node.vipctl("diff", "--prune", "-f", document(BASE))["differs"]
+    assert node.vipctl("diff", "--prune", "-f", document(BASE))["revision"] == revision
 
 
 def test_failback(cluster, document):
     """A VIP that lost its preferred node stays where it is, and goes back once failback says so."""
     text = "settings: {{failback: {}}}\nvips:\n  back: {{address: 10.77.1.90/16, prefer: {{a: 100}}}}\n"
     node = cluster["b"]
-    node.vipctl("apply", "-f", document(text.format("never")), "--force")
+    node.vipctl("apply", "--prune", "-f", document(text.format("never")), "--force")
     wait_until(lambda: (cluster.owner("back", at=node) or node).name == "a", "where it is preferred")
     cluster["a"].kill()
     wait_until(lambda: (cluster.vip("back", at=node) or {}).get("owner") in ("b", "c"), "elsewhere")
     cluster["a"].start()
     wait_until(lambda: any(r["name"] == "a" and r["status"] == "up" for r in node.rows("node", "list")), "a is back")
     assert node.vipctl("vip", "show", "back")["owner"] != "a"
-    assert node.vipctl("diff", "-f", document(text.format("after 1s")))["changes"][0]["attributes"] == [
+    assert node.vipctl("diff", "--prune", "-f", document(text.format("after 1s")))["changes"][0]["attributes"] == [
         {"key": "failback", "from": "never", "to": "after 1s"}
     ]
-    node.vipctl("apply", "-f", document(text.format("after 1s")))
+    node.vipctl("apply", "--prune", "-f", document(text.format("after 1s")))
     wait_until(lambda: (cluster.owner("back", at=node) or node).name == "a", "back where it is preferred")
     assert node.vipctl("vip", "show", "back")["reason"] == "prefer"
 
@@ -167,7 +167,7 @@ def test_changes_are_told_in_one_order(cluster, document):
     """Settings by their names; of a VIP the address, the name, and then as documents have them."""
     node = cluster["b"]
     node.vipctl("vip", "add", "10.77.1.97/16", "--name", "before", "--disabled")
-    changes = [row for row in node.vipctl("diff", "-f", document(ORDERED), "--force")["changes"] if row["change"] == "change"]
+    changes = [row for row in node.vipctl("diff", "--prune", "-f", document(ORDERED), "--force")["changes"] if row["change"] == "change"]
     settings, vip = [next(row for row in changes if row["what"] == what) for what in ("settings", "vip")]
     keys = [item["key"] for item in settings["attributes"]]
     assert len(keys) >= 4 and keys == sorted(keys)
@@ -189,18 +189,18 @@ def test_checks_of_a_document(cluster, document):
     """A check and the VIP that requires it come in one entry, and the VIP is held only where it passes."""
     node = cluster["b"]
     entries = sum(row["kind"] == "apply" for row in node.rows("history"))
-    told = node.vipctl("diff", "-f", document(CHECKED))
+    told = node.vipctl("diff", "--prune", "-f", document(CHECKED))
     row = next(row for row in told["changes"] if row["what"] == "check")
     assert (row["name"], row["change"]) == ("web", "add")
     assert {item["key"]: item["to"] for item in row["attributes"]} == {
         "file": str(PASSES), "every": "200ms", "timeout": "200ms", "fall": "2", "rise": "1"
     }  # fmt: skip
     # what requires a check that comes with the same document names it
-    told = node.vipctl("diff", "-f", document(CHECKED + "groups: {g: {require: [web]}}\n"))
+    told = node.vipctl("diff", "--prune", "-f", document(CHECKED + "groups: {g: {require: [web]}}\n"))
     for what in ("vip", "group"):
         row = next(row for row in told["changes"] if row["what"] == what)
         assert {"key": "require", "from": None, "to": "[web]"} in row["attributes"]
-    node.vipctl("apply", "-f", document(CHECKED), "--force")
+    node.vipctl("apply", "--prune", "-f", document(CHECKED), "--force")
     assert sum(row["kind"] == "apply" for row in node.rows("history")) == entries + 1
     wait_until(lambda: set(node.vipctl("check", "show", "web")["nodes"].values()) == {"fails"}, "it fails everywhere")
     wait_until(lambda: cluster.vip("checked")["state"] == "unheld", "so nobody is given it")
@@ -208,24 +208,24 @@ def test_checks_of_a_document(cluster, document):
         PASSES.touch()
         wait_until(lambda: cluster.owner("checked"), "it passes")
         # what is so already is so; a change by hand is a difference, and goes back with a rollback
-        assert not node.vipctl("diff", "-f", document(CHECKED))["differs"]
+        assert not node.vipctl("diff", "--prune", "-f", document(CHECKED))["differs"]
         exported = node.vipctl_raw("export").stdout
         assert f"  web: {{file: {PASSES}, every: 200ms, timeout: 200ms, fall: 2, rise: 1}}\n" in exported
-        revision = node.vipctl("diff", "-f", document(exported))["revision"]
-        node.vipctl("apply", "-f", document(CHECKED.replace("every: 200ms", "every: 300ms, weight: 5, all-failed: release")))
+        revision = node.vipctl("diff", "--prune", "-f", document(exported))["revision"]
+        node.vipctl("apply", "--prune", "-f", document(CHECKED.replace("every: 200ms", "every: 300ms, weight: 5, all-failed: release")))
         assert node.vipctl("check", "show", "web")["weight"] == 5
-        told = node.vipctl("diff", "-f", document(exported))["changes"]
+        told = node.vipctl("diff", "--prune", "-f", document(exported))["changes"]
         assert [(row["what"], row["change"]) for row in told] == [("check", "change")]
         assert {"key": "weight", "from": "5", "to": None} in told[0]["attributes"]
         node.vipctl("rollback", str(revision))
-        assert not node.vipctl("diff", "-f", document(exported))["differs"]
+        assert not node.vipctl("diff", "--prune", "-f", document(exported))["differs"]
         # required by a VIP that the document does not speak of
-        refused = node.vipctl_raw("apply", "-f", document("checks: {}\n"))
+        refused = node.vipctl_raw("apply", "--prune", "-f", document("checks: {}\n"))
         assert refused.returncode == CONFLICT and ":1:9: check 'web' is not listed under 'checks'" in refused.stderr
         assert "VIP 'checked' requires it" in refused.stderr and "--require" in refused.stderr
         assert node.vipctl("check", "show", "web")["required_by"] == ["checked"]
         unchecked = CHECKED.split("vips:")[1].replace("\n  checked", "checks: {}\nvips:\n  checked").replace("require: [web], ", "")
-        node.vipctl("apply", "-f", document(unchecked))
+        node.vipctl("apply", "--prune", "-f", document(unchecked))
         assert node.rows("check", "list") == []
     finally:
         PASSES.unlink(missing_ok=True)
@@ -247,7 +247,7 @@ def test_failback_of_its_own(cluster, document):
     """Of four VIPs that lost the node that they prefer, only that goes back whose failback says so; explain tells whose word it is."""
     node = cluster["b"]
     names = ["eager", "lazy", "left", "right"]
-    node.vipctl("apply", "-f", document(OWN), "--force")
+    node.vipctl("apply", "--prune", "-f", document(OWN), "--force")
     for name in names:
         wait_until(lambda: (cluster.owner(name, at=node) or node).name == "a", f"{name} is where it is preferred")
     cluster["a"].kill()
@@ -265,7 +265,7 @@ def test_failback_of_its_own(cluster, document):
     assert "failback    never" in node.vipctl_raw("vip", "show", "lazy").stdout
     node.vipctl("vip", "set", "lazy", "--failback", "default", "--wait")
     wait_until(lambda: (cluster.owner("lazy", at=node) or node).name == "a", "it goes back, too")
-    assert node.vipctl("diff", "-f", document(OWN))["changes"][0]["attributes"] == [
+    assert node.vipctl("diff", "--prune", "-f", document(OWN))["changes"][0]["attributes"] == [
         {"key": "failback", "from": None, "to": "never"}
     ]
     refused = node.vipctl_raw("vip", "set", "lazy", "--failback", "soon")
@@ -412,10 +412,10 @@ WRONG = [
 
 COMMANDS = [
     (["apply"], USAGE, ["-f FILE"]),
-    (["apply", "-f", "/nonexistent/c.yaml"], NOT_FOUND, ["/nonexistent/c.yaml", "No such file"]),
-    (["apply", "-f", "/"], FAILED, ["Is a directory"]),
-    (["apply", "-f", "/dev/null", "--if-rev", "x"], USAGE, ["is not a revision", "vipctl revisions"]),
-    (["diff", "-f", "/dev/zero"], USAGE, ["larger than 8388608 bytes"]),
+    (["apply", "--prune", "-f", "/nonexistent/c.yaml"], NOT_FOUND, ["/nonexistent/c.yaml", "No such file"]),
+    (["apply", "--prune", "-f", "/"], FAILED, ["Is a directory"]),
+    (["apply", "--prune", "-f", "/dev/null", "--if-rev", "x"], USAGE, ["is not a revision", "vipctl revisions"]),
+    (["diff", "--prune", "-f", "/dev/zero"], USAGE, ["larger than 8388608 bytes"]),
     (["diff", "--fiel", "c.yaml"], USAGE, ['"--file"']),
     (["export", "prod"], USAGE, ["unexpected argument"]),
     (["rollback"], USAGE, ["needs REV"]),
@@ -431,14 +431,14 @@ COMMANDS = [
 def test_wrong_documents(cluster, document):
     """Each is refused with its place and a remedy, by apply and (some, for the time) by diff alike, and nothing changes."""
     node = cluster["c"]
-    before = node.vipctl("diff", "-f", document("settings: {}\n"))["revision"]
+    before = node.vipctl("diff", "--prune", "-f", document("settings: {}\n"))["revision"]
     assert len(WRONG) + len(COMMANDS) >= 60
     wrong = []
     for number, (text, code, place, words) in enumerate(WRONG):
         path = document(text)
-        done = node.vipctl_raw("apply", "-f", path)
+        done = node.vipctl_raw("apply", "--prune", "-f", path)
         told = done.stderr.startswith(f"vipctl: {path}:{place}: ") and all(map(str.strip, done.stderr.splitlines()))
-        same = number % 8 != 0 or node.vipctl_raw("diff", "-f", path).stderr == done.stderr
+        same = number % 8 != 0 or node.vipctl_raw("diff", "--prune", "-f", path).stderr == done.stderr
         if done.returncode != code or not told or not same or not all(word in done.stderr for word in words):
             wrong.append((text, code, place, words, done.returncode, done.stderr.replace(path, "c.yaml")))
     for args, code, words in COMMANDS:
@@ -446,19 +446,19 @@ def test_wrong_documents(cluster, document):
         if done.returncode != code or not all(word in done.stderr for word in words):
             wrong.append((args, code, words, done.returncode, done.stderr))
     assert not wrong, "\n".join(map(str, wrong))
-    assert node.vipctl("diff", "-f", document("settings: {}\n"))["revision"] == before
+    assert node.vipctl("diff", "--prune", "-f", document("settings: {}\n"))["revision"] == before
 
 
 def test_diff_shows_what_apply_refuses_as_unsafe(cluster, document):
     """Else nobody could see what --force would do."""
     node = cluster["b"]
-    node.vipctl("apply", "-f", document(BASE), "--force", "--wait")
+    node.vipctl("apply", "--prune", "-f", document(BASE), "--force", "--wait")
     other = document("vips:\n  new: {address: 10.77.1.70/16}\n")
-    refused = node.vipctl_raw("apply", "-f", other)
+    refused = node.vipctl_raw("apply", "--prune", "-f", other)
     assert refused.returncode == UNSAFE and "--dry-run --force shows" in refused.stderr, refused
-    told = node.vipctl("diff", "-f", other, code=UNSAFE)
+    told = node.vipctl("diff", "--prune", "-f", other, code=UNSAFE)
     assert told["differs"] and (told["add"], told["delete"]) == (1, 3) and told["unsafe"] in refused.stderr
-    shown = node.vipctl_raw("diff", "-f", other)
+    shown = node.vipctl_raw("diff", "--prune", "-f", other)
     assert shown.returncode == UNSAFE and shown.stderr == refused.stderr and "- vip db (10.77.1.60/16)\n" in shown.stdout
 
 
@@ -494,8 +494,8 @@ def changes_beside(cluster, document, watches, first):
         # it comes, goes, changes its name and its node; with another address each time, as the last one may not be released yet
         busy = f"  busy{turn}: {{address: 10.77.{2 + turn // 200}.{turn % 200 + 1}/16, nodes: [{'abc'[turn % 3]}], probe: false}}\n"
         path = document(f"vips:\n{CALM}{busy}")
-        wait_until(lambda: node.vipctl_raw("apply", "-f", path).returncode == DONE, f"turn {turn}")
-        assert node.vipctl("apply", "-f", path)["changed"] is False
+        wait_until(lambda: node.vipctl_raw("apply", "--prune", "-f", path).returncode == DONE, f"turn {turn}")
+        assert node.vipctl("apply", "--prune", "-f", path)["changed"] is False
     took = time.monotonic() - begun
     last = f"10.77.{2 + turn // 200}.{turn % 200 + 1}"
     cluster.wait_held(last)
@@ -508,7 +508,7 @@ def test_an_unrelated_vip_sees_no_netlink_write(cluster, document, tmp_path):
     """Renewals aside, which come once a second whatever happens: forty changes of a neighbour in little more time than that add
     none, and nothing is ever removed. A lease that ends because the machine is busy spoils a measurement; it is repeated."""
     node = cluster["a"]
-    node.vipctl("apply", "-f", document(f"vips:\n{CALM}"), "--wait", "--force")
+    node.vipctl("apply", "--prune", "-f", document(f"vips:\n{CALM}"), "--wait", "--force")
     watches = [Watch(other, tmp_path) for other in cluster]
     try:
         for first in range(0, 200, 40):

@@ -47,7 +47,7 @@ def test_init_invite_and_join_make_a_cluster(say):
         for node in hosts:
             run("ip", "netns", "exec", node.netns, "nft", "-f", "-", input=FIREWALL)
         said = run(*build_setup_command(a, "init", "--address", a.ip4, "--cluster", "prod"))
-        token = re.search(r"^ +vipctl join (vipd1:\S+)$", said.stdout, re.MULTILINE).group(1)
+        token = re.search(r"^ +(vipd1:\S+)$", said.stdout, re.MULTILINE).group(1)
         assert a.ip4 in said.stdout and "--witness" in said.stdout
         assert stat.S_IMODE(os.stat(a.folder / "cluster.key").st_mode) == 0o600
         assert "# The cluster's name." in a.config.read_text()

@@ -29,7 +29,7 @@ def test_managed_objects_outlast_documents_and_hinder_no_work_on_their_node(tmp_
         document.write_text(f"vips: {{local: {{address: {cluster.vip4(3)}}}}}")
         assert node.vipctl("apply", "-f", document, code=CONFLICT)["cause"] == "name-in-use"
         document.write_text("{checks: {}, vips: {}}")
-        node.vipctl("apply", "-f", document, "--wait")
+        node.vipctl("apply", "--prune", "-f", document, "--wait")
         node.vipctl("rollback", str(revisions[-1]["revision"]), "--wait")
         assert {row["name"] for row in node.vipctl("vip", "list")} == {"own", "local"}
         wait_until(lambda: node.vipctl("plan", "--fail", "d")["nowhere"] == ["local"], "only d can hold the managed VIP")

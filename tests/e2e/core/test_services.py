@@ -73,7 +73,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         assert {"address", "port", "weight", "state", "connections", "why"} <= set(row["backends"][0])
 
         for code, cause, named, *args in [
-            (CONFLICT, "address-in-use", "443/tcp", "add", "x", "--allow=all", "--vip", "10.77.1.1", "--port", "80,443", "--to", "10.77.0.9"),
+            (CONFLICT, "address-in-use", "443/tcp", "add", "x", "--allow=all", "--vip", "10.77.1.1", "--port=80,443", "--to", "10.77.0.9"),
             (NOT_FOUND, "not-found", "web", "add", "x", "--allow=all", "--vip", "wbe", "--port", "80", "--to", "10.77.0.9"),
             (USAGE, "invalid-argument", "IPv6", "add", "x", "--allow=all", "--vip", "web", "--port", "80", "--to", "fd77::9"),
             (USAGE, "invalid-argument", "10.77.1.1", "add", "x", "--allow=all", "--vip", "web", "--port", "80", "--to", "10.77.1.1"),
@@ -137,7 +137,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         assert a.vipctl("diff", "-f", str(document))["differs"] is False
         revision = a.vipctl("diff", "-f", str(document))["revision"]
         document.write_text("services: {dns: {vips: [www], ports: [53/udp], to: [10.77.0.201], allow: all}}\n")
-        changes = {row["name"]: row["change"] for row in a.vipctl("apply", "-f", str(document))["changes"]}
+        changes = {row["name"]: row["change"] for row in a.vipctl("apply", "--prune", "-f", str(document))["changes"]}
         assert changes == {"dns": "add", "shop": "delete"}
         assert [row["name"] for row in b.rows("service", "list")] == ["dns"]
         a.vipctl("rollback", str(revision))

@@ -71,7 +71,8 @@ def make_cluster_as_the_readme_says(machines, until=None):
         if until and until in line:
             break
         machine = machines.machines["abc".index(typed[1])]
-        output = machine.shell(re.sub(r"vipd1:\S+", token or "", typed[2])).stdout
+        command = re.sub(r" vipd1:\S+", "", typed[2])
+        output = machine.shell(f"echo {token} | {command}" if "vipctl join" in command else command).stdout
         if "vipctl init" in line:
             token = re.search(r"vipd1:\S+", output)[0]
             machine.vipctl("settings set timing=wan --wait")  # On a busy machine, a faster timing would fence nodes.

@@ -106,7 +106,7 @@ def test_backup_is_restored_on_the_same_hosts(site):
     for machine in site.machines:
         machine.shell("vipctl reset --yes")
     create_cluster(site.machines)
-    a.vipctl("apply -f cluster.yaml --state --wait")
+    a.vipctl("apply -f cluster.yaml --prune --state --wait")
     wait_for_client(site, ["c"])
 
 

@@ -36,4 +36,4 @@ def restoring_configuration(cluster):
     yield
     node = find_node_with_quorum(cluster)
     if before and node and export_configuration(node) != before:
-        run_vipctl(node, "apply", "-f", "-", "--state", "--force", "--wait", input=before)
+        run_vipctl(node, "apply", "-f", "-", "--prune", "--state", "--force", "--wait", input=before)

@@ -405,7 +405,7 @@ def test_an_address_is_announced_by_bgp(lab, tmp_path):
         lab.wait_answer("192.0.2.8")
         lab.delete("services", "web")
         eventually(lambda: lab.vipctl("vip", "list"), [])
-        lab.helm_upgrade(**{**values, "cluster": {"settings": {}}})
+        lab.helm_upgrade(**{**values, "cluster": {"settings": {}}, "prune": True})
         eventually(lambda: lab.vipctl("settings")["bgp"]["as"], 0)
     finally:
         router.terminate()

@@ -35,7 +35,7 @@ def format_groups(n):
 
 
 def format_services(n):
-    return "services:\n" + "".join(f"  s{i}: {{vips: [v0], ports: [{1 + i}], to: [10.0.0.1]}}\n" for i in range(n))
+    return "services:\n" + "".join(f"  s{i}: {{vips: [v0], ports: [{1 + i}], to: [10.0.0.1], allow: all}}\n" for i in range(n))
 
 
 def format_notifications(n):
@@ -67,9 +67,9 @@ def test_diff_refuses_what_apply_refuses(tmp_path):
         assert run_with_document(format_vips(250, group="g"), "apply")[0] == DONE
         before = node.vipctl("export")["revision"]
         for what, text in OVER_LIMIT.items():
-            refused = run_with_document(text, "apply", "--force")
+            refused = run_with_document(text, "apply", "--prune", "--force")
             assert refused[0] in (FAILED, USAGE) and ("at most" in refused[1] or "limits.md" in refused[1]), (what, refused)
-            assert run_with_document(text, "diff", "--force") == run_with_document(text, "apply", "--dry-run", "--force") == refused, what
+            assert run_with_document(text, "diff", "--prune", "--force") == run_with_document(text, "apply", "--prune", "--dry-run", "--force") == refused, what
         crowded = format_groups(200) + "vips: {v: {address: 10.77.1.1/16, group: t7}}\n"
         assert re.search(r"one of s0, s1, .*s\d+ and \d+ others; did you mean 's7'", run_with_document(crowded, "diff")[1])
         assert node.vipctl("export")["revision"] == before
@@ -108,15 +108,15 @@ def test_full_cluster_can_be_applied_exported_and_rolled_back(tmp_path):
     with Cluster(3, profile=CALM) as cluster:
         node = cluster.start().wait_formed().leader()
         with limit_daemon_memory(node):
-            refused = node.vipctl_raw("apply", "-f", write_vips_document("full.yaml", range(VIPS)))
+            refused = node.vipctl_raw("apply", "--prune", "-f", write_vips_document("full.yaml", range(VIPS)))
             assert refused.returncode == FAILED and "out of memory" in refused.stderr, refused.stderr
             assert cluster.leader() is node and node.rows("vip", "list") == []
-        full = run_during_concurrent_changes(node, "apply", "-f", write_vips_document("full.yaml", range(VIPS)))
+        full = run_during_concurrent_changes(node, "apply", "--prune", "-f", write_vips_document("full.yaml", range(VIPS)))
         assert full["add"] == VIPS and len(full["changes"]) == 1000
         exported = tmp_path / "export.yaml"
         exported.write_text(node.vipctl_raw("export").stdout)
         assert node.vipctl("diff", "-f", str(exported))["differs"] is False
         revision = node.vipctl("export")["revision"]
-        done = node.vipctl_raw("apply", "-f", write_vips_document("one.yaml", [0]), "--timeout", "60s")
+        done = node.vipctl_raw("apply", "--prune", "-f", write_vips_document("one.yaml", [0]), "--timeout", "60s")
         assert done.returncode == DONE, done.stderr
         assert node.vipctl("rollback", str(revision))["add"] == VIPS - 1

@@ -136,7 +136,7 @@ def test_readers_see_no_secrets(cluster):
         for command in (["export"], ["notify", "show", "chat", "-o", "json"], ["history"], ["revisions"]):
             shown = vipctl_as(node, [CONTROL], *command)
             assert "sesame" not in shown.stdout + shown.stderr, shown
-        assert "sesame" in vipctl_as(node, [CONTROL, ADMIN], "export").stdout
+        assert "sesame" in vipctl_as(node, [CONTROL, ADMIN], "export", "--secrets").stdout
     finally:
         node.vipctl("notify", "del", "chat")
 

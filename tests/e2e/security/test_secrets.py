@@ -1,10 +1,12 @@
-"""Tests that secrets (webhook URLs, invitations, the cluster key, credentials) appear in no process list, log or reply. Only an
-administrator's export and the commands meant to print them may show them (docs/operate/security.md)."""
+"""Tests that secrets (webhook URLs, invitations, the cluster key, credentials) appear in no process list, log or reply. Only the
+commands meant to print them may show them (docs/operate/security.md)."""
 
+import os
 import pathlib
 import shutil
 import subprocess
 import sys
+import termios
 
 import pytest
 
@@ -97,7 +99,7 @@ def test_webhook_url_is_read_from_stdin_or_a_file(cluster, tmp_path):
     (tmp_path / "url").write_text(f"{url}\n")
     for way in ("-", tmp_path / "url"):
         run(VIPCTL, "-s", node.control, "notify", "add", "given", "--webhook", way, input=f"{url}\n")
-        assert f'given: {{webhook: "{url}"}}' in node.vipctl_raw("export").stdout
+        assert f'given: {{webhook: "{url}"}}' in node.vipctl_raw("export", "--secrets").stdout
         node.vipctl("notify", "del", "given")
     done = node.vipctl_raw("notify", "add", "given", "--webhook", "nix")
     assert done.returncode == USAGE and "neither a valid URL nor a readable file" in done.stderr
@@ -118,14 +120,14 @@ def test_replies_and_logs_contain_no_secrets(cluster):
     assert "Cannot POST" in seen["notify test"], seen
 
     document = cluster.folder / "cluster.yaml"
-    document.write_text(node.vipctl_raw("export").stdout.replace(URL, f"{URL}-too"))
+    document.write_text(node.vipctl_raw("export", "--secrets").stdout.replace(URL, f"{URL}-too"))
     for line in [*READ_COMMANDS.replace("\n", "|").split("|"), f"diff -f {document}", f"apply -f {document} --dry-run",
-                 "rollback 2 --dry-run"]:
+                 "rollback 2 --dry-run", "export"]:
         for way in ("table", "json", "yaml") if line.strip() else ():
             done = node.vipctl_raw(*line.split(), "-o", way)
             assert done.returncode != USAGE, done
             seen[f"{line} -o {way}"] = done.stdout + done.stderr
-    for line in ("export", "export --state", "export -o json"):
+    for line in ("export --secrets", "export --state", "export --secrets -o json"):
         seen[line] = vipctl_as(node, [CONTROL], *line.split()).stdout
         assert URL in vipctl_as(node, [CONTROL, ADMIN], *line.split()).stdout
     with scenes.Web(VIPCTL, node.control) as web:
@@ -143,20 +145,31 @@ def test_replies_and_logs_contain_no_secrets(cluster):
     assert {(where, secret) for where, text in seen.items() for secret in secrets if secret in text} == set()
 
 
-def test_printing_secrets_to_a_world_readable_file_warns(cluster):
-    """Commands that print secrets on purpose must warn if their output goes to a file that other users can read."""
-    node = cluster["a"]
+def test_file_that_gets_secrets_becomes_private_and_a_document_without_them_keeps_them(cluster):
+    node, path = cluster["a"], cluster.folder / "printed"
     node.vipctl("notify", "add", "file", "--webhook", f"http://{CLIENT}:8080/hooks/{URL}")
-    for mode, loose in ((0o644, True), (0o600, False)):
-        for command in ("export", "export -o json", "invite", "keygen"):
-            path = cluster.folder / "printed"
-            path.touch()
-            path.chmod(mode)
-            with path.open("w") as out:
-                done = subprocess.run([VIPCTL, "-s", str(node.control), *command.split()], stdout=out, stderr=subprocess.PIPE, text=True)
-            assert done.returncode == DONE and ("other users can read this file" in done.stderr) == loose, (command, done)
+    for command in ("invite", "keygen", "export --state", "export --secrets -o json", "export"):
+        with path.open("w") as out:
+            path.chmod(0o644)
+            subprocess.run([VIPCTL, "-s", str(node.control), *command.split()], stdout=out, check=True)
+        assert path.stat().st_mode & 0o777 == (0o644 if command == "export" else 0o600), command
+    assert URL not in path.read_text()
+    assert not node.vipctl("apply", "--prune", "-f", path)["changed"]
     node.vipctl("notify", "del", "file")
-    assert run(VIPCTL, "-s", node.control, "export").stderr == ""
+
+
+def test_join_asks_for_the_token_without_showing_it(cluster):
+    """The token is damaged, so that the host stays as it is."""
+    master, terminal = os.openpty()
+    command = [str(word) for word in build_setup_command(cluster["b"], "join", start=False)]
+    with subprocess.Popen(command, stdin=terminal, stderr=subprocess.PIPE) as process, open(master, "r+b", buffering=0) as screen:
+        assert b"token" in process.stderr.read1()
+        screen.write(b"vipd1:sesame\n")
+        process.communicate(timeout=PATIENCE_S)
+        os.write(terminal, b"end")
+        assert screen.read(100) == b"end"
+        assert termios.tcgetattr(terminal)[3] & termios.ECHO
+    os.close(terminal)
 
 
 def test_doctor_finds_secrets_in_the_forms_that_settings_files_have():

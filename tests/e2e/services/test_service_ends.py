@@ -190,7 +190,7 @@ def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
                 busy.callback(hog.wait)
                 busy.callback(hog.kill)
                 hog.stdout.readline()
-            a.vipctl("apply", "-f", str(tmp_path / "nothing"), "--force")
+            a.vipctl("apply", "-f", str(tmp_path / "nothing"), "--prune", "--force")
         wait_until(lambda: waiting.poll() == 0, "all are told")
 
 

@@ -203,7 +203,7 @@ def apply_services(node, *services):
     """Applies a document with these lines as its services. Returns the warnings that name a backend."""
     path = node.cluster.folder / "services.yaml"
     path.write_text("services:\n" + "".join(f"  {service}\n" for service in services))
-    done = node.vipctl_raw("apply", "-f", path, "--wait", "--timeout", f"{PATIENCE_S}s")
+    done = node.vipctl_raw("apply", "--prune", "-f", path, "--wait", "--timeout", f"{PATIENCE_S}s")
     assert done.returncode == DONE, done
     return [line for line in done.stderr.splitlines() if "backend" in line]
 

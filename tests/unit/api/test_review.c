@@ -142,10 +142,11 @@ static enum control_code request(struct bench *bench, const char *op, unsigned f
 
     note = (struct api_note){.document = document, .arena = &bench->arena};
     view.note = &note;
-    bench->request = (struct control_request){.id = bench->next_id++,
-                                              .args = make_value(bench, document != NULL ? "{}" : yaml),
-                                              .force = (flags & FORCE) != 0,
-                                              .dry_run = (flags & DRY_RUN) != 0};
+    bench->request =
+        (struct control_request){.id = bench->next_id++,
+                                 .args = make_value(bench, document != NULL ? "{prune: true}" : yaml),
+                                 .force = (flags & FORCE) != 0,
+                                 .dry_run = (flags & DRY_RUN) != 0};
     TEXT_COPY(bench->request.op, op);
     if (api_kind(op) == API_CHANGE) {
         commit_request(bench, &view);
@@ -170,7 +171,7 @@ static void require(struct bench *bench, const char *op, unsigned flags, const c
 /* The caller frees the text. */
 static char *export_table(const struct bench *bench)
 {
-    return api_write_document(bench->cluster->table, false).bytes;
+    return api_write_document_to_keep(bench->cluster->table).bytes;
 }
 
 static void assert_same_configuration(const struct bench *a, const struct bench *b)
@@ -214,7 +215,8 @@ struct attribute_sample
 };
 
 #define AT "address: 10.0.0.50/24, "
-#define POOL "vips: [base], ports: [\"80\"], to: [10.0.0.21], "
+#define CLOSED_POOL "vips: [base], ports: [\"80\"], to: [10.0.0.21], "
+#define POOL CLOSED_POOL "allow: all, "
 #define URL "http: \"https://127.0.0.1/\", "
 
 /* clang-format off */
@@ -266,14 +268,14 @@ static const struct attribute_sample SAMPLES[] = {
     {"checks", "ca", .valid = URL "ca: own.pem", URL "ca: own.pem, insecure: true"},
     {"checks", "insecure", .valid = URL "insecure: true", "file: /ok, insecure: true"},
     {"services", "vips", .valid = POOL},
-    {"services", "ports", .valid = "vips: [base], ports: [53/udp], to: [10.0.0.21]", "vips: [base], ports: [\"70000\"], to: [10.0.0.21]"},
-    {"services", "to", .valid = "vips: [base], ports: [\"80\"], to: [\"10.0.0.21:81\"]", "vips: [base], ports: [\"80\"], to: [web1]"},
+    {"services", "ports", .valid = "vips: [base], ports: [53/udp], to: [10.0.0.21], allow: all", "vips: [base], ports: [\"70000\"], to: [10.0.0.21], allow: all"},
+    {"services", "to", .valid = "vips: [base], ports: [\"80\"], to: [\"10.0.0.21:81\"], allow: all", "vips: [base], ports: [\"80\"], to: [web1], allow: all"},
     {"services", "backup", .valid = POOL "backup: [10.0.0.22]", POOL "backup: [10.0.0.21]"},
     {"services", "mode", .valid = POOL "mode: dnat", POOL "mode: magic"},
     {"services", "sticky", .valid = POOL "sticky: client", POOL "sticky: glue"},
     {"services", "on-fail", .valid = POOL "on-fail: keep", POOL "on-fail: cry"},
     {"services", "all-failed", .valid = POOL "all-failed: refuse", POOL "all-failed: cry"},
-    {"services", "allow", .valid = POOL "allow: [10.0.0.0/8]", POOL "allow: [friends]"},
+    {"services", "allow", .valid = CLOSED_POOL "allow: [10.0.0.0/8]", CLOSED_POOL "allow: [friends]"},
     {"services", "check", .valid = POOL "check: {http: /up, fall: 5}", NULL, POOL "http: /up, fall: 5"},
     {"notifications", "mail", .valid = "mail: ops@example.com", "mail: a b"},
     {"notifications", "webhook", .valid = "webhook: \"http://127.0.0.1/x\"", "webhook: ftp"},
@@ -627,7 +629,8 @@ static void test_a_misspelt_check_is_refused_only_where_it_stops_a_service(void 
 
     require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
     cluster_pass(bench->cluster, 1000);
-    require(bench, "service.add", 0, "{name: s, set: {vips: [app], ports: [\"80\"], to: [10.0.0.21]}}");
+    require(bench, "service.add", 0,
+            "{name: s, set: {vips: [app], ports: [\"80\"], to: [10.0.0.21], allow: all}}");
     assert_int_equal(
         request(bench, "service.set", 0, "{name: s, set: {all-failed: refuse, check: {exec: prob}}}"),
         CONTROL_UNSAFE);
@@ -730,7 +733,7 @@ static void add_managed_objects(struct bench *bench)
     require(bench, "vip.add", 0,
             "{vips: [{name: mv, address: 10.0.0.60/24, require: [mc], group: mg, vmac: 9, " MANAGED "}]}");
     require(bench, "service.add", 0,
-            "{name: ms, set: {vips: [mv], ports: [\"80\"], to: [10.0.0.21], " MANAGED "}}");
+            "{name: ms, set: {vips: [mv], ports: [\"80\"], to: [10.0.0.21], allow: all, " MANAGED "}}");
 }
 
 static void test_managed_objects_are_no_configuration(void **state)
@@ -811,12 +814,14 @@ static void test_the_configuration_cannot_use_or_break_a_managed_object(void **s
         {"apply", "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS ", x: {" AT "require: [mc]}}}", "conflict"},
         {"apply", "{vips: {" BASE_VIPS ", x: {" AT "apart-from: [mv]}}}", "conflict"},
         {"apply", "{groups: {g: {require: [mc]}}}", "conflict"},
-        {"apply", "{vips: {" BASE_VIPS "}, services: {s: {vips: [mv], ports: [81], to: [10.0.0.21]}}}",
+        {"apply",
+         "{vips: {" BASE_VIPS "}, services: {s: {vips: [mv], ports: [81], to: [10.0.0.21], allow: all}}}",
          "conflict"},
         {"vip.add", "{vips: [{" AT "require: [mc]}]}", "conflict"},
         {"vip.set", "{vips: [base], set: {apart-from: [mv]}}", "conflict"},
         {"vip.set", "{vips: [mv], set: {managed-by: none}}", "conflict"},
-        {"service.add", "{name: s, set: {vips: [mv], ports: [\"81\"], to: [10.0.0.21]}}", "conflict"},
+        {"service.add", "{name: s, set: {vips: [mv], ports: [\"81\"], to: [10.0.0.21], allow: all}}",
+         "conflict"},
         {"service.set", "{name: ms, set: {managed-by: none}}", "conflict"},
     };
     struct bench *bench = open_bench();
@@ -948,8 +953,8 @@ static bool make_random_change(struct bench *bench)
         {"check.set", "{name: c#, check: {managed-by: robot}}"},
         {"check.set", "{name: c#, check: {managed-by: none}}"},
         {"check.del", "{name: c#}"},
-        {"service.add", "{name: s#, set: {vips: [v#], ports: [\"8#\"], to: [\"10.0.0.2#:8#\"]}}"},
-        {"service.add", "{name: s#, set: {vips: [v#], ports: [8#/udp], to: [10.0.0.5#]}}"},
+        {"service.add", "{name: s#, set: {vips: [v#], ports: [\"8#\"], to: [\"10.0.0.2#:8#\"], allow: all}}"},
+        {"service.add", "{name: s#, set: {vips: [v#], ports: [8#/udp], to: [10.0.0.5#], allow: all}}"},
         {"service.set", "{name: s#, add: [10.0.0.2#=5#]}"},
         {"service.set", "{name: s#, set: {backup: [10.0.0.3#], http: /up}}"},
         {"service.set", "{name: s#, set: {mode: direct}}"},

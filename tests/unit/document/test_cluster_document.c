@@ -32,7 +32,7 @@ static char again[TEXT_MAX];
     "  \"fd00::61\": {address: \"fd00::61/64\", enabled: false, probe: false, conflict: yield, group: bare}\n"                 \
     "services:\n"                                                                               \
     "  web: {vips: [web-v6, web-v4], ports: [443], to: {\"10.0.0.11:8443\": {}, \"10.0.0.12:8443\": {weight: 50}, \"[fd00::11]:8443\": {}},\n" \
-    "        on-fail: keep, check: {http: /healthz, every: 500ms, fall: 5}}\n"                    \
+    "        on-fail: keep, allow: all, check: {http: /healthz, every: 500ms, fall: 5}}\n"             \
     "  dns: {vips: db, ports: 53/udp, to: [10.0.0.21, 10.0.0.22], sticky: client, allow: [10.0.0.0/8]}\n"
 
 /* ------------------------------------------------------------------ tests */

@@ -77,7 +77,8 @@ static inline int set_up_four_node_table(void **state)
 static inline enum control_code validate_document(const char *yaml, bool force)
 {
     struct document *document;
-    struct cluster_reader reader = {.config.error = error, .table = &table, .into = &wanted, .force = force};
+    struct cluster_reader reader = {
+        .config.error = error, .table = &table, .into = &wanted, .omission = OMISSION_RESETS, .force = force};
     int err = document_parse("c.yaml", yaml, strlen(yaml), &document, error);
 
     assert_int_equal(err, 0);

@@ -14,5 +14,6 @@ data:
   pools: {{ .Values.pools | default dict | toJson | quote }}
   cluster: {{ $cluster | toJson }}
   clusterSetsVoters: {{ hasKey (fromYaml $cluster) "voters" | quote }}
+  prune: {{ .Values.prune | default false | quote }}
   classOnly: {{ .Values.classOnly | quote }}
   kubeProxy: {{ .Values.kubeProxy | quote }}

@@ -10,6 +10,9 @@ vipd_package: "{{ playbook_dir }}/vipd.deb"
 # The cluster configuration, which is a Jinja template. With "", the role leaves the configuration as it is.
 vipd_document: "{{ playbook_dir }}/cluster.yaml"
 
+# With true, the document deletes the objects and resets the settings that it omits. Otherwise a deletion fails the play.
+vipd_prune: false
+
 # Directories with the programs of checks and hooks, which are copied to /etc/vipd/checks.d and /etc/vipd/hooks.d.
 vipd_checks: ""
 vipd_hooks: ""

@@ -1,6 +1,7 @@
 - name: Compare and apply the document
   vars:
     vipd_text: "{{ lookup('ansible.builtin.template', vipd_document, convert_data=false) }}"
+    vipd_options: "{{ ['-f', '-', '--timeout', vipd_timeout | string] + (['--prune'] if vipd_prune | bool else []) }}"
     # The document may name nodes that a check run has not added.
     vipd_lacks_nodes: "{{ ansible_check_mode and vipd_new_hosts | length > 0 }}"
   delegate_to: "{{ vipd_contact }}"
@@ -8,7 +9,7 @@
   block:
     - name: Compare the cluster with the document
       ansible.builtin.command:
-        argv: [vipctl, diff, -f, "-", --timeout, "{{ vipd_timeout }}"]
+        argv: "{{ ['vipctl', 'diff'] + vipd_options }}"
         stdin: "{{ vipd_text }}"
       register: vipd_difference
       changed_when: false
@@ -17,7 +18,7 @@
 
     - name: Check whether the document would change anything
       ansible.builtin.command:
-        argv: [vipctl, diff, -f, "-", -o, json, --timeout, "{{ vipd_timeout }}"]
+        argv: "{{ ['vipctl', 'diff', '-o', 'json'] + vipd_options }}"
         stdin: "{{ vipd_text }}"
       register: vipd_comparison
       changed_when: false
@@ -32,6 +33,6 @@
 
     - name: Apply the document
       ansible.builtin.command:
-        argv: [vipctl, apply, -f, "-", --wait, --timeout, "{{ vipd_timeout }}"]
+        argv: "{{ ['vipctl', 'apply', '--wait'] + vipd_options }}"
         stdin: "{{ vipd_text }}"
       when: not ansible_check_mode and (vipd_comparison.stdout | from_json).differs
