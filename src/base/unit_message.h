@@ -45,10 +45,15 @@ enum unit_state
 struct unit_item
 {
     char name[UNIT_NAME_SIZE];
-    uint8_t order;      /* enum unit_order; used in requests */
-    uint8_t state;      /* enum unit_state; used in replies */
-    uint8_t is_enabled; /* 1 if systemd starts the unit at boot; used in replies */
-    uint8_t must_kill;  /* 1 if the unit has had its time to stop; used in requests, ignored before 0.8 */
+    uint8_t order; /* enum unit_order; used in requests */
+    uint8_t state; /* enum unit_state; used in replies */
+    union
+    {
+        uint8_t is_enabled; /* 1 if systemd starts the unit at boot; used in replies */
+        uint8_t
+            has_deadline; /* 1 if the unit is killed at the end of the message's lease; used in requests */
+    };
+    uint8_t must_kill; /* 1 if the unit has had its time to stop; used in requests, ignored before 0.8 */
 };
 
 struct unit_message

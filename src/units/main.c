@@ -1,10 +1,10 @@
 /*
- * vipd-units starts and stops systemd units for the daemon, and stops them when the daemon's lease ends
+ * vipd-units starts and stops systemd units for the daemon, and kills them when the daemon's lease ends
  * (docs/design/units.md). It is the only part of vipd that runs as root, and lets the daemon control only the
  * units that have a file in UNITS_PERMIT_DIR.
  *
  * systemd starts vipd-units by socket activation. The process exits when no daemon is connected and no unit
- * is left to stop.
+ * is left to stop. If it ends in any other way than by a restart, systemd runs `vipd-units --kill-all`.
  */
 
 #include <dirent.h>
@@ -26,7 +26,7 @@
 #include "units/peer.h"
 #include "units/systemd.h"
 
-/* Each unit that was started has a file here, so that vipd-units.service can stop it if this process dies. */
+/* Each unit that was started has a file here, so that vipd-units.service can kill it if this process dies. */
 #define STARTED_DIR "/run/vipd-units"
 /* At a restart, this file passes the running units and their lease to the next process, as a message. */
 #define HANDOVER_PATH STARTED_DIR "/.handover"
@@ -37,6 +37,7 @@
 #define REFRESH_NS (2000 * NS_PER_MS)
 /* the polling interval while a unit starts or stops, and after an error */
 #define RETRY_NS (100 * NS_PER_MS)
+#define KILL_RETRY_NS (5 * NS_PER_MS)
 #define WATCHDOG_INTERVAL_NS (1000 * NS_PER_MS)
 /* After refusing a connection, the process logs no other refusal and keeps running for this time. systemd
  * would close the socket for good if connections started the process too often. */
@@ -44,6 +45,8 @@
 
 /* A lease that is valid at a restart lasts at least this long, because the daemon must first reconnect. */
 #define RESTART_LEASE_NS (2000 * NS_PER_MS)
+
+#define NO_DEADLINE UINT64_MAX
 
 /* Units that the daemon no longer lists stay in the table until they have stopped. */
 #define TABLE_SIZE (2 * UNITS_MAX)
@@ -53,15 +56,18 @@ struct unit
     char name[UNIT_NAME_SIZE];
     enum unit_order order;
     enum unit_state state;
-    uint64_t lease_end_ns;
-    uint64_t refresh_ns; /* when reconcile_unit() is due */
-    bool is_listed;      /* The daemon's last message lists this unit. */
+    uint64_t lease_end_ns; /* until when the unit should run */
+    uint64_t deadline_ns;  /* from when another node may run the unit, or NO_DEADLINE */
+    uint64_t refresh_ns;   /* when reconcile_unit() is due */
+    uint32_t n_restarts;   /* as systemd has reported it last */
+    bool is_listed;        /* The daemon's last message lists this unit. */
     bool is_enabled;
     bool is_recorded; /* The unit has a file in STARTED_DIR. */
     bool is_start_queued;
     bool is_stop_queued;
     bool must_kill; /* The daemon has asked to kill the unit if it is still stopping. */
     bool is_killed;
+    bool is_expired; /* The unit has been killed at its deadline. */
     struct crash_loop crash_loop;
 };
 
@@ -141,7 +147,7 @@ static void store_unit_request(struct server *server, const struct unit_item *it
     if (unit == NULL) {
         unit = &server->units[server->n_units];
         server->n_units++;
-        *unit = (struct unit){.state = UNIT_STATE_UNKNOWN};
+        *unit = (struct unit){.state = UNIT_STATE_UNKNOWN, .deadline_ns = NO_DEADLINE};
         TEXT_COPY(unit->name, item->name);
     }
     if (unit->order != item->order) {
@@ -156,9 +162,13 @@ static void store_unit_request(struct server *server, const struct unit_item *it
         break;
     case UNIT_ORDER_RUN:
         unit->lease_end_ns = lease_end_ns;
+        unit->deadline_ns = item->has_deadline != 0 ? lease_end_ns : NO_DEADLINE;
         break;
     case UNIT_ORDER_STOP:
         unit->lease_end_ns = 0;
+        if (item->has_deadline != 0) {
+            unit->deadline_ns = lease_end_ns;
+        }
         break;
     }
 }
@@ -167,6 +177,16 @@ static void mark_all_units_unrequested(struct server *server)
 {
     for (unsigned i = 0; i < server->n_units; i++) {
         server->units[i].is_listed = false;
+    }
+}
+
+/* A unit that the daemon has dropped from its list follows no VIP, so no other node will start it. */
+static void lift_deadlines_of_unlisted_units(struct server *server)
+{
+    FOR_FIRST(unit, server->units, server->n_units) {
+        if (!unit->is_listed) {
+            unit->deadline_ns = NO_DEADLINE;
+        }
     }
 }
 
@@ -202,6 +222,7 @@ static void receive_daemon_messages(struct server *server)
         for (uint32_t i = 0; i < message.n_items; i++) {
             store_unit_request(server, &message.items[i], message.lease_end_ns);
         }
+        lift_deadlines_of_unlisted_units(server);
     }
 }
 
@@ -290,7 +311,48 @@ static int start_unit_once(struct server *server, struct unit *unit)
     unit->crash_loop = (struct crash_loop){0};
     unit->is_start_queued = true;
     unit->is_stop_queued = false;
+    unit->is_expired = false;
     return 0;
+}
+
+/* Returns when the unit must be killed, or NO_DEADLINE. */
+static uint64_t get_kill_time_ns(const struct unit *unit)
+{
+    return unit->is_recorded && !unit->is_expired ? unit->deadline_ns : NO_DEADLINE;
+}
+
+static int kill_and_stop_unit(struct server *server, const struct unit *unit)
+{
+    int err = connect_to_systemd(server);
+    if (err < 0) {
+        return err;
+    }
+    err = systemd_kill_unit_at_once(server->bus, unit->name);
+    if (err < 0) {
+        return err;
+    }
+    fprintf(stderr, "stopping %s at once: another node may start it\n", unit->name);
+    return systemd_stop_unit(server->bus, unit->name);
+}
+
+/* Kills the units whose deadline has passed. After an error, the next call tries again. */
+static void kill_expired_units(struct server *server, uint64_t now_ns)
+{
+    FOR_FIRST(unit, server->units, server->n_units) {
+        if (now_ns < get_kill_time_ns(unit)) {
+            continue;
+        }
+        int err = kill_and_stop_unit(server, unit);
+        if (err < 0) {
+            fprintf(stderr, "%s cannot be killed now: %s\n", unit->name, strerror(-err));
+            return;
+        }
+        unit->is_expired = true;
+        unit->is_start_queued = false;
+        unit->is_stop_queued = true;
+        unit->state = UNIT_STATE_STOPPING;
+        unit->refresh_ns = 0;
+    }
 }
 
 /* A unit is killed only once, so that its ExecStopPost= can run. */
@@ -380,6 +442,10 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
         return err;
     }
     unit->is_enabled = status.is_enabled;
+    if (status.n_restarts > unit->n_restarts) {
+        unit->is_expired = false; /* Restart= may have been faster than the stop that follows a kill. */
+    }
+    unit->n_restarts = status.n_restarts;
     if (is_in_state_without_pending_job(&status, SYSTEMD_INACTIVE)) {
         if (!has_lease && status.has_busy_part) {
             unit->state = UNIT_STATE_STOPPING; /* An umbrella stops at once, and its parts follow. */
@@ -406,6 +472,7 @@ static void reconcile_unit_if_due(struct server *server, struct unit *unit)
      * case one of them renews the lease. */
     uint64_t now_ns = get_now_ns();
     accept_daemon_and_receive_requests(server);
+    kill_expired_units(server, now_ns);
 
     bool has_lease = now_ns < unit->lease_end_ns;
     bool has_lease_ended = unit->is_start_queued && !has_lease;
@@ -448,13 +515,16 @@ static int write_handover_file(const struct server *server)
                                    .lease_end_ns = now_ns + RESTART_LEASE_NS};
 
     FOR_FIRST(unit, server->units, server->n_units) {
-        if (!unit->is_start_queued || now_ns >= unit->lease_end_ns || message.n_items == UNITS_MAX) {
+        if (!unit->is_recorded || now_ns >= unit->deadline_ns || message.n_items == UNITS_MAX) {
             continue;
         }
-        TEXT_COPY(message.items[message.n_items].name, unit->name);
-        message.items[message.n_items].order = UNIT_ORDER_RUN;
+        struct unit_item *item = &message.items[message.n_items];
         message.n_items++;
-        message.lease_end_ns = MAX(message.lease_end_ns, unit->lease_end_ns);
+        TEXT_COPY(item->name, unit->name);
+        item->order = unit->is_start_queued && now_ns < unit->lease_end_ns ? UNIT_ORDER_RUN : UNIT_ORDER_STOP;
+        item->has_deadline = unit->deadline_ns != NO_DEADLINE;
+        uint64_t end_ns = item->has_deadline != 0 ? unit->deadline_ns : unit->lease_end_ns;
+        message.lease_end_ns = MAX(message.lease_end_ns, end_ns);
     }
     AUTO_CLOSE int fd = open(HANDOVER_PATH, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
     if (fd < 0) {
@@ -477,7 +547,7 @@ static void read_handover_file(struct server *server)
     }
 }
 
-/* Takes over the units that the previous process has started. Those without a lease will be stopped. */
+/* Takes over the units that the previous process has started. Those without a lease will be killed. */
 static int adopt_started_units(struct server *server)
 {
     DIR *dir = opendir(STARTED_DIR);
@@ -492,6 +562,10 @@ static int adopt_started_units(struct server *server)
             continue;
         }
         TEXT_COPY(item.name, entry->d_name);
+        if (find_unit(server, item.name) == NULL) {
+            item.order = UNIT_ORDER_STOP;
+            item.has_deadline = 1;
+        }
         store_unit_request(server, &item, 0);
         struct unit *unit = find_unit(server, item.name);
         if (unit != NULL) {
@@ -502,6 +576,28 @@ static int adopt_started_units(struct server *server)
     closedir(dir);
     mark_all_units_unrequested(server);
     return 0;
+}
+
+/* Kills all started units, because no process is left to watch their lease. Returns the exit status. */
+static int kill_all_units(struct server *server)
+{
+    int status = 0;
+
+    int err = adopt_started_units(server);
+    if (err < 0) {
+        fprintf(stderr, "vipd-units: cannot read " STARTED_DIR ": %s\n", strerror(-err));
+        return 1;
+    }
+    FOR_FIRST(unit, server->units, server->n_units) {
+        err = kill_and_stop_unit(server, unit);
+        if (err < 0) {
+            fprintf(stderr, "%s cannot be killed: %s\n", unit->name, strerror(-err));
+            status = 1;
+            continue;
+        }
+        remove_unit_started_file(unit);
+    }
+    return status;
 }
 
 /* Blocks or unblocks RESTART_SIGNAL, and returns the set with that signal. */
@@ -564,6 +660,11 @@ static void wait_for_message_or_deadline(struct server *server)
     for (unsigned i = 0; i < server->n_units; i++) {
         const struct unit *unit = &server->units[i];
         due_ns = MIN(due_ns, unit->refresh_ns);
+        if (now_ns < get_kill_time_ns(unit)) {
+            due_ns = MIN(due_ns, get_kill_time_ns(unit));
+        } else {
+            due_ns = MIN(due_ns, now_ns + KILL_RETRY_NS);
+        }
         if (unit->is_start_queued) {
             due_ns = MIN(due_ns, unit->lease_end_ns);
         }
@@ -579,10 +680,13 @@ static void wait_for_message_or_deadline(struct server *server)
     (void)poll(sources, LENGTH(sources), (int)((delay_ns + NS_PER_MS - 1) / NS_PER_MS));
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     static struct server server = {.client = -1};
 
+    if (argc == 2 && streq(argv[1], "--kill-all")) {
+        return kill_all_units(&server);
+    }
     if (sd_listen_fds(0) != 1 || fcntl(SD_LISTEN_FDS_START, F_SETFL, O_NONBLOCK) < 0) {
         fprintf(stderr,
                 "vipd-units: only vipd-units.socket starts this program; see docs/configure/units.md\n");

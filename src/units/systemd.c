@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <systemd/sd-bus.h>
 
+#include "base/buffer.h"
 #include "base/heap.h"
 
 #define PRIVATE_SOCKET "unix:path=/run/systemd/private"
@@ -425,12 +426,91 @@ static int kill_if_stopping_server(sd_bus *bus, const char *name)
     return kill_service(bus, name, path);
 }
 
-int systemd_kill_stopping_unit(sd_bus *bus, const char *name)
+/* Returns whether the command line is that of a program that only controls a container. */
+static bool is_container_client(const char *command_line)
+{
+    static const char *const CLIENTS[] = {"docker", "docker-compose", "podman", "nerdctl"};
+    const char *program = FORMAT_TEMP("%.*s", (int)strcspn(command_line, " "), command_line);
+
+    FOR_ALL(client, CLIENTS) {
+        if (streq(basename(program), *client)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns 1 if one of the service's processes is a container's client, 0 if none is, or -errno. */
+static int runs_container_client(sd_bus *bus, const char *path)
+{
+    CLEANUP(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+
+    int err = sd_bus_call_method(bus, DESTINATION, path, SERVICE_INTERFACE, "GetProcesses", NULL, &reply, "");
+    if (err < 0) {
+        return err;
+    }
+    err = sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, "(sus)");
+    if (err < 0) {
+        return err;
+    }
+    for (;;) {
+        const char *command_line = NULL;
+        int n_read = sd_bus_message_read(reply, "(sus)", NULL, NULL, &command_line);
+        if (n_read <= 0) {
+            return n_read;
+        }
+        if (is_container_client(command_line)) {
+            return 1;
+        }
+    }
+}
+
+/* Kills the processes of a service. Returns 1 if the unit is an umbrella, otherwise 0 or -errno. */
+static int kill_if_working_service(sd_bus *bus, const char *name)
+{
+    AUTO_FREE char *path = NULL;
+    AUTO_FREE char *type = NULL;
+    char sub_state[STATE_SIZE];
+
+    if (!has_type(name, ".service")) {
+        return has_type(name, ".target");
+    }
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    err = sd_bus_get_property_string(bus, DESTINATION, path, SERVICE_INTERFACE, "Type", NULL, &type);
+    if (err < 0) {
+        return err;
+    }
+    bool is_oneshot = streq(type, "oneshot");
+    /* A service whose processes cannot be listed is killed too. */
+    if (runs_container_client(bus, path) == 1) {
+        fprintf(stderr, "not killing %s: its container would keep running\n", name);
+        return is_oneshot;
+    }
+    err = get_state_property(bus, path, "SubState", sub_state);
+    if (err < 0) {
+        return err;
+    }
+    /* The ExecStop= of a one-shot service undoes what its ExecStart= has set up. */
+    if (streq(sub_state, "stop-post") || (is_oneshot && streq(sub_state, "stop"))) {
+        return is_oneshot;
+    }
+    err = send_sigkill(bus, path, "all");
+    if (err < 0) {
+        return err;
+    }
+    return is_oneshot;
+}
+
+/* Calls kill_one() for the unit, and for each of its parts if that call returns 1. Returns 0 or -errno. */
+static int kill_unit_and_parts(sd_bus *bus, const char *name, int (*kill_one)(sd_bus *bus, const char *name))
 {
     AUTO_FREE char *path = NULL;
     CLEANUP(free_names) char **parts = NULL;
 
-    int is_umbrella = kill_if_stopping_server(bus, name);
+    int is_umbrella = kill_one(bus, name);
     if (is_umbrella <= 0) {
         return is_umbrella;
     }
@@ -443,10 +523,20 @@ int systemd_kill_stopping_unit(sd_bus *bus, const char *name)
         return err;
     }
     for (char **part = parts; part != NULL && *part != NULL; part++) {
-        err = kill_if_stopping_server(bus, *part);
+        err = kill_one(bus, *part);
         if (err < 0) {
             return err;
         }
     }
     return 0;
+}
+
+int systemd_kill_stopping_unit(sd_bus *bus, const char *name)
+{
+    return kill_unit_and_parts(bus, name, kill_if_stopping_server);
+}
+
+int systemd_kill_unit_at_once(sd_bus *bus, const char *name)
+{
+    return kill_unit_and_parts(bus, name, kill_if_working_service);
 }

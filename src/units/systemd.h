@@ -68,4 +68,11 @@ NODISCARD int systemd_stop_unit(struct sd_bus *bus, const char *name);
  */
 NODISCARD int systemd_kill_stopping_unit(struct sd_bus *bus, const char *name);
 
+/*
+ * Sends SIGKILL to all processes of a unit and of an umbrella's parts, whatever their SendSIGKILL= and
+ * KillMode= are. It spares the commands that clean up, and a unit that runs a container's client. The caller
+ * must then stop the unit, or Restart= would start it again. Returns 0 or -errno.
+ */
+NODISCARD int systemd_kill_unit_at_once(struct sd_bus *bus, const char *name);
+
 #endif

@@ -106,6 +106,7 @@ struct units
     uint64_t generation;    /* incremented whenever the orders change */
     uint64_t sent_generation;
     time_ns sent_lease_end;
+    bool has_had_lease; /* Until this process has had a lease, that of the previous process applies. */
     struct unit_message message;
 };
 
@@ -145,6 +146,25 @@ static struct api_unit *find_unit(struct unit_set *set, const char *name)
         }
     }
     return NULL;
+}
+
+/* Returns whether the state means that the unit does not run, as far as vipd can know or change that. */
+static bool is_unit_down(enum unit_state state)
+{
+    switch (state) {
+    case UNIT_STATE_STOPPED:
+    case UNIT_STATE_FAILED:
+    case UNIT_STATE_MISSING:
+    case UNIT_STATE_FORBIDDEN:
+    case UNIT_STATE_UNREACHABLE:
+        return true;
+    case UNIT_STATE_UNKNOWN:
+    case UNIT_STATE_STARTING:
+    case UNIT_STATE_ACTIVE:
+    case UNIT_STATE_STOPPING:
+        return false;
+    }
+    return false;
 }
 
 static struct unit_list *find_unit_list_of_vip(struct unit_set *set, int slot)
@@ -343,15 +363,23 @@ static void connect_if_due(struct units *units)
     }
 }
 
+/* Returns whether a unit runs or is stopping, so that vipd-units would kill it at the end of the lease. */
+static bool does_any_unit_need_lease(const struct units *units)
+{
+    FOR_FIRST(unit, units->set.units, units->set.n_units) {
+        if (unit->order == UNIT_ORDER_RUN || !is_unit_down(unit->state)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void send_desired_unit_states_if_changed(struct units *units, time_ns lease_end)
 {
     struct unit_message *message = &units->message;
-    bool runs_any = false;
+    bool is_renewal = does_any_unit_need_lease(units) && lease_end != units->sent_lease_end;
 
-    for (unsigned i = 0; i < units->set.n_units; i++) {
-        runs_any = runs_any || units->set.units[i].order == UNIT_ORDER_RUN;
-    }
-    bool is_renewal = runs_any && lease_end != units->sent_lease_end;
+    units->has_had_lease |= lease_end != 0;
     if (units->connection == NULL || (units->sent_generation == units->generation && !is_renewal)) {
         return;
     }
@@ -362,6 +390,7 @@ static void send_desired_unit_states_if_changed(struct units *units, time_ns lea
     for (unsigned i = 0; i < units->set.n_units; i++) {
         message->items[i] = (struct unit_item){.order = (uint8_t)units->set.units[i].order};
         TEXT_COPY(message->items[i].name, units->set.units[i].name);
+        message->items[i].has_deadline = units->has_had_lease;
         message->items[i].must_kill = find_unit_list_of_vip(&units->set, units->set.units[i].vip)->must_kill;
     }
     /* After an error the next poll tries again, or on_reply() notices that the connection has ended. */
@@ -444,25 +473,6 @@ static bool delay_stop_for_clients(struct units *units, struct unit_list *list)
 }
 
 /* ---------------------------------------------------------------- Deciding which units must run or stop */
-
-/* Returns whether the state means that the unit does not run, as far as vipd can know or change that. */
-static bool is_unit_down(enum unit_state state)
-{
-    switch (state) {
-    case UNIT_STATE_STOPPED:
-    case UNIT_STATE_FAILED:
-    case UNIT_STATE_MISSING:
-    case UNIT_STATE_FORBIDDEN:
-    case UNIT_STATE_UNREACHABLE:
-        return true;
-    case UNIT_STATE_UNKNOWN:
-    case UNIT_STATE_STARTING:
-    case UNIT_STATE_ACTIVE:
-    case UNIT_STATE_STOPPING:
-        return false;
-    }
-    return false;
-}
 
 static const char *get_vip_name(const struct units *units, const struct unit_list *list)
 {
@@ -719,6 +729,9 @@ void units_poll(struct units *units)
     }
     if (units->set.n_lists == 0) {
         if (units->connection != NULL) {
+            /* The empty list tells vipd-units that its units follow no VIP, and may stop at their own pace.
+             */
+            send_desired_unit_states_if_changed(units, 0);
             disconnect_and_reset_unit_states(units);
         }
         return;

@@ -71,6 +71,8 @@ if [ -d /run/systemd/system ]; then
         # A daemon that its cluster has removed ends as failed.
         systemctl reset-failed vipd.service 2>/dev/null || true
     else
+        # vipd-units outlives a restart of the daemon, so it needs one of its own.
+        systemctl try-restart vipd-units.service || true
         systemctl try-restart vipd.service vipd-web.service vipd-metrics.timer || true
     fi
 fi

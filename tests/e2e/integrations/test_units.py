@@ -45,6 +45,20 @@ DEBIAN_UNITS = {
 CHECKED_UNIT = UNIT + "[Service]\nRuntimeDirectory=checked\nExecStartPost=/bin/sh -c 'test -e /root/%N.hangs || touch /run/checked/ok'\n"
 # systemd would wait for this unit longer than any test does. Its server reacts to no signal but SIGKILL.
 STUBBORN_UNIT = CHECKED_UNIT + "TimeoutStopSec=1h\nExecStart=\nExecStart=/bin/sh -c 'trap \"\" TERM; exec sleep infinity'\n"
+# Like a database, this server goes on working during its stop, and its unit forbids SIGKILL. A child of it appends the time to
+# /root/writes. After SIGTERM, the server ends when /root/may.stop exists.
+WRITER = """#!/bin/sh
+(trap '' TERM; while :; do date +%s.%N >>/root/writes; sleep 0.02; done) &
+trap 'until test -e /root/may.stop; do sleep 0.1; done; kill -KILL $!; /root/note writer flushed; exit' TERM
+wait
+"""
+WRITER_UNIT = UNIT + "[Service]\nExecStart=\nExecStart=/root/writer\nTimeoutStopSec=1h\nSendSIGKILL=no\nKillMode=process\nRestart=always\n"
+WRITER_UNITS = {
+    "writer": WRITER_UNIT + "[Unit]\nPartOf=database.service\n",
+    "database": "[Unit]\nWants=writer.service\n"
+    "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/root/note %N undone\n",
+    "container": WRITER_UNIT + "ExecStart=\nExecStart=/bin/bash -c 'exec -a /usr/bin/docker sh /root/writer'\n",
+}
 VIP = "10.77.1.1"
 LEASE_S = 3  # of CALM
 
@@ -86,6 +100,7 @@ class Scene:
     def forget_events(self):
         for host in self.hosts.values():
             host.write("/root/events", "")
+            host.write("/root/writes", "")
 
     def wait_all_up(self):
         def are_all_up():
@@ -116,11 +131,12 @@ def booted():
             host.write("/root/note", NOTE, mode=0o755)
             for unit in ("app", "data", "foreign"):
                 host.write(f"/etc/systemd/system/{unit}.service", UNIT)
-            for unit, text in DEBIAN_UNITS.items():
+            host.write("/root/writer", WRITER, mode=0o755)
+            for unit, text in (DEBIAN_UNITS | WRITER_UNITS).items():
                 host.write(f"/etc/systemd/system/{unit}.service", text)
             host.write("/etc/systemd/system/checked.service", CHECKED_UNIT)
             host.write("/etc/systemd/system/stubborn.service", STUBBORN_UNIT)
-            for unit in ("app", "data", "looping", "periodic", "umbrella", "checked", "stubborn"):
+            for unit in ("app", "data", "looping", "periodic", "umbrella", "checked", "stubborn", *WRITER_UNITS):
                 host.write(f"/etc/vipd/units.d/{unit}.service", "")
         yield Scene(cluster, hosts)
 
@@ -289,38 +305,81 @@ def revive_daemon(scene):
     scene.a.systemctl("restart", "vipd")
 
 
+def kill_supervisor_of_hung_daemon(scene):
+    scene.a.systemctl("kill", "--signal=STOP", "vipd")
+    scene.a.systemctl("kill", "--signal=KILL", "--kill-who=main", "vipd-units")
+
+
+def resume_daemon(scene):
+    scene.a.systemctl("kill", "--signal=CONT", "vipd")
+
+
+def isolate_during_planned_stop(scene):
+    scene.c.vipctl("vip", "move", "web", "--to", "b")
+    eventually(lambda: scene.a.systemctl("show", "-P", "SubState", "writer"), "stop-sigterm", every=0.1)
+    scene.cluster.isolate("a")
+
+
 FAULTS = {
     "kill": (kill_daemon, revive_daemon),
-    "hang": (lambda scene: scene.a.systemctl("kill", "--signal=STOP", "vipd"),
-             lambda scene: scene.a.systemctl("kill", "--signal=CONT", "vipd")),
+    "hang": (lambda scene: scene.a.systemctl("kill", "--signal=STOP", "vipd"), resume_daemon),
+    "supervisor": (kill_supervisor_of_hung_daemon, resume_daemon),
+    "planned-stop": (isolate_during_planned_stop, lambda scene: scene.cluster.heal()),
     "partition": (lambda scene: scene.cluster.isolate("a"), lambda scene: scene.cluster.heal()),
     "power-loss": (lambda scene: scene.a.power_off(), lambda scene: scene.a.power_on()),
 }
 
 
+@pytest.fixture
+def writers(scene):
+    """Gives a test a function that returns the times at which a host's writer has written."""
+    yield lambda host: [float(line) for line in host.path("/root/writes").read_text().split()]
+    for host in scene.hosts.values():
+        host.write("/root/may.stop", "")
+    scene.c.vipctl("vip", "del", "web", "--wait")
+    for unit in ("writer", "container"):
+        scene.wait_runs_only_on(unit=unit)
+
+
 @pytest.mark.parametrize("fault", FAULTS)
-def test_the_unit_does_not_stay_on_an_owner_that_fails(scene, fault):
+def test_the_unit_of_a_failed_owner_stops_working_before_the_next_one_starts(scene, writers, fault):
     begin, end = FAULTS[fault]
-    scene.add_vip_on_a()
+    scene.add_vip_on_a("database" if fault == "partition" else "writer", server="writer")
+    wait_until(lambda: writers(scene.a), "a writes")
     begin(scene)
     try:
-        successor = scene.wait_runs_elsewhere("a")
+        wait_until(lambda: len(writers(scene.b)) > 10, "b writes")
+        assert max(writers(scene.a)) < min(writers(scene.b))
     finally:
         end(scene)
     scene.a.wait_booted()
     scene.wait_all_up()
-    assert scene.find_hosts_running() == [successor.name]
-    assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", successor.name]
+    assert scene.find_hosts_running("writer") == ["b"]
+    events = [event[:3] for event in scene.read_events()]
+    assert [event[0] for event in events if event[2] == "start"] == ["a", "b"]
+    assert fault == "power-loss" or ("a", "writer", "stopped") in events, "ExecStopPost= has not run"
+    assert fault != "partition" or ("a", "database", "undone") in events, "the one-shot's ExecStop= has not run"
 
 
-def test_systemd_stops_the_unit_if_its_supervisor_dies_with_the_daemon(scene):
-    scene.add_vip_on_a()
-    scene.a.systemctl("kill", "--signal=STOP", "vipd")
-    try:
-        scene.a.systemctl("kill", "--signal=KILL", "--kill-who=main", "vipd-units")
-        scene.wait_runs_elsewhere("a")
-    finally:
-        scene.a.systemctl("kill", "--signal=CONT", "vipd")
+@pytest.mark.parametrize("cause", ["move", "detach", "container"])
+def test_a_slow_stop_gets_its_time(scene, writers, cause):
+    """Only a lease's end kills a unit. It spares a container's client, which alone can stop the container."""
+    unit = "container" if cause == "container" else "writer"
+    scene.add_vip_on_a(unit, server=unit)
+    if cause == "move":
+        scene.c.vipctl("vip", "move", "web", "--to", "b")
+    elif cause == "detach":
+        scene.c.vipctl("vip", "set", "web", "--unit", "none")
+    else:
+        scene.cluster.isolate("a")
+    eventually(lambda: scene.a.systemctl("show", "-P", "SubState", unit), "stop-sigterm", every=0.1)
+    scene.cluster.heal()
+    if cause == "move":
+        scene.a.systemctl("restart", "vipd-units")
+        scene.a.systemctl("restart", "vipd")
+        stays(lambda: writers(scene.b), [], until=after(LEASE_S + 1), every=0.1)
+    scene.a.write("/root/may.stop", "")
+    wait_until(lambda: ("a", "writer", "flushed") in [event[:3] for event in scene.read_events()], "the server has ended by itself")
 
 
 def test_a_unit_that_fails_moves_the_vip_and_is_retried_on_the_last_node(scene):
