@@ -574,6 +574,8 @@ struct core
         bool has_due;
         time_ns suspected_at; /* when another node was last suspected of holding this node's VIPs, or 0 */
         time_ns swept_at;     /* when a claim last had all VIPs announced, or 0 */
+        time_ns heard_at[NODES_MAX]; /* when each node's last heartbeat arrived, of whatever epoch */
+        uint64_t applied;            /* the log index up to which admissions have been handled */
     } second_holders;
 
     struct /* early_failover.c */

@@ -3,6 +3,7 @@
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/holder/roll_call.h"
+#include "ownership/holder/second_holders.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
 
@@ -12,6 +13,7 @@ void beat_receive(struct core *core, const struct heartbeat *heartbeat, time_ns 
     if (node == SLOT_NONE || node == core->slot || !heartbeat->run) {
         return;
     }
+    second_holders_record_heartbeat(core, node, heartbeat, now);
     bool is_split_brain = pair_handle_split_brain(core, heartbeat, now, actions);
     if (!epoch_accept_datagram(core, heartbeat->epoch, now)) {
         voter_answer_other_epoch(core, heartbeat, actions);

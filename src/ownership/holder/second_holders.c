@@ -1,4 +1,4 @@
-/* Announces the stateless VIPs that another node holds too, or has held. See second_holders.h. */
+/* Announces the VIPs that another node holds too, or has held. See second_holders.h. */
 
 #include "ownership/holder/second_holders.h"
 
@@ -67,6 +67,49 @@ void second_holders_record_claim(struct core *core, int member, time_ns now)
     }
 }
 
+/* Has the VIPs announced that have moved after the log index, or that this node holds by the link's decision.
+ */
+static void announce_vips_taken_after(struct core *core, uint64_t index)
+{
+    FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->agent.silent[w]) {
+        if (core->table->vips[vip].moved > index || bit_get(core->link.granted, vip)) {
+            bit_put(core->second_holders.due, vip, true);
+            core->second_holders.has_due = true;
+        }
+    }
+}
+
+void second_holders_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat,
+                                     time_ns now)
+{
+    const struct heartbeat *last = &core->hearing[node].last;
+    bool was_silent = now > core->second_holders.heard_at[node] + pace_get_suspect_timeout(core, node);
+
+    core->second_holders.heard_at[node] = now;
+    if (was_silent && heartbeat->run == last->run) {
+        announce_vips_taken_after(core, last->applied);
+    }
+}
+
+/* A fenced node is admitted only after it has let go of its VIPs, so no answer of its own follows these
+ * announcements. The admission also reaches the holders that receive no heartbeats. */
+static void find_admitted_nodes(struct core *core)
+{
+    const struct table *table = core->table;
+
+    if (core->second_holders.applied == table->applied) {
+        return;
+    }
+    FOR_FIRST(node, table->nodes, core->nodes_end) {
+        bool is_back = node->used && node->fence != node->added && node->gen > core->second_holders.applied;
+
+        if (is_back && node->id != core->self) {
+            announce_vips_taken_after(core, node->fence - 1);
+        }
+    }
+    core->second_holders.applied = table->applied;
+}
+
 static void announce_due_vips(struct core *core, time_ns now, struct actions *actions)
 {
     FOR_VIP_BITS(vip, core, core->second_holders.due[w]) {
@@ -85,13 +128,16 @@ static void announce_due_vips(struct core *core, time_ns now, struct actions *ac
 
 void second_holders_step(struct core *core, time_ns now, struct actions *actions)
 {
-    if (core->link.n_governed == 0 || core->slot == SLOT_NONE || core->agent.awaits_fence) {
+    if (core->slot == SLOT_NONE || core->agent.awaits_fence) {
         return;
     }
-    if (early_failover_may_have_replaced_this_node(core, now)) {
-        core->second_holders.suspected_at = now;
+    if (core->link.n_governed > 0) {
+        if (early_failover_may_have_replaced_this_node(core, now)) {
+            core->second_holders.suspected_at = now;
+        }
+        find_due_announcements(core, now);
     }
-    find_due_announcements(core, now);
+    find_admitted_nodes(core);
     if (core->second_holders.has_due) {
         announce_due_vips(core, now, actions);
     }
