@@ -81,8 +81,10 @@ static int parse_arp(const uint8_t *arp, size_t size, struct arp_nd *message)
     memcpy(message->mac, arp + 8, ARP_ND_MAC_SIZE);
     message->sender = address_of(4, arp + 14);
     message->target = address_of(4, arp + 24);
-    if (operation == ARP_REQUEST && message->sender.family == 0 && size >= ARP_SIZE + 4) {
-        message->is_last_resort = get32(arp + ARP_SIZE) == PROBE_MARK_PADDING_OF_LAST_RESORT;
+    if (operation == ARP_REQUEST && size >= ARP_SIZE + 4) {
+        uint32_t mark = get32(arp + ARP_SIZE);
+        message->is_last_resort = mark == PROBE_MARK_PADDING_OF_LAST_RESORT;
+        message->is_marked = message->is_last_resort || mark == PROBE_MARK_PADDING;
     }
     return 0;
 }
@@ -138,7 +140,9 @@ static int parse_nd_body(const uint8_t *ip, const uint8_t *nd, size_t size, stru
     if (solicitation) {
         bool duplicate_detection = message->sender.family == 0;
         bool to_group = memcmp(destination, solicited_node, sizeof(solicited_node)) == 0;
-        message->is_last_resort = duplicate_detection && (get32(ip) & PROBE_MARK_LABEL_MASK) == PROBE_MARK_LABEL_OF_LAST_RESORT;
+        uint32_t mark = get32(ip) & PROBE_MARK_LABEL_MASK;
+        message->is_last_resort = mark == PROBE_MARK_LABEL_OF_LAST_RESORT;
+        message->is_marked = message->is_last_resort || mark == PROBE_MARK_LABEL;
         return duplicate_detection && (option || !to_group) ? -EBADMSG : 0;
     }
     message->router = (nd[4] & ND_ROUTER) != 0;
@@ -205,7 +209,7 @@ int arp_nd_parse(const uint8_t *frame, size_t size, struct arp_nd *ret)
 bool arp_nd_claim(const struct arp_nd *message, struct addr *ret)
 {
     const struct addr *claimed = message->kind == ARP_ND_ADVERTISEMENT ? &message->target : &message->sender;
-    if (claimed->family == 0) {
+    if (claimed->family == 0 || message->is_marked) {
         return false;
     }
     *ret = *claimed;
@@ -215,11 +219,21 @@ bool arp_nd_claim(const struct arp_nd *message, struct addr *ret)
 bool arp_nd_probes(const struct arp_nd *message, struct addr *ret)
 {
     bool asks = message->kind == ARP_ND_ARP_REQUEST || message->kind == ARP_ND_SOLICITATION;
-    if (!asks || message->sender.family != 0 || message->target.family == 0) {
+    bool is_ordinary = message->sender.family != 0 && !message->is_marked;
+    if (!asks || is_ordinary || message->target.family == 0) {
         return false;
     }
     *ret = message->target;
     return true;
+}
+
+bool arp_nd_is_ordinary_reply(const struct arp_nd *message)
+{
+    if (message->kind == ARP_ND_ARP_REPLY) {
+        /* A gratuitous reply has the announced address in both places. */
+        return message->target.family != 0 && !addr_equal(&message->target, &message->sender);
+    }
+    return message->kind == ARP_ND_ADVERTISEMENT && message->solicited;
 }
 
 size_t arp_nd_build_arp(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *addr,

@@ -28,6 +28,7 @@ struct arp_nd
     struct addr sender; /* ARP sender protocol address, IPv6 source; family 0 where unspecified (a probe, DAD) */
     struct addr target; /* ARP target protocol address, ND target */
     bool router, solicited, override; /* of an NA */
+    bool is_marked;      /* It is a request that arp_nd_mark_probe() has marked, and so a probe even if it has a sender. */
     bool is_last_resort; /* It is a probe that arp_nd_mark_probe() has marked in that way. */
 };
 
@@ -41,12 +42,15 @@ struct arp_nd
 NODISCARD int arp_nd_parse(const uint8_t *frame, size_t size, struct arp_nd *ret);
 
 /* The address that the frame's sender claims to hold: ARP's sender address, the target of an NA, the source of an NS.
- * False: it claims none (an ARP probe, a DAD solicitation). */
+ * False: it claims none (an ARP probe, a DAD solicitation, a marked request). */
 bool arp_nd_claim(const struct arp_nd *message, struct addr *ret);
 
 /* The address that the frame's sender is about to take, and asks for first: an ARP probe (RFC 5227 1.1: a request from nobody), or
- * a solicitation of duplicate address detection (RFC 4862 5.4). */
+ * a solicitation of duplicate address detection (RFC 4862 5.4), or a marked request. */
 bool arp_nd_probes(const struct arp_nd *message, struct addr *ret);
+
+/* Returns whether the frame is the reply to a request that had a sender's address. */
+bool arp_nd_is_ordinary_reply(const struct arp_nd *message);
 
 /* Gratuitous ARP to the broadcast address: request form (RFC 5227 3, an ARP announcement) or reply form (RFC 5944 4.6).
  * addr must be IPv4. Returns the frame's size in bytes, padded to Ethernet's minimum. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon/vip/member_mac.h"
+#include "daemon/vip/probe_source.h"
 #include "table/link_gateway.h"
 #include "table/lookup.h"
 #include "table/stateless.h"
@@ -148,46 +149,11 @@ static unsigned count_arbiter_addresses(const struct peer_addresses *addresses)
     return addresses->n_on_gateway_link > 0 ? addresses->n_on_gateway_link : addresses->n;
 }
 
-/* Returns the address of `link` to use as the source of an ARP or ND probe for `target`. The result has the
- * family 0 if the interface has no suitable address. */
-static struct addr choose_solicitation_source(const struct link *link, const struct addr *target)
-{
-    struct addr source = {0};
-
-    if (link_address_beside(link, target, &source)) {
-        return source;
-    }
-    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
-        if (prefix->addr.family == target->family) {
-            return prefix->addr;
-        }
-    }
-    return source;
-}
-
-/* Returns this host's own IPv6 link-local address on `link`, or an address of the family 0. */
-static struct addr find_link_local_address(const struct context *context, const struct link *link)
-{
-    int ifindex = (int)netlink_index(context->netlink, link->name);
-
-    FOR_ADDRESSES(own, netlink_mirror(context->netlink)) {
-        if (own->ifindex == ifindex && own->addr.family == 6 && addr_is_link_local(&own->addr) &&
-            !own->marked) {
-            return own->addr;
-        }
-    }
-    return (struct addr){0};
-}
-
 /* Sends one ARP request or neighbour solicitation for `target`. */
 static void solicit_address(struct presence *presence, const struct link *link, const struct addr *target)
 {
-    struct addr source = choose_solicitation_source(link, target);
+    const struct addr source = probe_source_choose(presence->context, link, target);
 
-    /* The reply to a solicitation without a source goes to all nodes, and does not show who has asked. */
-    if (source.family == 0 && target->family == 6) {
-        source = find_link_local_address(presence->context, link);
-    }
     conflict_solicit(presence->deps.conflict, link->name, target, &source);
 }
 

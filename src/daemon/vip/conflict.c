@@ -13,6 +13,7 @@
 
 #include "base/fnv.h"
 #include "daemon/vip/member_mac.h"
+#include "daemon/vip/probe_source.h"
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
@@ -56,9 +57,11 @@ struct conflict_detector
         uint8_t mac[MAC_SIZE];
         uint64_t at_ms; /* when it was asked for these: */
         struct addr nobodys[NOBODYS];
+        bool is_ordinary; /* They were asked for from this host's own address. */
         unsigned answered;
         uint64_t waiting[VIPS_MAX / 64]; /* VIPs for which it has answered meanwhile */
     } judged;
+    uint64_t repeats[VIPS_MAX / 64]; /* the held VIPs whose next periodic probe is sent like a probe's second frame */
     bool has_filter; /* The last call of watch_set_addresses() succeeded. */
     uint64_t addresses_version; /* of the addresses that were passed to that call */
     struct peer_addresses peer; /* as passed to that call */
@@ -148,19 +151,17 @@ int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip
 
 /* ---------------------------------------------------------------- who has them */
 
-/* From which address the link is asked for a VIP. Who answers nobody tells all nodes, if it is IPv6 (RFC 4861, 7.2.4): they would send there what is
- * for the VIP that is held here. */
-static struct addr asks_from(const struct conflict_detector *detector, const struct addr *vip, const char *dev)
+/* The first frame is a probe without a sender, which a host answers whatever its routes and `arp_ignore` are. The others come from this host's
+ * own address, because port filters drop such probes. A host answers an IPv6 probe to all nodes (RFC 4861, 7.2.4), which would then send it
+ * the packets of a VIP that is held here. */
+static struct probe_sources choose_sources(const struct conflict_detector *detector, const struct link *link, const struct addr *vip)
 {
-    struct addr found = {0};
-    const struct node *self = context_find_node(detector->context, detector->context->self);
+    struct probe_sources sources = {.others = probe_source_choose(detector->context, link, vip)};
 
-    if (vip->family == 6 && netlink_has(detector->context->netlink, vip) && (!self || !node_address_beside(self, vip, &found))) {
-        FOR_ADDRESSES(at, netlink_mirror(detector->context->netlink)) {
-            found = at->addr.family == 6 && !at->marked && at->ifindex == (int)netlink_index(detector->context->netlink, dev) ? at->addr : found;
-        }
+    if (vip->family == 6 && netlink_has(detector->context->netlink, vip)) {
+        sources.first = sources.others;
     }
-    return found;
+    return sources;
 }
 
 void conflict_start_probe(struct conflict_detector *detector, const struct action *action)
@@ -168,7 +169,7 @@ void conflict_start_probe(struct conflict_detector *detector, const struct actio
     const struct link *link = core_link_for(detector->context->core, action->probe.vip);
     const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
     if (link && detector->probe) {
-        const struct addr from = asks_from(detector, vip, link->name);
+        const struct probe_sources from = choose_sources(detector, link, vip);
         probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, action->probe.n_frames, action->probe.interval_ms);
     } else {
         tell_probe(detector, action->probe.vip, action->probe.moved, true);
@@ -180,8 +181,10 @@ void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot)
     const struct vip *vip = &detector->context->table->vips[slot];
     const struct link *link = core_link_for(detector->context->core, slot);
     if (link && !vip->settings.no_probe && core_may_probe_held_vip(detector->context->core, slot, daemon_now())) {
-        const struct addr from = asks_from(detector, &vip->address.addr, link->name);
-        probe_once(detector->probe, link->name, &vip->address.addr, &from);
+        const struct probe_sources from = choose_sources(detector, link, &vip->address.addr);
+        bool is_repeat = bitset_test(detector->repeats, slot);
+        bitset_assign(detector->repeats, slot, !is_repeat);
+        probe_once(detector->probe, link->name, &vip->address.addr, is_repeat ? &from.others : &from.first);
     }
 }
 
@@ -235,28 +238,58 @@ static bool is_judged(const struct conflict_detector *detector, const uint8_t ma
     return memcmp(detector->judged.mac, mac, MAC_SIZE) == 0;
 }
 
-/* A host has answered the probe of a VIP: whether that waits until it is known what that means. The next answer tells it, or the probe's end. */
-static bool waits(struct conflict_detector *detector, int vip, const uint8_t mac[MAC_SIZE])
+static bool is_judgement_due(const struct conflict_detector *detector)
+{
+    return daemon_now_ms() - detector->judged.at_ms >= JUDGED_MS;
+}
+
+/* Asks for unused addresses in the way in which `reply` was asked for, to find out whether its sender answers for all of them. */
+static void begin_judgement(struct conflict_detector *detector, int slot, const struct arp_nd *reply)
 {
     struct judged *judged = &detector->judged;
-    const struct link *link = core_link_for(detector->context->core, vip);
-    uint64_t age_ms = daemon_now_ms() - judged->at_ms;
+    const struct vip *vip = &detector->context->table->vips[slot];
+    const struct link *link = core_link_for(detector->context->core, slot);
+    struct addr from = {0};
 
-    if (age_ms < JUDGED_MS) {
-        return is_judged(detector, mac) && age_ms < JUDGE_MS;
-    }
-    *judged = (struct judged){.at_ms = daemon_now_ms()};
-    memcpy(judged->mac, mac, MAC_SIZE);
+    *judged = (struct judged){.at_ms = daemon_now_ms(), .is_ordinary = arp_nd_is_ordinary_reply(reply)};
+    memcpy(judged->mac, reply->mac, MAC_SIZE);
     if (!link) {
-        return true;
+        return;
+    }
+    if (judged->is_ordinary) {
+        from = probe_source_choose(detector->context, link, &vip->address.addr);
     }
     FOR_ALL(addr, judged->nobodys) {
-        *addr = nobodys(detector, &detector->context->table->vips[vip], link);
+        *addr = nobodys(detector, vip, link);
         if (addr->family) {
-            probe_once(detector->probe, link->name, addr, &(struct addr){0});
+            probe_once(detector->probe, link->name, addr, &from);
         }
     }
-    return true;
+    /* A held VIP may have no running probe whose next answer would bring the verdict. */
+    if (netlink_has(detector->context->netlink, &vip->address.addr)) {
+        probe_once(detector->probe, link->name, &vip->address.addr, &from);
+    }
+}
+
+/* A host has answered the probe of a VIP: whether that waits until it is known what that means. The next answer tells it, or the probe's end. */
+static bool waits(struct conflict_detector *detector, int vip, const struct arp_nd *reply)
+{
+    if (is_judgement_due(detector)) {
+        begin_judgement(detector, vip, reply);
+        return true;
+    }
+    return is_judged(detector, reply->mac) && daemon_now_ms() - detector->judged.at_ms < JUDGE_MS;
+}
+
+static bool answers_for_all(const struct conflict_detector *detector, const uint8_t mac[MAC_SIZE])
+{
+    return detector->judged.answered == (1u << NOBODYS) - 1 && is_judged(detector, mac);
+}
+
+/* A router with proxy ARP answers ordinary requests for every address, and has none of them. */
+static bool is_proxy(const struct conflict_detector *detector, const uint8_t mac[MAC_SIZE])
+{
+    return detector->judged.is_ordinary && answers_for_all(detector, mac);
 }
 
 static void tell_claim(struct conflict_detector *detector, const struct addr *addr, const uint8_t mac[MAC_SIZE], bool probes, bool of_mac,
@@ -264,7 +297,7 @@ static void tell_claim(struct conflict_detector *detector, const struct addr *ad
 {
     struct event event = {.type = EV_FOREIGN, .foreign = {.addr = *addr, .probes = probes, .cannot_serve = cannot_serve, .of_mac = of_mac}};
 
-    event.foreign.has_all = !of_mac && detector->judged.answered == (1u << NOBODYS) - 1 && is_judged(detector, mac);
+    event.foreign.has_all = !of_mac && answers_for_all(detector, mac);
     memcpy(event.foreign.mac, mac, MAC_SIZE);
     context_post_event(detector->context, &event);
 }
@@ -272,18 +305,20 @@ static void tell_claim(struct conflict_detector *detector, const struct addr *ad
 static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
 {
     struct conflict_detector *detector = ud;
+    bool is_answered = bitset_test(detector->judged.waiting, vip) && !is_proxy(detector, detector->judged.mac);
 
-    if (bitset_test(detector->judged.waiting, vip)) {
-        bitset_assign(detector->judged.waiting, vip, false);
+    bitset_assign(detector->judged.waiting, vip, false);
+    if (is_answered) {
         tell_claim(detector, context_vip_addr(detector->context, vip), detector->judged.mac, false, false, false);
     } else {
         tell_probe(detector, vip, moved, failed);
     }
 }
 
-static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6], const char *dev, bool probes, bool is_last_resort)
+static void on_foreign(void *ud, const struct addr *claimed, const struct arp_nd *message, const char *dev, bool probes)
 {
     struct conflict_detector *detector = ud;
+    const uint8_t *mac = message->mac;
 
     if (!detector->context->caught_up) {
         return; /* The table may be outdated, and the sockets are open only for message_seen(). */
@@ -308,10 +343,20 @@ static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6
             return;
         }
     }
-    bool is_held_back = !probes && core_asks_link(detector->context->core, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
+    bool is_stranger = !member_mac_is_of_cluster(detector->context->table, vip, mac);
+    if (is_stranger && arp_nd_is_ordinary_reply(message)) {
+        if (is_proxy(detector, mac)) {
+            return;
+        }
+        if (is_here && is_judgement_due(detector)) {
+            begin_judgement(detector, vip, message);
+            return;
+        }
+    }
+    bool is_held_back = !probes && core_asks_link(detector->context->core, vip) && !is_here && is_stranger && waits(detector, vip, message);
     bitset_assign(detector->judged.waiting, vip, is_held_back);
     if (!is_held_back) {
-        tell_claim(detector, addr, mac, probes, false, is_last_resort);
+        tell_claim(detector, addr, mac, probes, false, message->is_last_resort);
     }
 }
 

@@ -34,7 +34,8 @@ struct item
     int left;
     uint64_t token, due_ms;
     uint32_t interval_ms;
-    struct addr addr, from;
+    struct addr addr;
+    struct probe_sources from; /* `first` is that of the next frame. */
     char dev[DEV_SIZE];
 };
 
@@ -90,9 +91,10 @@ static void go_on(struct probe *probe, uint16_t key)
     } else if (item->left > 0) {
         item->left--;
         enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
-        if (send_question(probe, item->dev, &item->addr, &item->from, mark)) {
+        if (send_question(probe, item->dev, &item->addr, &item->from.first, mark)) {
             item->sent = true;
         }
+        item->from.first = item->from.others;
         item->due_ms = uv_now(probe->handles.loop) + item->interval_ms;
         append(probe, key);
     } else {
@@ -131,7 +133,7 @@ static void on_timer(uv_timer_t *timer)
     arm(probe, 1);
 }
 
-void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct addr *from, int count,
+void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct probe_sources *from, int count,
                  uint32_t interval_ms)
 {
     if (key >= VIPS_MAX || count < 1 || interval_ms < 1) {

@@ -2,7 +2,8 @@
 #define VIPD_IO_PROBE_H
 
 /* Asks a link whether another host has an address: ARP probes (RFC 5227 2.1.1), or the solicitations of duplicate address
- * detection (RFC 4862 5.4). It only asks; the answers are seen by io/net/watch. */
+ * detection (RFC 4862 5.4). Port filters drop these, so it also asks from an address of this host.
+ * It only asks; the answers are seen by io/net/watch. */
 
 #include <uv.h>
 
@@ -11,6 +12,13 @@
 #include "table/limits.h"
 
 struct probe;
+
+/* The senders of a probe's frames. The family 0 stands for no address. */
+struct probe_sources
+{
+    struct addr first;
+    struct addr others;
+};
 
 struct probe_ops
 {
@@ -29,10 +37,10 @@ NODISCARD int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget 
 /* Asks nothing more; takes NULL. */
 void probe_close(struct probe *probe);
 
-/* Sends `count` (1..) questions for addr on dev, from an own address or, with family 0, from nobody, the first in this or the coming loop turn, interval_ms (1..) apart, and calls
+/* Sends `count` (1..) questions for addr on dev, from these sources, the first in this or the coming loop turn, interval_ms (1..) apart, and calls
  * ops.over an interval after the last one. key is 0..VIPS_MAX - 1; a probe of the same key is replaced. token comes back in
  * ops.over. */
-void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct addr *from, int count,
+void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct probe_sources *from, int count,
                  uint32_t interval_ms);
 
 /* Asks once: whoever has the address is seen by io/net/watch, and nothing else follows. False: the frame is lost; an interface without neighbours

@@ -235,7 +235,7 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
         probes = arp_nd_probes(&message, &claimed);
     }
     if ((claims || probes) && !watch->ops.own(watch->ud, message.mac)) {
-        watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes, message.is_last_resort);
+        watch->ops.foreign(watch->ud, &claimed, &message, dev, probes);
     }
     if (watch->ops.message != NULL && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.message(watch->ud, &message, dev);

@@ -15,10 +15,9 @@ struct watch;
 struct watch_ops
 {
     /* Another host claims addr: an ARP packet with it as the sender, a neighbour advertisement for it, or a neighbour
-     * solicitation sent from it. mac, which the claim binds, is none of this host's interfaces. Called for every such frame, VIP or not; may call watch_
-     * functions. probes: it claims nothing yet, but is about to, and asks whether somebody has it (ARP from 0.0.0.0, DAD).
-     * `is_last_resort` is the member of struct arp_nd. */
-    void (*foreign)(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes, bool is_last_resort);
+     * solicitation sent from it. message->mac, which the claim binds, is none of this host's interfaces. Called for every such frame, VIP or not; may call watch_
+     * functions. probes: it claims nothing yet, but is about to, and asks whether somebody has it (ARP from 0.0.0.0, DAD). */
+    void (*foreign)(void *ud, const struct addr *addr, const struct arp_nd *message, const char *dev, bool probes);
     /* A host that has the address `user` looks for addr, VIP or not, to send something there. mac: where it is. */
     void (*sought)(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev);
     /* A router of VRRP or CARP says by multicast that it is there, from that hardware address: a virtual one, unless it does without. */

@@ -41,8 +41,10 @@ struct fixture
 
 static struct fixture *fx;
 
-static void foreign(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes, bool is_last_resort)
+static void foreign(void *ud, const struct addr *addr, const struct arp_nd *message, const char *dev, bool probes)
 {
+    const uint8_t *mac = message->mac;
+
     if (probes) {
         fx->probes++;
         return;

@@ -224,6 +224,25 @@ static void test_a_marked_probe_is_still_a_probe(void **state)
     }
 }
 
+static void test_a_marked_request_with_a_sender_is_a_probe(void **state)
+{
+    const struct addr vips[] = {vip4, vip6};
+
+    FOR_ALL(vip, vips) {
+        uint8_t frame[ARP_ND_FRAME_MAX];
+        struct addr sender = *vip;
+        struct arp_nd got;
+        struct addr probed;
+
+        sender.bytes[3] ^= 1;
+        size_t size = arp_nd_build_question(frame, mac, &sender, vip);
+        arp_nd_mark_probe(frame, false);
+        assert_int_equal(parse_exact(frame, size, &got), 0);
+        assert_false(arp_nd_claim(&got, &probed));
+        assert_true(arp_nd_probes(&got, &probed) && addr_equal(&probed, vip));
+    }
+}
+
 /* Who has an address may ask for a neighbour by it: the neighbour learns where it is. */
 static void test_question_tells_who_asks(void **state)
 {
@@ -333,6 +352,7 @@ int main(void)
         cmocka_unit_test(test_solicitation),
         cmocka_unit_test(test_probe_claims_nothing),
         cmocka_unit_test(test_a_marked_probe_is_still_a_probe),
+        cmocka_unit_test(test_a_marked_request_with_a_sender_is_a_probe),
         cmocka_unit_test(test_question_tells_who_asks),
         cmocka_unit_test(test_vlan),
         cmocka_unit_test(test_other),
