@@ -10,6 +10,7 @@ import pytest
 import kernel
 from cluster import CALM, Cluster, ip, run, wait_until
 from other_hosts import MAC, Rogue, wait_for_conflict
+from waits import stays
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
 import rival  # noqa: E402
@@ -55,7 +56,8 @@ def test_a_vip_waits_until_keepalived_has_released_it(cluster):
             wait_until(lambda: is_client_served_by(MAC, vip), "keepalived serves the client")
             a.vipctl("vip", "add", vip, "--name", name, "--nodes", "a", "--when-free")
             wait_until(lambda: a.has(vip) or MAC in str(cluster.vip(name)), "a has probed")
-            assert is_client_served_by(MAC, vip) and not a.has(vip)
+            stays(lambda: not a.has(vip))
+            wait_until(lambda: is_client_served_by(MAC, vip), "keepalived still serves the client")
         keepalived.terminate()
         wait_until(lambda: all(is_client_served_by(a.mac(), vip) for vip in vips.values()), "a serves the client")
 
@@ -67,16 +69,18 @@ def test_a_host_that_answers_only_probes_without_a_sender_is_found(cluster):
         with cluster.rogue.has(cluster.vip4(3)):
             cluster.any().vipctl("vip", "add", cluster.vip4(3), "--name", "shy")
             wait_for_conflict(cluster, "shy")
-            assert not any(node.has(cluster.vip4(3)) for node in cluster)
+            stays(lambda: not any(node.has(cluster.vip4(3)) for node in cluster))
     finally:
         kernel.sysctl(cluster.rogue.netns, ipv4__conf__eth0__arp_ignore=0)
 
 
-def test_a_router_with_proxy_arp_is_no_holder(cluster):
+def test_a_router_with_proxy_arp_is_no_holder():
     """It answers ordinary requests for every address of the VIP's subnet, to which it has a route."""
-    router = cluster.rogue.netns
-    ip("-n", router, "link", "add", "uplink", "up", "type", "veth")
-    ip("-n", router, "route", "add", "10.88.0.0/16", "dev", "uplink")
-    kernel.sysctl(router, ipv4__conf__eth0__forwarding=1, ipv4__conf__eth0__proxy_arp=1, ipv4__neigh__eth0__proxy_delay=0)
-    cluster.any().vipctl("vip", "add", "10.88.0.5/16", "--name", "proxied", "--dev", "eth0", "--force")
-    cluster.wait_held("proxied")
+    with Cluster(1, profile=CALM) as alone:
+        router = Rogue(alone).netns
+        ip("-n", router, "link", "add", "uplink", "up", "type", "veth")
+        ip("-n", router, "route", "add", "10.88.0.0/16", "dev", "uplink")
+        kernel.sysctl(router, ipv4__conf__eth0__forwarding=1, ipv4__conf__eth0__proxy_arp=1, ipv4__neigh__eth0__proxy_delay=0)
+        alone.start().wait_formed()
+        alone["a"].vipctl("vip", "add", "10.88.0.5/16", "--name", "proxied", "--dev", "eth0", "--force")
+        alone.wait_held("proxied")
