@@ -438,8 +438,6 @@ static void timing_and_later_commands(void)
     entry(&command, NULL);
     command = (struct command){.type = COMMAND_RESTART, .restart.promise_ms = 3000};
     entry(&command, NULL);
-    command = (struct command){.type = COMMAND_LONG_LEASE, .long_lease.index = table.long_lease.index};
-    entry(&command, NULL);
     command = (struct command){.type = COMMAND_PAIR, .pair = {.action = PAIR_SET_TERMS, .terms = {.arbiter = "gateway", .promise_ms = 1000}}};
     entry(&command, NULL);
     command = (struct command){.type = COMMAND_OUTAGE, .outage = {.from_ms = 1000, .until_ms = 2000, .n_vips = 2, .vips = OUTAGE_VIPS}};

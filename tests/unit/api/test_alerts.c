@@ -586,8 +586,9 @@ static void test_problem_of_an_older_format_is_resolved_after_the_switch(void **
     assert_string_equal(receive_after(story, "limit c web; kill c", &first),
                         "critical firing: DOWN: 1 VIP is not held by any node; node c failed");
     assert_matches(receive_after(story, "start c; wait 5s", &second), "critical resolved: *");
-    assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdNodeDown\"*"
-                                "\"resolved\", \"labels\": {\"alertname\": \"VipdVipDown\"*");
+    assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdVipDown\"*");
+    assert_matches(receive_after(story, "", &second), "* resolved: *");
+    assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdNodeDown\"*");
     assert_int_equal(table->format, FORMAT_LAST);
     assert_all_is_resolved(story);
 }

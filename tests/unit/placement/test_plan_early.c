@@ -16,6 +16,7 @@ static uint64_t doubts[NODES_MAX];
 static void make_cluster(int n_nodes)
 {
     cluster(n_nodes);
+    table.format = EARLY_MOVE_FORMAT;
     table.settings.drain_timeout_ms = 30000;
     table.checks[0] = (struct check){.spec = check_spec_default(), .changed = 1, .passing = input.usable};
     strcpy(table.checks[0].spec.name, "server");

@@ -519,6 +519,7 @@ static inline void story_open(struct story *story)
 
     struct cluster *cluster = story->cluster;
     cluster->table->format = FORMAT_LAST;
+    retired_values_fill_missing(&cluster->table->settings.retired, FORMAT_LAST);
     cluster->daemon.names_interfaces = true;
     cluster->daemon.checks = story->own_checks;
     cluster->daemon.report = story_get_report;
