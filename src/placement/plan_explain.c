@@ -134,12 +134,13 @@ int plan_explain(const struct plan_input *input, struct plan_scratch *scratch, i
     return n;
 }
 
-/* Step 2 for a node that is asked for by hand. Where a kernel refused the VIP, or it was not reached, it is tried again. */
+/* Step 2 for a node that is asked for by hand. Where a kernel refused the VIP, or it was not reached, it is tried again.
+ * The move also ends the bar on a stale primary. */
 static enum condition_kind barred(const struct plan *plan, int slot, int node)
 {
     enum condition_kind step = plan_find_condition(plan, slot, node);
 
-    return condition_has_effect(step, EFFECT_LAST_CHOICE) ? CONDITION_NONE : step;
+    return condition_has_effect(step, EFFECT_LAST_CHOICE) || step == CONDITION_ROLE_BARRED ? CONDITION_NONE : step;
 }
 
 static enum condition_kind unit_barred(const struct plan *plan, int vip, int node, int *ret_vip)

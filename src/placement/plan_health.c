@@ -2,6 +2,7 @@
  * table_passing()), those with a weight lower its preference. */
 
 #include "placement/plan_private.h"
+#include "table/role_bar.h"
 #include "table/track.h"
 
 uint64_t plan_lowering(const struct table *table)
@@ -42,7 +43,7 @@ int32_t plan_lowered(const struct plan *plan, int unit, int node)
 bool plan_check_fails(const struct table *table, uint64_t checks, int node)
 {
     FOR_BITS(slot, checks & table->required) {
-        if (plan_in(table->checks[slot].failing, node)) {
+        if (plan_in(table->checks[slot].failing | table->checks[slot].bar.barred, node)) {
             return true;
         }
     }
@@ -73,7 +74,10 @@ bool plan_released(const struct plan *plan, int vip)
     FOR_BITS(check, table_checks_of(table, at)) {
         release |= (uint64_t)table->checks[check].spec.release << check;
     }
-    return release != 0 && (plan_in(plan->base, at->owner) || plan_is_exempt_from_drain(plan, vip, at->owner)) && plan_check_fails(table, release, at->owner);
+    if (release == 0 || at->owner == SLOT_NONE || plan_on_node(plan->input, at->owner) == CONDITION_NOT_ADMITTED) {
+        return false;
+    }
+    return plan_check_fails(table, release, at->owner);
 }
 
 void plan_exclude_doubting_nodes(struct plan *plan, int unit)
@@ -108,14 +112,17 @@ void plan_exclude_doubting_nodes(struct plan *plan, int unit)
 enum condition_kind plan_checked(const struct plan *plan, int vip, int node)
 {
     const struct vip *at = &plan->table->vips[vip];
-
+    uint64_t barring = role_bar_find_checks(plan->table, at, node);
     char name[DEV_SIZE];
 
-    if (plan_check_fails(plan->table, table_checks_of(plan->table, at), node)) {
+    if (plan_check_fails(plan->table, table_checks_of(plan->table, at) & ~barring, node)) {
         return CONDITION_CHECK_FAILS;
     }
     if (track_find_down_interface(plan->table, at, node, node == at->owner, name)) {
         return track_find_down_interface(plan->table, at, node, true, name) ? CONDITION_TRACKED_INTERFACE_DOWN : CONDITION_TRACKED_INTERFACE_UNKNOWN;
+    }
+    if (barring != 0) {
+        return CONDITION_ROLE_BARRED;
     }
     return table_passing(plan->table, at, 1ull << node) != 0 ? CONDITION_NONE : CONDITION_CHECK_UNKNOWN;
 }

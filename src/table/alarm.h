@@ -27,6 +27,10 @@ struct alarm_command
     uint64_t changed; /* the log index of the service's or check's last change (rule L0) */
     enum alarm alarm;
     uint32_t failed_backends; /* Bit i is the new value of backends[i].has_failed. */
+    /* The following sets are about a role check (table/role_bar.h). They exist since format 10. */
+    uint32_t owning_backends; /* Bit i is the new value of backends[i].owns_role. */
+    uint64_t bars_begun;      /* the nodes or backends whose bar begins */
+    uint64_t bars_ended;      /* those whose bar ends */
 };
 
 #endif

@@ -441,6 +441,7 @@ struct command
             char name[NAME_SIZE];
             struct endpoint at; /* as the service has it */
             bool on;
+            bool ends_bar; /* An undrain also makes a barred backend the owner of the role. Since format 10. */
         } service_drain;
         struct /* set, delete and test */
         {

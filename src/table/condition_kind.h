@@ -127,8 +127,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_BACKENDS_SILENT,  /* No reply of any of them comes back through the VIP's owner. */
     CONDITION_CLIENTS_REFUSED,  /* A VIP's server has refused a client, and then failed a run of a check. */
     CONDITION_DNS_MUTE,         /* A name server answers at its node's own address, but not at the VIP. */
+    CONDITION_ROLE_BARRED,      /* A node may be a stale primary (table/role_bar.h). */
 };
-#define CONDITION_KINDS_N 92
+#define CONDITION_KINDS_N 93
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -689,6 +689,13 @@ const struct condition_type CONDITION_TYPES[] = {
                              "make it listen on the VIP and reply from there (unbound: interface-automatic: yes)"},
         .problem = {.command = "vipctl explain vip {vip}"},
     },
+    [CONDITION_ROLE_BARRED] = {
+        .code = "role-barred",
+        /** VIEW_REQUIREMENT: The node is barred from the VIPs of a role check. */
+        /** VIEW_PLACEMENT: The node began to pass a role check while the owner passed it, so it may be a
+         * [stale primary](../recipes/databases.md#when-a-former-primary-returns). */
+        .in[VIEW_PLACEMENT] = {"barred, because it may be a stale primary"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

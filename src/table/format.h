@@ -22,10 +22,13 @@
 /* This format adds:
  * - Nothing is stored for the retired settings (retired_values.h), or for long leases (leases.md).
  * - The value `auto` of the setting `arbiter` becomes `unset` (pairs.md).
+ * - The bars on stale primaries (health-checks.md), in checks, backends, `COMMAND_ALARM` and `COMMAND_SERVICE_DRAIN`.
+ *   Stored role checks get `all-failed: release`, and their services `all-failed: refuse`.
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
+#define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */
 
 /* ------------------------------------------------------------------ format 9 */
 

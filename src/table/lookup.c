@@ -346,11 +346,15 @@ static uint64_t find_passing_nodes(const struct table *table, const struct vip *
     nodes = track_filter_nodes_with_interfaces_up(table, vip, nodes);
     uint64_t owner = vip->owner == SLOT_NONE ? 0 : nodes & 1ull << vip->owner;
 
-    FOR_BITS(slot, table_checks_of(table, vip) & table->required & ~ignored_checks) {
+    FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
         const struct check *check = &table->checks[slot];
 
-        nodes &= check->passing;
-        owner &= ~check->failing;
+        nodes &= ~check->bar.barred;
+        owner &= ~check->bar.barred;
+        if (!has_bit(ignored_checks, slot)) {
+            nodes &= check->passing & ~check->bar.contenders;
+            owner &= ~check->failing;
+        }
     }
     return nodes | owner;
 }

@@ -7,6 +7,7 @@
 #include "table/format.h"
 #include "table/managed.h"
 #include "table/resting.h"
+#include "table/role_bar.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/table.h"
@@ -110,7 +111,7 @@ bool service_all_backends_failed(const struct service *service, const struct ser
     uint32_t candidates =
         service_get_non_draining_backends(service) & service_get_backends_of_family(service, family);
 
-    return candidates != 0 && (candidates & ~health->failing) == 0;
+    return candidates != 0 && (candidates & ~health->failing & ~role_bar_get_barred_backends(service)) == 0;
 }
 
 uint32_t service_find_avoided_silent_backends(const struct service *service,
@@ -143,7 +144,9 @@ uint32_t service_find_standby_backends(const struct service *service, const stru
     uint32_t standby = 0;
 
     FOR_ALL(family, FAMILIES) {
-        if (service_find_backends_passing_role_check(service, health, *family) != 0) {
+        uint32_t passing = service_find_backends_passing_role_check(service, health, *family);
+
+        if ((passing & ~role_bar_get_barred_backends(service)) != 0) {
             standby |= health->failing & service_get_backends_of_family(service, *family);
         }
     }
@@ -210,8 +213,9 @@ static bool is_backend_healthy(const struct service *service, const struct servi
 static uint32_t select_backends_of_family(const struct service *service, const struct service_health *health,
                                           unsigned family)
 {
-    uint32_t candidates =
-        service_get_non_draining_backends(service) & service_get_backends_of_family(service, family);
+    uint32_t candidates = service_get_non_draining_backends(service) &
+                          service_get_backends_of_family(service, family) &
+                          ~role_bar_find_excluded_backends(service, health);
     uint32_t ordinary = candidates & ~service_get_backup_backends(service);
     uint32_t healthy = 0;
 
@@ -264,6 +268,9 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
 {
     if (service->keep) {
         return true;
+    }
+    if (has_bit(role_bar_find_excluded_backends(service, health), i)) {
+        return false;
     }
     uint32_t undrained = service_get_non_draining_backends(service);
     uint32_t same_family = service_get_backends_of_family(service, service->backends[i].at.addr.family);

@@ -48,6 +48,8 @@ struct backend
     bool has_failed;
     bool is_resting; /* The backend is on the node whose turn it is in a maintenance (table/resting.h). */
     bool is_awaited; /* It rests, and worked before, so the turn ends only when it passes again. */
+    bool owns_role; /* With a role check, no other backend is used until this one fails (table/role_bar.h). */
+    bool is_barred; /* The backend may be a stale primary, so it gets no clients. */
     /*
      * The backend's position is an input of the hash that assigns clients to backends (placement/slots.h).
      * It is below BACKENDS_MAX, and unique among the service's backends of the same address family. It stays
@@ -107,10 +109,11 @@ struct service_health
 /*
  * Returns the bitmap of the backends that get new flows, which may be 0.
  *
- * Draining backends get none, and resting ones only as a last resort. Within an address family, new flows go
- * to the healthy backends that are not backups, or else to the healthy backups. If no backend is healthy,
- * they go to all backends, or to none if the service has `refuse` set. Unless `ret_all_failed` is NULL, it is
- * set to whether service_all_backends_failed() is true for IPv4 or IPv6.
+ * Draining backends get none, nor do those that a role check excludes (table/role_bar.h). Resting ones get
+ * them only as a last resort. Within an address family, new flows go to the healthy backends that are not
+ * backups, or else to the healthy backups. If no backend is healthy, they go to all backends, or to none if
+ * the service has `refuse` set. Unless `ret_all_failed` is NULL, it is set to whether
+ * service_all_backends_failed() is true for IPv4 or IPv6.
  */
 uint32_t service_select_backends_for_new_flows(const struct service *service,
                                                const struct service_health *health, bool *ret_all_failed);

@@ -25,7 +25,7 @@ uint32_t service_get_non_draining_backends(const struct service *service);
 uint32_t service_get_backup_backends(const struct service *service);
 
 /* Returns whether the address family has backends that are not draining, and all of those fail their
- * checks. */
+ * checks or are barred (table/role_bar.h). */
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,
                                  unsigned family);
 

@@ -158,7 +158,10 @@ static FIELDS(ALARM,
     TEXT(command, alarm.name),
     UINT(command, alarm.changed),
     UINT_UPTO(command, alarm.alarm, ALARM_SEVERAL_PASS),
-    UINT(command, alarm.failed_backends));
+    UINT(command, alarm.failed_backends),
+    UINT(command, alarm.owning_backends, .since = ROLE_BAR_FORMAT),
+    UINT(command, alarm.bars_begun, .since = ROLE_BAR_FORMAT),
+    UINT(command, alarm.bars_ended, .since = ROLE_BAR_FORMAT));
 
 static FIELDS(LONG_LEASE, UINT(command, long_lease.index));
 
@@ -214,7 +217,8 @@ static FIELDS(SERVICE_DELETE,
 static FIELDS(SERVICE_DRAIN,
     TEXT(command, service_drain.name),
     ENDPOINT(command, service_drain.at),
-    BOOL(command, service_drain.on));
+    BOOL(command, service_drain.on),
+    BOOL(command, service_drain.ends_bar, .since = ROLE_BAR_FORMAT));
 
 static FIELDS(NOTIFY_SET,
     UINT(command, notify.changed),

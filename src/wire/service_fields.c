@@ -88,7 +88,9 @@ static FIELDS(BACKEND_FIELDS,
     BOOL(backend, backup, .since = 6),
     BOOL(backend, has_failed, .since = 6),
     BOOL(backend, is_resting, .since = 7),
-    BOOL(backend, is_awaited, .since = 7));
+    BOOL(backend, is_awaited, .since = 7),
+    BOOL(backend, owns_role, .since = ROLE_BAR_FORMAT),
+    BOOL(backend, is_barred, .since = ROLE_BAR_FORMAT));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 /* clang-format on */

@@ -130,7 +130,10 @@ FIELDS(SNAPSHOT_CHECK,
     UINT(check, changed),
     UINT(check, passing),
     UINT(check, failing),
-    UINT_UPTO(check, alarm, ALARM_SEVERAL_PASS, .since = 6));
+    UINT_UPTO(check, alarm, ALARM_SEVERAL_PASS, .since = 6),
+    UINT(check, bar.seen_passing, .since = ROLE_BAR_FORMAT),
+    UINT(check, bar.contenders, .since = ROLE_BAR_FORMAT),
+    UINT(check, bar.barred, .since = ROLE_BAR_FORMAT));
 
 FIELDS(SNAPSHOT_VIP,
     BOOL(vip, deleted),

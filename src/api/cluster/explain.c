@@ -60,6 +60,10 @@ static struct value *because(const struct api_call *call, int slot, const struct
             }
         }
     }
+    if (candidate->step == CONDITION_ROLE_BARRED) {
+        return value_format(call->arena, "%s (if its data is right: vipctl vip move %s --to %s)", condition_get_message(candidate->step, VIEW_PLACEMENT),
+                            vip->name, table->nodes[candidate->node].name);
+    }
     char name[DEV_SIZE];
     if ((candidate->step == CONDITION_TRACKED_INTERFACE_DOWN || candidate->step == CONDITION_TRACKED_INTERFACE_UNKNOWN) &&
         track_find_down_interface(table, vip, candidate->node, candidate->step == CONDITION_TRACKED_INTERFACE_DOWN, name)) {
@@ -243,6 +247,9 @@ static void explain_checks(const struct api_call *call, struct value *rows, int 
             } else if (fails) {
                 add_requirement(call, rows, CONDITION_CHECK_FAILS, false, "check %s fails: %s", at->spec.name,
                                 at->spec.weight > 0 ? "the node is less preferred" : "VIPs that require it are not placed here");
+            } else if (has_bit(at->bar.barred, node)) {
+                add_requirement(call, rows, CONDITION_ROLE_BARRED, false, "check %s passes, but the node is %s", at->spec.name,
+                                condition_get_message(CONDITION_ROLE_BARRED, VIEW_PLACEMENT));
             } else {
                 add_requirement(call, rows, CONDITION_CHECK_FAILS, true, "check %s passes", at->spec.name);
             }

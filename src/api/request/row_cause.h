@@ -20,6 +20,7 @@ enum backend_cause
     BACKEND_CAUSE_NO_REPORT,
     BACKEND_CAUSE_NODE_NOT_READY,
     BACKEND_CAUSE_UNANSWERED,
+    BACKEND_CAUSE_ROLE_BARRED,
 };
 
 /* Identifies why a client of a service gets no backend. */

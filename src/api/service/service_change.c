@@ -11,6 +11,7 @@
 #include "api/service/service.h"
 #include "api/service/service_rows.h"
 #include "base/buffer.h"
+#include "table/role_bar.h"
 #include "table/service_text.h"
 #include "wire/value.h"
 
@@ -222,7 +223,8 @@ static bool has_other_active_backend(const struct service *service, int self, ui
 static bool validate_backend_drain(const struct api_call *call, int slot, int backend, const char *string)
 {
     const struct service *service = &call->table->services[slot];
-    uint32_t failing = api_get_service_health(service, api_get_primary_service_report(call, slot)).failing;
+    uint32_t failing = api_get_service_health(service, api_get_primary_service_report(call, slot)).failing |
+                       role_bar_get_barred_backends(service);
     bool is_last = !has_other_active_backend(service, backend, 0);
     bool is_last_healthy = !has_bit(failing, backend) && !has_other_active_backend(service, backend, failing);
 
@@ -275,6 +277,7 @@ bool api_set_backend_draining(const struct api_call *call, struct command *comma
     memcpy(command->service_drain.name, service->name, sizeof command->service_drain.name);
     command->service_drain.at = service->backends[backend].at;
     command->service_drain.on = on;
+    command->service_drain.ends_bar = !on && call->request->force && service->backends[backend].is_barred;
     return true;
 }
 
@@ -282,7 +285,7 @@ bool api_is_backend_drained_as_wanted(const struct table *table, const struct co
 {
     const struct service *service = object_find(table, OBJECT_SERVICE, command->service_drain.name);
 
-    if (service == NULL) {
+    if (service == NULL || command->service_drain.ends_bar) {
         return false;
     }
     int backend = service_find_backend(service, &command->service_drain.at);

@@ -13,6 +13,7 @@
 #include "api/service/service.h"
 #include "api/service/service_rows.h"
 #include "placement/slots.h"
+#include "table/role_bar.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/value.h"
@@ -29,6 +30,9 @@ static enum backend_cause classify_backend_use(const struct service *service,
     }
     if (has_bit(health->failing, index)) {
         return has_bit(used, index) ? BACKEND_CAUSE_ALL_FAILED : BACKEND_CAUSE_CHECK_FAILS;
+    }
+    if (has_bit(role_bar_find_excluded_backends(service, health) & health->passing, index)) {
+        return BACKEND_CAUSE_ROLE_BARRED;
     }
     if (!has_bit(used, index)) {
         return service->backends[index].backup ? BACKEND_CAUSE_BACKUP : BACKEND_CAUSE_AWAITING_CHECK;
@@ -61,6 +65,8 @@ static const char *describe_backend_cause(enum backend_cause cause)
         return "the VIP's owner has not reported on it yet";
     case BACKEND_CAUSE_NODE_NOT_READY:
         return "its node has not set up the service yet";
+    case BACKEND_CAUSE_ROLE_BARRED:
+        return "it is barred, because it may be a stale primary";
     case BACKEND_CAUSE_NONE:
         break;
     }

@@ -215,6 +215,10 @@ static const char *explain_backend_state(const struct api_call *call, int slot, 
         return api_format(call, "it is drained; to use it again: vipctl service undrain %s %s", service->name,
                           SERVICE_ENDPOINT_TEXT(&backend->at));
     }
+    if (backend->is_barred) {
+        *ret_cause = BACKEND_CAUSE_ROLE_BARRED;
+        return "it is barred, because it may be a stale primary";
+    }
     if (backend->is_resting && !service->check.role) {
         *ret_cause = BACKEND_CAUSE_DRAINED;
         return "its node is under maintenance, so it is used only if no other backend is healthy";
@@ -269,6 +273,8 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
         state = "draining";
     } else if (api_is_standby_backend(call, slot, backend_index)) {
         state = "standby";
+    } else if (backend->is_barred) {
+        state = backend_health_to_string(API_BACKEND_FAILS);
     }
     struct value *row = value_row(call->arena, "address %s, port %u, weight %u, backup %d?, state %s",
                                   ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),

@@ -8,6 +8,7 @@
 #include "api/service/service.h"
 #include "api/service/service_gateway.h"
 #include "api/service/service_rows.h"
+#include "table/role_bar.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/value.h"
@@ -56,7 +57,7 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
                 n_up++;
                 continue;
             }
-            if (has_bit(silent, i)) {
+            if (has_bit(silent, i) || service->backends[i].is_barred) {
                 verdict = API_BACKEND_FAILS;
             }
             switch (verdict) {
@@ -115,7 +116,8 @@ static const char *describe_pool_problem(const struct api_call *call, const stru
         return api_format(call, "every%s backend is drained: new connections %s", family_name,
                           service->refuse ? "are refused" : "get no answer");
     }
-    return api_format(call, "every%s backend fails its check, so %s", family_name,
+    return api_format(call, "every%s backend fails its check%s, so %s", family_name,
+                      role_bar_get_barred_backends(service) != 0 ? " or is barred" : "",
                       service->refuse ? "clients are refused"
                                       : "connections are sent to all backends anyway");
 }
@@ -131,7 +133,7 @@ static void add_pool_finding(const struct api_call *call, const struct problem *
 
     if (problem->cause == PROBLEM_BACKEND_ROLE_DUPLICATED) {
         finding.effect =
-            "if this persists, it is a split brain: clients are distributed over all of these backends";
+            "if this persists, it is a split brain: each may accept writes that the others do not get";
     }
     api_add_finding(call,
                     api_format(call, "service %s: %s", name, describe_pool_problem(call, problem, family)),

@@ -29,6 +29,7 @@
 #include "api/service/service_status.h"
 #include "api/status/detection.h"
 #include "api/status/redundancy.h"
+#include "api/status/role_findings.h"
 #include "api/vip/bgp.h"
 #include "api/vip/check.h"
 #include "api/vip/check_warnings.h"
@@ -510,6 +511,7 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
         find_others(call);
         api_add_reachability_findings(call);
         api_add_service_findings(call);
+        api_add_role_bar_findings(call);
         api_add_circular_check_findings(call);
         api_add_timing_finding(call);
         api_add_notification_findings(call);

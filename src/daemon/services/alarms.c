@@ -7,6 +7,7 @@
 
 #include "api/service/service_report.h"
 #include "table/role.h"
+#include "table/role_bar.h"
 #include "table/service_pool.h"
 #include "table/upgrade.h"
 #include "table/serving.h"
@@ -24,8 +25,20 @@ struct observed_alarm
     uint64_t last_poll; /* the number of the last poll that observed the alarm */
 };
 
+/* Since when the leader has seen the evidence (table/role_bar.h) about each server of one role check. */
+struct observed_role
+{
+    struct role_evidence evidence; /* that of the last poll */
+    uint64_t last_poll;
+    uint64_t changed; /* the log index of the last change of the check or service */
+    uint64_t since_ms[NODES_MAX];
+};
+_Static_assert(BACKENDS_MAX <= NODES_MAX, "since_ms has room for the backends of a service");
+
 struct observed_alarms
 {
+    struct observed_role roles_of_checks[CHECKS_MAX];
+    struct observed_role roles_of_services[SERVICES_MAX];
     struct observed_alarm of_checks[CHECKS_MAX];
     struct observed_alarm of_services[SERVICES_MAX];
 };
@@ -81,6 +94,42 @@ static bool debounce_alarm(const struct alarms *alarms, struct observed_alarm *o
     return alarm == ALARM_OFF || alarms->polled_ms >= observed->since_ms + delay_ms;
 }
 
+/* Records the evidence that the current poll has seen. Adds the bars to `command` that begin or end, because
+ * their evidence has lasted long enough. */
+static void debounce_bars(const struct alarms *alarms, struct observed_role *observed,
+                          const struct check_spec *spec, struct role_evidence evidence,
+                          struct alarm_command *command)
+{
+    uint64_t time_to_fail_ms = compute_role_change_delay_ms(spec->every_ms, spec->timeout_ms, spec->fall, 0);
+
+    if (observed->last_poll + 1 != alarms->n_polls || observed->changed != command->changed) {
+        observed->evidence = (struct role_evidence){0};
+    }
+    uint64_t continued = (evidence.overlapping & observed->evidence.overlapping) |
+                         (evidence.demoted & observed->evidence.demoted);
+    observed->evidence = evidence;
+    observed->last_poll = alarms->n_polls;
+    observed->changed = command->changed;
+
+    FOR_BITS(server, evidence.overlapping | evidence.demoted) {
+        if (!has_bit(continued, server)) {
+            observed->since_ms[server] = alarms->polled_ms;
+        }
+        uint64_t lasted_ms = alarms->polled_ms - observed->since_ms[server];
+        if (has_bit(evidence.overlapping, server) && lasted_ms >= time_to_fail_ms) {
+            command->bars_begun |= UINT64_C(1) << server;
+        }
+        if (has_bit(evidence.demoted, server) && lasted_ms >= ROLE_BAR_EXPIRY_MS) {
+            command->bars_ended |= UINT64_C(1) << server;
+        }
+    }
+}
+
+static bool changes_bars(const struct alarm_command *command)
+{
+    return (command->bars_begun | command->bars_ended) != 0;
+}
+
 /* Proposes a COMMAND_ALARM to Raft, unless this poll has reached its limit of proposals. If the command is
  * skipped or lost, the next poll proposes it again; a duplicate has no effect. */
 static void propose_alarm(struct alarms *alarms, const struct alarm_command *alarm)
@@ -96,17 +145,23 @@ static void propose_alarm(struct alarms *alarms, const struct alarm_command *ala
 
 static void poll_role_check(struct alarms *alarms, int slot)
 {
-    const struct check *check = &alarms->context->table->checks[slot];
+    const struct table *table = alarms->context->table;
+    const struct check *check = &table->checks[slot];
     const struct check_spec *spec = &check->spec;
-    struct alarm_command command = {.changed = check->changed};
+    struct alarm_command command = {.changed = check->changed, .alarm = check->alarm};
+    enum alarm alarm;
 
-    if (!role_find_alarm(alarms->context->table, check, &command.alarm)) {
+    if (!role_find_alarm(table, check, &alarm)) {
         return;
     }
     uint64_t delay_ms =
         compute_role_change_delay_ms(spec->every_ms, spec->timeout_ms, spec->fall, spec->rise);
-    if (debounce_alarm(alarms, &alarms->observed->of_checks[slot], command.alarm, delay_ms) &&
-        command.alarm != check->alarm) {
+    if (debounce_alarm(alarms, &alarms->observed->of_checks[slot], alarm, delay_ms)) {
+        command.alarm = alarm;
+    }
+    debounce_bars(alarms, &alarms->observed->roles_of_checks[slot], spec, role_bar_observe_nodes(table, slot),
+                  &command);
+    if (command.alarm != check->alarm || changes_bars(&command)) {
         TEXT_COPY(command.name, spec->name);
         propose_alarm(alarms, &command);
     }
@@ -152,11 +207,17 @@ static void poll_service_alarms(struct alarms *alarms, int slot)
     if (check->role) {
         delay_ms = compute_role_change_delay_ms(check->every_ms, check->timeout_ms, check->fall, check->rise);
     }
+    if (check->role && alarms->context->table->format >= ROLE_BAR_FORMAT) {
+        command.owning_backends = role_bar_choose_owning_backends(service, &health);
+        debounce_bars(alarms, &alarms->observed->roles_of_services[slot], check,
+                      role_bar_observe_backends(service, &health), &command);
+    }
     if (service_compute_alarm_state(service, &health, &alarm) &&
         debounce_alarm(alarms, &alarms->observed->of_services[slot], alarm, delay_ms)) {
         command.alarm = alarm;
     }
-    if (command.alarm != service->alarm || command.failed_backends != recorded) {
+    if (command.alarm != service->alarm || command.failed_backends != recorded ||
+        command.owning_backends != role_bar_get_owning_backends(service) || changes_bars(&command)) {
         TEXT_COPY(command.name, service->name);
         propose_alarm(alarms, &command);
     }

@@ -6,7 +6,8 @@
  * a database's primary.
  *
  * The module compares the current check results with what the table has recorded, and proposes a
- * COMMAND_ALARM for each difference. Applying that command writes the events. */
+ * COMMAND_ALARM for each difference. Applying that command writes the events. The module also times
+ * the beginning and the end of the bars on stale primaries (table/role_bar.h). */
 
 #include "daemon/cluster/raft_node.h"
 #include "daemon/context.h"

@@ -5,6 +5,8 @@
 
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
+#include "table/role_bar.h"
+#include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/service_text.h"
 
@@ -163,6 +165,22 @@ static void publish_silence(struct checked_backend *backend)
     request_map_rewrite(backend->backends);
 }
 
+/* Returns whether this backend fails a role check, and this node sends the clients to another one that the
+ * table does not have as the role's owner yet. A pass could take them away, so it must wait for the table. */
+static bool awaits_record_of_role(const struct checked_backend *backend)
+{
+    const struct service *service = get_service(backend);
+
+    if (!service->check.role || backend->backends->context->table->format < ROLE_BAR_FORMAT ||
+        backend->status.health.damping.verdict != DAMPING_FAILS) {
+        return false;
+    }
+    const struct service_health health = backends_get_service_health(backend->backends, backend->service);
+    uint32_t unrecorded =
+        role_bar_choose_owning_backends(service, &health) & ~role_bar_get_owning_backends(service);
+    return (unrecorded & service_get_backends_of_family(service, backend->status.at.addr.family)) != 0;
+}
+
 static void record_check_result(struct checked_backend *backend, enum check_outcome outcome,
                                 const char *detail)
 {
@@ -173,6 +191,9 @@ static void record_check_result(struct checked_backend *backend, enum check_outc
                                     .passes_by_silence = is_udp_port_check(backend)};
     char endpoint[ENDPOINT_TEXT_MAX];
 
+    if (outcome == CHECK_PASSED && awaits_record_of_role(backend)) {
+        return;
+    }
     backend->status.n_fresh_passes = outcome == CHECK_PASSED ? backend->status.n_fresh_passes + 1 : 0;
     if (outcome == CHECK_PASSED && backend->is_fenced) {
         backend->is_fenced = false;

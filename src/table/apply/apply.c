@@ -10,6 +10,7 @@
 
 #include "table/blocked.h"
 #include "table/detail.h"
+#include "table/role_bar.h"
 #include "table/upgrade.h"
 
 static void apply_body(const struct apply *apply)
@@ -131,6 +132,7 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
         apply_date_requested_change(&apply);
         if (table->changed == index) {
             blocked_add_refusals(table);
+            role_bar_update_contenders(table);
         }
         if (outcome.code == OUTCOME_DONE && table->changed != index) {
             outcome.index = 0;

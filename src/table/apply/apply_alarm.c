@@ -1,9 +1,10 @@
 /* This file applies COMMAND_ALARM, which turns the health check results that the leader has observed into
  * events of the history. The results are those of services' backends and of role checks (table/role.h). The
- * command changes nothing that the placement or the forwarding depends on. */
+ * command also begins and ends the bars on stale primaries (table/role_bar.h). */
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/role_bar.h"
 #include "table/service_text.h"
 
 /* The kinds of history events that mark the start and the end of an alarm, either for services or for role
@@ -60,6 +61,39 @@ static void record_backend_result(const struct apply *apply, const struct servic
     apply_set_history_detail(apply, SERVICE_ENDPOINT_TEXT(&at));
 }
 
+static void record_backend_roles(const struct apply *apply, struct service *service)
+{
+    const struct alarm_command *command = &apply->command->alarm;
+
+    for (int i = 0; i < service->n_backends; i++) {
+        struct backend *backend = &service->backends[i];
+        bool is_barred =
+            (backend->is_barred || has_bit(command->bars_begun, i)) && !has_bit(command->bars_ended, i);
+        bool owns_role = has_bit(command->owning_backends, i) && !is_barred;
+
+        if (backend->is_barred != is_barred || backend->owns_role != owns_role) {
+            backend->is_barred = is_barred;
+            backend->owns_role = owns_role;
+            apply_mark_table_changed(apply);
+        }
+    }
+}
+
+/* The results may have changed since the leader proposed the command, so they are tested again (rule L0). */
+static void record_node_bars(const struct apply *apply, int slot)
+{
+    const struct alarm_command *command = &apply->command->alarm;
+    const struct role_evidence evidence = role_bar_observe_nodes(apply->table, slot);
+    uint64_t begun = command->bars_begun & evidence.overlapping;
+    uint64_t ended = command->bars_ended & evidence.demoted;
+    struct role_bar *bar = &apply->table->checks[slot].bar;
+
+    if ((begun | ended) != 0) {
+        bar->barred = (bar->barred | begun) & ~ended;
+        apply_mark_table_changed(apply);
+    }
+}
+
 static void apply_service_alarm(const struct apply *apply)
 {
     const struct alarm_command *command = &apply->command->alarm;
@@ -73,6 +107,9 @@ static void apply_service_alarm(const struct apply *apply)
     for (int i = 0; i < service->n_backends; i++) {
         record_backend_result(apply, service, &service->backends[i], has_bit(command->failed_backends, i));
     }
+    if (service->check.role) {
+        record_backend_roles(apply, service);
+    }
     change_alarm(apply, &service->alarm, &SERVICE_EVENTS);
 }
 
@@ -85,6 +122,7 @@ static void apply_role_alarm(const struct apply *apply)
         refuse(apply, OUTCOME_STALE, "check %s was changed in the meantime", command->name);
         return;
     }
+    record_node_bars(apply, slot);
     change_alarm(apply, &apply->table->checks[slot].alarm, &ROLE_EVENTS);
 }
 

@@ -61,8 +61,10 @@ bool apply_store_check(const struct apply *apply, int slot, const void *spec)
     bool known = check->changed != 0 && check_spec_runs_same(&check->spec, wanted);
     uint64_t passing = known ? check->passing : 0, failing = known ? check->failing : 0;
     enum alarm alarm = wanted->role ? check->alarm : ALARM_OFF;
+    const struct role_bar bar = wanted->role ? check->bar : (struct role_bar){0};
     memset(check, 0, sizeof *check);
     check->alarm = alarm;
+    check->bar = bar;
     check->passing = passing;
     check->failing = failing;
     check_spec_assign(&check->spec, wanted);

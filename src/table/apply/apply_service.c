@@ -9,6 +9,7 @@
 #include "table/apply/apply.h"
 #include "table/attribute/type.h"
 #include "table/detail.h"
+#include "table/role_bar.h"
 #include "table/service_judge.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
@@ -152,9 +153,9 @@ static void assign_backend_positions(const struct service *old, struct service *
 }
 
 /*
- * Sets the fields of each backend that users do not configure: its draining state, its recorded result, the
- * log index at which it was added, and its position. A backend that the old version of the service had keeps
- * its values.
+ * Sets the fields of each backend that users do not configure: its draining state, its recorded result and
+ * role, the log index at which it was added, and its position. A backend that the old version of the service
+ * had keeps its values.
  */
 static void inherit_backend_state(const struct apply *apply, const struct service *old,
                                   struct service *service)
@@ -164,6 +165,8 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
         backend->has_failed = false;
         backend->is_resting = false;
         backend->is_awaited = false;
+        backend->owns_role = false;
+        backend->is_barred = false;
         backend->added = apply->index;
         const struct backend *before = find_backend(old, old->n_backends, &backend->at);
         if (before != NULL) {
@@ -172,6 +175,10 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
             backend->is_resting = before->is_resting;
             backend->is_awaited = before->is_awaited;
             backend->added = before->added;
+        }
+        if (before != NULL && service->check.role && !backend->backup) {
+            backend->owns_role = before->owns_role;
+            backend->is_barred = before->is_barred;
         }
     }
     assign_backend_positions(old, service);
@@ -302,8 +309,12 @@ void apply_service_drain(const struct apply *apply)
         refuse(apply, OUTCOME_STALE, "the backend is no longer in service %s", name);
         return;
     }
-    if (backend->draining == apply->command->service_drain.on) {
+    bool ends_bar = apply->command->service_drain.ends_bar && backend->is_barred;
+    if (backend->draining == apply->command->service_drain.on && !ends_bar) {
         return;
+    }
+    if (ends_bar) {
+        role_bar_lift_from_backend(service, (int)(backend - service->backends));
     }
     backend->draining = apply->command->service_drain.on;
     service->changed = apply->index;

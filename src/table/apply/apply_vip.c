@@ -9,6 +9,7 @@
 #include "table/first_probe.h"
 #include "table/format.h"
 #include "table/lookup.h"
+#include "table/role_bar.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
 
@@ -39,6 +40,9 @@ static void assign(const struct apply *apply, struct vip *vip, const struct vip_
     }
     if ((set & VIP_SET_PINNED) != 0) {
         apply_forget_refusal(vip, settings->pinned == SLOT_NONE ? 0 : 1ull << settings->pinned); /* it shall try again */
+        if (settings->pinned != SLOT_NONE && role_bar_lift(apply->table, vip, settings->pinned)) {
+            apply_mark_table_changed(apply);
+        }
     }
     first_probe_record_change(vip, settings, set);
     vip_settings_assign(&vip->settings, settings, set);

@@ -248,6 +248,9 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
         hash = digest_attribute(hash, &CHECK_ATTRIBUTES[i], spec);
     }
     hash = check->alarm != ALARM_OFF ? digest_number(hash, check->alarm) : hash;
+    if ((check->bar.seen_passing | check->bar.contenders | check->bar.barred) != 0) {
+        hash = digest_number(digest_number(digest_number(hash, check->bar.seen_passing), check->bar.contenders), check->bar.barred);
+    }
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
 
@@ -330,7 +333,8 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
         hash = digest_number(digest_addr(hash, &backend->at.addr), backend->at.port);
         hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24 |
                                        (uint64_t)backend->backup << 32 | (uint64_t)backend->has_failed << 33 |
-                                       (uint64_t)backend->is_resting << 34 | (uint64_t)backend->is_awaited << 35);
+                                       (uint64_t)backend->is_resting << 34 | (uint64_t)backend->is_awaited << 35 |
+                                       (uint64_t)backend->owns_role << 36 | (uint64_t)backend->is_barred << 37);
         hash = digest_number(hash, backend->added);
     }
     hash = service->alarm != ALARM_OFF ? digest_number(hash, service->alarm) : hash;

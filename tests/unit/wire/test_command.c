@@ -323,7 +323,7 @@ static struct command sample(enum command_type type)
         command.tune.tuned = (struct tuned){{UINT32_MAX - 5, DELAY_NETWORK, NODES_MAX - 1, 0}, UINT32_MAX - 6};
         break;
     case COMMAND_ALARM:
-        command.alarm = (struct alarm_command){true, "web", 77, ALARM_SEVERAL_PASS, UINT32_MAX};
+        command.alarm = (struct alarm_command){true, "web", 77, ALARM_SEVERAL_PASS, UINT32_MAX, 0, 0, 0};
         break;
     case COMMAND_PAIR:
         command.pair = (struct pair_command){.action = PAIR_RECORD_SPLIT_BRAIN, .terms = {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
