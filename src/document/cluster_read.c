@@ -203,10 +203,21 @@ int cluster_settle_check_options(struct config_reader *reader, const struct docu
     return settle_verification(reader, map, target_is_https(spec), spec->ca, &spec->insecure);
 }
 
+void cluster_settle_all_failed(const struct document_node *map, bool had_role, bool has_role, bool *leads_nowhere)
+{
+    const struct document_node *given = cluster_place(map, "all-failed");
+    bool wants_default = given == map ? had_role != has_role : config_is_none(given);
+
+    if (wants_default) {
+        *leads_nowhere = has_role;
+    }
+}
+
 int cluster_read_check(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     struct check_spec *spec = into;
     struct config_reader *config = &reader->config;
+    bool had_role = spec->role;
 
     int err = read_rows(config, map, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, spec);
     if (err != 0) {
@@ -223,6 +234,7 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
     if (err != 0) {
         return err;
     }
+    cluster_settle_all_failed(map, had_role, spec->role, &spec->release);
     const struct document_node *every = cluster_place(map, "every"), *timeout = cluster_place(map, "timeout");
     if (every != map && timeout == map && spec->timeout_ms > spec->every_ms) {
         spec->timeout_ms = spec->every_ms;

@@ -23,6 +23,10 @@ int cluster_refuse_both(struct config_reader *reader, const struct document_node
  * kind does not have. It refuses a map that sets an option for another kind, or both `ca` and `insecure`. */
 NODISCARD int cluster_settle_check_options(struct config_reader *reader, const struct document_node *map, struct check_spec *spec);
 
+/* Sets `*leads_nowhere`, which is the attribute `all-failed` of a check or a service, to its default if `map`
+ * changes the attribute `role` without giving it. A role check that passes nowhere leads nowhere by default. */
+void cluster_settle_all_failed(const struct document_node *map, bool had_role, bool has_role, bool *leads_nowhere);
+
 /* An item of a section: its name into name[NAME_SIZE], where that is not NULL, and a map; one with nothing behind its name is an empty one. `what` it
  * is, with an example. */
 NODISCARD int cluster_read_item(struct config_reader *reader, const struct document_node *item, const char *what, const char *example, char *name);

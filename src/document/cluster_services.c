@@ -140,6 +140,7 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
     struct service *service = into;
     struct config_reader *config = &reader->config;
     const struct document_node *check = map;
+    bool had_role = service->check.role;
 
     if (!config_is_request(config)) {
         check = cluster_place(map, SERVICE_ATTRIBUTES[SERVICE_CHECK].name);
@@ -157,6 +158,7 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
     if (err != 0) {
         return err;
     }
+    cluster_settle_all_failed(map, had_role, service->check.role, &service->refuse);
     service_adjust_health_check_defaults(service, map_has_value_for_key(check, "every"),
                                          map_has_value_for_key(check, "timeout"));
 

@@ -66,7 +66,7 @@ typedef char check_text[CHECK_TEXT_MAX_LEN + 1];
     NODE_ROW(0, uint8_t, scope, "scope", ATTRIBUTE_WORD, .words = {"vip", "node", "owner"}, .value = "SCOPE", \
         .help = "vip (default): the check applies to the VIPs that require it; node: it applies to every VIP; owner: it tests the application of a VIP's --unit, and runs only where that unit runs") \
     NODE_ROW(0, bool, release, "all-failed", ATTRIBUTE_WORD, .words = {"keep", "release"}, .value = "keep|release", \
-        .help = "when the check fails and no other node can take the VIP: keep it where it is (default), or release it") \
+        .help = "when the check fails and no other node can take the VIP: keep it where it is (default), or release it (default with --role)") \
     TEXT_ROW(6, check_file_name, ca, "ca", ATTRIBUTE_PROGRAM, .value = "FILE", .expected = "the name of a file in the nodes' checks-dir", \
         .help = "for https: trust only the CA certificates in this file in the node's checks-dir; \"none\" trusts the system's CAs again") \
     ROW(6, bool, insecure, "insecure", ATTRIBUTE_BOOL, .max = 1, .value = "yes|no", \

@@ -25,11 +25,11 @@ bool role_find_alarm(const struct table *table, const struct check *check, enum 
     if (!check->spec.role || keep_admitted_nodes(table, check->passing | check->failing) == 0) {
         return false;
     }
-    int n_holders = __builtin_popcountll(role_find_holders(table, check));
-    if (n_holders == 0) {
+    uint64_t holders = role_find_holders(table, check);
+    if ((holders & ~check->bar.barred) == 0) {
         *ret = ALARM_NONE_PASSES;
     } else {
-        *ret = n_holders == 1 ? ALARM_OFF : ALARM_SEVERAL_PASS;
+        *ret = __builtin_popcountll(holders) == 1 ? ALARM_OFF : ALARM_SEVERAL_PASS;
     }
     return true;
 }
@@ -65,4 +65,14 @@ int role_get_maintenance_round(const struct table *table, int node, enum turn_ra
         return TURN_OF_ROLE;
     }
     return rank;
+}
+
+void role_switch_to_safe_defaults(struct table *table)
+{
+    FOR_BITS(slot, table->roles) {
+        table->checks[slot].spec.release = true;
+    }
+    FOR_FIRST(service, table->services, table->services_end) {
+        service->refuse |= service->check.role;
+    }
 }

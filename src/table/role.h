@@ -10,8 +10,8 @@
 /* Returns the set of admitted nodes that pass the check. The results of other nodes are out of date. */
 uint64_t role_find_holders(const struct table *table, const struct check *check);
 
-/* Stores in `*ret` whether no node or several nodes have the role. Returns false if the check is no role
- * check, or if no admitted node has a result. */
+/* Stores in `*ret` whether no node or several nodes have the role. A barred node (table/role_bar.h) alone
+ * does not have it. Returns false if the check is no role check, or if no admitted node has a result. */
 bool role_find_alarm(const struct table *table, const struct check *check, enum alarm *ret);
 
 /* Returns the first role check that `node` passes, or NULL if there is none. */
@@ -20,6 +20,10 @@ const struct check *role_find_check_held_by(const struct table *table, int node)
 /* Returns whether the VIP requires a role check, and one of `nodes` could own the VIP if that node passed the
  * role check. */
 bool role_can_move_vip(const struct table *table, const struct vip *vip, uint64_t nodes);
+
+/* Gives every role check `all-failed: release`, and every service with one `all-failed: refuse`. This is part
+ * of the switch to format 10. Earlier formats do not record whether a user chose the other value. */
+void role_switch_to_safe_defaults(struct table *table);
 
 /* The rounds of a rolling maintenance, in their order. */
 enum turn_rank

@@ -13,6 +13,7 @@
 #include "table/lookup.h"
 #include "table/bgp.h"
 #include "table/defaults.h"
+#include "table/role.h"
 #include "table/track.h"
 #include "table/upgrade.h"
 
@@ -413,6 +414,9 @@ void apply_format(const struct apply *apply)
         format_common(table, &slot) < format) {
         refuse(apply, OUTCOME_STALE, "not every node supports that data format");
         return;
+    }
+    if (table->format < ROLE_BAR_FORMAT && format >= ROLE_BAR_FORMAT) {
+        role_switch_to_safe_defaults(table);
     }
     defaults_switch_format(table, format);
     if (format >= SESSIONS_FORMAT) {

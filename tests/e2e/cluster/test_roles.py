@@ -4,6 +4,7 @@ import pytest
 
 from cluster import CALM, DONE, FAILED, UNSAFE, Cluster, wait_until
 from service_probes import read_metric, serve_folder
+from waits import eventually
 
 
 @pytest.fixture(scope="module")
@@ -98,16 +99,16 @@ def test_switchover_raises_no_alarm(cluster):
     assert events == {("role-lost", "a", "info"), ("role-gained", "b", "info")}
 
 
-@pytest.mark.parametrize(("holders", "problem", "kind", "severity"), [
-    ("", "role-missing", "role-missing", "warning"),
-    ("ac", "role-duplicated", "role-split", "critical"),
+@pytest.mark.parametrize(("holders", "problems", "kind", "severity"), [
+    ("", {"role-missing", "vip-unheld"}, "role-missing", "warning"),
+    ("ac", {"role-duplicated", "role-barred"}, "role-split", "critical"),
 ])  # fmt: skip
-def test_wrong_number_of_passing_nodes_is_reported(cluster, holders, problem, kind, severity):
+def test_wrong_number_of_passing_nodes_is_reported(cluster, holders, problems, kind, severity):
     node = cluster["b"]
     since = node.vipctl("status")["index"]
     give_role(cluster, *holders)
     assert wait_for_event(node, kind, since)["severity"] == severity
-    assert list_check_problems(node) == [problem]
+    eventually(lambda: set(list_check_problems(node)), problems)
     assert node.vipctl_raw("doctor").returncode == FAILED
     assert read_metric(node, 'vipd_check_role_holders{check="primary"}') == len(holders)
     refused = node.vipctl_raw("maintenance", "run", "--yes", "--", "true")
@@ -117,6 +118,8 @@ def test_wrong_number_of_passing_nodes_is_reported(cluster, holders, problem, ki
     give_role(cluster, "a")
     assert wait_for_event(node, f"{kind}-end", since)["over"]
     assert [row["kind"] for row in list_events(node, since)].count(kind) == 1
+    for role in ("no", "yes"):  # The next test need not wait for the bar to end.
+        node.vipctl("check", "set", "primary", "--role", role)
 
 
 @pytest.mark.parametrize(("leader", "order"), [("b", "cba"), ("a", "bca")])

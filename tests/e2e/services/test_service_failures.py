@@ -201,7 +201,7 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
     wait_for_events(node, "writers", *events)
     set_ready(cluster, 201, 202)
     wait_for_events(node, "writers", *events, "backend-role 201", "service-split")
-    assert list_problems() == ["backend-role-duplicated"]
+    wait_until(lambda: sorted(list_problems()) == ["backend-role-barred", "backend-role-duplicated"], "the second backend is barred")
     assert read_metric(node, 'vipd_service_role_holders{service="writers"}') == 2
     set_ready(cluster, 202)
     wait_for_events(node, "writers", *events, "backend-role 201", "service-split", "service-split-end")
