@@ -11,7 +11,6 @@ services:
     allow: [10.0.0.0/24]
     to: [10.0.0.1, 10.0.0.2, 10.0.0.3]
     check: {http: /primary, port: 8008, role: true, every: 500ms, timeout: 500ms}
-    all-failed: refuse
   readers:
     vips: [pool]
     ports: [5433]

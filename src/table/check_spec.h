@@ -4,6 +4,7 @@
 /* The definition of a health check, for nodes and for the backends of a service alike. */
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "table/enum_count.h"
@@ -65,7 +66,7 @@ typedef char check_text[CHECK_TEXT_MAX_LEN + 1];
         .help = "a failing check lowers the node's preference by N; with 0 (default), the node must pass the check") \
     NODE_ROW(0, uint8_t, scope, "scope", ATTRIBUTE_WORD, .words = {"vip", "node", "owner"}, .value = "SCOPE", \
         .help = "vip (default): the check applies to the VIPs that require it; node: it applies to every VIP; owner: it tests the application of a VIP's --unit, and runs only where that unit runs") \
-    NODE_ROW(0, bool, release, "all-failed", ATTRIBUTE_WORD, .words = {"keep", "release"}, .value = "keep|release", \
+    NODE_ROW(0, bool, release, "all-failed", ATTRIBUTE_WORD, .words = {"keep", "release"}, .value = "keep|release", .role_offset = offsetof(struct check_spec, role), \
         .help = "when the check fails and no other node can take the VIP: keep it where it is (default), or release it (default with --role)") \
     TEXT_ROW(6, check_file_name, ca, "ca", ATTRIBUTE_PROGRAM, .value = "FILE", .expected = "the name of a file in the nodes' checks-dir", \
         .help = "for https: trust only the CA certificates in this file in the node's checks-dir; \"none\" trusts the system's CAs again") \

@@ -356,7 +356,8 @@ static const struct command table[] = {
     {
         "vip move", "VIP...", VIPS, "Move VIPs to another node and pin them there",
         "The VIP is pinned: no preference or rebalancing moves it, until you run vip set --unpin. A fault or\n"
-        "a drain still moves it, and removes the pin.",
+        "a drain still moves it, and removes the pin. A move to a node that is barred as a stale primary ends\n"
+        "that bar (see docs/recipes/databases.md).",
         "  vipctl vip move web --to b --wait\n  vipctl vip move web\n", move_options, 1, CLI_WORDS_MAX, true,
         run_vip_move,
     },
@@ -486,7 +487,8 @@ static const struct command table[] = {
     {
         "service undrain", "SERVICE BACKEND", SERVICES, "Send new connections to a backend again",
         "The backend gets new connections as soon as it passes a health check that started after this\n"
-        "command. With --wait, the command returns only then.",
+        "command. With --wait, the command returns only then. With --force, a backend that is barred as a\n"
+        "stale primary gets the role, and all clients (see docs/recipes/databases.md).",
         "  vipctl service undrain web 10.0.0.11 --wait --timeout 2m\n", NULL, 2, 2, true, run_service_undrain,
     },
     {

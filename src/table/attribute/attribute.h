@@ -44,6 +44,9 @@ struct attribute
      */
     bool is_lenient;
     bool is_always_exported; /* A document names the attribute even if it is empty. */
+    /* If this is not 0, the default depends on the check's member `role`, which has this offset. The
+     * attribute of a role check is never omitted. */
+    size_t role_offset;
 
     const char *option; /* the name of vipctl's option, or NULL if it equals `name` */
     char letter;        /* vipctl's short option, or 0 if there is none */

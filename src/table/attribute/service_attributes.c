@@ -397,7 +397,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_ON_FAIL] = {"on-fail", 0, &ATTRIBUTE_WORD, FIELD(keep), .max = 1, .words = {"reset", "keep"}, .is_lenient = true,
         .value = "reset|keep", .help = "when a backend fails: reset its open TCP connections (default), or keep them"},
     [SERVICE_ALL_FAILED] = {"all-failed", 0, &ATTRIBUTE_WORD, FIELD(refuse), .since = 6, .max = 1, .words = {"use", "refuse"}, .is_lenient = true,
-        .value = "use|refuse", .help = "when every backend fails its health check: use all backends anyway (default), or refuse clients"},
+        .role_offset = offsetof(struct service, check.role), .value = "use|refuse", .help = "when every backend fails its health check: use all backends anyway (default), or refuse clients (default with --role)"},
     /** Default: required. */
     [SERVICE_ALLOW] = {"allow", .type = &NETWORK_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8", .is_lenient = true, .is_always_exported = true,
         .value = "PREFIX,..", .help = "accept only clients from these networks; \"all\" makes the service public"},

@@ -37,6 +37,9 @@ bool attribute_is_omitted(const struct attribute *row, const void *object)
         /* The JSON of a diff has null for an unused setting of format 6 or later. */
         return row->since >= 6 && defaults_find_change(row) == NULL && is_empty_or_default(row, object);
     }
+    if (row->role_offset != 0 && *(const bool *)((const char *)object + row->role_offset)) {
+        return false;
+    }
     if (row->type->is_omitted != NULL) {
         return row->type->is_omitted(row, object);
     }
