@@ -430,10 +430,8 @@ struct core
 
     struct /* long_lease.c */
     {
-        uint64_t index;       /* the phase that `acked` is about */
         bool has_assumed_promises;
         time_ns promised[NODES_MAX]; /* when this voter's long promise to each node ends, or 0 */
-        time_ns acked[NODES_MAX];    /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
     } long_lease;
 
     struct /* epoch.c */
@@ -659,9 +657,8 @@ struct core
         time_ns lapsed;            /* when its lease last ended, or 0 */
         time_ns link_lost;         /* when an interface of its VIPs last went down, or 0 */
         time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
-        uint64_t long_leased;      /* the nodes that had a long lease at their last heartbeat */
-        uint64_t paired;           /* those whose last heartbeat arrived in a pair, where any lease counts as a long one */
-        time_ns interrupted[NODES_MAX]; /* each node's last heartbeat before it stopped serving under a long lease, or 0 */
+        uint64_t pair_leased;      /* the nodes that had the lease of a pair at their last heartbeat */
+        time_ns interrupted[NODES_MAX]; /* each node's last heartbeat before it stopped serving under such a lease, or 0 */
         uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
         uint64_t served_by_link[VIPS_MAX / 64]; /* the VIPs that had a holder on the link when the lease returned */
         struct histogram lasted;
@@ -749,7 +746,6 @@ struct core
         time_ns transfer_at;       /* the earliest time for a transfer of the leadership, in any term */
         time_ns transfer_retry_at; /* the earliest time for another attempt in this term, or 0 */
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
-        time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
         time_ns departure_since; /* since when a voter's departure has needed a change of the voters, or 0 */
         time_ns promotion_due_at; /* when a promotion stops waiting for the standby's acks, or 0 */
         time_ns roster_at;   /* no change of members or voters before */

@@ -21,7 +21,7 @@ static inline bool first_probe_conflict_blocks_vip(const struct vip *vip)
 bool first_probe_conflict_blocks_any_vip(const struct table *table);
 
 /* Returns whether an address conflict is to block the VIPs that the command adds. It does not with
- * --when-free, or with the setting `when-free` as it is after the command. */
+ * --when-free, or in an older format with the retired setting `when-free` as it is after the command. */
 bool first_probe_guards_new_vips(const struct table *table, const struct command *command);
 
 /* If the command has --when-free, allows a VIP whose first probe found an address conflict to be taken as

@@ -260,7 +260,7 @@ static bool is_silent_in_pair(const struct core *core, int node, time_ns now)
 {
     time_ns silence_min = core_promise(core) + ARBITER_DELAY_MAX_NS;
 
-    return in_set(core->outage.long_leased, node) && now >= core->hearing[node].heard + silence_min;
+    return in_set(core->outage.pair_leased, node) && now >= core->hearing[node].heard + silence_min;
 }
 
 time_ns outage_find_interruption(const struct core *core, int node, time_ns now)
@@ -301,7 +301,7 @@ static void record_interruption(struct core *core, int node, const struct heartb
         core->outage.interrupted[node] = 0;
     }
     /* A takeover discards the heartbeats themselves. */
-    bit_put(&core->outage.long_leased, (unsigned)node, heartbeat->lease_history.leased_s != 0);
+    bit_put(&core->outage.pair_leased, (unsigned)node, heartbeat->lease_history.leased_s != 0);
 }
 
 /* Looks at a heartbeat before it is acked. If the other voter of a pair has a lease before this process has
