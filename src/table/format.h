@@ -11,7 +11,8 @@
 #define VIPD_PRETEND_FORMAT 0
 #endif
 
-#define FORMAT_FIRST 1u /* what this version reads: never more than the last format of the version before it */
+#define FORMAT_FIRST 1u      /* The oldest format of stored data that this version opens. */
+#define FORMAT_FIRST_PEER 9u /* The oldest format that a running cluster, or another running node, may use. */
 #define FORMAT_LAST (10u + VIPD_PRETEND_FORMAT)
 
 /* Each of the following constants is the first format with some behaviour. Its comment says what holds in
