@@ -46,7 +46,6 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.own = NEVER;
         core->lead.try_at = core->lead.roster_at = core->lead.transfer_retry_at = 0;
         core->lead.configuring = false;
-        core->lead.no_spare_voter_since = 0;
         core->lead.departure_since = 0;
         memset(core->lead.lost_since, 0, sizeof core->lead.lost_since);
         core->due.plan = core->due.settling = true;
