@@ -85,6 +85,12 @@ const char *file_error(int error)
     if (error == ENOLINK) {
         return "it is a FIFO that no program writes to";
     }
+    if (error == EILSEQ) {
+        return "it is neither UTF-8 text nor UTF-16 with a byte-order mark; save it as UTF-8";
+    }
+    if (error == ELIBACC) {
+        return "it is UTF-16, for which this host's C library has no converter; save it as UTF-8";
+    }
     return strerror(error);
 }
 

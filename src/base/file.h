@@ -15,7 +15,8 @@ ssize_t file_read(const char *path, char *ret, size_t size);
 /* Writes all `len` bytes to `fd`, continuing after short writes and EINTR. Returns 0 or a negative errno. */
 int file_write(int fd, const void *bytes, size_t len);
 
-/* Returns the message for a positive errno as strerror() does, but explains the ENOLINK of file_read(). */
+/* Returns the message for a positive errno as strerror() does, but explains the ENOLINK of file_read() and
+ * the errors of file_text_decode(). */
 const char *file_error(int error);
 
 /*

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "base/file.h"
-#include "base/utf16.h"
+#include "base/file_text.h"
 #include "base/utf8.h"
 #include "wire/value.h"
 #include "yaml_stream/stream.h"
@@ -445,10 +445,6 @@ static int not_yaml(struct reader *reader, const yaml_parser_t *parser, const ch
     return fault_at(reader, -EINVAL, &mark, "%s", text);
 }
 
-/* As editors of Windows write it: UTF-8 behind a byte-order mark, which libyaml would count as a column of the first line. */
-#define BOM "\xef\xbb\xbf"
-#define BOM_SIZE (sizeof(BOM) - 1)
-
 static int report_fault(struct reader *reader, const struct yaml_stream *stream, enum yaml_fault fault, const char *bytes, size_t size)
 {
     switch (fault) {
@@ -492,15 +488,9 @@ static int read_events(struct reader *reader, const char *bytes, size_t size)
     return err;
 }
 
-/* Behind its byte-order mark, if it has one. */
 static int read_text(struct reader *reader, const char *bytes, size_t size)
 {
     size_t joined_size = 0;
-
-    if (size >= BOM_SIZE && memcmp(bytes, BOM, BOM_SIZE) == 0) {
-        bytes += BOM_SIZE;
-        size -= BOM_SIZE;
-    }
     char *joined = document_join_surrogates(bytes, size, &joined_size);
     if (joined == NULL) {
         return read_events(reader, bytes, size);
@@ -516,15 +506,16 @@ static int decode_and_parse(struct reader *reader, const char *bytes, size_t siz
     if (size > DOCUMENT_SIZE_MAX) {
         return fault_at(reader, -EFBIG, &(yaml_mark_t){0}, "larger than %d bytes", DOCUMENT_SIZE_MAX);
     }
-    if (!utf16_is_detected(bytes, size)) {
-        return read_text(reader, bytes, size);
-    }
-    char *text = utf16_to_utf8(bytes, size, &size);
-    if (text == NULL) {
+    struct file_text text;
+    int err = file_text_decode(bytes, size, &text);
+    if (err == -ENOMEM) {
         return no_memory(reader);
     }
-    int err = read_text(reader, text, size);
-    free(text);
+    if (err != 0) {
+        return fault_at(reader, -EINVAL, &(yaml_mark_t){0}, "cannot read the file: %s", file_error(-err));
+    }
+    err = read_text(reader, text.bytes, text.size);
+    file_text_clear(&text);
     return err;
 }
 

@@ -6,12 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/utf16.h"
+#include "base/file.h"
+#include "base/file_text.h"
 
 #define DIGITS_PER_KEY ((size_t)2 * CONFIG_KEY_SIZE)
-#define UTF8_BOM "\xef\xbb\xbf"
-/* This is what remains of a UTF-8 byte-order mark if a program read it as Latin-1 and saved it as UTF-16. */
-#define MISDECODED_UTF8_BOM "\xc3\xaf\xc2\xbb\xc2\xbf"
 
 /* Returns the value of a hexadecimal digit, or -1 if `c` is not one. */
 static int parse_hex_digit(char c)
@@ -63,17 +61,13 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r';
 }
 
-/* Parses the lines of a UTF-8 key file into `keys`, skipping the byte-order mark `bom` if the text begins
- * with it. Returns 0, or -EINVAL with a message in `ret_why`. */
-static int parse_key_lines(const char *text, size_t len, const char *bom, struct config_keys *keys,
+/* Parses the lines of a UTF-8 key file into `keys`. Returns 0, or -EINVAL with a message in `ret_why`. */
+static int parse_key_lines(const char *text, size_t len, struct config_keys *keys,
                            char ret_why[KEY_TEXT_ERROR_SIZE])
 {
     const char *at = text;
     const char *end = text + len;
 
-    if (len >= strlen(bom) && memcmp(text, bom, strlen(bom)) == 0) {
-        at += strlen(bom);
-    }
     for (unsigned line_number = 1; at < end; line_number++) {
         const char *newline = memchr(at, '\n', (size_t)(end - at));
         const char *line_end = newline != NULL ? newline : end;
@@ -102,22 +96,19 @@ static int parse_key_lines(const char *text, size_t len, const char *bom, struct
 int key_text_parse(const char *text, size_t len, struct config_keys *ret, char ret_why[KEY_TEXT_ERROR_SIZE])
 {
     struct config_keys keys = {0};
-    int err;
+    struct file_text decoded;
 
     if (len > KEY_TEXT_MAX) {
         snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "it is longer than %d bytes", KEY_TEXT_MAX);
         return -EINVAL;
     }
-    if (utf16_has_byte_order_mark(text, len)) {
-        /* PowerShell writes UTF-16 when the output of a command is redirected to a file. */
-        char converted[UTF16_CONVERTED_SIZE(KEY_TEXT_MAX)];
-        size_t converted_len = utf16_to_utf8_in_buffer(text, len, converted);
-
-        err = parse_key_lines(converted, converted_len, MISDECODED_UTF8_BOM, &keys, ret_why);
-        explicit_bzero(converted, sizeof converted);
-    } else {
-        err = parse_key_lines(text, len, UTF8_BOM, &keys, ret_why);
+    int err = file_text_decode(text, len, &decoded);
+    if (err != 0) {
+        snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "%s", file_error(-err));
+        return -EINVAL;
     }
+    err = parse_key_lines(decoded.bytes, decoded.size, &keys, ret_why);
+    file_text_clear(&decoded);
     if (err == 0) {
         *ret = keys;
     }

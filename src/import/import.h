@@ -109,8 +109,4 @@ bool import_recognizes_config(const char *text);
  * what replaces them in vipd. Returns false if `i` is past the last row. */
 bool import_get_keyword_row(size_t i, const char **ret_names, const char **ret_instead);
 
-/* Converts a file from UTF-16 to UTF-8. Returns a NUL-terminated string that the caller frees, or NULL if the
- * file is not UTF-16 or there is no memory. */
-char *import_convert_utf16(const char *bytes, size_t size, size_t *ret_size);
-
 #endif

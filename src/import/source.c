@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/utf16.h"
+#include "base/file.h"
+#include "base/file_text.h"
 #include "base/utf8.h"
 #include "import/import_private.h"
 
@@ -12,14 +13,6 @@
 #define KEYWORD_SIZE 32 /* enough for each keyword by which the kind of a file is detected */
 
 /* ------------------------------------------------------------------ decoding */
-
-char *import_convert_utf16(const char *bytes, size_t size, size_t *ret_size)
-{
-    if (!utf16_is_detected(bytes, size)) {
-        return NULL;
-    }
-    return utf16_to_utf8(bytes, size, ret_size);
-}
 
 const char *source_sanitize_path(struct import *import, const char *path)
 {
@@ -80,41 +73,26 @@ static void normalize_file_content(struct import *import, const char *path, char
     }
 }
 
-/* Copies a file's content into the arena, and converts it to UTF-8 if it is UTF-16.
- * Returns the copy, or NULL if the content is too large or contains a NUL. */
-static char *copy_content_as_utf8(struct import *import, const void *bytes, size_t size)
-{
-    if (size > IMPORT_FILE_MAX) {
-        return NULL;
-    }
-    char *converted = import_convert_utf16(bytes, size, &size);
-    char *text = IMPORT_COPY(import, converted != NULL ? converted : bytes, size);
-    free(converted);
-
-    /* The conversion from UTF-16 can make the content longer. */
-    if (size > IMPORT_FILE_MAX) {
-        return NULL;
-    }
-    if (memchr(text, '\0', size) != NULL) {
-        return NULL;
-    }
-    return text;
-}
-
 const char *source_decode_text(struct import *import, const char *path, const void *bytes, size_t size,
                                size_t *ret_size)
 {
-    static const char BYTE_ORDER_MARK[] = "\xef\xbb\xbf";
-    char *text = copy_content_as_utf8(import, bytes, size);
+    struct file_text decoded = {0};
 
-    if (text == NULL) {
+    int err = file_text_decode(bytes, size, &decoded);
+    /* The conversion from UTF-16 can make the content longer. */
+    if (size > IMPORT_FILE_MAX || decoded.size > IMPORT_FILE_MAX) {
         import_add_note(import, IMPORT_ERROR, (struct place){path, 0}, "",
-                        "this is not a text file, or it is larger than %u bytes", IMPORT_FILE_MAX);
+                        "this file is larger than %u bytes", IMPORT_FILE_MAX);
+        file_text_clear(&decoded);
         return NULL;
     }
-    if (string_has_prefix(text, BYTE_ORDER_MARK)) {
-        text += strlen(BYTE_ORDER_MARK);
+    if (err != 0) {
+        import_add_note(import, IMPORT_ERROR, (struct place){path, 0}, "", "this file cannot be read: %s",
+                        file_error(-err));
+        return NULL;
     }
+    char *text = IMPORT_COPY(import, decoded.bytes, decoded.size);
+    file_text_clear(&decoded);
     normalize_file_content(import, path, text);
     *ret_size = strlen(text);
     return text;

@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/file_text.h"
+#include "base/heap.h"
 #include "cli/cli.h"
 #include "cli/commands/older_leader.h"
 #include "import/import.h"
@@ -179,36 +181,27 @@ static int state_apply(struct cli *cli, const char *document)
 /* The whole of a file, or of standard input; an exit code after the complaint. */
 static int read_file(struct cli *cli, const char *path, char **ret)
 {
-    int code;
-    char *text = malloc(DOCUMENT_MAX + 2);
+    AUTO_FREE char *content = malloc(DOCUMENT_MAX + 1);
     ssize_t got = -ENOMEM;
-    if (text != NULL) {
-        got = read_whole(path, text, DOCUMENT_MAX + 1);
+    if (content != NULL) {
+        got = read_whole(path, content, DOCUMENT_MAX + 1);
     }
-    int error = got < 0 ? (int)-got : 0;
-    size_t n = got < 0 ? 0 : (size_t)got;
-    char *narrow = NULL;
-    if (error == 0 && n <= DOCUMENT_MAX) {
-        narrow = import_convert_utf16(text, n, &n);
+    if (got < 0) {
+        return complain(cli, got == -ENOENT ? ERROR_NOT_FOUND : ERROR_FILE_ERROR, "-f names the document; -f - reads standard input", "cannot read %s: %s", path, file_error((int)-got));
     }
-    if (narrow != NULL) {
-        free(text);
-        text = narrow;
+    CLEANUP(file_text_clear) struct file_text text = {0};
+    int err = file_text_decode(content, (size_t)got, &text);
+    if ((size_t)got > DOCUMENT_MAX || text.size > DOCUMENT_MAX) {
+        return complain(cli, ERROR_INVALID_DOCUMENT, "docs/reference/limits.md states the limits", "%s is larger than %u bytes", path, DOCUMENT_MAX);
     }
-    if (error == 0 && n <= DOCUMENT_MAX && memchr(text, '\0', n) == NULL) {
-        text[n] = '\0';
-        *ret = text;
-        return 0;
+    if (err != 0) {
+        return complain(cli, ERROR_INVALID_DOCUMENT, NULL, "cannot read %s: %s", path, file_error(-err));
     }
-    if (error != 0) {
-        code = complain(cli, error == ENOENT ? ERROR_NOT_FOUND : ERROR_FILE_ERROR, "-f names the document; -f - reads standard input", "cannot read %s: %s", path, file_error(error));
-    } else {
-        bool large = n > DOCUMENT_MAX;
-        code = complain(cli, ERROR_INVALID_DOCUMENT, large ? "docs/reference/limits.md states the limits" : "save it as text",
-                        large ? "%s is larger than %u bytes" : "%s is not text: it has NUL bytes", path, DOCUMENT_MAX);
+    *ret = strndup(text.bytes, text.size);
+    if (*ret == NULL) {
+        return complain(cli, ERROR_OUT_OF_MEMORY, NULL, "out of memory");
     }
-    free(text);
-    return code;
+    return 0;
 }
 
 /* `vipctl apply < cluster.yaml`, `vipctl export | vipctl diff`: standard input has something to read. A pipe that a program merely

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/file_text.h"
 #include "base/secret.h"
-#include "base/utf16.h"
 #include "cli/cli.h"
 
 void secret_hide_arguments(int argc, char **argv)
@@ -43,17 +43,17 @@ void secret_hide_arguments(int argc, char **argv)
 static int decode_and_validate_secret(struct cli *cli, const struct secret *secret, const char *source,
                                       char bytes[SECRET_SIZE], size_t len)
 {
-    char *converted = NULL;
+    struct file_text text;
 
-    if (utf16_is_detected(bytes, len)) {
-        converted = utf16_to_utf8(bytes, len, &len);
+    int err = file_text_decode(bytes, len, &text);
+    if (err != 0) {
+        return complain(cli, ERROR_INVALID_ARGUMENT, secret->hint, "there is no %s in %s: %s", secret->what,
+                        source, file_error(-err));
     }
-    bytes[MIN(len, SECRET_SIZE - 1)] = '\0';
-    if (converted != NULL) {
-        snprintf(bytes, SECRET_SIZE, "%s", converted);
-        explicit_bzero(converted, len);
-        free(converted);
-    }
+    len = MIN(text.size, SECRET_SIZE - 1);
+    memmove(bytes, text.bytes, len);
+    bytes[len] = '\0';
+    file_text_clear(&text);
     if (strstr(bytes, secret->mark) == NULL) {
         return complain(cli, ERROR_INVALID_ARGUMENT, secret->hint, "there is no %s in %s", secret->what,
                         source);

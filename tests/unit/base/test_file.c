@@ -75,6 +75,42 @@ static int remove_folder_with_fifo(void **state)
     return unlink(fifo) | rmdir(folder);
 }
 
+#define CONTENT(literal) (literal), sizeof(literal) - 1
+
+static void test_utf16_is_decoded_only_if_it_is_valid_and_has_its_mark(void **state)
+{
+    static const struct
+    {
+        const char *content;
+        size_t size;
+        const char *text; /* NULL if the content is refused */
+    } cases[] = {
+        {CONTENT(""), ""},
+        {CONTENT("\xff\xfe"), ""},
+        {CONTENT("\xff\xfe\xe4\x00\xac\x20"), "\xc3\xa4\xe2\x82\xac"},
+        {CONTENT("\xfe\xff\xd8\x3d\xdc\x04"), "\xf0\x9f\x90\x84"}, /* a surrogate pair */
+        {CONTENT("\xff\xfex\0y"), "x"},                            /* a last character that is cut off */
+        {CONTENT("\xff\xfe\x3d\xd8x\0"), NULL},                    /* an unpaired surrogate */
+        {CONTENT("\xff\xfe\0\0x\0\0\0"), NULL},                    /* UTF-32 */
+        {CONTENT("x\0y\0"), NULL},
+        {CONTENT("\0x\0y"), NULL},
+    };
+
+    FOR_ALL(each, cases) {
+        struct file_text text;
+        int err = file_text_decode(each->content, each->size, &text);
+
+        if (each->text == NULL) {
+            assert_int_equal(err, -EILSEQ);
+            continue;
+        }
+        assert_int_equal(err, 0);
+        assert_int_equal(text.size, strlen(each->text));
+        assert_memory_equal(text.bytes, each->text, text.size);
+        file_text_clear(&text);
+    }
+}
+
 static void test_text_file_in_any_supported_encoding_becomes_utf8(void **state)
 {
     static const struct
@@ -89,7 +125,7 @@ static void test_text_file_in_any_supported_encoding_becomes_utf8(void **state)
                  {"\xff\xfe"
                   "a\0\n\0",
                   6, false},
-                 {"\0a\0\n", 4, false}};
+                 {"\xfe\xff\0a\0\n", 6, false}};
     char path[96];
     bool is_unchanged;
     int error = 0;
@@ -119,6 +155,7 @@ int main(void)
         cmocka_unit_test(test_fifo_is_read_until_its_writer_closes_it),
         cmocka_unit_test(test_fifo_without_a_writer_fails_with_an_explanation),
         cmocka_unit_test(test_devices_are_read_and_directories_or_missing_files_fail),
+        cmocka_unit_test(test_utf16_is_decoded_only_if_it_is_valid_and_has_its_mark),
         cmocka_unit_test(test_text_file_in_any_supported_encoding_becomes_utf8),
     };
 

@@ -454,6 +454,11 @@ static void files_of_other_systems_are_read(void **state)
             wide[at + big] = *from;
             wide[at + 1 - big] = '\0';
         }
+        if ((variant & 2) == 0) {
+            assert_int_equal(config_parse("f.yaml", wide, at, &config, error), -EINVAL);
+            assert_non_null(strstr(error, "save it as UTF-8"));
+            continue;
+        }
         assert_int_equal(config_parse("f.yaml", wide, at, &config, error), 0);
         assert_string_equal(config.cluster, "prod");
     }
