@@ -9,8 +9,7 @@
 
 #define REPLACEMENT_CHARACTER 0xfffdu
 
-void json_write_string(const char *text, enum json_newline newline, json_write_fn *write_bytes,
-                       void *user_data)
+void json_write_string(const char *text, json_write_fn *write_bytes, void *user_data)
 {
     write_bytes(user_data, "\"", 1);
     while (*text != '\0') {
@@ -20,7 +19,7 @@ void json_write_string(const char *text, enum json_newline newline, json_write_f
         if (code == '"' || code == '\\') {
             write_bytes(user_data, "\\", 1);
             write_bytes(user_data, text, len);
-        } else if (code == '\n' && newline == JSON_NEWLINE_SHORT) {
+        } else if (code == '\n') {
             write_bytes(user_data, "\\n", 2);
         } else if (utf8_is_control(code)) {
             char escape[sizeof "\\uffffffff"];

@@ -11,7 +11,7 @@ static void append_to_buffer(void *buffer, const char *bytes, size_t len)
 
 static void append_json_string(struct buffer *to, const char *text)
 {
-    json_write_string(text, JSON_NEWLINE_SHORT, append_to_buffer, to);
+    json_write_string(text, append_to_buffer, to);
 }
 
 void value_json(const struct value *value, struct buffer *to)

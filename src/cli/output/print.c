@@ -131,7 +131,7 @@ static void write_to_stream(void *stream, const char *bytes, size_t len)
 
 void json_text(FILE *to, const char *text)
 {
-    json_write_string(text, JSON_NEWLINE_NUMERIC, write_to_stream, to);
+    json_write_string(text, write_to_stream, to);
 }
 
 /* Writes a key or a string value. A JSON string is also valid YAML, and serves where YAML needs quotes. */

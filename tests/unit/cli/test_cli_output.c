@@ -61,7 +61,7 @@ static void test_json_strings_are_escaped(void **state)
     char *out = capture_printed_text(json_text, "\302\233\342\200\256\"\n\345\244\251\377");
 
     (void)state;
-    assert_string_equal(out, "\"\\u009b\\u202e\\\"\\u000a\345\244\251\\ufffd\"");
+    assert_string_equal(out, "\"\\u009b\\u202e\\\"\\n\345\244\251\\ufffd\"");
     free(out);
 }
 
