@@ -175,45 +175,12 @@ const char *endpoint_meant(const char *text, char ret[ENDPOINT_TEXT_MAX])
     return endpoint_format(&endpoint, ret);
 }
 
-/* RFC 5952 section 4: lower case, no leading zeros, the first longest run of at least two zero groups shortened. The
- * mixed notation of section 5 is left out: the only prefix that asks for it is mapped IPv4, which parses to IPv4. */
-static void format_ipv6(const uint8_t bytes[16], char *buf, size_t size)
-{
-    int best = -1, best_len = 1;
-    size_t at = 0;
-
-    for (int i = 0; i < 8;) {
-        int len = 0;
-        while (i + len < 8 && bytes[2 * (i + len)] == 0 && bytes[2 * (i + len) + 1] == 0) {
-            len++;
-        }
-        if (len > best_len) {
-            best = i;
-            best_len = len;
-        }
-        i += len + 1;
-    }
-    for (int i = 0; i < 8; i++) {
-        if (i == best) {
-            at += (size_t)snprintf(buf + at, size - at, "::");
-            i += best_len - 1;
-            continue;
-        }
-        const char *separator = i == 0 || i == best + best_len ? "" : ":";
-        unsigned group = (unsigned)bytes[2 * i] << 8 | bytes[2 * i + 1];
-        at += (size_t)snprintf(buf + at, size - at, "%s%x", separator, group);
-    }
-}
-
 const char *addr_format(const struct addr *addr, char buf[ADDR_TEXT_MAX])
 {
     const struct addr plain = addr_without_zone(addr);
-    const uint8_t *b = plain.bytes;
 
-    if (addr->family == 4) {
-        snprintf(buf, ADDR_TEXT_MAX, "%u.%u.%u.%u", b[0], b[1], b[2], b[3]);
-    } else if (addr->family == 6) {
-        format_ipv6(b, buf, ADDR_TEXT_MAX);
+    if (addr->family == 4 || addr->family == 6) {
+        inet_ntop(addr->family == 4 ? AF_INET : AF_INET6, plain.bytes, buf, ADDR_TEXT_MAX); /* The buffer fits any address. */
     } else {
         snprintf(buf, ADDR_TEXT_MAX, "none");
     }
