@@ -2,7 +2,10 @@
 #define VIPD_BASE_UTF8_H
 
 /* Decodes UTF-8, and sanitises strings from users and other programs for logs, replies and terminals. Letters
- * of every language are kept. Characters that could forge a line or control a terminal are replaced. */
+ * of every language are kept. Characters that could forge a line or control a terminal are replaced.
+ *
+ * The decoder is vipd's own. libvipd links no library but libc, and the decoders of libc depend on the
+ * locale or open files, which the validation of log entries in table/ must not. */
 
 #include <stdbool.h>
 #include <stddef.h>
