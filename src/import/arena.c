@@ -3,6 +3,7 @@
 
 #include "import/arena.h"
 
+#include <search.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,12 @@ struct arena_block
 {
     struct arena_block *next;
     max_align_t bytes[];
+};
+
+struct arena_tree
+{
+    struct arena_tree *next;
+    void *root;
 };
 
 void *arena_alloc(struct arena *arena, size_t size)
@@ -45,10 +52,26 @@ void *arena_alloc(struct arena *arena, size_t size)
     return memory;
 }
 
+void **arena_new_tree(struct arena *arena)
+{
+    struct arena_tree *tree = arena_alloc(arena, sizeof *tree);
+
+    tree->next = arena->trees;
+    arena->trees = tree;
+    return &tree->root;
+}
+
+static void keep_key(void *key)
+{
+}
+
 void arena_free(struct arena *arena)
 {
     struct arena_block *block = arena->blocks;
 
+    for (const struct arena_tree *tree = arena->trees; tree != NULL; tree = tree->next) {
+        tdestroy(tree->root, keep_key);
+    }
     while (block != NULL) {
         struct arena_block *next = block->next;
 

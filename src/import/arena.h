@@ -9,17 +9,23 @@
 #include "base/base.h"
 
 struct arena_block;
+struct arena_tree;
 
 /* A zeroed struct is an empty arena. */
 struct arena
 {
     struct arena_block *blocks; /* list of all allocated blocks */
+    struct arena_tree *trees;   /* list of all search trees */
     char *next;                 /* start of the free space in the current block */
     size_t free_bytes;          /* size of the free space in the current block */
 };
 
 /* Allocates `size` bytes in the arena. Returns zeroed memory that is aligned for any type. */
 void *arena_alloc(struct arena *arena, size_t size);
+
+/* Returns the root of an empty tree for tsearch(), whose keys must be in the arena. The arena frees the tree.
+ */
+void **arena_new_tree(struct arena *arena);
 
 /* Frees everything that was allocated in the arena, which is then empty and can be used again. */
 void arena_free(struct arena *arena);

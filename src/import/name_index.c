@@ -1,73 +1,60 @@
-/* The importer's hash table. It uses linear probing, and is at most half full. */
+/* The importer's index of names, on the C library's balanced trees. */
 
 #include "import/name_index.h"
 
+#include <search.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "base/fnv.h"
-
-#define FIRST_CAPACITY 4
-
-struct name_index_slot
+struct name_entry
 {
-    const char *scope; /* NULL if the slot is free */
+    const char *scope;
     const char *name;
     size_t number;
 };
 
-/* Returns the slot that has the name, or else the free slot in which it belongs. */
-static struct name_index_slot *find_slot(const struct name_index *index, const char *scope, const char *name)
+static int compare_entries(const void *a, const void *b)
 {
-    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, scope, strlen(scope) + 1);
+    const struct name_entry *first = a;
+    const struct name_entry *second = b;
+    int order = strcmp(first->name, second->name);
 
-    hash = fnv64_update(hash, name, strlen(name));
-    for (size_t i = (size_t)(hash ^ (hash >> 32));; i++) {
-        struct name_index_slot *slot = &index->slots[i & (index->capacity - 1)];
-
-        if (slot->scope == NULL || (streq(slot->name, name) && streq(slot->scope, scope))) {
-            return slot;
-        }
-    }
+    return order != 0 ? order : strcmp(first->scope, second->scope);
 }
 
-static void grow_index(struct arena *arena, struct name_index *index)
+static struct name_entry *find_entry(const struct name_index *index, const char *scope, const char *name)
 {
-    struct name_index larger = {.capacity = MAX(2 * index->capacity, FIRST_CAPACITY),
-                                .n_names = index->n_names};
-
-    larger.slots = arena_alloc(arena, larger.capacity * sizeof *larger.slots);
-    for (size_t i = 0; i < index->capacity; i++) {
-        const struct name_index_slot *slot = &index->slots[i];
-
-        if (slot->scope != NULL) {
-            *find_slot(&larger, slot->scope, slot->name) = *slot;
-        }
+    if (index->tree == NULL) {
+        return NULL;
     }
-    *index = larger;
+    struct name_entry **node =
+        tfind(&(struct name_entry){.scope = scope, .name = name}, index->tree, compare_entries);
+    return node != NULL ? *node : NULL;
 }
 
 size_t name_index_find(const struct name_index *index, const char *scope, const char *name)
 {
-    if (index->capacity == 0) {
-        return NAME_INDEX_NONE;
-    }
-    const struct name_index_slot *slot = find_slot(index, scope, name);
-    return slot->scope != NULL ? slot->number : NAME_INDEX_NONE;
+    const struct name_entry *entry = find_entry(index, scope, name);
+
+    return entry != NULL ? entry->number : NAME_INDEX_NONE;
 }
 
 void name_index_set(struct arena *arena, struct name_index *index, const char *scope, const char *name,
                     size_t number)
 {
-    if (2 * index->n_names >= index->capacity) {
-        grow_index(arena, index);
+    if (index->tree == NULL) {
+        index->tree = arena_new_tree(arena);
     }
-    struct name_index_slot *slot = find_slot(index, scope, name);
-    if (slot->scope == NULL) {
-        slot->scope = arena_copy_string(arena, scope, strlen(scope));
-        slot->name = arena_copy_string(arena, name, strlen(name));
-        index->n_names++;
+    struct name_entry *entry = find_entry(index, scope, name);
+    if (entry == NULL) {
+        entry = arena_alloc(arena, sizeof *entry);
+        entry->scope = arena_copy_string(arena, scope, strlen(scope));
+        entry->name = arena_copy_string(arena, name, strlen(name));
+        if (tsearch(entry, index->tree, compare_entries) == NULL) {
+            abort();
+        }
     }
-    slot->number = number;
+    entry->number = number;
 }
 
 bool name_index_add(struct arena *arena, struct name_index *index, const char *scope, const char *name,

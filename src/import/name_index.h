@@ -1,22 +1,17 @@
 #ifndef VIPD_IMPORT_NAME_INDEX_H
 #define VIPD_IMPORT_NAME_INDEX_H
 
-/* A hash table in an arena that maps a name to a number, usually a position in an array. Each name belongs to
- * a scope, so one table can serve several name spaces. The C library's tables are not used, because they
- * cannot grow and do not allocate from an arena. */
+/* A search tree in an arena that maps a name to a number, usually a position in an array. Each name belongs
+ * to a scope, so one index can serve several name spaces. */
 
 #include "import/arena.h"
 
 #define NAME_INDEX_NONE SIZE_MAX
 
-struct name_index_slot;
-
 /* A zeroed struct is an empty index. */
 struct name_index
 {
-    struct name_index_slot *slots;
-    size_t capacity; /* 0 or a power of two */
-    size_t n_names;
+    void **tree; /* from arena_new_tree(), or NULL */
 };
 
 /* Returns the number of a name, or NAME_INDEX_NONE if the index does not have the name. */

@@ -139,7 +139,7 @@ COMPILER = re.compile(
     r"__(memcpy|memset|memmove|explicit_bzero|strcpy|stpcpy|strncpy|snprintf|vsnprintf)_chk)$"
 )
 SYMBOLS = {layer: LIBC_PURE | (LIBC_MEMORY if layer == "wire" else set()) for layer in PURE}
-SYMBOLS["import"] = LIBC_PURE | LIBC_MEMORY | {"strpbrk", "strcasecmp", "strtok_r", "qsort_r"}
+SYMBOLS["import"] = LIBC_PURE | LIBC_MEMORY | {"strpbrk", "strcasecmp", "strtok_r", "qsort_r", "tsearch", "tfind", "tdestroy"}
 PARSER = {"wire": re.compile(r"^msgpack_\w+$"), "import": re.compile(r"^(XML|yaml)_\w+$")}
 
 NAMELESS = re.compile(r"(^|_)(utils?|common|misc|helpers?|stuff)(_|\.|$)")

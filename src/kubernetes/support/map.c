@@ -1,119 +1,99 @@
-/* A hash table with chaining. See map.h. */
+/* A map on the C library's balanced trees. See map.h. */
 
 #include "kubernetes/support/map.h"
 
-#include "base/fnv.h"
-#include "kubernetes/support/memory.h"
+#include <search.h>
 
-#define BUCKETS_MIN 16
+#include "kubernetes/support/memory.h"
 
 struct map_entry
 {
-    struct map_entry *next;
+    const char *key; /* points to `key_copy`, except in the argument of a search */
     void *value;
-    char key[];
+    char key_copy[];
 };
 
-/* Returns the link that points to the entry of `key`, or the last link of its bucket. */
-static struct map_entry **find_link(const struct map *map, const char *key)
+static int compare_entries(const void *a, const void *b)
 {
-    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, key, strlen(key));
-    struct map_entry **link = &map->buckets[(hash ^ hash >> 32) % map->n_buckets];
+    const struct map_entry *first = a;
+    const struct map_entry *second = b;
 
-    while (*link != NULL && !streq((*link)->key, key)) {
-        link = &(*link)->next;
-    }
-    return link;
+    return strcmp(first->key, second->key);
 }
 
-static void grow_map(struct map *map)
+static struct map_entry *find_entry(const struct map *map, const char *key)
 {
-    struct map old = *map;
+    struct map_entry **node = tfind(&(struct map_entry){.key = key}, &map->root, compare_entries);
 
-    map->n_buckets = MAX(2 * old.n_buckets, BUCKETS_MIN);
-    map->buckets = MUST_NEW(struct map_entry *, map->n_buckets);
-    for (size_t i = 0; i < old.n_buckets; i++) {
-        while (old.buckets[i] != NULL) {
-            struct map_entry *entry = old.buckets[i];
-
-            old.buckets[i] = entry->next;
-            entry->next = NULL;
-            *find_link(map, entry->key) = entry;
-        }
-    }
-    free(old.buckets);
+    return node != NULL ? *node : NULL;
 }
 
 void *map_get(const struct map *map, const char *key)
 {
-    if (map->n_buckets == 0) {
-        return NULL;
-    }
-    const struct map_entry *entry = *find_link(map, key);
+    const struct map_entry *entry = find_entry(map, key);
+
     return entry != NULL ? entry->value : NULL;
 }
 
 void *map_put(struct map *map, const char *key, const void *value)
 {
-    if (map->n_entries >= map->n_buckets) {
-        grow_map(map);
-    }
-    struct map_entry **link = find_link(map, key);
-    if (*link == NULL) {
+    struct map_entry *entry = find_entry(map, key);
+
+    if (entry == NULL) {
         size_t key_size = strlen(key) + 1;
 
-        *link = must_exist(calloc(1, sizeof **link + key_size));
-        memcpy((*link)->key, key, key_size);
+        entry = must_exist(calloc(1, sizeof *entry + key_size));
+        entry->key = memcpy(entry->key_copy, key, key_size);
+        must_exist(tsearch(entry, &map->root, compare_entries));
         map->n_entries++;
     }
-    void *former = (*link)->value;
-    (*link)->value = (void *)value;
+    void *former = entry->value;
+    entry->value = (void *)value;
     return former;
 }
 
 void *map_remove(struct map *map, const char *key)
 {
-    if (map->n_buckets == 0) {
-        return NULL;
-    }
-    struct map_entry **link = find_link(map, key);
-    struct map_entry *entry = *link;
+    AUTO_FREE struct map_entry *entry = find_entry(map, key);
+
     if (entry == NULL) {
         return NULL;
     }
-    void *value = entry->value;
-    *link = entry->next;
+    tdelete(entry, &map->root, compare_entries);
     map->n_entries--;
-    free(entry);
-    return value;
+    return entry->value;
+}
+
+/* Stores a node's value at *ud and advances it. twalk_r() visits each node once as `postorder` or `leaf`. */
+static void append_value(const void *node, VISIT visit, void *ud)
+{
+    const struct map_entry *const *entry = node;
+    void ***next = ud;
+
+    if (visit == postorder || visit == leaf) {
+        **next = (*entry)->value;
+        *next += 1;
+    }
 }
 
 void *map_list_values(const struct map *map)
 {
     void **values = MUST_NEW(void *, map->n_entries);
-    size_t n_values = 0;
+    void **next = values;
 
-    for (size_t i = 0; i < map->n_buckets; i++) {
-        for (const struct map_entry *entry = map->buckets[i]; entry != NULL; entry = entry->next) {
-            values[n_values++] = entry->value;
-        }
-    }
+    twalk_r(map->root, append_value, &next);
     return values;
 }
 
 void map_clear(struct map *map, void (*free_value)(void *value))
 {
-    for (size_t i = 0; i < map->n_buckets; i++) {
-        while (map->buckets[i] != NULL) {
-            struct map_entry *entry = map->buckets[i];
+    if (free_value != NULL) {
+        AUTO_FREE void **values = map_list_values(map);
 
-            map->buckets[i] = entry->next;
-            if (free_value != NULL) {
-                free_value(entry->value);
-            }
-            free(entry);
+        for (size_t i = 0; i < map->n_entries; i++) {
+            free_value(values[i]);
         }
     }
-    free(map->buckets);
+    tdestroy(map->root, free);
     *map = (struct map){0};
 }

@@ -1,16 +1,13 @@
 #ifndef VIPD_KUBERNETES_SUPPORT_MAP_H
 #define VIPD_KUBERNETES_SUPPORT_MAP_H
 
-/* A hash table from strings to pointers. It copies its keys. A zeroed map is empty. */
+/* A map from strings to pointers. It copies its keys. A zeroed map is empty. */
 
 #include "base/base.h"
 
-struct map_entry;
-
 struct map
 {
-    struct map_entry **buckets;
-    size_t n_buckets;
+    void *root; /* a tree of tsearch() */
     size_t n_entries;
 };
 
