@@ -168,12 +168,12 @@ else()
 endif()
 
 # The program of the Helm chart's pods. The daemon knows nothing of Kubernetes.
-if(CURL_FOUND AND JANSSON_FOUND)
-  layer(kubernetes USES client PkgConfig::JANSSON PkgConfig::CURL)
+if(CURL_FOUND AND JANSSON_FOUND AND MICROHTTPD_FOUND)
+  layer(kubernetes USES client PkgConfig::JANSSON PkgConfig::CURL PkgConfig::MICROHTTPD)
   add_executable(vipd-kubernetes src/kubernetes/main.c)
   target_link_libraries(vipd-kubernetes PRIVATE kubernetes)
 else()
-  message(WARNING "the controller for Kubernetes is left out: libcurl or Jansson is missing. ${prepare}")
+  message(WARNING "the controller for Kubernetes is left out: libcurl, Jansson or libmicrohttpd is missing. ${prepare}")
 endif()
 
 # The only program that runs as root: it starts and stops the systemd units that follow VIPs.

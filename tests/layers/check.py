@@ -104,7 +104,7 @@ THIRD_PARTY = {
     r"expat\.h": ("expat", None),
     r"zlib\.h": ("zlib", None),
     r"cap-ng\.h": ("libcap-ng", None),
-    r"microhttpd\.h": ("libmicrohttpd", re.compile(r"^web/")),
+    r"microhttpd\.h": ("libmicrohttpd", re.compile(r"^(web/|kubernetes/control/metrics_server\.c$)")),
     r"netlink/.*": ("libnl-3", re.compile(r"^io/net/nl(sock|parse)\.[ch]$")),
     r"seccomp\.h": ("libseccomp", None),
     r"libsmartcols/.*": ("libsmartcols", None),

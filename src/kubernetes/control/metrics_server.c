@@ -1,8 +1,9 @@
-/* A few threads that each answer one HTTP request at a time. See metrics_server.h. */
+/* Answers one HTTP request at a time, in a thread of libmicrohttpd. See metrics_server.h. */
 
 #include "kubernetes/control/metrics_server.h"
 
 #include <fcntl.h>
+#include <microhttpd.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -14,29 +15,25 @@
 #include "kubernetes/support/memory.h"
 #include "kubernetes/support/say.h"
 
-#define THREADS_N 8
 #define LISTEN_BACKLOG 64
+#define CONNECTIONS_MAX 128u
+#define CONNECTIONS_PER_ADDRESS_MAX 16u
 #define RETRY_MS 1000
-#define REQUEST_SIZE 8192
-#define REQUEST_TIMEOUT_MS 2000
-#define RESPONSE_TIMEOUT_MS 10000
 #define COMMAND_TIMEOUT_MS 10000
-#define CACHE_MS 1000 /* However many clients ask, the daemon is asked once in this time. */
+#define IDLE_TIMEOUT_S 15u /* A connection also counts as idle while the command runs. */
+#define CACHE_MS 1000      /* However many clients ask, the daemon is asked once in this time. */
 
 struct server
 {
     struct endpoint endpoint;
     struct leadership *leadership;
-
-    pthread_mutex_t lock; /* It protects the following members. */
-    int listen_fd;
     char *daemon_metrics; /* NULL if the command has failed */
     uint64_t next_command_ms;
 };
 
-static bool await_descriptor(int fd, short events, uint64_t deadline_ms)
+static bool await_input(int fd, uint64_t deadline_ms)
 {
-    struct pollfd wanted = {.fd = fd, .events = events};
+    struct pollfd wanted = {.fd = fd, .events = POLLIN};
     uint64_t now_ms = clock_now_ms();
 
     return now_ms < deadline_ms && poll(&wanted, 1, (int)(deadline_ms - now_ms)) > 0;
@@ -52,8 +49,8 @@ static char *read_to_end(int fd, uint64_t deadline_ms)
     FILE *out = must_exist(open_memstream(&text, &len));
     ssize_t n_read = 1;
 
-    while (n_read > 0 && await_descriptor(fd, POLLIN, deadline_ms)) {
-        char bytes[REQUEST_SIZE];
+    while (n_read > 0 && await_input(fd, deadline_ms)) {
+        char bytes[BUFSIZ];
 
         n_read = read(fd, bytes, sizeof bytes);
         fwrite(bytes, 1, (size_t)MAX(n_read, 0), out);
@@ -108,92 +105,50 @@ static char *run_command(void)
 /* Returns all metrics, or NULL. The caller frees them. */
 static char *collect_metrics(struct server *server)
 {
-    AUTO_FREE char *own = leadership_copy_metrics(server->leadership);
-    char *all = NULL;
-
-    pthread_mutex_lock(&server->lock);
     if (clock_now_ms() >= server->next_command_ms) {
         free(server->daemon_metrics);
         server->daemon_metrics = run_command();
         server->next_command_ms = clock_now_ms() + CACHE_MS;
     }
-    if (server->daemon_metrics != NULL) {
-        all = must_format("%s%s", server->daemon_metrics, own);
+    if (server->daemon_metrics == NULL) {
+        return NULL;
     }
-    pthread_mutex_unlock(&server->lock);
-    return all;
+    AUTO_FREE char *own = leadership_copy_metrics(server->leadership);
+    return must_format("%s%s", server->daemon_metrics, own);
 }
 
 /* ---------------------------------------------------------------- HTTP */
 
-/* Returns false if the request's header is too long or too slow. */
-static bool receive_request(int fd, char ret[REQUEST_SIZE])
+static enum MHD_Result send_response(struct MHD_Connection *connection, unsigned status, const char *body)
 {
-    uint64_t deadline_ms = clock_now_ms() + REQUEST_TIMEOUT_MS;
-    size_t len = 0;
+    struct MHD_Response *response =
+        must_exist(MHD_create_response_from_buffer(strlen(body), (void *)body, MHD_RESPMEM_MUST_COPY));
 
-    while (len < REQUEST_SIZE - 1 && await_descriptor(fd, POLLIN, deadline_ms)) {
-        ssize_t n_read = read(fd, ret + len, REQUEST_SIZE - 1 - len);
-
-        if (n_read <= 0) {
-            return false;
-        }
-        len += (size_t)n_read;
-        ret[len] = '\0';
-        if (strstr(ret, "\r\n\r\n") != NULL) {
-            return true;
-        }
+    enum MHD_Result result = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
+                                                     "text/plain; version=0.0.4; charset=utf-8");
+    if (result == MHD_YES) {
+        result = MHD_queue_response(connection, status, response);
     }
-    return false;
+    MHD_destroy_response(response);
+    return result;
 }
 
-static void send_response(int fd, const char *status, const char *body)
+/* libmicrohttpd calls this when a request's header is complete. It closes the connection after such an early
+ * response. */
+static enum MHD_Result answer_request(void *server, struct MHD_Connection *connection, const char *path,
+                                      const char *method, const char *version, const char *body,
+                                      size_t *body_size, // NOLINT(readability-non-const-parameter)
+                                      void **request_data)
 {
-    AUTO_FREE char *response =
-        must_format("HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
-                    "Content-Length: %zu\r\nConnection: close\r\n\r\n%s",
-                    status, strlen(body), body);
-    uint64_t deadline_ms = clock_now_ms() + RESPONSE_TIMEOUT_MS;
-    size_t len = strlen(response);
-
-    for (size_t n_sent = 0; n_sent < len && await_descriptor(fd, POLLOUT, deadline_ms);) {
-        ssize_t n_written = send(fd, response + n_sent, len - n_sent, MSG_NOSIGNAL);
-
-        if (n_written < 0) {
-            return;
-        }
-        n_sent += (size_t)n_written;
-    }
-}
-
-static bool asks_for_metrics(const char *request)
-{
-    static const char START[] = "GET /metrics";
-    size_t len = strlen(START);
-
-    return strncmp(request, START, len) == 0 && (request[len] == ' ' || request[len] == '?');
-}
-
-static void answer_client(struct server *server, int fd)
-{
-    char request[REQUEST_SIZE];
-
-    if (!receive_request(fd, request)) {
-        return;
-    }
-    if (!asks_for_metrics(request)) {
-        send_response(fd, "404 Not Found", "This server has only GET /metrics.\n");
-        return;
+    if (!streq(method, MHD_HTTP_METHOD_GET) || !streq(path, "/metrics")) {
+        return send_response(connection, MHD_HTTP_NOT_FOUND, "This server has only GET /metrics.\n");
     }
     AUTO_FREE char *metrics = collect_metrics(server);
     if (metrics == NULL) {
-        send_response(fd, "503 Service Unavailable", "vipctl metrics has failed.\n");
-        return;
+        return send_response(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "vipctl metrics has failed.\n");
     }
-    send_response(fd, "200 OK", metrics);
+    return send_response(connection, MHD_HTTP_OK, metrics);
 }
-
-/* ---------------------------------------------------------------- The threads */
 
 /* The old and the new pod of an update share the port. Returns the socket, or -1 after logging the error. */
 static int open_port(const struct endpoint *endpoint)
@@ -211,50 +166,42 @@ static int open_port(const struct endpoint *endpoint)
     return fd_take_ownership(&fd);
 }
 
-static int await_port(struct server *server)
-{
-    pthread_mutex_lock(&server->lock);
-    while (server->listen_fd < 0) {
-        server->listen_fd = open_port(&server->endpoint);
-        if (server->listen_fd < 0) {
-            clock_sleep_ms(RETRY_MS);
-        }
-    }
-    int fd = server->listen_fd;
-    pthread_mutex_unlock(&server->lock);
-    return fd;
-}
-
-static _Noreturn void *serve_clients(void *ud)
+/* Waits until the port is free, and then leaves it to libmicrohttpd. */
+static void *start_serving(void *ud)
 {
     struct server *server = ud;
-    int listen_fd = await_port(server);
+    int fd = open_port(&server->endpoint);
 
-    for (;;) {
-        AUTO_CLOSE int fd = accept4(listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-
-        if (fd >= 0) {
-            answer_client(server, fd);
-        } else {
-            clock_sleep_ms(RETRY_MS);
-        }
+    while (fd < 0) {
+        clock_sleep_ms(RETRY_MS);
+        fd = open_port(&server->endpoint);
     }
+    /* clang-format off */
+    struct MHD_Daemon *http = MHD_start_daemon(MHD_USE_AUTO_INTERNAL_THREAD, 0, NULL, NULL, answer_request, server,
+                                               MHD_OPTION_LISTEN_SOCKET, fd,
+                                               MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX,
+                                               MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_PER_ADDRESS_MAX,
+                                               MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S,
+                                               MHD_OPTION_END);
+    /* clang-format on */
+    if (http == NULL) {
+        say("cannot start the HTTP server for the metrics");
+        _exit(EXIT_FAILURE); /* The supervisor starts a new controller. */
+    }
+    return NULL;
 }
 
 bool metrics_server_start(const struct endpoint *endpoint, struct leadership *leadership)
 {
-    static struct server server = {.lock = PTHREAD_MUTEX_INITIALIZER, .listen_fd = -1};
+    static struct server server;
+    pthread_t thread;
 
-    server.endpoint = *endpoint;
-    server.leadership = leadership;
-    for (int i = 0; i < THREADS_N; i++) {
-        pthread_t thread;
-        int err = pthread_create(&thread, NULL, serve_clients, &server);
-
-        if (err != 0) {
-            say("cannot start a thread for the metrics: %s", strerror(err));
-            return false;
-        }
+    server = (struct server){.endpoint = *endpoint, .leadership = leadership};
+    int err = pthread_create(&thread, NULL, start_serving, &server);
+    if (err != 0) {
+        say("cannot start a thread for the metrics: %s", strerror(err));
+        return false;
     }
+    pthread_detach(thread);
     return true;
 }

@@ -5,7 +5,8 @@
 
 #include "kubernetes/control/leadership.h"
 
-/* Starts the server's threads, which wait until the port is free. Returns false after logging an error. */
+/* Starts the server in the background, where it waits until the port is free. Returns false after logging an
+ * error. */
 bool metrics_server_start(const struct endpoint *endpoint, struct leadership *leadership);
 
 #endif

@@ -7,6 +7,7 @@ import os
 import pathlib
 import shutil
 import socket
+import socket
 import subprocess
 import time
 
@@ -25,7 +26,7 @@ POOLS = {"lan": {"addresses": ["10.77.16.0/20"], "vip": {"probe": False}}}
 SLOW_S = 240
 METRICS_PORT = 7401
 EXCLUDED = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
-pytestmark = pytest.mark.skipif(not CONTROLLER.exists(), reason="the build lacks vipd-kubernetes, which needs libcurl and Jansson")
+pytestmark = pytest.mark.skipif(not CONTROLLER.exists(), reason="the build lacks vipd-kubernetes, which needs libcurl, Jansson and libmicrohttpd")
 
 # The pod's files, in a mount namespace of its own. The arguments are the service account, the daemon's socket and the program.
 POD = """mount -t tmpfs none /run && mkdir -p /run/secrets/kubernetes.io /run/vipd /run/vipd-pod &&
@@ -175,6 +176,18 @@ def test_the_holder_and_the_usage_of_the_pools_are_reported(bed):
     _, text = eventually(lambda: bed.fetch("/metrics"), lambda answer: all(line in answer[1] for line in wanted), every=0.3)
     assert bed.fetch("/api/status")[0] == 404
     run("promtool", "check", "metrics", input=text)
+
+
+def test_silent_clients_do_not_keep_others_from_the_metrics(bed):
+    def connect():
+        return socket.create_connection((bed.node.ip4, METRICS_PORT))
+
+    bed.serve("web")
+    with contextlib.ExitStack() as stack:
+        for _ in range(10):
+            stack.enter_context(kernel.inside(bed.cluster.client, connect))
+        status, text = bed.fetch("/metrics?format=text")
+    assert status == 200 and "vipd_up 1\n" in text
 
 
 @pytest.mark.release
