@@ -84,9 +84,9 @@ endif()
 # Debian's libcurl has symbol versions, and that of RHEL has none. Programs that are linked against this stub load either without a
 # warning. List only functions that libcurl 7.76 has.
 if(CURL_FOUND)
-  set(stub curl_easy_cleanup curl_easy_getinfo curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt curl_easy_strerror
-    curl_global_init curl_multi_add_handle curl_multi_cleanup curl_multi_info_read curl_multi_init curl_multi_perform curl_multi_poll
-    curl_multi_remove_handle curl_slist_append curl_slist_free_all curl_version_info)
+  set(stub curl_easy_cleanup curl_easy_escape curl_easy_getinfo curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt
+    curl_easy_strerror curl_free curl_global_init curl_multi_add_handle curl_multi_cleanup curl_multi_info_read curl_multi_init
+    curl_multi_perform curl_multi_poll curl_multi_remove_handle curl_slist_append curl_slist_free_all curl_version_info)
   list(TRANSFORM stub REPLACE "^.+$" "void \\0(void) {}\n")
   list(JOIN stub "" stub)
   file(CONFIGURE OUTPUT generated/curl_stub.c CONTENT "${stub}")

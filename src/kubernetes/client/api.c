@@ -299,19 +299,11 @@ int api_call(struct api *api, const char *method, const char *path, const json_t
 /* Returns `text` as the value of a query parameter. The caller frees it. */
 static char *escape_parameter(const char *text)
 {
-    size_t size = 3 * strlen(text) + 1;
-    struct buffer escaped = buffer_from_array(MUST_NEW(char, size), size);
+    char *escaped = must_exist(curl_easy_escape(NULL, text, 0));
+    char *copy = must_copy(escaped);
 
-    for (; *text != '\0'; text++) {
-        bool is_plain = (*text >= '0' && *text <= '9') || (*text >= 'A' && *text <= 'Z') ||
-                        (*text >= 'a' && *text <= 'z') || *text == '-' || *text == '_';
-        if (is_plain) {
-            buffer_append_bytes(&escaped, text, 1);
-        } else {
-            buffer_print(&escaped, "%%%02X", (unsigned char)*text);
-        }
-    }
-    return escaped.bytes;
+    curl_free(escaped);
+    return copy;
 }
 
 static bool list_page(struct api *api, const char *path, struct cache *cache)
