@@ -53,7 +53,7 @@ struct unit_item
         uint8_t
             has_deadline; /* 1 if the unit is killed at the end of the message's lease; used in requests */
     };
-    uint8_t must_kill; /* 1 if the unit has had its time to stop; used in requests, ignored before 0.8 */
+    uint8_t must_kill; /* 1 if the unit has had its time to stop; used in requests */
 };
 
 struct unit_message

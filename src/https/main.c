@@ -11,7 +11,6 @@
 #include "https/exchange.h"
 
 #define RUNS_MAX 2048 /* The daemon's scheduler starts fewer. */
-#define SCHEME "https://"
 
 struct run
 {
@@ -137,32 +136,6 @@ static int serve_daemon(void)
     }
 }
 
-/* Serves vipd 0.6, which still runs after its package has been upgraded. It starts this program for each run,
- * with the connection as standard input and the request in the environment. */
-static int serve_single_run(const char *host_and_path)
-{
-    struct https_request request = {.is_insecure = getenv("VIPD_INSECURE") != NULL};
-    const char *ca_path = getenv("VIPD_CA");
-    size_t host_len = strcspn(host_and_path, "/");
-    struct check_result result;
-
-    text_copy_padded(request.query.host, sizeof request.query.host, host_and_path, host_len);
-    TEXT_COPY(request.query.path, host_and_path + host_len);
-    TEXT_COPY(request.ca_path, ca_path != NULL ? ca_path : "");
-
-    struct exchange *exchange = exchange_new(&request, STDIN_FILENO, &result);
-    if (exchange != NULL) {
-        struct pollfd connection = {.fd = STDIN_FILENO, .events = POLLOUT};
-        while (connection.events != 0) {
-            (void)poll(&connection, 1, -1); /* After an error, the step is merely tried too early. */
-            connection.events = exchange_continue(exchange, &result);
-        }
-        exchange_free(exchange);
-    }
-    printf("%s", result.detail);
-    return result.outcome == CHECK_PASSED ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
 static bool is_started_by_daemon(void)
 {
     int type = 0;
@@ -183,12 +156,7 @@ static void raise_open_files_limit(void)
 
 int main(void)
 {
-    const char *url = getenv("VIPD_URL");
-
     (void)signal(SIGPIPE, SIG_IGN);
-    if (url != NULL && strncmp(url, SCHEME, strlen(SCHEME)) == 0) {
-        return serve_single_run(url + strlen(SCHEME));
-    }
     if (!is_started_by_daemon()) {
         printf("vipd-https is started by vipd, for its HTTPS checks\n");
         return EXIT_FAILURE;

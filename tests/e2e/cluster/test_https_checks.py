@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from backend_host import Host
-from cluster import BIN, CALM, HARNESS, USAGE, Cluster, run, wait_until
+from cluster import CALM, HARNESS, USAGE, Cluster, run, wait_until
 from waits import stays
 from witness import spawn
 
@@ -172,14 +172,6 @@ def test_faulty_https_process_is_replaced(cluster, fault):
         stays(lambda: "not run" not in node.log_text(), what="the fault does not count as a failure of the server")
     finally:
         node.vipctl("check", "del", "api")
-
-
-@pytest.mark.parametrize(("path", "status", "output"), [("/", 0, "status 200"), ("/missing", 1, "status 404")])
-def test_daemon_of_0_6_can_use_the_upgraded_program(cluster, path, status, output):
-    done = run("ip", "netns", "exec", cluster["a"].netns, "env", f"VIPD_URL=https://{BACKEND}:8443{path}",
-               f"VIPD_CA={cluster.folder}/checks.d/ours.pem", "bash", "-c", f"exec {BIN}/vipd-https <>/dev/tcp/{BACKEND}/8443",
-               check=False)  # fmt: skip
-    assert (done.returncode, done.stdout) == (status, output)
 
 
 def test_daemon_does_not_load_libcurl(cluster):
