@@ -35,8 +35,7 @@ void source_clear(struct source *source)
 
 static void back_off(struct source *source, const char *verb, const char *error)
 {
-    say("cannot %s the %ss, so %s: %s", verb, source->cache.kind->name,
-        source->is_optional ? "their last known state applies" : "nothing is changed", error);
+    say("cannot %s the %ss, so nothing is changed: %s", verb, source->cache.kind->name, error);
     source_invalidate(source);
     source->n_failures++;
     source->next_request_ms = clock_now_ms() + backoff_delay_ms(RETRIES, source->n_failures);

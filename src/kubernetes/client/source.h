@@ -9,7 +9,6 @@
 struct source
 {
     struct cache cache;
-    bool is_optional;          /* The controller acts without it. The caller may set this. */
     bool is_current;           /* The last list has succeeded, and no watch has failed since. */
     uint64_t n_lists;          /* counts the complete lists */
     uint64_t listed_ms;        /* the end of the last one */

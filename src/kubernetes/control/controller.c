@@ -375,7 +375,7 @@ static bool advance_sources(struct controller *controller)
     request_list_if_needed(controller);
     FOR_ALL(source, controller->sources) {
         source_advance(source);
-        are_current = are_current && (source->is_current || source->is_optional);
+        are_current = are_current && source->is_current;
     }
     if (!controller->sources[SOURCE_PODS].is_current) {
         map_clear(&controller->podless_since, free);
@@ -397,9 +397,7 @@ static void begin_term(struct controller *controller)
         &sources[SOURCE_SLICES], controller->api, &KUBE_SLICE,
         "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&");
     source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE, "/api/v1/services?");
-    /* The rights of an older chart do not include the Nodes. */
     source_init(&sources[SOURCE_NODES], controller->api, &KUBE_NODE, "/api/v1/nodes?");
-    sources[SOURCE_NODES].is_optional = true;
     controller->term_begun_ms = clock_now_ms();
     controller->unpassed_since_ms = 0;
     controller->n_seen_changes = 0;
