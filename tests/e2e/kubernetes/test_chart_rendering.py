@@ -103,12 +103,18 @@ def read_notes(**values):
     return json.loads(text)["info"]["notes"]
 
 
-def test_without_a_cluster_unknown_values_are_accepted_and_named_in_the_notes():
-    notes = read_notes(nodeselector={"a": "b"}, pool={}, anchors=[], image={"pullpolicy": "Never"}, metrics={"enable": True},
-                       pools={"wrong": {"adresses": ["10.0.0.1"]}, "bare": ["10.0.0.2"]}, tolerations=None, resources="")
-    assert re.findall(r"WARNING: The value (\S+) is unknown", notes) == [
-        "nodeselector", "pool", "image.pullpolicy", "metrics.enable", "pools.wrong.adresses", "anchors"]
-    assert re.findall(r"WARNING: The pool (\w+) must", notes) == ["bare", "wrong"]
+def test_all_mistakes_are_refused_at_once():
+    done = render_text(nodeselector={"a": "b"}, pool={}, anchors=[], image={"pullpolicy": "Never"}, metrics={"enable": True},
+                       pools={"wrong": {"adresses": ["10.0.0.1"]}, "bare": ["10.0.0.2"]})
+    assert done.returncode != 0
+    assert re.findall(r"The value (\S+) is unknown", done.stderr) == [
+        "nodeselector", "pool", "image.pullpolicy", "metrics.enable", "pools.wrong.adresses"]
+    assert re.findall(r"The pool (\w+) must", done.stderr) == ["bare", "wrong"]
+
+
+def test_other_unknown_values_are_accepted_and_named_in_the_notes():
+    notes = read_notes(anchors=[], tolerations=None, resources="")
+    assert re.findall(r"WARNING: The value (\S+) is unknown", notes) == ["anchors"]
 
 
 def test_no_valid_value_is_named_in_the_notes():

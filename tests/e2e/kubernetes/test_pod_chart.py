@@ -1,6 +1,5 @@
 """The life of the chart's cluster with real pods: its nodes, its updates, and the faults of its surroundings."""
 
-import contextlib
 import json
 import shutil
 import time
@@ -13,7 +12,7 @@ import tcx_programs
 from cluster import BIN
 from faulty_api import faulty_api
 from pods import CHART, CLIENT, NAMESPACE, POOLS, PROGRAMS, SLOW_S, talk
-from releases import BUILD_S, RELEASE_0_8, build_programs, extract_chart
+from releases import BUILD_S, LAST_RELEASE, build_programs, extract_chart
 from waits import after, eventually, stays
 from witness import spawn
 
@@ -115,7 +114,7 @@ def test_a_restart_without_helm_ends_although_the_pods_declare_a_port(lab):
 MISTAKES = {"nodeselector": {}, "pools": {**POOLS, "wrong": {"addresses": ["10.77.2.1"], "avoidBuggyIPs": True}}}
 
 
-def test_a_new_installation_refuses_mistakes_and_so_do_its_upgrades(lab):
+def test_an_installation_and_its_upgrades_refuse_mistakes(lab):
     assert "pools.wrong.avoidBuggyIPs is unknown" in lab.helm_try(**MISTAKES)
     assert "No Node has the labels" in lab.helm_try(nodeSelector={"kubernetes.io/os": "linx"})
     assert lab.helm_try(nodeSelector={"kubernetes.io/os": "linux", "kubernetes.io/hostname": "b"}) is None
@@ -126,39 +125,27 @@ def test_a_new_installation_refuses_mistakes_and_so_do_its_upgrades(lab):
 
 @pytest.mark.limit(BUILD_S + 1200)
 def test_an_installation_of_the_last_release_works_as_before_after_its_upgrade(lab, tmp_path):
-    """kubelet stands in for a proxy that listens on the nodes. The values have mistakes that the old chart accepted."""
-    def reaches_node(address):
-        with contextlib.suppress(OSError), lab.connect(address, 10250):
-            return True
-        return False
-
     def remove_cluster():
         lab.helm_uninstall()
         for node in lab.nodes:
             shutil.rmtree(lab.data(node))
 
-    lab.build_image("released", build_programs(RELEASE_0_8, *PROGRAMS))
+    lab.build_image("released", build_programs(LAST_RELEASE, *PROGRAMS))
     remove_cluster()
     try:
         image = {"repository": "localhost/released", "tag": "1", "pullPolicy": "Never"}
-        lab.helm_upgrade(chart=extract_chart(RELEASE_0_8, tmp_path), image=image, **MISTAKES)
+        lab.helm_upgrade(chart=extract_chart(LAST_RELEASE, tmp_path), image=image)
         lab.wait_members("abc")
         web = lab.serve("web")
-        lab.expose("proxied", ports=[10250], labels={"service.kubernetes.io/service-proxy-name": "other"})
-        [proxied] = lab.wait_addresses("proxied")
-        eventually(lambda: reaches_node(proxied))
         moves = read_moves(lab)
 
         with lab.connections(web, 6) as clients:
-            lab.helm_upgrade(**MISTAKES)
+            lab.helm_upgrade()
             lab.wait_rolled_out()
-            eventually(lambda: lab.vipctl("version")["format"], lambda data_format: data_format >= 9, every=0.5)
+            eventually(lambda: lab.vipctl("version")["format"], lambda data_format: data_format >= 10, every=0.5)
             assert read_moves(lab) == moves and all(talk(client) for client in clients)
-        assert lab.helm_try(**MISTAKES) is None
-        eventually(lambda: reaches_node(proxied), False)
         lab.wait_answer(web)
-        lab.helm_upgrade(pools={"lan": {**POOLS["lan"], "vip": {"ports": "all"}}})
-        eventually(lambda: reaches_node(proxied))
+        lab.serve("second")
     finally:
         remove_cluster()
 

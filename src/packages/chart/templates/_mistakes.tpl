@@ -63,16 +63,3 @@ The pool {{ $name }} must be a map with the key addresses.
 The value pools must be a map from names to pools.
 {{- end }}
 {{- end }}
-
-{{/*
-Returns "true" if the installation was made by a chart that refuses mistakes, or is being made now. The chart of 0.8 accepted
-them. A tool that only renders the templates finds no objects, not even a role that every cluster has, and so accepts them too.
-*/}}
-{{- define "vipd.refusesMistakes" -}}
-{{- $settings := lookup "v1" "ConfigMap" .Release.Namespace "vipd" }}
-{{- if $settings }}
-{{- dig "metadata" "annotations" "vipd/refuses-mistakes" "" $settings }}
-{{- else if lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "cluster-admin" -}}
-true
-{{- end }}
-{{- end }}

@@ -1,3 +1,4 @@
+{{- with include "vipd.mistakes" . }}{{ fail . }}{{ end -}}
 {{- $cluster := include "vipd.yaml" .Values.cluster -}}
 apiVersion: v1
 kind: ConfigMap
@@ -6,10 +7,6 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "vipd.labels" . | nindent 4 }}
-  {{- if include "vipd.refusesMistakes" . }}
-  {{- with include "vipd.mistakes" . }}{{ fail . }}{{ end }}
-  annotations: {vipd/refuses-mistakes: "true"}
-  {{- end }}
 data:
   pools: {{ .Values.pools | default dict | toJson | quote }}
   cluster: {{ $cluster | toJson }}
