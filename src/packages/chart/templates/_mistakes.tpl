@@ -41,7 +41,7 @@ No Node has the labels of the value nodeSelector, so all addresses go down.
 {{- end }}
 
 {{- define "vipd.valueNames" -}}
-pools image imagePullSecrets classOnly kubeProxy raiseLimits daemon cluster node metrics nodeSelector affinity tolerations podAnnotations resources global
+pools image imagePullSecrets classOnly kubeProxy raiseLimits daemon cluster prune node metrics nodeSelector affinity tolerations podAnnotations resources global
 {{- end }}
 
 {{/* Returns a line for each value that cannot be meant as it is. Other unknown values may serve a parent chart, or be anchors. */}}
