@@ -592,7 +592,7 @@ static void assert_example_has_note(const char *file, const char *keyword, const
 
 static void test_import_notes_explain_changed_behaviour(void **state)
 {
-    assert_example_has_note("tracked-by-some.txt", "", "needs an arbiter");
+    assert_example_has_note("tracked-by-some.txt", "", "needs a witness or an arbiter");
     assert_example_has_note("routes-many.txt", "virtual_routes", "bytes together");
     assert_example_has_note("server-schedulers.txt", "lb_kind", "fails while the servers have the VIP");
     assert_example_has_note("script-commands.txt", "interval", "every 10000 ms instead of 2000 ms");
