@@ -386,9 +386,6 @@ static bool validate_reboot(const struct api_call *call, const struct maintenanc
         api_reject(call, ERROR_CONFLICTING_OPTIONS, NULL, "reboot and restart cannot be used together");
         return false;
     }
-    if (!api_require_format(call, MAINTENANCE_REBOOT_FORMAT, "--reboot")) {
-        return false;
-    }
     FOR_FIRST(node, turns->nodes, turns->n) {
         if (core_node_run(call->core, *node) != 0 && core_get_node_boot_id(call->core, *node) == 0) {
             api_reject(call, ERROR_UNSAFE, "let vipd read /proc/sys/kernel/random/boot_id there, or use --restart",

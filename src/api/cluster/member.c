@@ -66,7 +66,7 @@ static bool read_credential(const struct api_call *call, uint8_t ret[CREDENTIAL_
                    "the credential is not valid: it must have %d digits and begin with 02 or 03", 2 * CREDENTIAL_SIZE);
         return false;
     }
-    return api_require_format(call, CREDENTIALS_FORMAT, "a credential");
+    return true;
 }
 
 bool api_add_node(const struct api_call *call, struct command *command)
@@ -125,9 +125,6 @@ bool api_change_node(const struct api_call *call, struct command *command)
     command->node_set.node = (int8_t)node;
     command->node_set.id = call->table->nodes[node].id;
     if (name != NULL && !may_be_name(call, name)) {
-        return false;
-    }
-    if (name != NULL && !api_require_format(call, NODE_RENAMING_FORMAT, "a new name")) {
         return false;
     }
     snprintf(command->node_set.name, NAME_SIZE, "%s", name != NULL ? name : "");

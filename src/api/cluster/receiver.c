@@ -90,7 +90,7 @@ bool api_validate_receiver(const struct api_call *call, union object_spec *spec)
                    "notification %s %s", receiver->name, error);
         return false;
     }
-    return api_require_format(call, NOTIFICATIONS_FORMAT, "notifications");
+    return true;
 }
 
 bool api_make_test_notification_command(const struct api_call *call, struct command *command)

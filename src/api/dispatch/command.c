@@ -34,9 +34,6 @@ const struct value *api_get_vips_arg(const struct api_call *call, uint32_t max)
 
 enum probe_rule api_get_probe_rule(const struct api_call *call)
 {
-    if (call->table->format < FIRST_PROBE_FORMAT) {
-        return PROBE_RULE_NONE;
-    }
     return value_as_bool(api_get_arg(call, "when_free"), false) ? PROBE_RULE_WHEN_FREE : PROBE_RULE_GUARD;
 }
 

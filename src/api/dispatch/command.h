@@ -15,7 +15,7 @@ int api_begin_vip_set(const struct api_call *call, struct command *command);
 
 /* Returns what is to happen if another host already replies for a VIP that the request adds or changes. With
  * the argument `when_free`, the VIP is taken once that host stops replying; without it, a new VIP stays
- * unheld. Returns PROBE_RULE_NONE if the cluster's data format is too old for either rule. */
+ * unheld. */
 enum probe_rule api_get_probe_rule(const struct api_call *call);
 
 /* Translates "vip.add" into `command`. Returns false after rejecting the request. */

@@ -26,7 +26,7 @@
 #include "wire/command.h"
 #include "wire/value.h"
 
-#define KEPT_BYTES_MAX_1 65536u /* what format 1 keeps; above, documents are compressed */
+#define KEPT_PLAIN_BYTES_MAX 65536u /* A larger document is kept compressed. */
 
 /* ------------------------------------------------------------------ diff and apply */
 
@@ -74,23 +74,22 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
     return true;
 }
 
-/* What is replaced, to go back to: as it is where it fits, else compressed. False: it does not fit. In format 1 nothing is compressed, and
- * what does not fit is not kept, which keeps nobody from applying. */
+/* What is replaced, to go back to: as it is where it fits, else compressed. False: it does not fit. */
 static bool keep(const struct api_call *call, struct command *command)
 {
     struct api_scratch *scratch = call->scratch;
     struct buffer text = api_write_document_to_keep(call->table);
     size_t size = text.bytes != NULL ? text.used : SIZE_MAX;
     uint32_t kept_size = (uint32_t)size;
-    bool fits = size <= KEPT_BYTES_MAX_1 && size <= sizeof scratch->kept, kept = true;
+    bool fits = size <= KEPT_PLAIN_BYTES_MAX && size <= sizeof scratch->kept, kept = true;
 
     if (fits) {
         memcpy(scratch->kept, text.bytes, size);
-    } else if (call->table->format >= LARGE_COMMANDS_FORMAT) {
+    } else {
         kept = size <= DOCUMENT_SIZE_MAX && deflated_compress_text(text.bytes, size, scratch->kept, sizeof scratch->kept, &kept_size) >= 0;
     }
     free(text.bytes);
-    if (kept && (fits || call->table->format >= LARGE_COMMANDS_FORMAT)) {
+    if (kept) {
         command->apply.kept_size = kept_size;
         command->apply.kept = scratch->kept;
     }
@@ -238,18 +237,11 @@ bool api_apply_document(const struct api_call *call, struct command *command)
         api_reject(call, ERROR_NO_ROLLBACK, NOT_KEPT_HINT, NOT_KEPT);
         return false;
     }
-    FOR_PLAIN_KINDS(kind) {
-        const struct object_type *type = object_get_type(kind);
-
-        if (document->changes.objects[kind].n > 0 && !api_require_format(call, type->since, type->section)) {
-            return false;
-        }
-    }
     command->format = call->table->format;
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
         api_reject(call, ERROR_TOO_LARGE, "apply the document in several steps, with fewer new VIPs in each step",
                    "%s changes %u VIPs, which exceeds the limit of %zu bytes for one change", source,
-                   document->changes.n_vips + document->changes.n_deletes, call->table->format >= LARGE_COMMANDS_FORMAT ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
+                   document->changes.n_vips + document->changes.n_deletes, COMMAND_BYTES_MAX);
         return false;
     }
     note_changes(call, document);

@@ -125,7 +125,7 @@ static bool parse_object_attributes(const struct api_call *call, enum object_kin
     if (kind == OBJECT_NOTIFICATION) {
         return api_validate_receiver(call, spec);
     }
-    return api_require_format(call, object_get_type(kind)->since, object_get_type(kind)->section);
+    return true;
 }
 
 static bool parse_object_name(const struct api_call *call, enum object_kind kind, const char *name,

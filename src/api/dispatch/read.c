@@ -132,7 +132,7 @@ struct value *api_show_vip(const struct api_call *call)
 /* Returns whether the node is still finding out if other hosts reply on the link. A node tests one link in each VIP's subnet. */
 static bool is_link_untested(const struct table *table, const struct node *node, const struct link *link)
 {
-    if (table->format < LINK_HOPS_FORMAT || node->witness || !link->up || link->answered || link->alone_ms != 0) {
+    if (node->witness || !link->up || link->answered || link->alone_ms != 0) {
         return false;
     }
     FOR_VIPS(slot, vip, table) {

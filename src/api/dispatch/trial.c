@@ -199,7 +199,7 @@ void api_choose_owners_of_new_vips(const struct api_call *call, struct command *
     if (call->request->dry_run) {
         return; /* A dry run lists the owners among the planner's moves, so the VIPs must still lack them. */
     }
-    if (call->table->format < INITIAL_OWNERS_FORMAT || call->table->vips_end > DRY_RUN_VIPS_MAX ||
+    if (call->table->vips_end > DRY_RUN_VIPS_MAX ||
         n_vips > ADD_OWNERS_MAX) {
         return;
     }

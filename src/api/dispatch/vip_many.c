@@ -23,13 +23,6 @@
  * the request. */
 typedef bool get_settings_fn(const struct api_call *call, int slot, struct vip_settings *ret);
 
-/* Returns the first item of the `vips` argument, which may have several items if the cluster's format allows
- * that. Returns NULL after rejecting the request. */
-static const struct value *get_first_requested_vip(const struct api_call *call)
-{
-    return api_get_vips_arg(call, call->table->format >= BULK_CHANGES_FORMAT ? API_VIPS_MAX : 1);
-}
-
 /* Saves the names of the VIPs that already have the wanted settings, so that the reply can list them. */
 static void save_unchanged_vip_names_for_reply(const struct api_call *call, struct value *unchanged)
 {
@@ -98,7 +91,7 @@ static bool get_requested_enabled_setting(const struct api_call *call, int slot,
 
 bool api_enable_or_disable_vips(const struct api_call *call, struct command *command)
 {
-    const struct value *first = get_first_requested_vip(call);
+    const struct value *first = api_get_vips_arg(call, API_VIPS_MAX);
 
     if (first == NULL) {
         return false;
@@ -312,7 +305,7 @@ static bool build_bulk_move_command(const struct api_call *call, const struct va
 
 bool api_move_vips(const struct api_call *call, struct command *command)
 {
-    const struct value *first = get_first_requested_vip(call);
+    const struct value *first = api_get_vips_arg(call, API_VIPS_MAX);
 
     if (first == NULL) {
         return false;

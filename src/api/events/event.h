@@ -18,7 +18,7 @@ enum event_flags
     EVENT_NOTIFIED = 1,
     EVENT_OF_VIP = 2,  /* The event's subject is a VIP. */
     EVENT_ON_NODE = 4, /* The event's row in the history names a node. */
-    /* The event starts or ends a problem. Only before format 8 do notifications report problems by events. */
+    /* The event starts or ends a problem. Notifications report the problem by its alert. */
     EVENT_BEGINS_PROBLEM = 8,
     EVENT_ENDS_PROBLEM = 16,
     EVENT_OF_SERVICE =

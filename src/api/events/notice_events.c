@@ -147,7 +147,7 @@ static bool has_alert_announced_outage(const struct table *table, int receiver, 
 static bool would_miss_outage(const struct table *table, const struct receiver *receiver,
                               const struct history *outage)
 {
-    if (table->format < QUORUM_PAGES_FORMAT || receiver->severity != SEVERITY_CRITICAL) {
+    if (receiver->severity != SEVERITY_CRITICAL) {
         return false;
     }
     int64_t start_ms = outage->at_ms - outage->took_ms;
@@ -169,16 +169,13 @@ static enum severity get_severity_of_past_outage(const struct table *table, cons
     return has_alert_announced_outage(table, slot, outage) ? SEVERITY_WARNING : SEVERITY_CRITICAL;
 }
 
-/* Adapts an event to a table that stores alerts. Returns false if an alert reports the same. */
+/* Adapts an event to the table's alerts. Returns false if an alert reports the same. */
 static bool adapt_event_to_alerts(const struct table *table, const struct receiver *receiver,
                                   struct notice_event *event)
 {
     bool is_about_problem =
         (EVENT_KINDS[event->entry->kind].flags & (EVENT_BEGINS_PROBLEM | EVENT_ENDS_PROBLEM)) != 0;
 
-    if (table->format < ALERTS_FORMAT) {
-        return true;
-    }
     if (event->entry->kind == HISTORY_OUTAGE) {
         event->severity = get_severity_of_past_outage(table, receiver, event->entry);
     }
@@ -364,36 +361,6 @@ enum vip_state notice_get_vip_state(const struct api_view *view, int slot)
     return state;
 }
 
-/* Returns whether the VIP was moved, or its owner fenced, by the log entry `index` or a later one. */
-static bool has_lost_owner_since(const struct table *table, const struct vip *vip, uint64_t index)
-{
-    return vip->moved >= index || (vip->owner != SLOT_NONE && table->nodes[vip->owner].fence >= index);
-}
-
-struct unheld_vips
-{
-    uint32_t n;
-    bool has_new; /* One of them has lost its owner in the events that the receiver has not got yet. */
-};
-
-static struct unheld_vips find_unheld_vips(const struct api_view *view, const struct receiver *receiver,
-                                           uint64_t end)
-{
-    const struct table *table = view->table;
-    uint64_t first_unsent = notice_get_first_unsent_entry(table, receiver);
-    uint64_t since_index = first_unsent < end ? history_get_entry(table, first_unsent)->index : UINT64_MAX;
-    struct unheld_vips unheld = {0};
-
-    FOR_USED_VIPS(slot, vip, table) {
-        if (notice_get_vip_state(view, slot) == VIP_UNHELD &&
-            notice_filter_matches_vip(table, receiver, slot)) {
-            unheld.n++;
-            unheld.has_new |= has_lost_owner_since(table, vip, since_index);
-        }
-    }
-    return unheld;
-}
-
 /*
  * Returns whether `entry` records an undelivered notification, and must not by itself trigger a notification
  * to `receiver`. The event is then included in the receiver's next notification.
@@ -421,30 +388,14 @@ static bool is_aftermath(const struct notice_event *event)
     return event->over || kind == HISTORY_MOVE || kind == HISTORY_UNIT_RUNS;
 }
 
-/*
- * Before the table stores alerts, a notification is due when more VIPs lack a holder than at the last one,
- * and when all VIPs are held again. The count alone misses a VIP that goes down while another recovers.
- */
-static struct notice_due check_unheld_vips(const struct api_view *view, const struct receiver *receiver,
-                                           uint64_t end)
-{
-    if (view->table->format >= ALERTS_FORMAT) {
-        return (struct notice_due){.any = receiver->unheld > 0}; /* The count of an older format ends. */
-    }
-    struct unheld_vips unheld = find_unheld_vips(view, receiver, end);
-    bool has_changed =
-        unheld.has_new || unheld.n > receiver->unheld || (unheld.n == 0 && receiver->unheld > 0);
-
-    return (struct notice_due){.any = has_changed, .unheld = unheld.n};
-}
-
 void notice_check_if_message_is_due(const struct api_view *view, const struct receiver *receiver,
                                     uint64_t end, struct notice_due *ret)
 {
     struct notice_event event;
     struct notice_walk walk;
 
-    *ret = check_unheld_vips(view, receiver, end);
+    /* The page for a past outage is followed by its resolution. */
+    *ret = (struct notice_due){.any = receiver->unheld > 0};
     notice_start_event_iterator(&walk, view->table, receiver,
                                 notice_get_first_unsent_entry(view->table, receiver), end);
     while (notice_get_next_event(&walk, &event)) {
@@ -454,11 +405,6 @@ void notice_check_if_message_is_due(const struct api_view *view, const struct re
         }
         ret->any = true;
         ret->needs_attention |= !is_aftermath(&event);
-
-        /* In older formats, an outage that is over is first reported as ongoing, and then as resolved. */
-        if (event.entry->kind == HISTORY_OUTAGE && view->table->format < ALERTS_FORMAT) {
-            ret->unheld = MAX(ret->unheld, event.entry->missed);
-        }
     }
 }
 

@@ -73,8 +73,6 @@ struct notice_due
 {
     bool any;             /* true if there is something to send */
     bool needs_attention; /* An event must not be hidden in a message that resolves alerts. */
-    /* Before format 8, this counts the VIPs that no node holds, or that were down in an unreported outage. */
-    uint32_t unheld;
 };
 
 /* Stores in `*ret` whether `receiver` needs a message for the entries from receiver->told up to `end`. */

@@ -115,7 +115,6 @@ static void count_vips_by_state(struct notice *notice)
     notice->moving = counts[VIP_MOVING] + counts[VIP_ATTACHING];
     notice->unheld = counts[VIP_UNHELD];
     notice->disabled = counts[VIP_DISABLED];
-    notice->down = view->table->format < ALERTS_FORMAT ? notice->unheld : 0;
 }
 
 static const struct notice_item *find_outage_item(const struct notice *notice)
@@ -326,7 +325,7 @@ static void write_worst_item(const struct notice *notice, struct buffer *title)
 /* Returns how many VIPs the message announces as held by no node. */
 static uint32_t count_announced_down_vips(const struct notice *notice)
 {
-    uint32_t n_vips = notice->down;
+    uint32_t n_vips = 0;
 
     if (notice->resolves) {
         return 0;
@@ -447,19 +446,19 @@ static bool is_item_problem_resolved(const struct notice *notice, unsigned index
 
 /*
  * Sets the notification's members `severity`, `test`, `missed` and `over` from its items. A notification
- * counts as resolved (`over`) if every VIP is held by a node and every problem that it warns of has ended.
+ * counts as resolved (`over`) if every problem that it warns of has ended.
  */
 static void set_notice_severity_and_flags(struct notice *notice)
 {
     bool has_recovery = false;
     bool all_resolved = true;
 
-    notice->severity = notice->down > 0 || notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
+    notice->severity = notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
         notice->severity = MAX(item->severity, notice->severity);
-        if (notice->view->table->format < ALERTS_FORMAT || item->severity == SEVERITY_CRITICAL) {
+        if (item->severity == SEVERITY_CRITICAL) {
             notice->missed = MAX(item->entry->missed, notice->missed);
         }
         if (item->entry->kind == HISTORY_NOTIFY_TEST) {
@@ -482,7 +481,7 @@ static void set_notice_severity_and_flags(struct notice *notice)
         notice->over = notice->resolves && notice_find_remaining_alert(notice) == NULL;
         return;
     }
-    notice->over = notice->down == 0 && all_resolved && (has_recovery || notice->n_items == 0);
+    notice->over = all_resolved && (has_recovery || notice->n_items == 0);
 }
 
 static void collect_notice_items(struct notice *notice)
@@ -535,7 +534,7 @@ static struct notice *allocate_notice(const struct api_view *view, const struct 
     notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = NOTICE_BODY_SIZE};
     TEXT_PRINT(notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
                receiver->name, receiver->told, receiver->end);
-    if (view->table->format >= ALERTS_FORMAT && receiver->told == receiver->end) {
+    if (receiver->told == receiver->end) {
         size_t len = strlen(notice->id); /* Several messages in a row may have no events. */
 
         snprintf(notice->id + len, sizeof notice->id - len, "-%ju", receiver_get_message_number(receiver));
@@ -690,18 +689,6 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     return notice;
 }
 
-static void collect_older_problems(struct notice *notice)
-{
-    notice_collect_open_problems(notice);
-    describe_notice_items(notice);
-    /* VIPs that are down are repeated only after a message about them, because only then is their return
-     * reported. */
-    if (notice->receiver->unheld > 0) {
-        count_vips_by_state(notice);
-        write_current_cluster_state(notice, &notice->text);
-    }
-}
-
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver,
                                          uint64_t reporters)
 {
@@ -710,12 +697,8 @@ struct notice *notice_compose_repetition(const struct api_view *view, const stru
     if (notice == NULL) {
         return NULL;
     }
-    if (view->table->format < ALERTS_FORMAT) {
-        collect_older_problems(notice);
-    } else {
-        notice_collect_open_alerts(notice, reporters);
-    }
-    if (notice->n_items == 0 && notice->down == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0 &&
+    notice_collect_open_alerts(notice, reporters);
+    if (notice->n_items == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0 &&
         notice->n_quorum_nodes == 0) {
         free(notice);
         return NULL;
@@ -740,7 +723,6 @@ struct delivery_item notice_plan_message(const struct api_view *view, int slot)
     return (struct delivery_item){
         .what = due.any || backlog.has_new || backlog.has_ended ? DELIVERY_BEGINS : DELIVERY_SKIPS,
         .end = table->n_history,
-        .unheld = due.unheld,
         .resolves = backlog.has_ended && !backlog.has_new && !due.needs_attention,
     };
 }
@@ -752,7 +734,7 @@ static void write_incident_of_past_outage(struct notice *notice)
     bool is_page = notice->missed > 0;
     bool is_resolution = notice->over && notice->receiver->unheld > 0;
 
-    if (table->format < ALERTS_FORMAT || notice->n_alerts > 0 || !(is_page || is_resolution)) {
+    if (notice->n_alerts > 0 || !(is_page || is_resolution)) {
         return;
     }
     uint64_t page_number = receiver_get_message_number(notice->receiver) - (is_page ? 0 : 1);

@@ -318,7 +318,7 @@ static const char *get_subject_label(enum alert_subject kind)
     return NULL;
 }
 
-/* The labels, and their order, are the same as those of the events that older formats send. */
+/* The labels, and their order, must not change, because receivers identify an alert by them. */
 static struct value *make_labels_of_stored_alert(const struct api_call *call, const struct alert *alert)
 {
     const char *label = get_subject_label(alert->subject_kind);
@@ -409,7 +409,6 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
                                      int64_t skew_ms)
 {
     struct value *alerts = value_array(call->arena);
-    bool all_held = notice->down == 0;
 
     if (notice->is_about_quorum) {
         append_quorum_alert(call, notice, notice->severity, skew_ms, alerts);
@@ -437,21 +436,15 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
         struct value *labels = make_alert_labels(call, item);
         struct value *annotations = value_row(call->arena, "summary %s", item->text);
         int64_t at_ms = item->entry->at_ms - (item->over ? skew_ms : 0);
-        bool has_end_event = call->table->format < ALERTS_FORMAT &&
-                             (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0;
-        value_push(call->arena, alerts,
-                   make_alert(call, labels, annotations, at_ms, item->over, has_end_event));
+        value_push(call->arena, alerts, make_alert(call, labels, annotations, at_ms, item->over, false));
     }
 
-    if (!all_held || notice->receiver->unheld > 0 || alerts == NULL || alerts->n == 0) {
+    if (notice->receiver->unheld > 0 || alerts == NULL || alerts->n == 0) {
         struct value *labels = value_row(call->arena, "alertname %s, cluster %s, severity %s", "VipdVipDown",
                                          call->table->cluster, "critical");
-        struct value *summary = value_format(call->arena, "%u VIP%s not held by any node", notice->down,
-                                             notice->down == 1 ? " is" : "s are");
-        struct value *annotations =
-            value_row(call->arena, "summary %p, description %s", summary, notice->text.bytes);
-        int64_t at_ms = call->view->wall_ms - (all_held ? skew_ms : 0);
-        value_push(call->arena, alerts, make_alert(call, labels, annotations, at_ms, all_held, true));
+        struct value *annotations = value_row(call->arena, "summary %s, description %s", "0 VIPs are not held by any node", notice->text.bytes);
+        int64_t at_ms = call->view->wall_ms - skew_ms;
+        value_push(call->arena, alerts, make_alert(call, labels, annotations, at_ms, true, true));
     }
     return alerts;
 }

@@ -73,24 +73,19 @@ struct notice
     uint32_t unheld;
     uint32_t disabled;
 
-    /* If either count is not 0, a later message reports that the VIPs are back. */
-    uint32_t down;   /* the VIPs that are down, but only before format 8 */
-    uint32_t missed; /* the VIPs of the largest past outage that this message reports as critical */
+    /* This counts the VIPs of the largest past outage that this message reports as critical. If it is not 0, a later message reports that the VIPs are back. */
+    uint32_t missed;
 
     struct buffer text; /* the message's body, as plain text */
 };
 
 /* Returns the step that begins the next message for the receiver in `slot`, or that skips the events if
- * nothing concerns it. Only `what`, `end`, `unheld` and `resolves` are set. */
+ * nothing concerns it. Only `what`, `end` and `resolves` are set. */
 struct delivery_item notice_plan_message(const struct api_view *view, int slot);
 
 /* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller
  * frees the message, which points to `view` and `receiver`. */
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver);
-
-/* Fills the items of `notice`, without their texts, with the problems that began before receiver->told and
- * have not ended. */
-void notice_collect_open_problems(struct notice *notice);
 
 /* Composes a message for Alertmanager that repeats the firing alerts. Returns NULL if there is none, or if
  * memory ran out. The caller frees the message. The nodes in the set `reporters` resolve their own lost

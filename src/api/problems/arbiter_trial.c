@@ -50,8 +50,7 @@ bool api_is_first_trial_pending(const struct api_call *call)
     const struct pair_terms *terms = &call->table->pair;
     enum arbiter_kind kind = pair_get_arbiter_kind(terms);
 
-    /* In an earlier format, a node may run a release that makes no trials. */
-    if (kind == ARBITER_NONE || call->table->format < ARBITER_AUTO_FORMAT) {
+    if (kind == ARBITER_NONE) {
         return false;
     }
     const char *subject = kind == ARBITER_GATEWAY ? ADDR_TEXT(&terms->gateway) : terms->arbiter;

@@ -29,7 +29,7 @@ void api_advise_on_dead_disk(const struct api_call *call, int node, struct findi
 
     uint64_t lost = dead_disks | call->daemon->unconnected;
     int survivor = find_survivor(call, lost);
-    if (survivor == SLOT_NONE || call->table->format < EPOCH_FORMAT) {
+    if (survivor == SLOT_NONE) {
         return;
     }
     uint64_t failing = standing_get_reported_failures(call->core, survivor) & call->table->required &

@@ -53,10 +53,7 @@ void api_put_own_inventory(const struct api_view *view, struct value_arena *aren
 {
     struct inventory inventory;
 
-    if (view->table->format < INVENTORY_FORMAT) {
-        return;
-    }
-    if (view->table->format >= EBPF_REPORT_FORMAT && does_own_node_lack_ebpf(view->daemon)) {
+    if (does_own_node_lack_ebpf(view->daemon)) {
         value_fill(arena, report, LACKS_EBPF_KEY " %d", true);
     }
     for (enum inventory_list list = 0; list < LENGTH(REPORT_KEYS); list++) {
@@ -75,9 +72,6 @@ bool api_get_inventory(const struct api_call *call, int node, enum inventory_lis
 {
     const struct api_daemon *daemon = call->daemon;
 
-    if (call->table->format < INVENTORY_FORMAT) {
-        return false;
-    }
     if (call->table->nodes[node].id == daemon->id) {
         return get_own_inventory(daemon, list, ret);
     }

@@ -9,8 +9,6 @@
 #define LINK_LIMIT_ADVICE                                                                                    \
     "delete unused interfaces, or list the ones for VIPs under interfaces: in the node configuration file; " \
     "if all need VIPs, divide them between two clusters on separate hosts"
-#define OLD_LINK_LIMIT_ADVICE                                                                                \
-    "upgrade all nodes to vipd 0.6 or later, which raises the limit; vipctl version shows them"
 
 /*
  * Returns the latest diagnostic results that `node` has sent about itself, in the form of api_own_report(),

@@ -89,38 +89,14 @@ static void diagnose_configured_interfaces(const struct api_call *call, const st
 /* Adds a problem if the node has more interfaces than fit into its health report to the leader. */
 static void diagnose_too_many_interfaces(const struct api_call *call, const struct report *report)
 {
-    if (!report->links_full) {
+    /* A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit into the report. */
+    if (!report->links_full || call->daemon->names_interfaces) {
         return;
     }
-    if (call->table->format >= MORE_LINKS_FORMAT) {
-        /*
-         * A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit
-         * into the report, and there is no problem.
-         */
-        if (!call->daemon->names_interfaces) {
-            api_add_problem(call, PROBLEM_INTERFACE_UNUSABLE, LINK_LIMIT_ADVICE,
-                            "this node has more than %d interfaces: only %d can carry VIPs (interfaces with "
-                            "a subnet are chosen first, then the oldest)",
-                            LINKS_MAX, LINKS_MAX);
-        }
-        return;
-    }
-
-    unsigned n_with_subnet = 0;
-    FOR_FIRST(link, report->links, report->n_links) {
-        if (link_has_subnet(link)) {
-            n_with_subnet++;
-        }
-    }
-    /*
-     * Older versions ignore interfaces without a subnet. It is no problem if only such interfaces are left
-     * out, and reporting one would hold up an upgrade.
-     */
-    if (call->daemon->names_interfaces || n_with_subnet == LINKS_MAX_FORMAT_5) {
-        api_add_problem(call, PROBLEM_INTERFACE_UNUSABLE, OLD_LINK_LIMIT_ADVICE,
-                        "only %d interfaces of this node can carry VIPs while the cluster uses format %u",
-                        LINKS_MAX_FORMAT_5, call->table->format);
-    }
+    api_add_problem(call, PROBLEM_INTERFACE_UNUSABLE, LINK_LIMIT_ADVICE,
+                    "this node has more than %d interfaces: only %d can carry VIPs (interfaces with "
+                    "a subnet are chosen first, then the oldest)",
+                    LINKS_MAX, LINKS_MAX);
 }
 
 void api_diagnose_interfaces(const struct api_call *call)

@@ -109,12 +109,6 @@ static struct loss analyse_loss(const struct api_call *call)
     return loss;
 }
 
-/* Returns the command that ends the wait for the absent nodes, or NULL if the cluster's format has none. */
-static const char *format_takeover(const struct api_call *call, const struct loss *loss)
-{
-    return call->table->format >= EPOCH_FORMAT ? api_format_takeover_command(call, loss->absent) : NULL;
-}
-
 struct quorum_wait api_find_quorum_wait(const struct api_call *call)
 {
     const struct loss loss = analyse_loss(call);
@@ -128,13 +122,13 @@ struct quorum_wait api_find_quorum_wait(const struct api_call *call)
         }
         return (struct quorum_wait){1ull << peer, 1, api_format_takeover_from_peer(call)};
     case LOSS_TAKEOVER_UNFINISHED:
-        return (struct quorum_wait){awaited, __builtin_popcountll(awaited), format_takeover(call, &loss)};
+        return (struct quorum_wait){awaited, __builtin_popcountll(awaited), api_format_takeover_command(call, loss.absent)};
     case LOSS_ELECTION_STUCK:
         return (struct quorum_wait){loss.absent, __builtin_popcountll(loss.absent),
-                                    format_takeover(call, &loss)};
+                                    api_format_takeover_command(call, loss.absent)};
     case LOSS_VOTERS_SILENT:
         return (struct quorum_wait){loss.silent, loss.n_needed - loss.n_reached,
-                                    format_takeover(call, &loss)};
+                                    api_format_takeover_command(call, loss.absent)};
     case LOSS_NOT_ACKNOWLEDGED:
     case LOSS_MISCONFIGURED:
         break;
@@ -247,15 +241,8 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
 /* Adds the command that ends the wait for the absent nodes, and what it may cost. */
 static void advise_takeover(const struct api_call *call, const struct loss *loss, struct finding *finding)
 {
-    const char *command = format_takeover(call, loss);
+    const char *command = api_format_takeover_command(call, loss->absent);
 
-    if (command == NULL) {
-        finding->advice = api_format(call,
-                                     "%s If the voters are lost for good, create a cluster of one node with "
-                                     "vipd --recover (see docs/reference/without-quorum.md).",
-                                     finding->advice);
-        return;
-    }
     finding->command = api_format(call, "%s  # only if switched off", command);
     finding->advice = api_format(
         call, "%s A takeover %s without these nodes, but loses the changes that only they have stored.",

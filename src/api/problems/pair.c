@@ -343,8 +343,7 @@ static void add_no_arbiter_note(const struct api_call *call)
 
 void api_add_two_voters_finding(const struct api_call *call)
 {
-    if (call->table->pair.number == 0 &&
-        (call->table->format < PAIR_FORMAT || count_members(call->table) != 2)) {
+    if (call->table->pair.number == 0 && count_members(call->table) != 2) {
         api_add_finding(call,
                         api_format(call, "the cluster has only two voters: losing either takes all %ss down",
                                    api_name_vip_that_needs_quorum(call)),

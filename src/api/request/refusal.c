@@ -71,21 +71,6 @@ void api_unknown(struct control_reply *ret)
     ret->unknown = true;
 }
 
-bool api_require_format(const struct api_call *call, uint32_t min_format, const char *feature)
-{
-    char why[API_EXPLANATION_SIZE];
-
-    if (format_lacks(call->table, min_format, why)) {
-        api_reject(call, ERROR_NEEDS_NEWER_FORMAT, "vipctl version shows the version of each node", "%s: %s",
-                   feature,
-                   why[0] != '\0'
-                       ? why
-                       : "the cluster is about to switch to the required format: try again in a moment");
-        return false;
-    }
-    return true;
-}
-
 void api_turn_not_found_into_no_quorum(const struct api_call *call)
 {
     const char *error = call->reply->error;

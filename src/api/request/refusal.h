@@ -16,10 +16,4 @@ void api_reject(const struct api_call *call, enum error_cause cause, const char 
  */
 void api_turn_not_found_into_no_quorum(const struct api_call *call);
 
-/*
- * Checks that the cluster's data format is at least version `min_format`, which `feature` needs. Returns
- * false after rejecting the request.
- */
-bool api_require_format(const struct api_call *call, uint32_t min_format, const char *feature);
-
 #endif

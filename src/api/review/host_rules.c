@@ -241,8 +241,7 @@ bool review_arbiter(struct review *review)
         return true;
     }
     if (keyword == NULL) {
-        return review->table->format < INVENTORY_FORMAT ||
-               review_object(
+        return                review_object(
                    review, &MISSING,
                    "no node has the arbiter \"%s\" in hooks-dir yet; without it, the failure of either node "
                    "of a pair takes all exclusive VIPs down",

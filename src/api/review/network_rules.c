@@ -162,12 +162,8 @@ static const struct node *find_node_at_link_limit(const struct table *table, con
 {
     FOR_BITS(slot, vip->nodes) {
         const struct node *node = &table->nodes[slot];
-        bool is_full = node->links_full;
 
-        if (table->format < MORE_LINKS_FORMAT) {
-            is_full = node->n_links == LINKS_MAX_FORMAT_5;
-        }
-        if (is_full && link_named(node->links, node->n_links, vip->after.settings.dev) == NULL) {
+        if (node->links_full && link_named(node->links, node->n_links, vip->after.settings.dev) == NULL) {
             return node;
         }
     }
@@ -234,11 +230,11 @@ static bool object_to_link_limit(struct review *review, const struct vip_change 
     if (vip->after.settings.dev[0] != '\0') {
         wanted = api_format(review->call, "the name %s", vip->after.settings.dev);
     }
-    objection->hint = review->table->format < MORE_LINKS_FORMAT ? OLD_LINK_LIMIT_ADVICE : LINK_LIMIT_ADVICE;
+    objection->hint = LINK_LIMIT_ADVICE;
     return review_object(review, objection,
-                         "at most %u interfaces of a node can carry VIPs: node %s is at this limit, and none "
+                         "at most %d interfaces of a node can carry VIPs: node %s is at this limit, and none "
                          "of them has %s",
-                         links_limit(review->table->format), node->name, wanted);
+                         LINKS_MAX, node->name, wanted);
 }
 
 static bool object_to_missing_link(struct review *review, const struct vip_change *vip,

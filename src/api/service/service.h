@@ -10,7 +10,6 @@
 #include "wire/control.h"
 
 #define API_BACKEND_WHY_SIZE 128
-#define API_SILENT_SINCE_UNKNOWN INT64_MAX
 
 /* The health of a backend. The numeric values are sent to other nodes in reports. */
 enum api_backend_health

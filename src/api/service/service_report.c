@@ -160,10 +160,7 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     ret->rate = get_saturated_uint32(row, "rate");
     ret->unanswered = get_saturated_uint32(row, "unanswered");
     ret->lacks_route = value_get_bool(row, "lacks_route", false);
-    /* A node of 0.8 knows only this kind of silence, and does not say when it began. */
-    int64_t older_since_ms =
-        ret->lacks_route && ret->verdict == API_BACKEND_PASSES ? API_SILENT_SINCE_UNKNOWN : 0;
-    ret->silent_since_ms = value_get_int(row, "silent_since_ms", older_since_ms);
+    ret->silent_since_ms = value_get_int(row, "silent_since_ms", 0);
     ret->is_silence_doubtful = value_get_bool(row, "silence_doubtful", false);
     ret->is_unproven = value_get_bool(row, "unproven", false);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
@@ -228,7 +225,7 @@ bool api_is_backend_only_node_unready(const struct api_call *call, int slot, con
     const struct service *service = &call->table->services[slot];
     int node = table_node_by_addr(call->table, &backend->at.addr);
 
-    if (node == SLOT_NONE || call->table->format < BACKEND_NODE_REPORTS_FORMAT ||
+    if (node == SLOT_NONE ||
         !service_has_only_backend_on_node(call->table, service, node)) {
         return false;
     }

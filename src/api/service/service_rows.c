@@ -462,9 +462,6 @@ static bool are_all_backends_checked(const struct service *service, const struct
     if (service->check.timeout_ms > AWAITED_CHECK_TIMEOUT_MAX_MS) {
         return true;
     }
-    if (report->checked == 0) {
-        return true; /* Older versions of vipd do not report which settings their checks used. */
-    }
     FOR_FIRST(backend, service->backends, service->n_backends) {
         const struct api_backend_report *result = api_find_backend_report(report, &backend->at);
         bool has_result = result != NULL && result->why[0] != '\0' &&

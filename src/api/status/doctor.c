@@ -20,7 +20,6 @@
 #include "api/problems/finding.h"
 #include "api/problems/heartbeat_network.h"
 #include "api/problems/kernel_errors.h"
-#include "api/problems/older_reports.h"
 #include "api/problems/own.h"
 #include "api/problems/reached.h"
 #include "api/problems/without_quorum.h"
@@ -152,9 +151,7 @@ static void find_slow(const struct api_call *call, int slot)
 /* Returns the cause of a row of a node's self-diagnostics. */
 static enum problem_cause get_reported_cause(const struct value *row)
 {
-    const char *word = value_get_string(row, "cause", NULL);
-
-    return word != NULL ? problem_cause_from_string(word) : api_get_cause_of_older_report(row);
+    return problem_cause_from_string(value_get_string(row, "cause", ""));
 }
 
 /* What each node has reported of itself. Of the one that was asked (`asked`) all is told, as it said it. */

@@ -76,28 +76,15 @@ static const struct session_diagnosis ERROR_DIAGNOSES[NEIGHBOR_ERRORS_N] = {
          "configure the router to accept BGP connections from the node; vipctl bgp router prints an example"},
 };
 
-/* Returns the fault of a session that was reported in a data format without `details`. */
-static enum neighbor_fault get_fault_from_earlier_format(const struct neighbor *neighbor)
-{
-    return streq(neighbor->why, BGP_WHY_BIRD_NOT_RUNNING) ? NEIGHBOR_FAULT_BIRD_NOT_RUNNING
-                                                          : NEIGHBOR_FAULT_NONE;
-}
-
 /* Classifies a session that is down or has a fault. */
-static struct session_diagnosis diagnose_session(const struct neighbor *neighbor, uint32_t format)
+static struct session_diagnosis diagnose_session(const struct neighbor *neighbor)
 {
     enum neighbor_fault fault = neighbor->details.fault;
 
-    if (neighbor->details.since_ms == 0) {
-        fault = get_fault_from_earlier_format(neighbor);
-    }
     if (fault != NEIGHBOR_FAULT_NONE) {
         return FAULT_DIAGNOSES[fault];
     }
     enum neighbor_error error = neighbor->details.error;
-    if (format < NEIGHBOR_ERROR_FORMAT) {
-        error = neighbor_parse_bird_error(neighbor->why);
-    }
     if (ERROR_DIAGNOSES[error].advice != NULL) {
         return ERROR_DIAGNOSES[error];
     }
@@ -220,7 +207,7 @@ static void put_session_state(const struct api_call *call, struct value *row, co
                get_session_state_name(neighbor), count_session_routes(neighbor, announced),
                neighbor->details.since_ms, BFD_WORDS[neighbor->details.bfd]);
     if (!neighbor->up || neighbor->why[0] != '\0') {
-        struct session_diagnosis diagnosis = diagnose_session(neighbor, call->table->format);
+        struct session_diagnosis diagnosis = diagnose_session(neighbor);
         value_fill(call->arena, row, "why %s, cause %s, advice %s?", describe_session_error(neighbor),
                    problem_cause_to_string(diagnosis.cause), diagnosis.advice);
     }
@@ -403,7 +390,7 @@ static void add_session_finding(const struct api_call *call, int slot, unsigned 
 
     if (index < node->n_neighbors) {
         fault = describe_session_fault(call, node, neighbor);
-        struct session_diagnosis diagnosis = diagnose_session(neighbor, call->table->format);
+        struct session_diagnosis diagnosis = diagnose_session(neighbor);
         finding.cause = diagnosis.cause;
         finding.advice = diagnosis.advice;
     }

@@ -273,7 +273,7 @@ static struct served judge_starting_units(const struct api_call *call, int slot,
 static struct served judge_faulty_vip(const struct api_call *call, int slot, const struct condition *fault)
 {
     const struct vip *vip = &call->table->vips[slot];
-    bool is_recordable = api_has_quorum(call->view) && call->table->format >= SERVING_FORMAT;
+    bool is_recordable = api_has_quorum(call->view);
 
     if (vip->unserved_since_ms == 0 && is_recordable && fault->kind == CONDITION_UNITS_STARTING) {
         return judge_starting_units(call, slot, SERVED_FAULTY);

@@ -587,12 +587,6 @@ void bgp_fill_report(const struct bgp *bgp, struct report *report)
     memcpy(report->neighbors, bgp->sessions, sizeof report->neighbors);
     FOR_FIRST(session, report->neighbors, report->n_neighbors) {
         mark_interface_for_routed_vips(report, session->dev, session->details.up_families);
-        if (context->table->format < NEIGHBOR_DETAILS_FORMAT) {
-            session->details = (struct neighbor_details){.since_ms = 0};
-        }
-        if (context->table->format < NEIGHBOR_ERROR_FORMAT) {
-            session->details.error = NEIGHBOR_ERROR_OTHER;
-        }
     }
     for (int i = 0; i < FAMILIES_N; i++) {
         mark_interface_for_routed_vips(report, bgp_retention_get_dev(&bgp->retentions[i]), FAMILY_BITS[i]);

@@ -163,7 +163,7 @@ void socket_table_poll(struct socket_table *table)
 {
     const struct context *context = table->context;
 
-    if (!context->caught_up || context_is_stopping(context) || context->table->format < TICKLES_FORMAT) {
+    if (!context->caught_up || context_is_stopping(context)) {
         return;
     }
     if (table->table_changed != context->table->changed && !timer_is_active(&table->timer) &&

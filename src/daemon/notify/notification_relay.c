@@ -103,8 +103,7 @@ static bool can_node_relay(const struct notification_relay *relay, uint64_t id)
 {
     const struct peers *peers = members_peers(relay->members);
 
-    return id != relay->context->self && peers_is_connected(peers, id) &&
-           peers_protocol(peers, id) >= RELAY_FORMAT;
+    return id != relay->context->self && peers_is_connected(peers, id);
 }
 
 /* Returns false if no node is left to ask. */

@@ -155,9 +155,8 @@ static void count_awaited_scan(struct notifications *notifications, bool has_cha
 static void stop_watching_alerts(struct notifications *notifications)
 {
     count_awaited_scan(notifications, false);
-    /* The next leader's first scan shows whether the outage is over. Older formats have no scans. */
-    page_handover_set_outage_over(notifications->handover,
-                                  notifications->context->table->format < ALERTS_FORMAT);
+    /* The next leader's first scan shows whether the outage is over. */
+    page_handover_set_outage_over(notifications->handover, false);
     if (notifications->watch != NULL) {
         alert_watch_reset(notifications->watch);
     }
@@ -169,7 +168,7 @@ static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
     const struct context *context = notifications->context;
     const struct table *table = context->table;
 
-    if (table->format < ALERTS_FORMAT || !core_has_quorum(context->core, daemon_now()) ||
+    if (!core_has_quorum(context->core, daemon_now()) ||
         (!table_has_receivers(table) && table->alerts.n == 0)) {
         stop_watching_alerts(notifications);
         return false;
@@ -195,9 +194,6 @@ static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
     count_awaited_scan(notifications, watch->n_changes > 0);
 
     uint16_t paged = page_handover_take_new_receivers(notifications->handover);
-    if (table->format < QUORUM_PAGES_FORMAT) {
-        paged = 0;
-    }
     if (watch->n_changes > 0 || paged != 0) {
         const struct command command = {
             .type = COMMAND_DELIVERY,
@@ -317,8 +313,7 @@ static bool gather_alerts(struct receiver_state *state, uint64_t now_ms)
 /* Starts to gather a message if VIPs that the last message has reported as down are up again. */
 static void poll_for_recovered_vips(struct receiver_state *state, uint64_t now_ms)
 {
-    if (get_receiver(state)->unheld == 0 || now_ms < state->next_recovery_poll_ms ||
-        state->notifications->context->table->format < UNHELD_COUNT_FORMAT) {
+    if (get_receiver(state)->unheld == 0 || now_ms < state->next_recovery_poll_ms) {
         return;
     }
     state->next_recovery_poll_ms = now_ms + RECOVERY_POLL_MS;
@@ -363,7 +358,7 @@ static void finish_gathering_events(struct receiver_state *state, uint64_t now_m
 
     set_pending_delivery_update(state, plan.what);
     state->update.end = plan.end;
-    state->update.unheld = plan.unheld;
+    state->update.unheld = 0;
     state->update.resolves = plan.resolves;
     state->n_events_seen = MIN(state->n_events_seen, plan.end); /* Later events are gathered again. */
     state->page_due_ms = 0;
@@ -478,7 +473,7 @@ static void attempt_delivery(struct receiver_state *state)
         record_failed_attempt(state, false, strerror(ENOMEM));
         return;
     }
-    state->update.unheld = MAX(notice->down, notice->missed);
+    state->update.unheld = notice->missed;
     state->is_test = notice->test;
     const struct notification_job job = {.notice = notice,
                                          .notify_path = notifications->notify_path,
@@ -677,7 +672,7 @@ static bool is_idle_sender(const struct receiver_state *state)
            state->child == NULL;
 }
 
-/* An older version would take any report with the key `name` for a delivery. */
+/* The leader takes a report with the key `name` for a delivery. */
 static const struct value *make_report(const struct receiver_state *state, struct value_arena *arena)
 {
     const struct delivery_item *update = &state->update;
@@ -753,7 +748,7 @@ void notifications_poll(struct notifications *notifications)
 
     quorum_alert_poll(notifications->quorum_alert);
     owed_resolutions_poll(notifications->owed_resolutions);
-    if (now_ms < notifications->next_poll_ms || context->table->format < NOTIFICATIONS_FORMAT) {
+    if (now_ms < notifications->next_poll_ms || context->table->cluster_id == 0) {
         return;
     }
     if (context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(context)) {

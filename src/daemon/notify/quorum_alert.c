@@ -240,8 +240,7 @@ static bool is_possible_sender(const struct quorum_alert *alert, uint64_t id)
 {
     const struct peers *peers = members_peers(alert->members);
 
-    return id != alert->context->self && peers_is_connected(peers, id) &&
-           peers_protocol(peers, id) >= EPOCH_FORMAT;
+    return id != alert->context->self && peers_is_connected(peers, id);
 }
 
 /* Connected nodes take turns in the order of their ids, until one reports that it has alerted the receiver.

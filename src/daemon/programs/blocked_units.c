@@ -29,9 +29,6 @@ void blocked_units_update_report(const struct context *context, const struct uni
     const struct api_units states = units_get_states(units);
     struct blocked_vips blocked = {0};
 
-    if (context->table->format < BLOCKED_VIPS_FORMAT) {
-        return;
-    }
     FOR_FIRST(unit, states.units, states.n) {
         if (is_unit_blocked(unit, &own_report_get(own)->faults.blocked) &&
             may_hold_vip(context, &context->table->vips[unit->vip]) &&

@@ -307,7 +307,7 @@ void alarms_poll(struct alarms *alarms)
         post_service_silence(alarms, slot);
     }
     if (!raft_node_is_leader(alarms->raft) || !core_caught_up(context->core) ||
-        context_is_stopping(context) || table->format < format_since(COMMAND_ALARM)) {
+        context_is_stopping(context)) {
         return;
     }
     if (alarms->observed == NULL) {

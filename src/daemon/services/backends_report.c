@@ -104,7 +104,7 @@ static bool must_report_as_backend(const struct backends_report *report, const s
     const struct table *table = report->deps.vip_context->table;
     int self = context_own_slot(report->deps.vip_context);
 
-    return table->format >= BACKEND_NODE_REPORTS_FORMAT && self != SLOT_NONE && service->name[0] != '\0' &&
+    return self != SLOT_NONE && service->name[0] != '\0' &&
            service_has_only_backend_on_node(table, service, self);
 }
 
@@ -138,7 +138,7 @@ static void fill_service_report(const struct backends_report *report, int slot,
     ret->created = status->created_index;
     ret->checked = status->changed_index;
     ret->fresh = status->is_fresh;
-    ret->is_standby = status->is_standby && report->deps.vip_context->table->format >= STANDBY_REPORTS_FORMAT;
+    ret->is_standby = status->is_standby;
     /*
      * `changed` is the log index of the service's definition with which the kernel forwards and the flows
      * were counted. A node that cannot forward never counts flows, so it reports the current definition at

@@ -38,16 +38,7 @@ size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flo
 {
     uint8_t bytes[DATAGRAM_MAX];
     size_t n_encoded;
-    struct flow_copy older[FLOWS_MAX];
 
-    if (flows->context->table->format < DRAIN_FLOWS_FORMAT) {
-        n = MIN(n, FLOWS_MAX);
-        for (size_t i = 0; i < n; i++) {
-            older[i] = list[i];
-            older[i].began_in_drain = false;
-        }
-        list = older;
-    }
     size_t len = flows_encode(list, n, flows->context->table->cluster_id, bytes, &n_encoded);
     FOR_BITS(node, nodes) {
         sync_sessions_send(flows->sessions, node, bytes, len);

@@ -194,8 +194,7 @@ static bool send_report(struct uptime_reports *reports)
         uptime_reports_receive(reports, args);
         return core_is_leader(context->core);
     }
-    return context->table->format < UPTIME_FORMAT ||
-           forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena);
+    return            forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena);
 }
 
 static void end_loss(struct uptime_reports *reports)

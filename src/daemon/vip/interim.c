@@ -237,8 +237,7 @@ bool interim_begin_additions(struct interim *interim, int n)
         return false;
     }
     /* A route has no lifetime, and only the eBPF fence reliably outlasts a daemon that has died. */
-    if (packet_fence_get_ebpf(interim->fence) == NULL || packet_fence_has_fault(interim->fence) ||
-        table->format < INTERIM_ROUTES_FORMAT) {
+    if (packet_fence_get_ebpf(interim->fence) == NULL || packet_fence_has_fault(interim->fence)) {
         return false;
     }
     if (interim->table_changed != table->changed) {

@@ -330,7 +330,6 @@ static void fill_report_identity_and_links(const struct links *links, struct rep
 {
     const struct context *context = links->context;
     const struct report *previous = own_report_get(links->deps.own_report);
-    uint32_t format = context->table->format;
 
     report->node = context->self;
     report->identity = context->identity;
@@ -340,11 +339,11 @@ static void fill_report_identity_and_links(const struct links *links, struct rep
     report->reads_first = FORMAT_FIRST;
     report->reads_last = FORMAT_LAST;
     memcpy(report->credential, links->credential, sizeof report->credential);
-    report->n_links = (uint16_t)netlink_links(context->netlink, report->links, (int)link_names_limit(format));
+    report->n_links = (uint16_t)netlink_links(context->netlink, report->links, LINK_NAMES_MAX);
     report->kernel_errors = previous->kernel_errors;
     report->faults = previous->faults;
     report->yielded_ms = links->yielded_ms;
-    report->links_full = interfaces_exceed_limit(context->netlink, links_limit(format));
+    report->links_full = interfaces_exceed_limit(context->netlink, LINKS_MAX);
 }
 
 /*

@@ -260,7 +260,7 @@ enum link_rank
 
 /* Auxiliary interfaces only fill the selection up to this size. A host may have hundreds that come and go
  * with its containers, and each change of the selection is an entry in the cluster's log. */
-#define AUXILIARY_FILL_MAX LINKS_MAX_FORMAT_5
+#define AUXILIARY_FILL_MAX 16
 #define GENERATED_DIGITS_MIN 7
 
 /* Container runtimes end the names of their interfaces with a hash: veth1a2b3c4, cali0123456789a. A name
@@ -344,13 +344,7 @@ int netlink_links(struct netlink *nl, struct link *ret, int max)
     const char *names[LINKS_MAX];
     int n_interfaces = select_links(nl, names, max);
     int n_entries = n_interfaces;
-    int entries_max = max;
 
-    /* The formats before 6 have no `links_full`. There a full list means that interfaces may be missing, so
-     * alternative names leave the last entry free. */
-    if (max == LINKS_MAX_FORMAT_5) {
-        entries_max--;
-    }
     for (int i = 0; i < n_interfaces; i++) {
         fill_link(nl, names[i], &ret[i]);
 
@@ -359,7 +353,7 @@ int netlink_links(struct netlink *nl, struct link *ret, int max)
         if (!link) {
             continue;
         }
-        for (int k = 0; k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && n_entries < entries_max; k++) {
+        for (int k = 0; k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && n_entries < max; k++) {
             ret[n_entries] = ret[i];
             memcpy(ret[n_entries].name, link->altnames[k], DEV_SIZE);
             n_entries++;
