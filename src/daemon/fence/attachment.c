@@ -49,7 +49,6 @@ struct attachment_round
     unsigned wanted[LINKS_MAX]; /* ifindexes of those that carry VIPs: one may get another name during the round */
     unsigned n_wanted;
     bool begins; /* The node takes no VIP until this first round has ended, so the round leaves slow steps to the next one. */
-    bool allows_downgrade;
     bool look; /* at some of the others, too */
     bool estimates_restart;
     _Atomic bool is_aborted; /* The daemon is exiting. The loop sets this flag while the round runs. */
@@ -110,11 +109,6 @@ static bool is_in_force(int outcome)
     return outcome == 0 || outcome == FENCE_FILTER;
 }
 
-static bool has_needless_filters(const struct attachment_round *round, int outcome)
-{
-    return outcome == FENCE_FILTER && !round->allows_downgrade;
-}
-
 static const struct place *find_before(const struct place *links, unsigned n_links, unsigned ifindex)
 {
     FOR_FIRST(link, links, n_links) {
@@ -139,12 +133,8 @@ static struct place visit(const struct attachment_round *round, const struct if_
     if (known && !is_in_force(r) && r != -ENODEV) {
         TEXT_COPY(place.why, fence_error());
     }
-    if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted) || has_needless_filters(round, r)) {
-        if (wanted && !round->begins) {
-            r = fence_attach(round->fence, place.dev);
-        } else {
-            r = fence_attach_lightly(round->fence, place.dev);
-        }
+    if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted) || r == FENCE_FILTER) {
+        r = fence_attach(round->fence, place.dev);
         if (!is_in_force(r) && r != -ENODEV && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
@@ -153,8 +143,8 @@ static struct place visit(const struct attachment_round *round, const struct if_
         if (balance_attach(round->balance, place.dev) < 0 && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
-        if (has_needless_filters(round, r) || fence_check(round->fence, place.dev) == FENCE_BEHIND) {
-            r = fence_attach_lightly(round->fence, place.dev);
+        if (r == FENCE_FILTER || fence_check(round->fence, place.dev) == FENCE_BEHIND) {
+            r = fence_attach(round->fence, place.dev);
         }
     }
     place.ifindex = r == -ENODEV ? 0 : at->if_index;
@@ -288,13 +278,9 @@ static void prepare(struct attachment *attachment)
     round->estimates_restart = attachment->estimates_restart;
     round->links = attachment->links;
     round->n_links = attachment->n_links;
-    const struct table *table = attachment->context->table;
-    bool allows_downgrade = table->cluster_id != 0 && table->format < TCX_ALONE_FORMAT;
-    if (attachment->anew || allows_downgrade != round->allows_downgrade) {
+    if (attachment->anew) {
         round->n_visited = 0;
     }
-    round->allows_downgrade = allows_downgrade;
-    fence_allow_downgrade(round->fence, allows_downgrade);
     attachment->anew = false;
     round->n_wanted = interfaces_list_indexes(attachment->context->netlink, round->wanted);
 }

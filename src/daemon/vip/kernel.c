@@ -101,9 +101,7 @@ static void fence_stored_vips(struct kernel *kernel)
     struct table *stored = kernel->ops->build_stored_table(kernel->ud);
 
     kernel->may_fence_stored_vips = false;
-    /* In an older format, the fence must be attached in a way that allows a downgrade. Only the live table decides that. */
-    if (stored == NULL || stored->format < TCX_ALONE_FORMAT) {
-        free(stored);
+    if (stored == NULL) {
         return;
     }
     kernel->fenced_changed = UINT64_MAX;

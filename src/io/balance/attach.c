@@ -38,19 +38,12 @@ static uint32_t read_first_tcx_id_on_lo(void)
     return list.ids[0];
 }
 
-static bool is_other_tcx_program_first_on_lo(const struct balance *balance)
-{
-    uint32_t id = read_first_tcx_id_on_lo();
-    return id != 0 && id != balance->lo_id;
-}
-
 static bool is_lo_program_in_place(const struct balance *balance, const struct fence_hook *hook)
 {
     if (!fence_uses_filters(balance->fence)) {
         return hook->n_ours == 0 && read_first_tcx_id_on_lo() == balance->lo_id;
     }
-    return hook->n_ours == 1 && hook->ours[0].prog_id == balance->lo_id &&
-           !is_other_tcx_program_first_on_lo(balance);
+    return hook->n_ours == 1 && hook->ours[0].prog_id == balance->lo_id;
 }
 
 static int check_lo_program_attached(const struct balance *balance)
@@ -90,9 +83,6 @@ static int attach_lo_filter(const struct balance *balance)
         return err;
     }
     err = install_lo_filter(balance, &hook);
-    if (err == 0 && is_other_tcx_program_first_on_lo(balance)) {
-        err = tcx_attach_program(LO_IFINDEX, FENCE_IN, balance->lo_fd, 0);
-    }
     return fence_set_error_if_failed(err, LO_NAME ": cannot attach the load balancer");
 }
 

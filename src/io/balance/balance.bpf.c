@@ -301,7 +301,7 @@ static __always_inline int handle_incoming_frame(struct __sk_buff *skb)
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     volatile __u64 *vips_changes = bpf_map_lookup_elem(&lease, &changes);
-    if (!setting || !vips_changes || has_fence_yielded_to_tc_filters()) {
+    if (!setting || !vips_changes) {
         return TC_ACT_UNSPEC;
     }
     work->vips_changes = *vips_changes; /* The change counter must be read before the set of VIPs. */
@@ -402,7 +402,7 @@ int vipd_balance_out(struct __sk_buff *skb)
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     bool ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
-    if (!setting || has_fence_yielded_to_tc_filters() ||
+    if (!setting ||
         !(skb->ingress_ifindex || setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) ||
         !read_ip_header(skb, work) || !read_ports(skb, work)) {
         return TC_ACT_UNSPEC;

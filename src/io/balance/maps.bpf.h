@@ -603,12 +603,3 @@ static __always_inline bool is_lease_running(struct work *work)
     work->now_s = (__u32)(now / 1000000000);
     return now < until || is_open_by_link(bpf_map_lookup_elem(&vips, &work->vip));
 }
-
-/* Returns whether the packet fence at the tcx hook has handed control to the tc filters, which may include an
- * older version's load balancer. */
-static __always_inline bool has_fence_yielded_to_tc_filters(void)
-{
-    __u32 yielded = FENCE_LEASE_YIELDED;
-    volatile __u64 *has_yielded_flag = bpf_map_lookup_elem(&lease, &yielded);
-    return has_yielded_flag && *has_yielded_flag;
-}

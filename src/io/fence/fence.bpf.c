@@ -71,13 +71,6 @@ enum direction
     OUT
 };
 
-/* Where a program runs: as a tc filter, or before all filters. */
-enum hook
-{
-    TC,
-    TCX
-};
-
 /* VIPs that this kernel does not have, or not for long: enum fence_kernel. Of those that are not in here it is not known. */
 struct
 {
@@ -119,17 +112,6 @@ struct
     __type(key, __u32);
     __type(value, __u64);
 } lifetime SEC(".maps");
-
-/* The filters' programs, for those at tcx: FILTER(). The kernel empties it when the last process has closed it, so who finds something in it has a daemon,
- * which may be stopped. */
-struct
-{
-    __uint(type, BPF_MAP_TYPE_PROG_ARRAY);
-    __uint(max_entries, 4);
-    __type(key, __u32);
-    __type(value, __u32);
-} filters SEC(".maps");
-#define FILTER(bare, direction) ((bare) * 2 + (direction))
 
 struct
 {
@@ -208,23 +190,6 @@ static __always_inline bool leased(void)
     }
     __u64 until = *end;
     return bpf_ktime_get_boot_ns() < until;
-}
-
-/* Only who has a descriptor of a program at tcx can take that away: an older version of the daemon has not, nor has one without the rights to ask for it.
- * So it leaves all to the filters, which every version replaces, when its daemon has ended and the addresses that it had are gone. */
-static __always_inline bool yields(struct __sk_buff *skb, __u32 filter)
-{
-    __u32 from = FENCE_LEASE_YIELDS, yielded = FENCE_LEASE_YIELDED;
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &from);
-    if (!end || bpf_ktime_get_boot_ns() < *end) {
-        return false;
-    }
-    bpf_tail_call(skb, &filters, filter); /* returns only if there is none */
-    volatile __u64 *told = bpf_map_lookup_elem(&lease, &yielded);
-    if (told) {
-        *told = 1;
-    }
-    return true;
 }
 
 static __always_inline bool may_have_address(const struct fence_key *vip)
@@ -611,7 +576,7 @@ static __always_inline bool is_tag(__be16 proto)
 
 /* The type is taken from the frame and not from skb->protocol, which whoever sends through a packet socket sets as he
  * likes. */
-static __always_inline int ethernet(struct __sk_buff *skb, enum direction direction, enum hook hook)
+static __always_inline int ethernet(struct __sk_buff *skb, enum direction direction)
 {
     __u32 offset = sizeof(struct ethhdr);
     if (ports_filter_packet(skb, offset, direction)) {
@@ -629,9 +594,6 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
     }
     bool is_relayed = direction == OUT && has_relayed_mark(skb);
     if (has_lease && direction == OUT && skb->ingress_ifindex != 0 && !is_relayed) {
-        return TC_ACT_UNSPEC;
-    }
-    if (hook == TCX && !has_lease && yields(skb, FILTER(0, direction))) {
         return TC_ACT_UNSPEC;
     }
     struct work work = {.leased = has_lease};
@@ -663,13 +625,13 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 }
 
 /* Devices without a link-layer header (tun, WireGuard, IP tunnels): the packet begins with its IP version. */
-static __always_inline int bare(struct __sk_buff *skb, enum direction direction, enum hook hook)
+static __always_inline int bare(struct __sk_buff *skb, enum direction direction)
 {
     if (ports_filter_packet(skb, 0, direction)) {
         return TC_ACT_SHOT;
     }
     bool has_lease = leased();
-    if ((has_lease && direction == OUT) || (hook == TCX && !has_lease && yields(skb, FILTER(1, direction)))) {
+    if (has_lease && direction == OUT) {
         return TC_ACT_UNSPEC;
     }
     struct work work = {.leased = has_lease};
@@ -696,49 +658,50 @@ static __always_inline int bare(struct __sk_buff *skb, enum direction direction,
 SEC("tc")
 int vipd_in(struct __sk_buff *skb)
 {
-    return ethernet(skb, IN, TC);
+    return ethernet(skb, IN);
 }
 
 SEC("tc")
 int vipd_out(struct __sk_buff *skb)
 {
-    return ethernet(skb, OUT, TC);
+    return ethernet(skb, OUT);
 }
 
 SEC("tc")
 int vipd_in_bare(struct __sk_buff *skb)
 {
-    return bare(skb, IN, TC);
+    return bare(skb, IN);
 }
 
 SEC("tc")
 int vipd_out_bare(struct __sk_buff *skb)
 {
-    return bare(skb, OUT, TC);
+    return bare(skb, OUT);
 }
 
+/* The tcx hook has its own copies, so that one of the programs above can stand in for them there (place.c). */
 SEC("tc")
 int vipd_first_in(struct __sk_buff *skb)
 {
-    return ethernet(skb, IN, TCX);
+    return ethernet(skb, IN);
 }
 
 SEC("tc")
 int vipd_first_out(struct __sk_buff *skb)
 {
-    return ethernet(skb, OUT, TCX);
+    return ethernet(skb, OUT);
 }
 
 SEC("tc")
 int vipd_first_in_b(struct __sk_buff *skb)
 {
-    return bare(skb, IN, TCX);
+    return bare(skb, IN);
 }
 
 SEC("tc")
 int vipd_first_out_b(struct __sk_buff *skb)
 {
-    return bare(skb, OUT, TCX);
+    return bare(skb, OUT);
 }
 
 char licence_text[] SEC("license") = "unspecified";

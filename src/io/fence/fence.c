@@ -141,10 +141,6 @@ static int note_programs(struct fence *fence)
         if (err) {
             return err;
         }
-        err = bpf_map_update_elem(bpf_map__fd(skeleton->maps.filters), &i, &fence->prog_fd[bare][side], BPF_ANY);
-        if (err) {
-            return err;
-        }
     }
     return 0;
 }
@@ -251,7 +247,6 @@ static int lock_and_load(struct fence *fence)
     if (err) {
         return err;
     }
-    fence_allow_downgrade(fence, false);
     err = note_programs(fence);
     if (err) {
         return err;
@@ -283,9 +278,6 @@ int fence_close(struct fence *fence, bool remove)
     int r = 0;
     if (remove) {
         r = fence_place_remove_everywhere();
-    }
-    if (!remove && fence->allows_downgrade && fence_filters_suffice()) { /* the filters are as good until the next run */
-        __atomic_store_n(&fence->lease[FENCE_LEASE_YIELDS], 0, __ATOMIC_RELEASE);
     }
     if (fence->lease) {
         (void)munmap(fence->lease, lease_size());
@@ -340,23 +332,9 @@ void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns)
     __atomic_store_n(&fence->lease[FENCE_LEASE_DAEMON_END], end_boottime_ns, __ATOMIC_RELEASE);
 }
 
-/* The tcx programs of a daemon that has ended yield to the tc filters only for an older version, which may be unable to detach them. */
-static void store_yield_time(struct fence *fence)
-{
-    uint64_t lifetime_end = __atomic_load_n(fence->lifetime, __ATOMIC_ACQUIRE);
-    __atomic_store_n(&fence->lease[FENCE_LEASE_YIELDS], fence->allows_downgrade ? lifetime_end : UINT64_MAX, __ATOMIC_RELEASE);
-}
-
-void fence_allow_downgrade(struct fence *fence, bool allows)
-{
-    fence->allows_downgrade = allows;
-    store_yield_time(fence);
-}
-
 void fence_replace_lifetime(struct fence *fence, uint64_t end_boottime_ns)
 {
     __atomic_store_n(fence->lifetime, end_boottime_ns, __ATOMIC_RELEASE);
-    store_yield_time(fence);
 }
 
 void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns)

@@ -48,11 +48,7 @@ NODISCARD int fence_open(struct fence **ret);
  * failed, -errno. Without: all stays in force with the last lease stored; 0. NULL is fine. */
 int fence_close(struct fence *fence, bool remove);
 
-/* Sets whether vipd 0.6 or earlier must be able to take over from this fence, which it is not at first. Those versions need tc filters on every
- * interface, even if the kernel has tcx. Call it while no other thread attaches or checks, and then attach the fence to each interface again. */
-void fence_allow_downgrade(struct fence *fence, bool allows);
-
-/* Returns whether the fence uses tc filters, and thus a qdisc: the kernel has no tcx hook, or a downgrade is allowed. */
+/* Returns whether the fence uses tc filters, and thus a qdisc, because the kernel has no tcx hook. */
 bool fence_uses_filters(const struct fence *fence);
 
 /* Tries to leave an interface without the fence, and removes the filters from one that has become a guest's port (link_need.h). Returns true if the
@@ -66,8 +62,6 @@ bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starti
  * qdisc of another is in the way, before Linux 6.6), -EOPNOTSUPP (a link type that is neither Ethernet nor plain IP, loopback, a shared
  * tc block), -ENOSPC (no priority left), -ERANGE (no room at the tcx hook), -errno. */
 NODISCARD int fence_attach(struct fence *fence, const char *dev);
-/* The same, but a fence that uses filters goes to the tcx hook only where others' programs are there already: for hundreds of interfaces. And FENCE_FILTER. */
-NODISCARD int fence_attach_lightly(struct fence *fence, const char *dev);
 
 /* Takes ours off dev, whichever run put them there, and the qdisc if we made it and nobody else uses it. 0 also when
  * there is nothing; -ENODEV, -errno. */

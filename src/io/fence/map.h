@@ -34,8 +34,6 @@ enum fence_lease
     FENCE_LEASE_END = 0,
     FENCE_LEASE_CHANGES,
     FENCE_LEASE_HAS_BALANCER, /* 1 if the load balancer runs after the fence */
-    FENCE_LEASE_YIELDS,  /* CLOCK_BOOTTIME in ns: from then on, without their daemon, programs at tcx leave all to the filters */
-    FENCE_LEASE_YIELDED, /* they do */
     FENCE_LEASE_DROPPED, /* The programs store the digest of a VIP whose misdirected packet they drop, and the daemon resets it to 0. */
     FENCE_LEASE_LINK_END, /* CLOCK_BOOTTIME in ns: the deadline of the stateless VIPs that this host holds without a lease */
     FENCE_LEASE_N_KEPT, /* the number of entries in the map `kept` (kept_map.h) */

@@ -1,5 +1,5 @@
-/* Attaches the packet fence to interfaces: at the tcx hook where the kernel has it, and otherwise as tc filters. While a downgrade is allowed, it
- * uses both. Either kind stays attached whatever becomes of the daemon. See docs/design/fence.md. */
+/* Attaches the packet fence to interfaces: at the tcx hook where the kernel has it, and otherwise as tc filters.
+ * Either kind stays attached whatever becomes of the daemon. See docs/design/fence.md. */
 
 #include <errno.h>
 #include <string.h>
@@ -11,9 +11,6 @@
 #include <net/if_arp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-
-/* vipd 0.5 and 0.6 load their four filter programs directly before their four tcx programs, and the kernel numbers programs consecutively. */
-#define UNRECORDED_ID_DISTANCE 4
 
 struct place
 {
@@ -238,21 +235,10 @@ static bool has_balancer_filter(const struct place *place)
 
 bool fence_uses_filters(const struct fence *fence)
 {
-    return fence->allows_downgrade || fence->first_id[false][FENCE_IN] == 0;
+    return fence->first_id[false][FENCE_IN] == 0;
 }
 
 /* ---------------------------------------------------------------- before all filters */
-
-/* To come first at a hook that is empty costs a grace period of the kernel, during which nobody can change an interface. */
-static void put_first(const struct fence *fence, const struct place *place, bool lightly)
-{
-    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
-        struct tcx_list list;
-        if (tcx_list_programs(place->ifindex, side, &list) == 0 && (!lightly || list.n > 0)) {
-            (void)!tcx_attach_program(place->ifindex, side, fence->first_fd[place->bare][side], 0); /* judge() says what has become of it */
-        }
-    }
-}
 
 /* Puts the fence first at one tcx hook, where no filter backs it up. A program that has been overtaken must leave the hook before it can return at
  * the front, so the filter's program stands in for it meanwhile. */
@@ -297,31 +283,20 @@ uint32_t fence_first(const struct fence *fence, int ifindex, enum fence_side sid
 
 static int judge_filter(const struct fence *fence, const struct place *place, enum fence_side side, const struct fence_hook *hook, bool first)
 {
-    enum fence_qdisc qdisc = FENCE_QDISC_NONE;
     const char *name = side == FENCE_IN ? "ingress" : "egress";
     if (first && !fence) {
         return 0;
     }
-    if (first && !fence_uses_filters(fence)) {
+    if (first) {
         return hook->n_ours > 0 ? FENCE_FILTER : 0;
     }
     if (hook->n_ours == 0 || (fence && hook->ours[0].prog_id != fence->prog_id[place->bare][side])) {
-        if (first && fence_qdisc_read(place->ifindex, &qdisc) == 0 && qdisc == FENCE_QDISC_INGRESS) {
-            return 0; /* there can be no filter of ours */
-        }
         return fence_set_error(FENCE_ABSENT, "%s: the packet fence is not attached at %s", place->dev, name);
     }
-    if (hook->first || first) {
+    if (hook->first) {
         return 0;
     }
     return fence_set_error(FENCE_BEHIND, "%s: another program's tc filter runs before the packet fence (%s)", place->dev, name);
-}
-
-/* Returns whether the first tcx program belongs to a version that kept no records. Such a program is never detached on this evidence: it yields to
- * the filters by itself, and makes its load balancer, whose id is unknown, do the same. */
-static bool is_unrecorded_fence_first(const struct tcx_list *list, const struct fence_hook *hook)
-{
-    return list->n > 0 && hook->first && list->ids[0] == hook->ours[0].prog_id + UNRECORDED_ID_DISTANCE;
 }
 
 static int judge_side(const struct fence *fence, const struct place *place, enum fence_side side, const struct fence_hook *hook)
@@ -331,7 +306,7 @@ static int judge_side(const struct fence *fence, const struct place *place, enum
     if (r < 0 && r != -EOPNOTSUPP) {
         return fence_set_error_if_failed(r, "%s: cannot read its tcx programs", place->dev);
     }
-    bool first = is_first(fence, place, side, &list) || (!fence && is_unrecorded_fence_first(&list, hook));
+    bool first = is_first(fence, place, side, &list);
     if (list.n > 0 && !first && !is_first(NULL, place, side, &list)) {
         return fence_set_error(FENCE_BEHIND, "%s: another program's tcx program runs before the packet fence (%s)", place->dev,
                           side == FENCE_IN ? "ingress" : "egress");
@@ -381,7 +356,7 @@ static int attach_by_tcx_alone(const struct fence *fence, const struct place *pl
     return judge(fence, place);
 }
 
-static int attach(const struct fence *fence, const char *dev, bool lightly)
+int fence_attach(struct fence *fence, const char *dev)
 {
     struct place place;
     if (!fence->vips_set) {
@@ -396,26 +371,10 @@ static int attach(const struct fence *fence, const char *dev, bool lightly)
         return attach_by_tcx_alone(fence, &place);
     }
     r = attach_filters(fence, &place);
-    put_first(fence, &place, lightly && r == 0);
-    if (r < 0) { /* which does not matter where it comes before all filters */
-        return fence_first(fence, place.ifindex, FENCE_IN) && fence_first(fence, place.ifindex, FENCE_OUT) ? 0 : r;
+    if (r < 0) {
+        return r;
     }
-    r = judge(fence, &place);
-    if (r == FENCE_BEHIND && lightly) { /* a filter that it cannot overtake */
-        put_first(fence, &place, false);
-        r = judge(fence, &place);
-    }
-    return r;
-}
-
-int fence_attach(struct fence *fence, const char *dev)
-{
-    return attach(fence, dev, false);
-}
-
-int fence_attach_lightly(struct fence *fence, const char *dev)
-{
-    return attach(fence, dev, true);
+    return judge(fence, &place);
 }
 
 /* Returns whether any run's fence is attached to a side of the interface, in any position. Returns true after an error. */
@@ -433,7 +392,7 @@ static bool has_any_fence(const struct place *place)
 bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starting)
 {
     struct place place = {0};
-    if (fence->allows_downgrade || find_place(dev, &place) != 0) {
+    if (find_place(dev, &place) != 0) {
         return false;
     }
     switch (link_need_read(place.ifindex)) {
@@ -492,32 +451,6 @@ int fence_check(const struct fence *fence, const char *dev)
         return err;
     }
     return judge(fence, &place);
-}
-
-static int depends_on_tcx(const char *dev, unsigned ifindex, void *ud)
-{
-    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
-        struct tcx_list list;
-        int err = tcx_list_programs((int)ifindex, side, &list);
-        if (err && err != -ENODEV && err != -EOPNOTSUPP) {
-            return true;
-        }
-        struct fence_hook hook;
-        if (list.n > 0 && ifindex != LO_IFINDEX && (fence_hook_read((int)ifindex, side, &hook) != 0 || !hook.first)) {
-            return true;
-        }
-        FOR_FIRST(id, list.ids, list.n) {
-            if (!tcx_is_registered(*id, TCX_FENCE) && !tcx_is_registered(*id, TCX_SERVICES)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-bool fence_filters_suffice(void)
-{
-    return fence_each_link(depends_on_tcx, NULL) == 0;
 }
 
 static int detach(const struct place *place)

@@ -16,7 +16,6 @@ struct fence
     int vips_fd, expiring_fd, kernel_has_fd, vip_links_fd, interfaces_fd, kept_fd, withheld_fd, ports_fd, watched_fd, alerts_fd;
     struct port_rules port_rules; /* what the map `ports` has */
     _Atomic bool vips_set; /* The thread that attaches the programs reads this flag. */
-    bool allows_downgrade;
     bool sealed; /* lease 0 for good */
     int prog_fd[2][FENCE_SIDES_N]; /* [bare][side] */
     uint32_t prog_id[2][FENCE_SIDES_N];
@@ -26,8 +25,5 @@ struct fence
 
 /* fence_remove_all without asking for the lock. */
 NODISCARD int fence_place_remove_everywhere(void);
-
-/* Returns whether the tc filters could do without the tcx programs: each of those has a filter, and nobody else uses a tcx hook. */
-bool fence_filters_suffice(void);
 
 #endif
