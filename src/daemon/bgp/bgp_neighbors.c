@@ -70,7 +70,7 @@ static void list_gateways(struct bgp_neighbors *neighbors, const struct context 
     append_gateways(neighbors, &neighbors->gateways4, 0);
 
     /* BIRD resets a session whose name changes, so the names of IPv6 sessions do not depend on IPv4.
-     * Sessions without extensions may date from vipd 0.5, and keep its consecutive names. */
+     * Sessions without extensions have consecutive names, which an upgrade must not change. */
     append_gateways(neighbors, &neighbors->gateways6,
                     context->table->settings.bgp_lacks_extensions ? neighbors->n : NEIGHBORS_MAX / 2);
 }

@@ -7,7 +7,7 @@
 #include "daemon/cluster/forward.h"
 
 #define REPORT_INTERVAL_MS 1000u
-/* A leader of version 0.8 does not reply. A node that stands still counts that as one interval. */
+/* A node stops waiting for a leader that does not reply. A pause of the node counts as one interval. */
 #define UNANSWERED_INTERVALS_MAX 5
 /* A report outlasts a pause of the leader. After a longer one, the leader waits for new reports anyway. */
 #define REPORT_LIFETIME_MS 8000u

@@ -102,10 +102,7 @@ static struct netlink_item make_address_request(const struct addresses *addresse
                                                 const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
     const struct vip *vip = &addresses->context->table->vips[slot];
-    enum adopted_form adopted = adopt_get_form(addresses->deps.adopt, slot);
-    struct netlink_item item = {.address = vip->address,
-                                .keeps_form = adopted == ADOPTED_FORM_KEPT,
-                                .keeps_prefix_length = adopted == ADOPTED_FORM_PREFIX_LENGTH_KEPT};
+    struct netlink_item item = {.address = vip->address};
 
     if (!link) {
         return item;
@@ -501,21 +498,6 @@ static enum netlink_form compare_address_with_kernel(const struct context *conte
     return is_on_right_parent ? form : NETLINK_FORM_NEEDS_REPLACING;
 }
 
-/*
- * Stops keeping the prefix length of an adopted IPv6 address if that length is the right one anyway. From
- * then on the length follows the host's own addresses, like that of any other VIP.
- */
-static void unpin_prefix_length_if_correct(struct addresses *addresses, int slot, struct netlink_item *item)
-{
-    struct netlink_item unrestricted = *item;
-
-    unrestricted.keeps_prefix_length = false;
-    if (netlink_check_form(addresses->context->netlink, &unrestricted) != NETLINK_FORM_NEEDS_REPLACING) {
-        adopt_drop_form(addresses->deps.adopt, slot);
-        *item = unrestricted;
-    }
-}
-
 enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot, bool *ret_is_delayed)
 {
     const struct context *context = addresses->context;
@@ -534,9 +516,6 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
         return NETLINK_FORM_CORRECT; /* A correction would renew the address, which rule N7 forbids. */
     }
     struct netlink_item item = make_address_request(addresses, slot, link, mac);
-    if (item.keeps_prefix_length) {
-        unpin_prefix_length_if_correct(addresses, slot, &item);
-    }
     enum netlink_form form = compare_address_with_kernel(context, slot, link, &item);
 
     switch (form) {
@@ -567,7 +546,6 @@ static int add_address_batch(struct addresses *addresses, const uint16_t *slots,
 
     addresses->ops->batch_begins(addresses->ud);
     for (int i = 0; i < n; i++) {
-        adopt_drop_form(addresses->deps.adopt, slots[i]);
         interface_errors[i] = prepare_interface(addresses, slots[i], &batch[i]);
         fence_map_prepare_address(addresses->deps.map, slots[i]);
         addresses->ops->before_add(addresses->ud, slots[i]);

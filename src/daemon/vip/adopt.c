@@ -14,7 +14,6 @@
 
 #include "daemon/timer.h"
 #include "table/timing.h"
-#include "table/upgrade.h"
 
 struct adopt
 {
@@ -25,8 +24,6 @@ struct adopt
     uint32_t n_earlier;
     uint32_t adopt_ms; /* waited for the table: the longest lease that this node's file knows of, and then the table */
     struct timer adopt_timer;
-    bool awaits_conversion;  /* An address may be in the state ADOPTED_FORM_KEPT. */
-    uint8_t forms[VIPS_MAX]; /* enum adopted_form, by VIP slot */
 };
 
 struct adopt *adopt_new(const struct context *context, const struct packet_fence *fence, struct fence_map *map)
@@ -49,31 +46,6 @@ void adopt_free(struct adopt *adopt)
 uint32_t adopt_count_earlier_addresses(const struct adopt *adopt)
 {
     return adopt->n_earlier;
-}
-
-enum adopted_form adopt_get_form(const struct adopt *adopt, int slot)
-{
-    return (enum adopted_form)adopt->forms[slot];
-}
-
-bool adopt_awaits_conversion(const struct adopt *adopt)
-{
-    return adopt->awaits_conversion;
-}
-
-void adopt_allow_conversion(struct adopt *adopt)
-{
-    adopt->awaits_conversion = false;
-    FOR_USED_VIPS(slot, vip, adopt->context->table) {
-        if (adopt->forms[slot] == ADOPTED_FORM_KEPT) {
-            adopt->forms[slot] = vip->address.addr.family == 6 ? ADOPTED_FORM_PREFIX_LENGTH_KEPT : ADOPTED_FORM_NOT_KEPT;
-        }
-    }
-}
-
-void adopt_drop_form(struct adopt *adopt, int slot)
-{
-    adopt->forms[slot] = ADOPTED_FORM_NOT_KEPT;
 }
 
 static int compare(const void *a, const void *b)
@@ -220,10 +192,6 @@ void adopt_fill_event(struct adopt *adopt, struct event *event)
         }
         int slot = table_vip_by_addr(adopt->context->table, &addr);
         if (slot != SLOT_NONE) {
-            if (!format_is_newest(adopt->context->table)) { /* A rolling upgrade is in progress. */
-                adopt->forms[slot] = ADOPTED_FORM_KEPT;
-                adopt->awaits_conversion = true;
-            }
             adopt->earlier[n++] = addr;
             continue;
         }

@@ -9,17 +9,6 @@
 
 struct adopt;
 
-/* An earlier version may have given an address another form: its scope, prefix length and flags. */
-enum adopted_form
-{
-    /* The address gets the form that this version chooses. */
-    ADOPTED_FORM_NOT_KEPT,
-    /* The address was adopted during a rolling upgrade, which promises to leave it untouched. */
-    ADOPTED_FORM_KEPT,
-    /* The upgrade is over, but the prefix length of an IPv6 address cannot change without an outage. */
-    ADOPTED_FORM_PREFIX_LENGTH_KEPT,
-};
-
 struct adopt *adopt_new(const struct context *context, const struct packet_fence *fence,
                         struct fence_map *map);
 void adopt_free(struct adopt *adopt);
@@ -58,20 +47,5 @@ void adopt_fill_event(struct adopt *adopt, struct event *event);
 
 /* Frees the list of the addresses that an earlier process has left. */
 void adopt_forget(struct adopt *adopt);
-
-/* Returns how much of the earlier version's form the VIP's address keeps. */
-enum adopted_form adopt_get_form(const struct adopt *adopt, int slot);
-
-/*
- * Returns whether addresses were adopted during a rolling upgrade, and adopt_allow_conversion() has not been
- * called since.
- */
-bool adopt_awaits_conversion(const struct adopt *adopt);
-
-/* Lets the next repair make every change to the adopted addresses that does not interrupt them. */
-void adopt_allow_conversion(struct adopt *adopt);
-
-/* Sets the VIP's state to ADOPTED_FORM_NOT_KEPT. */
-void adopt_drop_form(struct adopt *adopt, int slot);
 
 #endif

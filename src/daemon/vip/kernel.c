@@ -14,7 +14,6 @@
 #include "daemon/vip/interim.h"
 #include "io/net/sockaddr.h"
 #include "table/timing.h"
-#include "table/upgrade.h"
 
 #define BACK_MS 10
 #define VIPS_PER_PAUSE_MS 200 /* During a drain, the pause between two runs of on_back() grows by 1 ms for this many VIPs. */
@@ -22,10 +21,6 @@
 
 #define CHECK_MS 1000
 #define GONE_MS 20 /* later when a filter was removed: who works on many interfaces, or is to put his own there, gets that far first */
-
-/* Addresses that were adopted during a rolling upgrade are converted this long after the switch to the new data format. That switch follows
- * the last node's restart at once, and a conversion should not coincide with that restart or its leader election (docs/operate/upgrading.md). */
-#define CONVERSION_DELAY_MS 30000
 
 struct kernel
 {
@@ -43,7 +38,6 @@ struct kernel
     bool may_fence_stored_vips; /* The node has started with a log, and fence_stored_vips() has not run. */
     uint64_t voters_index_at_catch_up;
     struct timer replace_timer;
-    struct timer conversion_timer;
     struct intruder intruder;
     struct input_filter *input_filter;
     struct fence_expiry fence_expiry;
@@ -370,24 +364,8 @@ void kernel_retry_after_slow_request(struct kernel *kernel, uint64_t ms)
 
 /* ---------------------------------------------------------------- what the table says */
 
-static void on_conversion_timer(void *ud)
-{
-    struct kernel *kernel = ud;
-
-    adopt_allow_conversion(kernel->deps.adopt);
-    vip_routes_schedule_address_repair(kernel->deps.routes);
-}
-
-static void schedule_conversion_after_upgrade(struct kernel *kernel)
-{
-    if (adopt_awaits_conversion(kernel->deps.adopt) && format_is_newest(kernel->context->table)) {
-        timer_start_unless_due_sooner(&kernel->conversion_timer, on_conversion_timer, CONVERSION_DELAY_MS);
-    }
-}
-
 void kernel_table_changed(struct kernel *kernel)
 {
-    schedule_conversion_after_upgrade(kernel);
     if (kernel->context->table->voters_index != kernel->voters_index_at_catch_up) {
         kernel_replace_earlier_fence(kernel); /* Until then, the node does not report that it has applied the change (N7). */
     }
@@ -490,7 +468,6 @@ struct kernel *kernel_new(const struct context *context, const struct kernel_dep
     timer_init(&kernel->back_timer, context, kernel);
     timer_init(&kernel->fence_timer, context, kernel);
     timer_init(&kernel->replace_timer, context, kernel);
-    timer_init(&kernel->conversion_timer, context, kernel);
     kernel->input_filter = input_filter_new(context, deps->map);
     return kernel;
 }

@@ -52,8 +52,6 @@ struct netlink_item
     struct prefix address; /* a deletion looks at address.addr alone */
     bool with_subnet_length; /* The address gets address.len as its prefix length, and not 32 or 128. */
     bool preferred;          /* The address is not deprecated, so IPv6 may choose it as source. */
-    bool keeps_form;         /* netlink_check_form() accepts any form, as long as the address is on the right interface. */
-    bool keeps_prefix_length; /* If the address exists, its present prefix length counts as the correct one. */
     uint32_t renewal_s; /* netlink_renew() gives the address at least this lifetime. */
     int result;
     struct kernel_reason reason; /* the kernel's explanation of a negative result */

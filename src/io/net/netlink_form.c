@@ -96,9 +96,6 @@ static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_ite
     const struct prefix *vip = &item->address;
     const struct mirror_address *current = mirror_find(&nl->mirror, &vip->addr);
 
-    if (item->keeps_prefix_length && current != NULL) {
-        return current->len;
-    }
     if (!item->with_subnet_length) {
         return addr_bits(&vip->addr);
     }
@@ -152,9 +149,6 @@ enum netlink_form netlink_check_form(struct netlink *nl, const struct netlink_it
     }
     if (mirror_next(&nl->mirror, entry->next, addr) != NULL) {
         return NETLINK_FORM_NEEDS_REPLACING;
-    }
-    if (item->keeps_form) {
-        return NETLINK_FORM_CORRECT;
     }
     const struct mirror_address desired = netlink_desired_entry(nl, item, link);
     if (addr->family == 6 && entry->len != desired.len) {

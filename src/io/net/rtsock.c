@@ -117,15 +117,6 @@ static bool read_link(const struct nlmsghdr *message, struct rtsock_news *ret)
     return true;
 }
 
-/* vipd 0.5 and older added a host prefix that is deprecated and expires, with the scope of the host or, for IPv6, without a route and without
- * duplicate address detection. */
-static bool looks_like_old_vip(const struct ifaddrmsg *info, uint32_t flags)
-{
-    bool v4 = info->ifa_family == AF_INET;
-    uint32_t wanted = IFA_F_DEPRECATED | (v4 ? 0 : IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
-    return info->ifa_prefixlen == (v4 ? 32 : 128) && (flags & (wanted | IFA_F_PERMANENT)) == wanted && (!v4 || info->ifa_scope == RT_SCOPE_HOST);
-}
-
 static bool is_marked(const struct rtsock *rt, const struct parsed_address *address)
 {
     if (addr_needs_zone(&address->local)) {
@@ -135,7 +126,7 @@ static bool is_marked(const struct rtsock *rt, const struct parsed_address *addr
     if (address->protocol == RTSOCK_MARK) {
         return true;
     }
-    return rt->markless && (address->metric == ROUTE_METRIC || looks_like_old_vip(&address->header, address->flags));
+    return rt->markless && address->metric == ROUTE_METRIC;
 }
 
 /* False when it is none of IP. */

@@ -56,8 +56,7 @@ struct rtsock
 {
     struct nl_sock *sock;
     bool keeps_marks;  /* an address had one: since Linux 5.18 the kernel marks its own IPv6 ones */
-    /* The kernel keeps no IFA_PROTO, so an address gets ROUTE_METRIC as its metric in place of the mark. An address also counts as marked if it
-     * looks like a VIP of vipd 0.5 or older. */
+    /* The kernel keeps no IFA_PROTO, so an address gets ROUTE_METRIC as its metric in place of the mark. */
     bool markless;
 };
 
