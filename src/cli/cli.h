@@ -272,7 +272,7 @@ void print_changes(struct cli *cli, struct vipd_reply *const *replies, int n);
 #define CLI_DRY_RUN "nothing stands against it; nothing was changed (--dry-run)\n"
 /* Prints the keys `dry_run` and `would_change` of a JSON answer, if --dry-run was given. */
 void print_dry_run_keys(struct cli *cli, bool would_change);
-/* Returns whether the result of a dry run says that something would change. A daemon before 0.6 does not say, which counts as yes. */
+/* Returns whether the result of a dry run says that something would change. A result that does not say counts as yes. */
 bool result_would_change(const struct vipd_value *result);
 
 /* Rows of VIPs that would be moved; the answer to a change that is only judged. */

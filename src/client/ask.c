@@ -74,7 +74,7 @@ static int encode(struct sending *sending)
     return r == -E2BIG ? -EMSGSIZE : r;
 }
 
-/* The index that an answer tells, for repetitions; false: it is a refusal. Where no index is told, by an older daemon, they go without. */
+/* The index that an answer tells, for repetitions; false: it is a refusal. */
 static bool learn(const struct asking *asking, struct sending *sending, const void *body, size_t len)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);

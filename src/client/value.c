@@ -122,10 +122,6 @@ const char *vipd_reply_cause(const struct vipd_reply *reply)
     if (reply->reply.cause != NULL) {
         return reply->reply.cause;
     }
-    /* An older daemon sends no cause. */
-    if (reply->reply.unknown) {
-        return error_cause_get_word(ERROR_OUTCOME_UNKNOWN);
-    }
     return error_cause_get_word(error_cause_from_exit_code((int)reply->reply.code));
 }
 

@@ -110,12 +110,7 @@ static bool is_ibgp_session(const struct vipd_value *session)
 
 static bool session_carries_family(const struct vipd_value *session, unsigned family)
 {
-    const struct vipd_value *families = vipd_get(session, "families");
-
-    if (families == NULL) {
-        return get_transport_family(session) == family; /* An older leader sends no `families`. */
-    }
-    FOR_EACH(word, families) {
+    FOR_EACH(word, vipd_get(session, "families")) {
         if (streq(vipd_text(word, ""), family == 6 ? "ipv6" : "ipv4")) {
             return true;
         }

@@ -67,7 +67,7 @@ static void show_line(struct cli *cli, struct lines *lines, const struct vipd_va
 
 static void show_event(struct cli *cli, struct lines *lines, const struct vipd_value *row)
 {
-    show_line(cli, lines, row, get_text_or(row, "text", FORMAT_TEMP("%.100s %.100s", phrase_for_event_kind(row), get_text(row, "subject")))); /* an older daemon sends no sentence */
+    show_line(cli, lines, row, get_text(row, "text"));
 }
 
 static void show_events(struct cli *cli, struct lines *lines, const struct vipd_value *rows)
@@ -155,7 +155,7 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
         buffer_print(buffer_append_separator(&line, "; "), "%u %s%s no owner", nowhere, nodes == 0 ? "VIPs " : "", nowhere == 1 ? "has" : "have");
     }
     if (row == move) {
-        buffer_print(&line, ": %.200s", get_text_or(row, "why", phrase_for_move_reason(row))); /* An older daemon sends no `why`. */
+        buffer_print(&line, ": %.200s", get_text(row, "why"));
     }
     show_line(cli, lines, row, line.bytes);
 }

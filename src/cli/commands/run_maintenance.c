@@ -183,7 +183,6 @@ static int maintenance_plan(struct cli *cli)
 #define SETTLE_MS 3000u
 #define DRAIN_MS 60000u
 #define RETURN_MS 600000u
-#define REBOOT_FORMAT 7u /* the first data format with --reboot */
 
 /* ------------------------------------------------------------------------------------------------------------- options */
 
@@ -263,27 +262,12 @@ static int runner_of(struct cli *cli, struct runner *ret)
     return 0;
 }
 
-/* Returns 0 if --reboot is absent or can be used, or else the exit code. An older leader would ignore the option. */
+/* Returns 0 if --reboot is absent or can be used, or else the exit code. */
 static int validate_reboot_option(struct cli *cli)
 {
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-
-    if (!has_option(cli, "reboot")) {
-        return 0;
-    }
-    if (has_option(cli, "restart")) {
+    if (has_option(cli, "reboot") && has_option(cli, "restart")) {
         return complain(cli, ERROR_CONFLICTING_OPTIONS, "use --reboot if the command reboots the host, and --restart if it only restarts vipd",
                         "--reboot and --restart cannot be used together");
-    }
-    int err = cli_call(cli, "version", NULL, &reply);
-    if (err != 0) {
-        return err;
-    }
-    /* A node that has not reached its cluster yet reports format 0. The plan then fails with the right reason. */
-    uint64_t format = get_uint(vipd_reply_result(reply), "format");
-    if (format != 0 && format < REBOOT_FORMAT) {
-        return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "vipctl version shows the version of each node; until all are upgraded, use --restart",
-                        "--reboot needs vipd 0.7 or later on every node");
     }
     return 0;
 }

@@ -366,7 +366,7 @@ int run_metrics(struct cli *cli)
         }
     }
     if (own != NULL && cli_ask(cli, "metrics", NULL, &counted) < 0) {
-        counted = NULL; /* an older daemon refuses, which is as good */
+        counted = NULL;
     }
     if (r == 0) {
         show(&metrics, result_of(own), result_of(status), result_of(vips), result_of(services), result_of(counted));

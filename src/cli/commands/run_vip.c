@@ -401,31 +401,14 @@ int run_vip_announce(struct cli *cli)
     return each(cli, "vip.announce", "announces it", show_announced);
 }
 
-/* Since format 2 many of them are one change. */
-static int set_able(struct cli *cli, const char *op, const char *done)
-{
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-
-    if (cli->n_args > 1) {
-        int err = cli_call(cli, "version", NULL, &reply);
-        if (err != 0) {
-            return err;
-        }
-    }
-    if (get_uint(result_of(reply), "format") >= 2) {
-        return change_many(cli, op, done, args_for);
-    }
-    return each(cli, op, done, show_change);
-}
-
 int run_vip_enable(struct cli *cli)
 {
-    return set_able(cli, "vip.enable", "enabled");
+    return change_many(cli, "vip.enable", "enabled", args_for);
 }
 
 int run_vip_disable(struct cli *cli)
 {
-    return set_able(cli, "vip.disable", "disabled");
+    return change_many(cli, "vip.disable", "disabled", args_for);
 }
 
 int run_rebalance(struct cli *cli)

@@ -8,9 +8,6 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     const char *from = get_text(row, "from");
 
     *ret = (streq(key, "require") && vipd_get(row, "failing") != NULL) || (streq(key, "reached") && !get_bool(row, key)) ? COLOUR_BAD : COLOUR_NONE;
-    if (streq(key, "state_since_ms") && vipd_get(row, key) == NULL) { /* an older daemon */
-        return text_ago(get_int(row, "since_ms"), buf);
-    }
     if (streq(key, "reason")) {
         return phrase_for_move_reason(row);
     }

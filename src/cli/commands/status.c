@@ -30,9 +30,7 @@
 
 static unsigned count_shown_problems(const struct cli *cli, const struct vipd_value *status)
 {
-    /* Old daemons send only `warnings`. */
-    unsigned n_problems =
-        MAX(vipd_count(vipd_get(status, "problems")), vipd_count(vipd_get(status, "warnings")));
+    unsigned n_problems = vipd_count(vipd_get(status, "problems"));
 
     FOR_EACH(problem, vipd_get(status, "problems")) {
         if (cli->format != FORMAT_WIDE && get_bool(problem, "duplicate")) {
@@ -89,7 +87,7 @@ static void print_next_step(struct cli *cli, const char *advice, const char *com
     say(cli, "\n");
 }
 
-/* Prints what is down, and on a second line what to type. Old daemons send no summary. */
+/* Prints what is down, and on a second line what to type. */
 static void print_headline(struct cli *cli, const struct vipd_value *status, const struct vipd_value *daemon)
 {
     const struct vipd_value *summary = vipd_get(status, "summary");

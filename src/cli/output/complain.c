@@ -140,7 +140,7 @@ int complain_of(struct cli *cli, const struct vipd_reply *reply)
     } else if (code == VIPD_TIMEOUT && vipd_reply_index(reply) > 0) {
         outcome = "committed";
     }
-    /* An older daemon sends no cause, so only the position in its message shows that the error is in a file. */
+    /* An error with another cause is in a file if its message has a position. */
     bool is_about_file = streq(vipd_reply_cause(reply), error_cause_get_word(ERROR_INVALID_DOCUMENT)) || (error != NULL && has_place(error));
     if (error != NULL && !is_about_file) {
         error = option_place(cli, error, placed, sizeof placed);

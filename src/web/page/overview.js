@@ -98,7 +98,6 @@ const hasUnservedVip = ({ outages, problems }) =>
 
 const capitalise = (text) => text[0].toUpperCase() + text.slice(1);
 
-/* Daemons of older versions send no summary. */
 function formatHealthHeadline(status) {
   const { quorum, summary, vips, problems } = status;
   if (!quorum) {
