@@ -119,8 +119,6 @@ struct cluster_text
 
 /* What the table says of a VIP, as a document would. */
 void cluster_spec(const struct table *table, int slot, struct vip_spec *ret);
-/* Removes the preferences for nodes that the VIP's `nodes` exclude, and that therefore have no effect. */
-void cluster_drop_idle_preferences(struct vip_settings *settings);
 /* Attributes in which two VIPs differ (enum vip_set); names of groups and sets count, not their order. */
 uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b);
 /* The names that VIPs and checks have in the table, or, where a document with such is given, by that. */

@@ -258,6 +258,19 @@ static void changed_groups(struct cluster_reader *reader)
     }
 }
 
+/* Removes the preferences for nodes that the VIP's `nodes` exclude, and that therefore have no effect. */
+static void drop_idle_preferences(struct vip_settings *settings)
+{
+    uint8_t n_kept = 0;
+
+    FOR_FIRST(prefer, settings->prefers, settings->n_prefers) {
+        if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
+            settings->prefers[n_kept++] = *prefer;
+        }
+    }
+    settings->n_prefers = n_kept;
+}
+
 /* Returns the attributes in which the VIP in `slot` differs from `wanted`. */
 static uint32_t find_changed_attributes(const struct table *table, int slot, const struct vip_spec *wanted)
 {
@@ -269,7 +282,7 @@ static uint32_t find_changed_attributes(const struct table *table, int slot, con
         return set;
     }
     /* The exports of earlier versions lack idle preferences, and must still show no difference. */
-    cluster_drop_idle_preferences(&now.settings);
+    drop_idle_preferences(&now.settings);
     return cluster_differ(&now, wanted);
 }
 
@@ -455,18 +468,6 @@ void cluster_spec(const struct table *table, int slot, struct vip_spec *ret)
             to->apart[to->n_apart++] = settings->apart[i];
         }
     }
-}
-
-void cluster_drop_idle_preferences(struct vip_settings *settings)
-{
-    uint8_t n_kept = 0;
-
-    FOR_FIRST(prefer, settings->prefers, settings->n_prefers) {
-        if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
-            settings->prefers[n_kept++] = *prefer;
-        }
-    }
-    settings->n_prefers = n_kept;
 }
 
 /* Lists whose order says nothing, in one order. */

@@ -11,7 +11,6 @@
 #include "table/arbiter.h"
 #include "table/compact_spec.h"
 #include "table/defaults.h"
-#include "table/format.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
@@ -239,12 +238,6 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
     if (every != map && timeout == map && spec->timeout_ms > spec->every_ms) {
         spec->timeout_ms = spec->every_ms;
     }
-    if (spec->scope == CHECK_SCOPE_OWNER) {
-        err = cluster_refuse_format(reader, cluster_place(map, "scope"), CHECK_SCOPE_OWNER_FORMAT);
-        if (err != 0) {
-            return err;
-        }
-    }
     const char *wrong = check_spec_validate_scope(spec);
     if (wrong != NULL) {
         return config_refuse(config, cluster_place(map, "scope"), "%s", wrong);
@@ -334,10 +327,6 @@ static int settle_zone(struct config_reader *reader, const struct document_node 
         return config_refuse(reader, at, "%s is a link-local address, which needs an interface: expected %s", PREFIX_TEXT(&spec->address),
             config_is_request(reader) ? "--dev INTERFACE" : "'dev: INTERFACE'");
     }
-    int rv = cluster_refuse_format(cluster_of(reader), at, ZONE_FORMAT);
-    if (rv != 0) {
-        return rv;
-    }
     spec->address.addr = addr_with_zone(&spec->address.addr, zone_of_interface(spec->settings.dev));
     if (spec->name[0] == '\0') {
         zone_make_default_vip_name(&spec->address.addr, spec->settings.dev, spec->name);
@@ -394,10 +383,6 @@ int cluster_read_vip(struct cluster_reader *reader, const struct document_node *
     for (int i = 1; i < n; i++) {
         if (values[i] != NULL) {
             item->set |= keys[i].attribute->bit;
-            err = cluster_refuse_format(reader, values[i], keys[i].attribute->since);
-            if (err != 0) {
-                return err;
-            }
         }
     }
     err = cluster_settle_apart(reader, map, spec, table_vip_by_addr(reader->table, &spec->address.addr));

@@ -17,7 +17,7 @@ static void put_settings(const struct table *table, struct cluster_text *text)
     for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next_sibling(row)) {
         bool is_default = text->defaults != NULL && attribute_is_setting_equal(row, &table->settings, text->defaults);
 
-        if (table->format >= row->since && !is_default) {
+        if (!is_default) {
             buffer_print(&text->to, "\n  %s: ", row->name);
             cluster_put_value(text, row, &table->settings);
             is_empty = false;
@@ -128,9 +128,6 @@ static void put_vips(const struct table *table, struct cluster_text *text)
     put_head(text, "vips", n > 0);
     for (size_t i = 0; i < n; i++) {
         cluster_spec(table, order[i], &spec);
-        if (table->format < IDLE_PREFERENCES_FORMAT) {
-            cluster_drop_idle_preferences(&spec.settings);
-        }
         put_object(text, spec.name, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, &spec);
     }
 }
@@ -145,7 +142,7 @@ void cluster_write(const struct table *table, struct cluster_text *text)
     put_groups(table, text);
     put_vips(table, text);
     FOR_PLAIN_KINDS(kind) {
-        if (kind != OBJECT_CHECK && table->format >= object_get_type(kind)->since) {
+        if (kind != OBJECT_CHECK) {
             put_plain_objects(table, text, kind);
         }
     }
