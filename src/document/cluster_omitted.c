@@ -2,8 +2,7 @@
 
 #include "document/cluster_document.h"
 #include "table/arbiter.h"
-#include "table/defaults.h"
-#include "table/format.h"
+#include "table/stored/kept_settings.h"
 #include "table/timing.h"
 
 struct settings cluster_get_default_settings(const struct table *table)
@@ -11,21 +10,9 @@ struct settings cluster_get_default_settings(const struct table *table)
     struct settings settings = table_settings_default();
 
     settings.timing = table->timing; /* The automatic timing begins with the current one. */
-    if (table->format >= TIMING_CHANGE_FORMAT) {
-        settings.range = timing_range_default();
-    }
-    TEXT_COPY(settings.arbiter, arbiter_get_default(table->format));
-    return settings;
-}
-
-/* A kept document names every setting that its release had and used, so one that it omits was unused or
- * unknown. An unknown setting whose default has changed keeps its value, as it did in the upgrade. */
-static struct settings get_settings_for_rollback(const struct table *table)
-{
-    struct settings settings = cluster_get_default_settings(table);
-
-    settings.range = table->settings.range;
-    defaults_copy_missing(&settings, &table->settings, FORMAT_FIRST);
+    settings.range = timing_range_default();
+    settings.retired = table->settings.retired; /* No document changes them. */
+    TEXT_COPY(settings.arbiter, ARBITER_UNSET_STORED);
     return settings;
 }
 
@@ -39,10 +26,10 @@ struct settings cluster_get_omitted_settings(const struct cluster_reader *reader
         break;
     case OMISSION_RESETS:
         settings = cluster_get_default_settings(reader->table);
-        defaults_fill_missing(&settings, reader->table->format);
         break;
     case OMISSION_ROLLS_BACK:
-        settings = get_settings_for_rollback(reader->table);
+        settings = cluster_get_default_settings(reader->table);
+        kept_settings_copy_unknown(&settings, &reader->table->settings);
         break;
     }
     return settings;

@@ -8,9 +8,7 @@
 #include "document/cluster_read_private.h"
 
 #include "base/retired_setting.h"
-#include "table/arbiter.h"
 #include "table/compact_spec.h"
-#include "table/defaults.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
@@ -81,17 +79,9 @@ int cluster_read_settings(struct cluster_reader *reader, const struct document_n
 
 static int parse_settings(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    const struct table *table = cluster_of(reader)->table;
-    struct cluster_settings wanted = {.settings = table_settings_default()};
+    struct cluster_settings wanted = {.settings = cluster_get_omitted_settings(cluster_of(reader))};
     struct cluster_document *into = field;
 
-    wanted.settings.timing = table->timing;
-    wanted.settings.range = table->settings.range;
-    /* The document may have been written for any release, so it changes these settings only by naming them. */
-    defaults_copy_missing(&wanted.settings, &table->settings, FORMAT_FIRST);
-    if (cluster_place(value, "arbiter") == value) {
-        TEXT_COPY(wanted.settings.arbiter, arbiter_get_default(table->format));
-    }
     int rv = cluster_read_settings(cluster_of(reader), value, &wanted);
     into->has_settings = true;
     into->settings = wanted.settings;
@@ -104,6 +94,9 @@ static int parse_voters(struct config_reader *reader, const struct document_node
 
     into->has_voters = true;
     into->voting = (struct voting){.replace_ms = VOTER_REPLACE_MS};
+    if (cluster_of(reader)->omission == OMISSION_KEEPS) {
+        into->voting.replace_ms = cluster_of(reader)->table->voting.replace_ms;
+    }
     int err = parse_voting(reader, value, &into->voting);
     if (err != 0) {
         return err;
@@ -116,10 +109,13 @@ static int parse_voters(struct config_reader *reader, const struct document_node
 
 static int parse_nodes(struct config_reader *reader, const struct document_node *value, void *field)
 {
+    const struct cluster_reader *cluster = cluster_of(reader);
     struct cluster_document *into = field;
 
     into->has_nodes = true;
-    memset(into->capacities, 0, sizeof into->capacities);
+    for (int node = 0; node < NODES_MAX; node++) {
+        into->capacities[node] = cluster->omission == OMISSION_KEEPS ? cluster->table->nodes[node].capacity : 0;
+    }
     FOR_VALUES(item, value) {
         int node;
 
