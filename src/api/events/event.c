@@ -3,7 +3,7 @@
 #include "api/events/event.h"
 
 #include "api/events/move_cause.h"
-#include "api/events/older_causes.h"
+#include "table/stored/older_causes.h"
 #include "base/buffer.h"
 #include "table/attribute/attribute.h"
 #include "table/condition.h"
@@ -381,7 +381,7 @@ static void expand_message_template(const char *template, const struct history *
 static enum condition_kind get_refusal_cause(const struct table *table, const struct history *entry)
 {
     if (entry->cause.kind == CONDITION_NONE) {
-        return api_infer_cause_of_older_refusal(table, entry);
+        return older_causes_infer_refusal(table, entry);
     }
     return entry->cause.kind;
 }

@@ -2,7 +2,7 @@
 
 #include "api/events/move_cause.h"
 
-#include "api/events/older_causes.h"
+#include "table/stored/older_causes.h"
 #include "table/condition.h"
 #include "table/history.h"
 
@@ -75,7 +75,7 @@ struct move_explanation api_explain_move(const struct table *table, const struct
     const char *detail = find_check_name(table, move);
 
     if (kind == CONDITION_NONE) {
-        kind = api_infer_cause_of_older_move(table, move, &detail);
+        kind = older_causes_infer_move(table, move, &detail);
     }
     if (condition_get_message(kind, VIEW_MOVE) == NULL) {
         kind = CONDITION_UNHEALTHY;

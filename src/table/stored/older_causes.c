@@ -1,6 +1,6 @@
 /* Infers the causes of events that older data formats have stored without one. See older_causes.h. */
 
-#include "api/events/older_causes.h"
+#include "table/stored/older_causes.h"
 
 #include "table/history.h"
 
@@ -54,7 +54,7 @@ static bool does_fault_move_vip(const struct table *table, const struct history 
     return false;
 }
 
-enum condition_kind api_infer_cause_of_older_move(const struct table *table, const struct history *move,
+enum condition_kind older_causes_infer_move(const struct table *table, const struct history *move,
                                                   const char **ret_check)
 {
     int slot = table_vip_by_name(table, move->subject);
@@ -74,7 +74,7 @@ enum condition_kind api_infer_cause_of_older_move(const struct table *table, con
     return CONDITION_NONE;
 }
 
-enum condition_kind api_infer_cause_of_older_refusal(const struct table *table, const struct history *entry)
+enum condition_kind older_causes_infer_refusal(const struct table *table, const struct history *entry)
 {
     int slot = table_vip_by_name(table, entry->subject);
     bool is_attached = slot != SLOT_NONE && vip_is_attached(&table->vips[slot]);
