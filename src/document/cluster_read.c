@@ -48,6 +48,19 @@ static int make_retired_keys(const struct document_node *map, struct config_key 
     return n;
 }
 
+/* The parser leaves a field as it is for `none`, so the strings that `map` names must be empty beforehand. */
+static void clear_named_strings(const struct document_node *map, struct settings *settings)
+{
+    const struct document_node *bgp = cluster_place(map, "bgp");
+
+    if (cluster_place(map, "arbiter") != map) {
+        memset(settings->arbiter, 0, sizeof settings->arbiter);
+    }
+    if (bgp != map && cluster_place(bgp, "communities") != bgp) {
+        memset(settings->bgp_communities, 0, sizeof settings->bgp_communities);
+    }
+}
+
 int cluster_read_settings(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     struct cluster_settings *ret = into;
@@ -57,6 +70,7 @@ int cluster_read_settings(struct cluster_reader *reader, const struct document_n
     struct config_key keys[ATTRIBUTES_MAX + RETIRED_SETTINGS_N];
     int n = cluster_keys(SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N, keys);
 
+    clear_named_strings(map, settings);
     n += make_retired_keys(map, keys + n);
     if (config_is_request(config)) {
         keys[n++] = (struct config_key){"voters", CONFIG_MAP, false, parse_voting, offsetof(struct cluster_settings, voting), "a map with the keys count and replace", "", NULL};

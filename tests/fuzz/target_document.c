@@ -23,7 +23,7 @@ static char written[WRITTEN_MAX];
 static void bootstrap_test_cluster(void)
 {
     static struct found_node nodes[4];
-    struct command command = {.type = COMMAND_FOUND, .format = 2};
+    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST};
     struct outcome outcome;
 
     table_init(&table);

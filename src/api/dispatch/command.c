@@ -216,12 +216,6 @@ bool api_change_settings(const struct api_call *call, struct command *command)
         api_reject(call, ERROR_NOTHING_TO_CHANGE, NULL, "no setting to change was given");
         return false;
     }
-    if (api_get_arg(call, "arbiter") != NULL) {
-        memset(wanted.settings.arbiter, 0, sizeof wanted.settings.arbiter); /* The parser leaves a field as it is for "none". */
-    }
-    if (value_get(api_get_arg(call, "bgp"), "communities") != NULL) {
-        memset(wanted.settings.bgp_communities, 0, sizeof wanted.settings.bgp_communities);
-    }
     if (!api_parse_attributes(call, "settings", call->request->args, cluster_read_settings, &wanted)) {
         return false;
     }

@@ -101,6 +101,33 @@ static void names_stay_texts(void **state)
     assert_false(document_changes_table());
 }
 
+static struct settings read_settings(const char *document, enum cluster_omission kind)
+{
+    omission = kind;
+    enum control_code code = validate_document(document, false);
+    omission = OMISSION_RESETS;
+    assert_int_equal(code, CONTROL_DONE);
+    return wanted.settings;
+}
+
+static void omitted_settings_depend_on_the_request(void **state)
+{
+    const char *other = "settings: {failback: auto}\n";
+
+    read_settings("settings: {arbiter: gateway, announce: {count: 7}, bgp: {port: 179, communities: [\"1:2\"]}}\n", OMISSION_KEEPS);
+    apply_validated_document();
+
+    struct settings kept = read_settings(other, OMISSION_KEEPS);
+    assert_true(kept.announce_count == 7 && kept.bgp_uses_port_179 && streq(kept.arbiter, "gateway") && streq(kept.bgp_communities, "1:2"));
+    struct settings cleared = read_settings("settings: {arbiter: none, bgp: {communities: []}}\n", OMISSION_KEEPS);
+    assert_true(streq(cleared.arbiter, "") && streq(cleared.bgp_communities, ""));
+    struct settings reset = read_settings(other, OMISSION_RESETS);
+    assert_true(reset.announce_count == 5 && !reset.bgp_uses_port_179);
+    /* A kept document without bgp.port is from a release that always used port 179. */
+    struct settings rolled_back = read_settings(other, OMISSION_ROLLS_BACK);
+    assert_true(rolled_back.announce_count == 5 && rolled_back.bgp_uses_port_179);
+}
+
 static void none_is_nothing_everywhere(void **state)
 {
     assert_int_equal(validate_document("vips:\n  x: {address: 10.0.0.9/24, group: none, dev: none, nodes: none, prefer: none, require: None,\n"
@@ -381,8 +408,7 @@ static void some_check(struct check_spec *ret, int i)
         [CHECK_UNIT] = {"app.service", "getty@tty1.service", "srv-data.mount"},
         [CHECK_DNS] = {".", "example.com@[::1]:5353", "a.test.@{address}"},
     };
-    uint32_t n_kinds = table.format >= 8 ? NODE_CHECK_KINDS_N : CHECK_DNS;
-    uint32_t kind = below(table.format >= 7 ? n_kinds : CHECK_UNIT);
+    uint32_t kind = below(NODE_CHECK_KINDS_N);
 
     *ret = check_spec_default();
     some_name(ret->name, 'k', i);
@@ -630,6 +656,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(every_key_arrives, set_up_four_node_table),
         cmocka_unit_test_setup(names_stay_texts, set_up_four_node_table),
+        cmocka_unit_test_setup(omitted_settings_depend_on_the_request, set_up_four_node_table),
         cmocka_unit_test_setup(none_is_nothing_everywhere, set_up_four_node_table),
         cmocka_unit_test_setup(services_arrive_whole, set_up_four_node_table),
         cmocka_unit_test_setup(what_is_wrong_with_a_service_is_told_at_its_place, set_up_four_node_table),

@@ -89,7 +89,6 @@ static void test_number_of_warnings_is_limited(void **state)
 
 static void test_empty_ca_is_rejected(void **state)
 {
-    table.format = 6;
     assert_int_equal(validate_document("checks: {up: {http: 'https://127.0.0.1/', ca: ''}}", false),
                      CONTROL_USAGE);
     assert_non_null(strstr(error, "'ca: none'"));

@@ -39,7 +39,7 @@ static inline struct prefix parse_test_prefix(const char *address)
 static inline int set_up_four_node_table(void **state)
 {
     static struct found_node nodes[FIXTURE_NODES];
-    struct command command = {.type = COMMAND_FOUND, .format = 2};
+    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST};
     struct outcome outcome;
 
     make_table_empty(&table);
@@ -72,13 +72,15 @@ static inline int set_up_four_node_table(void **state)
     return 0;
 }
 
+static enum cluster_omission omission = OMISSION_RESETS; /* A test that changes this value restores it. */
+
 /* Parses a document and validates it against `table`. Returns CONTROL_DONE with the result in `wanted`, or
  * the code of the rejection with its message in `error`. */
 static inline enum control_code validate_document(const char *yaml, bool force)
 {
     struct document *document;
     struct cluster_reader reader = {
-        .config.error = error, .table = &table, .into = &wanted, .omission = OMISSION_RESETS, .force = force};
+        .config.error = error, .table = &table, .into = &wanted, .omission = omission, .force = force};
     int err = document_parse("c.yaml", yaml, strlen(yaml), &document, error);
 
     assert_int_equal(err, 0);
