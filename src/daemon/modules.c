@@ -540,7 +540,6 @@ static void create_vip_modules(struct modules *modules)
                                        &(struct addresses_deps){.own_report = modules->own_report,
                                                                 .fence = modules->fence,
                                                                 .map = modules->fence_map,
-                                                                .adopt = modules->adopt,
                                                                 .conflict = modules->conflict},
                                        &ADDRESSES_OPS, modules);
     modules->routes = vip_routes_new(context,

@@ -10,7 +10,6 @@
 
 #include "table/compact_spec.h"
 #include "table/vip_texts.h"
-#include "table/upgrade.h"
 #include "table/vmac.h"
 
 /* ------------------------------------------------------------------ slots */

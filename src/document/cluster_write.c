@@ -6,7 +6,6 @@
 
 #include "table/arbiter.h"
 #include "table/attribute/type.h"
-#include "table/format.h"
 
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)

@@ -11,8 +11,6 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
-#include "table/format.h"
-#include "table/upgrade.h"
 #include "wire/value.h"
 
 static bool read_address(const struct api_call *call, const char *text, struct endpoint *ret)

@@ -14,9 +14,7 @@
 #include "api/request/refusal.h"
 #include "base/buffer.h"
 #include "table/attribute/attribute.h"
-#include "table/format.h"
 #include "table/history.h"
-#include "table/upgrade.h"
 #include "wire/value.h"
 
 /* A notification that could not be delivered is reported as a problem for one day. */

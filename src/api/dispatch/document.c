@@ -21,8 +21,6 @@
 #include "document/cluster_document.h"
 #include "document/cluster_warning.h"
 #include "document/deflated.h"
-#include "table/format.h"
-#include "table/upgrade.h"
 #include "wire/command.h"
 #include "wire/value.h"
 

@@ -14,7 +14,6 @@
 #include "api/review/result_warnings.h"
 #include "api/service/service_plan.h"
 #include "placement/plan.h"
-#include "table/format.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
 #include "wire/value.h"
@@ -199,8 +198,7 @@ void api_choose_owners_of_new_vips(const struct api_call *call, struct command *
     if (call->request->dry_run) {
         return; /* A dry run lists the owners among the planner's moves, so the VIPs must still lack them. */
     }
-    if (call->table->vips_end > DRY_RUN_VIPS_MAX ||
-        n_vips > ADD_OWNERS_MAX) {
+    if (call->table->vips_end > DRY_RUN_VIPS_MAX || n_vips > ADD_OWNERS_MAX) {
         return;
     }
     table_copy(after, call->table);

@@ -16,7 +16,6 @@
 #include "api/request/refusal.h"
 #include "placement/plan.h"
 #include "table/compact_spec.h"
-#include "table/format.h"
 #include "wire/value.h"
 
 /* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting

@@ -442,7 +442,8 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     if (notice->receiver->unheld > 0 || alerts == NULL || alerts->n == 0) {
         struct value *labels = value_row(call->arena, "alertname %s, cluster %s, severity %s", "VipdVipDown",
                                          call->table->cluster, "critical");
-        struct value *annotations = value_row(call->arena, "summary %s, description %s", "0 VIPs are not held by any node", notice->text.bytes);
+        struct value *annotations = value_row(call->arena, "summary %s, description %s",
+                                              "0 VIPs are not held by any node", notice->text.bytes);
         int64_t at_ms = call->view->wall_ms - skew_ms;
         value_push(call->arena, alerts, make_alert(call, labels, annotations, at_ms, true, true));
     }

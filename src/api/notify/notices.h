@@ -73,7 +73,8 @@ struct notice
     uint32_t unheld;
     uint32_t disabled;
 
-    /* This counts the VIPs of the largest past outage that this message reports as critical. If it is not 0, a later message reports that the VIPs are back. */
+    /* This counts the VIPs of the largest past outage that this message reports as critical. If it is not 0,
+     * a later message reports that the VIPs are back. */
     uint32_t missed;
 
     struct buffer text; /* the message's body, as plain text */

@@ -2,7 +2,6 @@
 
 #include "api/problems/inventory.h"
 #include "base/near.h"
-#include "table/format.h"
 
 static const char *const REPORT_KEYS[] = {
     [INVENTORY_UNITS] = "permitted_units",         [INVENTORY_PROGRAMS] = "programs",

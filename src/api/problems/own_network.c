@@ -4,7 +4,6 @@
 
 #include "api/problems/finding.h"
 #include "api/problems/own.h"
-#include "table/format.h"
 
 void api_diagnose_host_network(const struct api_call *call)
 {
@@ -89,7 +88,8 @@ static void diagnose_configured_interfaces(const struct api_call *call, const st
 /* Adds a problem if the node has more interfaces than fit into its health report to the leader. */
 static void diagnose_too_many_interfaces(const struct api_call *call, const struct report *report)
 {
-    /* A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit into the report. */
+    /* A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit into
+     * the report. */
     if (!report->links_full || call->daemon->names_interfaces) {
         return;
     }

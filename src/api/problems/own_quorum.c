@@ -4,7 +4,6 @@
 
 #include "api/problems/finding.h"
 #include "api/problems/without_quorum.h"
-#include "table/format.h"
 #include "table/stateless.h"
 
 #define LISTED_SILENT_NODES_MAX 8
@@ -122,7 +121,8 @@ struct quorum_wait api_find_quorum_wait(const struct api_call *call)
         }
         return (struct quorum_wait){1ull << peer, 1, api_format_takeover_from_peer(call)};
     case LOSS_TAKEOVER_UNFINISHED:
-        return (struct quorum_wait){awaited, __builtin_popcountll(awaited), api_format_takeover_command(call, loss.absent)};
+        return (struct quorum_wait){awaited, __builtin_popcountll(awaited),
+                                    api_format_takeover_command(call, loss.absent)};
     case LOSS_ELECTION_STUCK:
         return (struct quorum_wait){loss.absent, __builtin_popcountll(loss.absent),
                                     api_format_takeover_command(call, loss.absent)};

@@ -8,7 +8,6 @@
 #include "api/api.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
-#include "table/upgrade.h"
 #include "wire/value.h"
 
 #define ERROR_MESSAGE_SIZE 512

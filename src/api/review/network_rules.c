@@ -6,7 +6,6 @@
 #include "api/review/rules.h"
 #include "base/near.h"
 #include "table/bgp.h"
-#include "table/format.h"
 #include "table/lookup.h"
 
 /* The attributes that determine where a VIP can be held. */

@@ -6,7 +6,6 @@
 
 #include "api/request/call.h"
 #include "api/service/service.h"
-#include "table/format.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/value.h"
@@ -225,8 +224,7 @@ bool api_is_backend_only_node_unready(const struct api_call *call, int slot, con
     const struct service *service = &call->table->services[slot];
     int node = table_node_by_addr(call->table, &backend->at.addr);
 
-    if (node == SLOT_NONE ||
-        !service_has_only_backend_on_node(call->table, service, node)) {
+    if (node == SLOT_NONE || !service_has_only_backend_on_node(call->table, service, node)) {
         return false;
     }
     const struct api_service_report *report = find_any_report(call, node, slot);

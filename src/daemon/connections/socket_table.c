@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "daemon/connections/socket_table_private.h"
-#include "table/format.h"
 #include "table/keeping.h"
 #include "table/stateless.h"
 

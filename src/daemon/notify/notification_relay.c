@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "daemon/cluster/forward.h"
-#include "table/format.h"
 
 #define ROUND_NODES_MAX 4 /* The next round continues with the other nodes. */
 #define RESULT_TIMEOUT_MS (NOTIFICATION_TIMEOUT_MS + 2000u)

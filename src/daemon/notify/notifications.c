@@ -14,7 +14,6 @@
 #include "daemon/notify/page_handover.h"
 #include "daemon/notify/quorum_alert.h"
 #include "daemon/programs/hooks.h"
-#include "table/format.h"
 
 #define POLL_INTERVAL_MS 100u
 #define PROPOSE_INTERVAL_MS 1000

@@ -9,7 +9,7 @@
 #include "table/role.h"
 #include "table/role_bar.h"
 #include "table/service_pool.h"
-#include "table/upgrade.h"
+#include "table/format.h"
 #include "table/serving.h"
 
 #define POLL_INTERVAL_MS 500u

@@ -5,7 +5,6 @@
 
 #include "daemon/cluster/forward.h"
 #include "daemon/timer.h"
-#include "table/format.h"
 #include "table/service_pool.h"
 
 #define FIRST_REPORT_DELAY_MS 100

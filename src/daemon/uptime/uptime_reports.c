@@ -9,7 +9,6 @@
 #include "base/file.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/uptime/uptime_log.h"
-#include "table/format.h"
 #include "wire/uptime_value.h"
 
 #define POLL_INTERVAL_MS 250u
@@ -194,7 +193,7 @@ static bool send_report(struct uptime_reports *reports)
         uptime_reports_receive(reports, args);
         return core_is_leader(context->core);
     }
-    return            forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena);
+    return forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena);
 }
 
 static void end_loss(struct uptime_reports *reports)

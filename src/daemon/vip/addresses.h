@@ -12,7 +12,6 @@
 #include "daemon/context.h"
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
-#include "daemon/vip/adopt.h"
 #include "daemon/vip/conflict.h"
 
 struct addresses;
@@ -36,7 +35,6 @@ struct addresses_deps
     struct own_report *own_report;
     const struct packet_fence *fence;
     struct fence_map *map;
-    struct adopt *adopt;
     struct conflict_detector *conflict;
 };
 

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "daemon/timer.h"
-#include "table/format.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
 

@@ -55,7 +55,7 @@ static bool does_fault_move_vip(const struct table *table, const struct history 
 }
 
 enum condition_kind older_causes_infer_move(const struct table *table, const struct history *move,
-                                                  const char **ret_check)
+                                            const char **ret_check)
 {
     int slot = table_vip_by_name(table, move->subject);
 
