@@ -56,9 +56,8 @@ static const char *receive_after(struct story *story, const char *steps, struct 
     TEXT_COPY(ret->incident, notice->incident);
     notice_write_json(notice, false, &json);
     assert_int_equal(json.lost, 0);
-    story_commit_delivery(story, (struct delivery_item){.what = DELIVERY_DONE,
-                                                        .end = receiver->end,
-                                                        .unheld = MAX(notice->down, notice->missed)});
+    story_commit_delivery(
+        story, (struct delivery_item){.what = DELIVERY_DONE, .end = receiver->end, .unheld = notice->missed});
     return ret->summary;
 }
 
@@ -576,20 +575,16 @@ static void test_many_outages_fit_into_one_page(void **state)
     assert_string_equal(receive_after(story, "wait 5s", &second), "");
 }
 
-static void test_problem_of_an_older_format_is_resolved_after_the_switch(void **state)
+static void test_problem_from_before_the_first_alerts_is_resolved_by_its_event(void **state)
 {
     struct story *story = *state;
     struct table *table = story->cluster->table;
 
-    table->format = ALERTS_FORMAT - 1;
-    table->nodes[2].reads_last = table->format; /* Node c is upgraded while it is down. */
-    assert_string_equal(receive_after(story, "limit c web; kill c", &first),
-                        "critical firing: DOWN: 1 VIP is not held by any node; node c failed");
-    assert_matches(receive_after(story, "start c; wait 5s", &second), "critical resolved: *");
-    assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdVipDown\"*");
-    assert_matches(receive_after(story, "", &second), "* resolved: *");
+    assert_matches(receive_after(story, "kill c", &first), "warning firing: *");
+    table->alerts.n = 0; /* This is the table of a cluster that has stored no alerts until now. */
+    table->alerts.first_entry = table->n_history;
+    assert_matches(receive_after(story, "start c; wait 5s", &second), "* resolved: *");
     assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdNodeDown\"*");
-    assert_int_equal(table->format, FORMAT_LAST);
     assert_all_is_resolved(story);
 }
 
@@ -659,7 +654,7 @@ int main(void)
         STORY_TEST(test_end_of_flapping_has_its_own_sentence),
         STORY_TEST(test_many_outages_fit_into_one_page),
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
-        STORY_TEST(test_problem_of_an_older_format_is_resolved_after_the_switch),
+        STORY_TEST(test_problem_from_before_the_first_alerts_is_resolved_by_its_event),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
         STORY_TEST(test_past_outage_in_the_page_of_a_present_one_has_no_resolution_of_its_own),

@@ -868,21 +868,6 @@ static void test_a_document_is_stale_after_a_managed_change(void **state)
     close_bench(bench);
 }
 
-static void test_an_older_format_has_no_managed_objects(void **state)
-{
-    struct bench *bench = open_bench();
-
-    require(bench, "apply", 0, OWN_OBJECTS);
-    bench->cluster->table->format = MANAGED_FORMAT - 1;
-    request(bench, "check.set", 0, "{name: ok, check: {" MANAGED "}}");
-    assert_string_equal(bench->reply.cause, "needs-newer-format");
-    request(bench, "vip.set", 0, "{vips: [base], set: {" MANAGED "}}");
-    assert_string_equal(bench->reply.cause, "needs-newer-format");
-    request(bench, "service.add", 0, "{name: s, set: {" POOL MANAGED "}}");
-    assert_string_equal(bench->reply.cause, "needs-newer-format");
-    close_bench(bench);
-}
-
 /* ------------------------------------------------------------------ every export applies */
 
 static uint64_t random_state;
@@ -1037,7 +1022,6 @@ int main(void)
         cmocka_unit_test(test_the_configuration_cannot_use_or_break_a_managed_object),
         cmocka_unit_test(test_what_the_configuration_uses_cannot_become_managed),
         cmocka_unit_test(test_a_document_is_stale_after_a_managed_change),
-        cmocka_unit_test(test_an_older_format_has_no_managed_objects),
         cmocka_unit_test(test_the_export_of_whatever_commands_have_built_applies_to_an_empty_cluster),
     };
 

@@ -72,7 +72,6 @@ static void test_a_trial_with_a_new_tracked_interface(void **state)
     struct command command;
     struct outcome outcome;
 
-    bench->cluster->table->format = 2;
     for (int i = 0; i < 3; i++) {
         static const char *const tracked[] = { "eth0", "uplink", "eth0,uplink" };
         struct value *args = value_map(&bench->arena), *vips = value_array(&bench->arena), *vip = value_map(&bench->arena);
@@ -202,7 +201,6 @@ static void test_move_many(void **state)
 {
     struct bench *bench = *state;
 
-    bench->cluster->table->format = 2;
     assert_int_equal(add(bench, "10.0.0.50/24", "name", "web", NULL), CONTROL_DONE);
     assert_int_equal(add(bench, "10.0.0.51/24", "name", "db", NULL), CONTROL_DONE);
     assert_int_equal(add(bench, "10.0.0.52/24", "name", "mail", "nodes*", "a,b", NULL), CONTROL_DONE);

@@ -280,6 +280,12 @@ static void test_ipv6_option_headers_are_skipped(void **state)
     }
 }
 
+static int set_up_balancer_without_tcx(void **state)
+{
+    assert_int_equal(bed_hide_tcx(), 0);
+    return set_up_balancer(state);
+}
+
 /* This tc filter matches every packet, so that no filter after it runs. */
 #define FOREIGN_FILTER_COMMAND                                                                               \
     "tc filter add dev eth0 %s prio %d bpf bytecode '1,6 0 0 4294967295' flowid 1:1"
@@ -291,24 +297,16 @@ static void test_foreign_tc_filters_cannot_intercept_service_packets(void **stat
     backends[0].at.addr = parse_test_address("10.9.0.2");
     bed_start_server(NODE, 8080);
     apply_services();
-    struct tcx_list list;
-    int in_force = tcx_list_programs(1, FENCE_IN, &list) == 0 ? FENCE_FILTER : 0;
-    bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_detach_all());
-    assert_done(fence_detach(fence, "eth0"));
-    fence_allow_downgrade(fence, true); /* The programs are then tc filters on every kernel. */
-    assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
-    ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
     for (unsigned i = 0; i < COUNT(PRIORITIES); i++) {
         bed_enter(bed_hosts[NODE]);
         assert_int_equal(bed_run(FOREIGN_FILTER_COMMAND, "ingress", PRIORITIES[i]), 0);
         assert_int_equal(bed_run(FOREIGN_FILTER_COMMAND, "egress", PRIORITIES[i]), 0);
-        assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
+        assert_done(fence_attach(fence, "eth0"));
         assert_int_equal(balance_check_attached(balance, "eth0"), i ? FENCE_BEHIND : 0);
         ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
-        assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
+        assert_done(fence_attach(fence, "eth0"));
         ASSERT_BALANCE_OK(balance_check_attached(balance, "eth0"));
-        assert_int_equal(fence_check(fence, "eth0"), in_force);
+        assert_done(fence_check(fence, "eth0"));
         for (uint16_t port = 0; port < 8; port++) {
             assert_connection_works(VIP4, (uint16_t)(20000 + 100 * i + port));
         }
@@ -515,7 +513,6 @@ int main(void)
         WIRE_TEST(test_process_on_owner_connects_to_vip),
         WIRE_TEST(test_process_on_owner_sends_datagrams_to_vip),
         WIRE_TEST(test_ipv6_option_headers_are_skipped),
-        WIRE_TEST(test_foreign_tc_filters_cannot_intercept_service_packets),
         WIRE_TEST(test_foreign_tcx_programs_cannot_intercept_service_packets),
         WIRE_TEST(test_large_datagrams_pass_in_fragments),
         WIRE_TEST(test_priority_tagged_frames_are_forwarded),
@@ -523,6 +520,9 @@ int main(void)
         WIRE_TEST(test_expired_lease_stops_forwarding),
         WIRE_TEST(test_frame_for_another_host_is_ignored),
         WIRE_TEST(test_clients_get_no_reply_while_vip_is_between_two_owners),
+        /* This test comes last, because the tcx hook stays hidden. */
+        cmocka_unit_test_setup_teardown(test_foreign_tc_filters_cannot_intercept_service_packets,
+                                        set_up_balancer_without_tcx, tear_down_balancer),
     };
     return RUN_BALANCE_TESTS(tests);
 }

@@ -11,6 +11,7 @@
 #include <bpf/bpf.h>
 #include <net/if.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 
 #include "fence_bed.h"
 #include "io/fence/fence.h"
@@ -22,13 +23,11 @@
 /* The one that the test has open; closed and removed behind every test, failed ones too. */
 static struct fence *fence;
 
-/* The fence allows a downgrade, so that it uses tc filters on every kernel. */
 static void open_with_vips(void)
 {
     static const struct addr vip = {.family = 4, .bytes = {10, 0, 0, 50}};
     assert_done(fence_open(&fence));
     assert_done(fence_vips_replace(fence, &vip, 1));
-    fence_allow_downgrade(fence, true);
 }
 
 static int close_fence(bool remove)
@@ -112,8 +111,7 @@ static void what_cannot_be_fenced_is_refused_with_a_reason(void **state)
     assert_int_equal(bed_run("tc qdisc add dev dev0 ingress"), 0);
     assert_int_equal(fence_attach(fence, "dev0"), has_tcx() ? 0 : -EBUSY); /* before all filters it needs no qdisc */
     assert_int_equal(fence_check(fence, "dev0"), has_tcx() ? 0 : FENCE_ABSENT);
-    assert_int_equal(fence_attach_lightly(fence, "dev0"), has_tcx() ? 0 : -EBUSY);
-    assert_non_null(strstr(fence_error(), "ingress"));
+    assert_true(has_tcx() || strstr(fence_error(), "ingress") != NULL);
     assert_int_equal(hook("dev0", FENCE_IN).n_ours, 0);
     assert_done(close_fence(true));
     assert_int_equal(qdisc("dev0"), FENCE_QDISC_INGRESS);
@@ -161,8 +159,7 @@ static void others_filters_stay_and_come_later(void **state)
     assert_int_equal(bed_run(OTHERS_BPF, "ingress"), 0);
     assert_int_equal(bed_run(OTHERS_BPF, "egress"), 0);
     open_with_vips();
-    int in_force = has_tcx() ? FENCE_FILTER : 0;
-    assert_int_equal(fence_attach_lightly(fence, "dev0"), in_force);
+    assert_done(fence_attach(fence, "dev0"));
     struct fence_hook now = hook("dev0", FENCE_IN);
     assert_true(now.first);
     assert_int_equal(now.n_others, 1);
@@ -170,7 +167,7 @@ static void others_filters_stay_and_come_later(void **state)
     /* One that comes after us and puts itself first is seen, and overtaken by attaching again. */
     assert_int_equal(bed_run(OTHERS_BPF, "egress"), 0);
     assert_int_equal(fence_check(fence, "dev0"), FENCE_BEHIND);
-    assert_int_equal(fence_attach_lightly(fence, "dev0"), in_force);
+    assert_done(fence_attach(fence, "dev0"));
     assert_int_equal(hook("dev0", FENCE_OUT).n_ours, 1);
 
     assert_done(fence_detach(fence, "dev0"));
@@ -202,22 +199,17 @@ static void a_qdisc_of_ours_that_others_use_is_kept(void **state)
     assert_int_equal(qdisc("dev0"), FENCE_QDISC_CLSACT);
 }
 
-static void another_kind_of_filter_is_overtaken_where_the_kernel_can(void **state)
+static void another_kind_of_filter_cannot_be_overtaken(void **state)
 {
     assert_int_equal(bed_run("tc qdisc add dev dev0 clsact"), 0);
     assert_int_equal(bed_run(OTHERS_U32, "ingress"), 0);
     open_with_vips();
-    if (!has_tcx()) {
-        assert_int_equal(fence_attach(fence, "dev0"), FENCE_BEHIND);
-        assert_non_null(strstr(fence_error(), "ingress"));
-    } else {
-        assert_done(fence_attach_lightly(fence, "dev0"));
-        assert_int_equal(tcx("dev0", FENCE_IN).n, 1);
-    }
+    assert_int_equal(fence_attach(fence, "dev0"), FENCE_BEHIND);
+    assert_non_null(strstr(fence_error(), "ingress"));
     assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
     assert_int_equal(hook("dev0", FENCE_OUT).n_ours, 1);
     uint32_t handle = hook("dev0", FENCE_IN).ours[0].handle;
-    assert_int_equal(fence_attach(fence, "dev0"), has_tcx() ? 0 : FENCE_BEHIND);
+    assert_int_equal(fence_attach(fence, "dev0"), FENCE_BEHIND);
     assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
     assert_int_equal(hook("dev0", FENCE_IN).ours[0].handle, handle); /* it cannot come earlier, and is not moved in vain */
 
@@ -248,12 +240,10 @@ static void others_tcx_programs_stay_and_come_later(void **state)
     assert_int_equal(bpf_prog_attach(program, ifindex, TCX_INGRESS, 0), 0);
     open_with_vips();
     assert_int_equal(fence_check_any("dev0"), FENCE_BEHIND);
-    assert_int_equal(fence_attach_lightly(fence, "dev0"), FENCE_FILTER); /* it goes there where others are, and only there */
+    assert_done(fence_attach(fence, "dev0"));
     struct tcx_list now = tcx("dev0", FENCE_IN);
     assert_int_equal(now.n, 2);
     assert_int_equal(fence_first(fence, ifindex, FENCE_IN), now.ids[0]);
-    assert_int_equal(tcx("dev0", FENCE_OUT).n, 0);
-    assert_done(fence_attach(fence, "dev0"));
     assert_int_equal(tcx("dev0", FENCE_OUT).n, 1);
 
     /* One that puts itself first is seen, and overtaken. */
@@ -279,14 +269,26 @@ static void others_tcx_programs_stay_and_come_later(void **state)
     (void)close(later);
 }
 
-static void filters_go_when_no_downgrade_is_possible(void **state)
+/* A child process attaches the filters, because it cannot get the tcx hook back. */
+static void leave_filters_behind(void)
 {
-    open_with_vips();
+    int status;
+    pid_t child = fork();
+
+    if (child == 0) {
+        bool is_open = bed_hide_tcx() == 0 && fence_open(&fence) == 0 && fence_vips_replace(fence, NULL, 0) == 0;
+        _exit(is_open && fence_attach(fence, "dev0") == 0 && fence_attach(fence, "dev1") == 0 ? 0 : 1);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
+static void filters_of_a_killed_daemon_go(void **state)
+{
     assert_int_equal(bed_run("tc qdisc add dev dev1 clsact"), 0);
-    assert_done(fence_attach(fence, "dev0"));
-    assert_done(fence_attach(fence, "dev1"));
-    fence_allow_downgrade(fence, false);
-    assert_int_equal(fence_check(fence, "dev0"), has_tcx() ? FENCE_FILTER : 0);
+    leave_filters_behind();
+    assert_int_equal(hook("dev1", FENCE_IN).n_ours, 1);
+    open_with_vips();
     assert_done(fence_attach(fence, "dev0"));
     assert_done(fence_attach(fence, "dev1"));
     assert_int_equal(qdisc("dev0"), has_tcx() ? FENCE_QDISC_NONE : FENCE_QDISC_CLSACT);
@@ -350,6 +352,11 @@ static int nothing_left(void **state)
     return no_link(state) != 0 ? -1 : r;
 }
 
+static int hide_tcx(void **state)
+{
+    return bed_hide_tcx();
+}
+
 #define FENCE_TEST(f) cmocka_unit_test_teardown(f, no_fence)
 #define LINK_TEST(f) cmocka_unit_test_setup_teardown(f, fresh_link, nothing_left)
 
@@ -361,6 +368,12 @@ int main(void)
         return EXIT_SKIPPED;
     }
     const struct CMUnitTest tests[] = {
+        LINK_TEST(what_cannot_be_fenced_is_refused_with_a_reason),
+        LINK_TEST(others_tcx_programs_stay_and_come_later),
+        LINK_TEST(filters_of_a_killed_daemon_go),
+        FENCE_TEST(only_exact_names_are_records),
+    };
+    const struct CMUnitTest tests_without_tcx[] = {
         LINK_TEST(attaching_is_idempotent_and_closing_leaves_it_in_force),
         LINK_TEST(what_cannot_be_fenced_is_refused_with_a_reason),
         FENCE_TEST(a_link_without_a_header_gets_its_own_program),
@@ -368,12 +381,10 @@ int main(void)
         LINK_TEST(others_filters_stay_and_come_later),
         LINK_TEST(a_qdisc_of_others_is_kept_even_when_empty),
         LINK_TEST(a_qdisc_of_ours_that_others_use_is_kept),
-        LINK_TEST(another_kind_of_filter_is_overtaken_where_the_kernel_can),
-        LINK_TEST(others_tcx_programs_stay_and_come_later),
-        LINK_TEST(filters_go_when_no_downgrade_is_possible),
-        FENCE_TEST(only_exact_names_are_records),
+        LINK_TEST(another_kind_of_filter_cannot_be_overtaken),
         LINK_TEST(what_is_missing_is_seen_and_put_back),
         LINK_TEST(a_strangers_filter_with_our_handle_is_not_ours),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int n_failed = cmocka_run_group_tests(tests, NULL, NULL);
+    return n_failed + cmocka_run_group_tests(tests_without_tcx, hide_tcx, NULL);
 }

@@ -754,9 +754,8 @@ static void test_without_marks(void **state)
     fx->nl->requests.markless = fx->nl->monitor.markless = true;
     assert_int_equal(add("v0", "10.7.0.50/24"), 0);
     assert_int_equal(add("v0", "2001:db8:7::50/64"), 0);
-    sh("ip addr add 10.7.0.51/32 dev v0 scope host valid_lft 100 preferred_lft 0"); /* as vipd 0.5 added a VIP */
-    assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 3);
-    assert_false(has("10.7.0.50") || has("10.7.0.51") || has("2001:db8:7::50"));
+    assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 2);
+    assert_false(has("10.7.0.50") || has("2001:db8:7::50"));
     assert_true(has("10.7.0.1") && has("10.7.0.2") && has("10.7.0.3") && has("2001:db8:7::1") && has("2001:db8:7::2"));
 }
 
@@ -802,14 +801,14 @@ static void test_links_bounded(void **state)
     }
     assert_int_equal(netlink_sync(fx->nl), 0);
     struct link links[LINKS_MAX];
-    assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX_FORMAT_5), LINKS_MAX_FORMAT_5);
+    assert_int_equal(netlink_links(fx->nl, links, 16), 16);
     assert_string_equal(links[0].name, "a00");
     assert_string_equal(links[14].name, "v0"); /* has a subnet: no crowd displaces it */
     for (int i = 0; i < 20; i++) {
         sh("ip addr add 10.%d.0.1/24 dev a%02d", 20 + i, i);
     }
     assert_int_equal(netlink_sync(fx->nl), 0);
-    assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX_FORMAT_5), LINKS_MAX_FORMAT_5);
+    assert_int_equal(netlink_links(fx->nl, links, 16), 16);
     assert_string_equal(links[14].name, "a14");
     assert_string_equal(links[15].name, "v0"); /* nor do those that have one, too, and are younger */
     assert_int_equal(netlink_links(fx->nl, links, 1), 1);

@@ -235,7 +235,7 @@ static inline void cluster_found(struct cluster *cluster)
 {
     static const char *const names[] = { "a", "b", "c" };
     struct found_node nodes[CLUSTER_NODES];
-    struct command command = { .type = COMMAND_FOUND, .at_ms = CLUSTER_WALL_MS };
+    struct command command = { .type = COMMAND_FOUND, .format = FORMAT_LAST, .at_ms = CLUSTER_WALL_MS };
 
     memset(nodes, 0, sizeof nodes);
     for (int i = 0; i < CLUSTER_NODES; i++) {

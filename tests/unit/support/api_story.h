@@ -141,7 +141,7 @@ static inline void story_scan_alerts(struct story *story)
     struct alert_watch *watch = story->watch;
     const struct api_view view = cluster_view(story->cluster);
 
-    if (view.now < story->next_scan || view.table->format < ALERTS_FORMAT) {
+    if (view.now < story->next_scan) {
         return;
     }
     story->next_scan = view.now + STORY_SCAN_MS * MS;

@@ -15,6 +15,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <stddef.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+
 #include "ipv6_addresses.h"
 #include "skip.h"
 
@@ -75,6 +81,24 @@ __attribute__((format(printf, 1, 2))) static inline int bed_run(const char *form
         abort();
     }
     return run_and_await_ipv6_addresses(command);
+}
+
+#define BED_BPF_PROG_QUERY 16 /* This command of bpf() lists the programs at a hook. */
+
+/* Makes the kernel look like one before Linux 6.6, which has no tcx hook, for the rest of this process. Returns 0 or -1. */
+static inline int bed_hide_tcx(void)
+{
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_bpf, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args) + (__BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? 4 : 0)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, BED_BPF_PROG_QUERY, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EINVAL),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const struct sock_fprog program = {.len = sizeof code / sizeof code[0], .filter = code};
+
+    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program);
 }
 
 /* Why these tests cannot run here, or NULL; the caller is then in a fresh namespace. */
