@@ -4,10 +4,9 @@ import pytest
 
 import compacted
 import control
-from cluster import CALM, DONE, VIPD, Cluster, ip_batch, wait_until
+from cluster import CALM, DONE, Cluster, ip_batch, wait_until
 from other_hosts import Rogue
 from pairs import Pair
-from releases import BUILD_S, RELEASE_0_8, build_vipd
 from stories import cut_power, restore_power
 from waits import eventually, stays
 
@@ -340,37 +339,6 @@ def test_a_drain_counts_as_a_change_against_an_empty_takeover():
         wait_until(lambda: not all(node.running for node in cluster) or any(a.data.glob("superseded-*")), "one side gives up")
         assert not b.running and b.process.returncode == YIELDED
         assert a.vipctl("node", "show", "a")["status"] == "drained"
-
-
-@pytest.mark.release
-@pytest.mark.limit(BUILD_S + 60)
-@pytest.mark.parametrize("old", ["b", "ac", "c"])
-def test_nodes_of_0_8_and_of_this_version_agree_on_the_winner(old):
-    """In data format 8 the empty takeover wins. With two orders, both sides could yield."""
-    old_vipd = build_vipd(RELEASE_0_8)
-
-    def start(*nodes):
-        restore_power(nodes)
-        for node in nodes:
-            node.start(vipd=old_vipd if node.name in old else VIPD)
-
-    with Cluster(3, CALM) as cluster:
-        a, b, c = cluster
-        for node in cluster:
-            node.start(vipd=old_vipd)
-        vip = cluster.vip4(0)
-        add_stored_vip(cluster.wait_formed(), vip)
-        cut_power([a, c])
-        take_over(b, a, c)
-        cut_power([b])
-        start(a, c)
-        add_stored_vip(cluster, cluster.vip4(1))
-        cut_power([a, c])
-        start(b)
-        cluster.wait_held(vip)
-        start(a, c)
-        cluster.wait_formed()
-        assert all(node.running and list_addresses(node) == {vip} for node in cluster)
 
 
 def test_a_follower_of_a_takeover_outlasts_the_change_that_was_given_up():

@@ -8,7 +8,7 @@ import pytest
 import kernel
 from cluster import PATIENCE_S, Cluster, ip, ip_batch, run
 from pairs import Pair
-from releases import BUILD_S, RELEASE_0_8, build_vipd, upgrade_node
+from releases import BUILD_S, LAST_RELEASE, build_vipd, upgrade_node
 from stories import DaemonStage
 from waits import after, eventually, stays
 
@@ -141,7 +141,7 @@ def test_an_owner_whose_heartbeats_are_lost_keeps_only_its_stateless_vip():
 def test_nodes_of_two_versions_replace_each_other_and_return_to_one_holder(upgraded):
     with Cluster(2, profile=None) as cluster:
         for node in cluster:
-            node.start(vipd=build_vipd(RELEASE_0_8))
+            node.start(vipd=build_vipd(LAST_RELEASE))
         a, b = cluster.wait_formed()
         cluster.add_vip(f"{VIP}/16", "--stateless", "yes")
         upgrade_node(cluster[upgraded])

@@ -13,9 +13,6 @@ import pytest
 from cluster import TOP, run, wait_until
 from restarts import restart_daemon
 
-RELEASE_0_5 = "8450897f"
-RELEASE_0_6 = "3db4ff18"
-RELEASE_0_7 = "9a853cd6"
 RELEASE_0_8 = "c6ea4f89"
 RELEASE_0_9 = "afba243e"
 LAST_RELEASE = RELEASE_0_9

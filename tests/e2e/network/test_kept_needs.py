@@ -14,7 +14,7 @@ import pytest
 import control
 import kernel
 from cluster import PATIENCE_S, VIPD, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
-from releases import RELEASE_0_8, build_vipd, upgrade_node
+from releases import LAST_RELEASE, build_vipd, upgrade_node
 from reported import has_logged, list_findings
 from service_probes import read_metric
 from speakers import announce, answer_arp
@@ -757,8 +757,8 @@ def test_an_ipv6_socket_on_the_new_owner_stops_sending_to_the_former_one(site, s
 
 
 @pytest.mark.release
-def test_connections_are_kept_in_both_directions_beside_0_8():
-    older = build_vipd(RELEASE_0_8)
+def test_connections_are_kept_in_both_directions_beside_the_last_release():
+    older = build_vipd(LAST_RELEASE)
     with Cluster(2, separate=True) as cluster, contextlib.ExitStack() as sockets:
         a, b = cluster
         for node in cluster:

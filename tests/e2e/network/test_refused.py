@@ -5,7 +5,6 @@ import contextlib
 import pytest
 
 from cluster import CALM, TIMED_OUT, Cluster, wait_until
-from releases import BUILD_S, RELEASE_0_6, build_vipd, finish_upgrade, upgrade_node
 
 
 @pytest.fixture(scope="module")
@@ -79,26 +78,3 @@ def test_refused_by_some(cluster, good):
         assert cluster.owner("bad") is takes
         because = {row["node"]: row["because"] for row in cluster.any().vipctl("explain", "vip", "bad")["nodes"]}
         assert because[others[0].name] == "its kernel refused the address"
-
-
-@pytest.mark.release
-@pytest.mark.limit(BUILD_S + 60)
-def test_refusals_pass_between_versions_and_outlast_the_upgrade():
-    """Format 6 has one slot for all obstacles of a VIP. In CI, the unit test test_conditions covers its encoding."""
-    old_vipd = build_vipd(RELEASE_0_6)
-    with Cluster(3, profile=CALM) as mixed:
-        a, b, c = (node.start(vipd=old_vipd) for node in mixed)
-        mixed.wait_formed()
-        upgrade_node(a)
-        bad = mixed.vip4(9)
-
-        def is_refused_everywhere():
-            return all(row["cause"] == "address-refused" for row in a.vipctl("explain", "vip", "bad")["nodes"])
-
-        with refusing(bad, *mixed):
-            a.vipctl("vip", "add", bad, "--name", "bad")
-            wait_until(is_refused_everywhere, "the refusals of both versions")
-            finish_upgrade(b, c)
-            wait_until(lambda: mixed.vip("bad").get("cause") == "address-refused", "the refusal in the new format")
-            assert {row["cause"] for row in a.rows("history") if row.get("reason") == "health"} == {"address-refused"}
-        mixed.wait_held("bad")

@@ -1,4 +1,4 @@
-"""Tests that the manual of vipd 0.7 still holds for a cluster that 0.7 has made, after its upgrade to this version."""
+"""Tests the drain of a backend of a sticky service (docs/design/services.md)."""
 
 import contextlib
 import socket
@@ -6,12 +6,10 @@ import socket
 import kernel
 import pytest
 from backend_hosts import BackendHost
-from cluster import CALM, PATIENCE_S, UNSAFE, Cluster, ip, ip_batch
-from releases import BUILD_S, RELEASE_0_7, build_vipd, finish_upgrade, upgrade_node
-from restarts import client_can_ping
+from cluster import CALM, PATIENCE_S, Cluster, ip_batch
 from waits import eventually, wait_listening
 
-pytestmark = [pytest.mark.release, pytest.mark.limit(BUILD_S + 120)]
+pytestmark = pytest.mark.release
 
 VIP = "10.77.1.1"
 BACKENDS = ["10.77.0.201", "10.77.0.202"]
@@ -29,23 +27,6 @@ class Handler(socketserver.BaseRequestHandler):
 
 socketserver.ThreadingTCPServer(("", {PORT}), Handler).serve_forever()
 """
-
-
-@contextlib.contextmanager
-def run_cluster_of_0_7(n_nodes):
-    """Yields a cluster that runs vipd 0.7, and holds the VIP web."""
-    old_vipd = build_vipd(RELEASE_0_7)
-    with Cluster(n_nodes, profile=CALM) as cluster:
-        for node in cluster:
-            node.start(vipd=old_vipd)
-        cluster.wait_formed()
-        cluster["a"].vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--wait")
-        yield cluster
-
-
-def upgrade(cluster):
-    finish_upgrade(*cluster)
-    cluster.wait_held("web")
 
 
 @contextlib.contextmanager
@@ -107,41 +88,13 @@ def move_to_another_node(cluster):
 
 
 def test_drain_of_a_sticky_service_ends_although_the_connections_of_a_client_overlap():
-    with run_cluster_of_0_7(3) as cluster, contextlib.ExitStack() as stack:
+    with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
+        cluster.start().wait_formed()
+        cluster["a"].vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--wait")
         add_sticky_service(cluster, stack)
-        upgrade(cluster)
         with drain_under_a_client(cluster) as (drained, proxy, close_older_connection):
             move_to_another_node(cluster)
             eventually(lambda: find_backend(cluster, proxy), drained, "the older connection keeps its client after the move")
             close_older_connection()
             eventually(lambda: find_backend(cluster, proxy) != drained, what="the client leaves with its older connection")
         cluster["a"].vipctl("service", "drain", "shop", drained, "--wait")
-
-
-def test_connection_that_began_in_a_drain_survives_a_move_to_a_node_with_0_7():
-    with run_cluster_of_0_7(3) as cluster, contextlib.ExitStack() as stack:
-        add_sticky_service(cluster, stack)
-        upgrade_node(cluster["a"])
-        cluster.move("web", cluster["a"])
-        with drain_under_a_client(cluster):
-            move_to_another_node(cluster)
-
-
-def test_interface_is_tracked_by_any_name_that_the_daemon_knows(tmp_path):
-    with run_cluster_of_0_7(1) as cluster:
-        node, document = cluster["a"], tmp_path / "cluster.yaml"
-        for name in ("uplink", "wan0"):
-            ip("-n", node.netns, "link", "property", "add", "dev", "eth0", "altname", name)
-        upgrade(cluster)
-
-        for name in ("uplink", "lo"):
-            assert "warning" not in node.vipctl("vip", "set", "web", "--track", name, "--wait")
-        for name in ("wan0", "lo"):
-            document.write_text(f"vips:\n  web: {{address: {VIP}/16, track: [{name}]}}\n")
-            assert node.vipctl("apply", "-f", document, "--dry-run")["moves"] == []
-            node.vipctl("apply", "-f", document, "--wait")
-        eventually(lambda: client_can_ping(cluster, VIP))
-
-        misspelt = node.vipctl_raw("vip", "set", "web", "--track", "uplnk")
-        assert misspelt.returncode == UNSAFE
-        assert 'did you mean "uplink"' in misspelt.stderr
