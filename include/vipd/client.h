@@ -247,7 +247,7 @@ const char *vipd_version(void);
  *   vip.del: vips: [..] -> the same
  *   vip.move: vips: [one], to?, from?: refused with 7 when the VIP is on another node -> the same
  *   vip.announce: vips: [one] -> {changed, vips}; passed on to the VIP's owner
- *   vip.enable, vip.disable: vips: names; one only until the cluster uses format 2 -> the same, and unchanged
+ *   vip.enable, vip.disable: vips: names -> the same, and unchanged
  *   group.set: name, set: {stateless} -> the same
  *   drain, undrain: node -> the same
  *   apply: text: [pieces], name?, if_rev?, when_free?, prune? -> {changed, revision, changes, add, change, delete, wait};
