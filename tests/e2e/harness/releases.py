@@ -13,7 +13,6 @@ import pytest
 from cluster import TOP, run, wait_until
 from restarts import restart_daemon
 
-RELEASE_0_8 = "c6ea4f89"
 RELEASE_0_9 = "afba243e"
 LAST_RELEASE = RELEASE_0_9
 RELEASES_IN_CI = (LAST_RELEASE,)  # A test that needs another has the marker `release`.
