@@ -16,7 +16,8 @@
 void cluster_warn_of_lifted_restrictions(const struct document *document, struct value_arena *arena,
                                          struct value *warnings);
 
-/* Appends a notice to the array `warnings` for each retired setting that `document`, which may be NULL, names. */
+/* Appends a notice to the array `warnings` for each retired setting that `document`, which may be NULL,
+ * names. */
 void cluster_note_retired_settings(const struct document *document, struct value_arena *arena,
                                    struct value *warnings);
 
