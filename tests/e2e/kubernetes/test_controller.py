@@ -7,7 +7,6 @@ import os
 import pathlib
 import shutil
 import socket
-import socket
 import subprocess
 import time
 
@@ -26,7 +25,8 @@ POOLS = {"lan": {"addresses": ["10.77.16.0/20"], "vip": {"probe": False}}}
 SLOW_S = 240
 METRICS_PORT = 7401
 EXCLUDED = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
-pytestmark = pytest.mark.skipif(not CONTROLLER.exists(), reason="the build lacks vipd-kubernetes, which needs libcurl, Jansson and libmicrohttpd")
+pytestmark = pytest.mark.skipif(not CONTROLLER.exists(),
+                                reason="vipd-kubernetes is not built: it needs libcurl, Jansson and libmicrohttpd")
 
 # The pod's files, in a mount namespace of its own. The arguments are the service account, the daemon's socket and the program.
 POD = """mount -t tmpfs none /run && mkdir -p /run/secrets/kubernetes.io /run/vipd /run/vipd-pod &&
