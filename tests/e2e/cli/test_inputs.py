@@ -72,6 +72,21 @@ def test_webhook_url_with_an_invalid_port_is_rejected(cluster, tmp_path):
             assert done.returncode == USAGE and "65535" in done.stderr, done
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
+def test_documents_and_tokens_from_windows_are_read_unless_utf16_lacks_its_mark(cluster, tmp_path, encoding):
+    a, document, token = cluster["a"], tmp_path / "cluster.yaml", tmp_path / "token"
+    document.write_text(a.vipctl_raw("export").stdout, encoding=encoding, newline="\r\n")
+    token.write_text(a.vipctl("invite")["token"] + "\n", encoding=encoding, newline="\r\n")
+    files = ["--config", tmp_path / "vipd.yaml", "--data", tmp_path / "data", "--name", "z"]
+    diff = a.vipctl_raw("diff", "-f", document)
+    join = subprocess.run(["unshare", "-n", VIPCTL, "-s", tmp_path / "ctl", "join", token, *files], capture_output=True, text=True)
+    if encoding == "utf-16-le":
+        assert all(done.returncode == USAGE and "save it as UTF-8" in done.stderr for done in (diff, join)), (diff, join)
+    else:
+        assert diff.returncode == DONE, diff
+        assert "through any of its members" in join.stderr, join  # The token is valid, but the command has no network.
+
+
 def test_invitation_split_over_arguments_is_reassembled(cluster, tmp_path):
     """The command runs without a network, so its error message shows whether it accepted the invitation as complete."""
     word = cluster["a"].vipctl("invite")["token"]

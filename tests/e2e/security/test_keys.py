@@ -185,3 +185,13 @@ def test_a_bad_file_changes_nothing(cluster):
         path.chmod(0o600)
         path.write_text(text)
     assert cluster.wait_formed()
+
+
+def test_a_running_daemon_reads_a_key_file_in_utf16():
+    """The C library loads its converter only now, when the daemon is already confined."""
+    with Cluster(1, profile=CALM) as cluster:
+        cluster.start().wait_formed()
+        node = cluster["a"]
+        cluster.key.write_text(cluster.key.read_text() + new_key(), encoding="utf-16", newline="\r\n")
+        node.signal(signal.SIGHUP)
+        wait_until(lambda: len(keys(node)["a"]["keys"]) == 2, "the daemon has both keys")
