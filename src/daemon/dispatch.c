@@ -533,6 +533,7 @@ static void poll_modules(struct dispatcher *dispatcher)
     units_poll(modules->units);
     if (is_full_poll) {
         bootstrap_propose_initial_table(modules->bootstrap);
+        fsm_propose_format_switch(modules->fsm);
         owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);

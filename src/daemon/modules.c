@@ -20,6 +20,17 @@ static void begin_to_hold_vips(struct modules *modules)
     kernel_caught_up(modules->kernel);
 }
 
+/* Returns a new table with all entries of the log, or NULL if the modules of VIPs cannot use one. */
+static struct table *build_stored_table(void *ud)
+{
+    struct modules *modules = ud;
+
+    if (fsm_awaits_format_switch(modules->fsm)) {
+        return NULL;
+    }
+    return fsm_build_stored_table(modules->fsm);
+}
+
 static bool should_try_stored_table(const struct modules *modules)
 {
     const struct context *context = modules->context;
@@ -40,7 +51,7 @@ void modules_use_stored_table_if_due(struct modules *modules)
         return;
     }
     modules->has_tried_stored_table = true;
-    struct table *table = fsm_build_stored_table(modules->fsm);
+    struct table *table = build_stored_table(modules);
     if (table == NULL || !stateless_is_used(table)) {
         free(table);
         return;
@@ -440,13 +451,6 @@ static void on_earlier_fence_incomplete(void *ud)
     struct modules *modules = ud;
 
     kernel_abandon_earlier_fence(modules->kernel);
-}
-
-static struct table *build_stored_table(void *ud)
-{
-    struct modules *modules = ud;
-
-    return fsm_build_stored_table(modules->fsm);
 }
 
 static void on_extra_check_run(void *ud, int check, bool has_failed)

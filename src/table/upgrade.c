@@ -72,6 +72,24 @@ bool format_is_newest(const struct table *table)
     return table->format >= FORMAT_LAST;
 }
 
+bool format_needs_switch(uint32_t format)
+{
+    return format != 0 && format < FORMAT_FIRST_PEER;
+}
+
+struct command format_make_switch(const struct table *table, int64_t wall_ms)
+{
+    /* The newest format cannot store long leases, so the running cluster must end them first (L8). */
+    uint32_t format = table->long_lease.phase == LONG_LEASE_NONE ? FORMAT_LAST : FORMAT_FIRST_PEER;
+
+    return (struct command){
+        .type = COMMAND_FORMAT,
+        .format = FORMAT_LAST,
+        .at_ms = wall_ms,
+        .upgrade = {.was = table->format, .format = format},
+    };
+}
+
 uint32_t format_common(const struct table *table, int *ret_node)
 {
     uint32_t common = UINT32_MAX;

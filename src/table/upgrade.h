@@ -16,6 +16,13 @@ uint32_t format_since(enum command_type type);
 /* Returns whether the cluster already uses the newest data format that this version reads. */
 bool format_is_newest(const struct table *table);
 
+/* Returns whether data in this format must be switched to a newer one before the cluster can run. The format 0
+ * stands for no data. */
+bool format_needs_switch(uint32_t format);
+
+/* Returns the command with which a leader switches such a table. */
+struct command format_make_switch(const struct table *table, int64_t wall_ms);
+
 /* The highest format that every node of the table reads, by its own report, but not below the table's. `ret_node` gets the
  * slot of a node that reads no higher one, or has not reported yet; SLOT_NONE when the table has no node. */
 uint32_t format_common(const struct table *table, int *ret_node);

@@ -10,8 +10,8 @@
 #include "daemon/timer.h"
 #include "io/process/pages.h"
 #include "io/process/resident.h"
-#include "table/format.h"
 #include "table/history.h"
+#include "table/upgrade.h"
 #include "wire/command.h"
 
 struct fsm
@@ -30,6 +30,7 @@ struct fsm
     size_t room, room_end;
     bool halted; /* an entry was met that this version does not read: no later one may be applied */
     uint64_t led_term; /* the last one in which this node led; 0 = none */
+    uint64_t switch_term; /* the last term in which this node proposed to switch a stored format; 0 = none */
     struct throttle unsound; /* of messages about entries of a leader that cannot be applied: one a minute */
 };
 
@@ -136,9 +137,6 @@ static void table_moved(struct fsm *fsm)
     raft_node_fail_on_error(fsm->raft, rv, "timing");
     if (rv > 0) {
         raft_node_arm_timer(fsm->raft);
-    }
-    if (consensus) {
-        consensus_set_reads(consensus, fsm->table->format >= READ_ROUNDS_FORMAT);
     }
     storage_table_changed(fsm->storage);
     fsm->ops->table_changed(fsm->ud);
@@ -335,6 +333,27 @@ const struct table *fsm_get_stored_table(struct fsm *fsm)
         fsm->stored = fsm_build_stored_table(fsm);
     }
     return fsm->stored != NULL ? fsm->stored : fsm->table;
+}
+
+bool fsm_awaits_format_switch(struct fsm *fsm)
+{
+    /* The first test spares an ordinary start the second table. */
+    return format_needs_switch(storage_format(fsm->storage)) && format_needs_switch(fsm_get_stored_table(fsm)->format);
+}
+
+void fsm_propose_format_switch(struct fsm *fsm)
+{
+    if (!format_needs_switch(fsm->table->format) || !raft_node_is_leader(fsm->raft) || fsm->switch_term == fsm->led_term) {
+        return;
+    }
+    /* Until the barrier is applied, an entry of an earlier leader may still switch the format. */
+    if (fsm->table->applied < consensus_barrier(raft_node_consensus(fsm->raft))) {
+        return;
+    }
+    struct command command = format_make_switch(fsm->table, daemon_wall_ms());
+    if (raft_node_propose_in_given_format(fsm->raft, &command) != 0) {
+        fsm->switch_term = fsm->led_term;
+    }
 }
 
 static void on_superseded(void *ud, uint32_t epoch, bool must_yield)

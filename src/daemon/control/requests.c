@@ -107,6 +107,9 @@ static void receive_report(struct requests *r, struct call *call)
 static void dispatch(struct requests *r, struct call *call)
 {
     call->crowded = false;
+    if (fsm_awaits_format_switch(r->deps.fsm)) {
+        return;
+    }
     if (call->from && call_wait_for_connection(call, call->from)) {
         return;
     }
@@ -150,6 +153,11 @@ static void give_up(struct requests *r, struct call *call, uint64_t now)
 
         reply.retry = true;
         call_finish(call, &reply);
+        return;
+    }
+    if (fsm_awaits_format_switch(r->deps.fsm)) {
+        call_refuse(call, ERROR_NO_QUORUM, "upgrade and start the other nodes (docs/operate/upgrading.md)",
+                    "this node's data is from an earlier vipd, and is opened only when a majority of the voters runs vipd " VIPD_VERSION);
         return;
     }
     switch (call->kind) {

@@ -267,12 +267,12 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
 {
     const struct peers *peers = conn->peers;
     const struct peer *original = find_running_original_of_cloned_node(conn, hello);
-    struct hello own = {.protocol_min = PROTOCOL_MIN, .protocol_max = PROTOCOL_MAX};
+    struct hello own = {.protocol_min = FORMAT_FIRST_PEER, .protocol_max = PROTOCOL_MAX};
 
     if (hello_protocol(hello, &own) == 0) {
-        return reject_hello(reason, "vipd %.20s of node %.30s reads formats %u to %u, this one %u to %u",
+        return reject_hello(reason, "vipd %.20s of node %.30s reads formats %u to %u, this one needs %u to %u",
                             hello->version, hello->name, hello->protocol_min, hello->protocol_max,
-                            PROTOCOL_MIN, PROTOCOL_MAX);
+                            own.protocol_min, own.protocol_max);
     }
     if (!streq(hello->cluster, peers->cluster)) {
         return reject_hello(reason, "member of a different cluster: %s", hello->cluster);

@@ -29,7 +29,7 @@ uint32_t peers_protocol(const struct peers *peers, uint64_t id)
 {
     const struct peer *peer = peers_find(peers, id);
 
-    return peer == NULL || peer->protocol == 0 ? PROTOCOL_MIN : peer->protocol;
+    return peer == NULL || peer->protocol == 0 ? FORMAT_FIRST_PEER : peer->protocol;
 }
 
 bool peers_is_connected(const struct peers *peers, uint64_t id)

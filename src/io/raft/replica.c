@@ -8,6 +8,7 @@
 #include "base/rule.h"
 #include "table/branch.h"
 #include "table/timing.h"
+#include "table/upgrade.h"
 #include "wire/command.h"
 #include "wire/snapshot.h"
 
@@ -32,7 +33,8 @@ void replica_record_disk_progress(struct replica *replica, uint64_t last_term, u
 
 bool replica_has_just_caught_up(const struct replica *replica, const struct table *table)
 {
-    return !replica->caught_up && table->applied >= replica->target && table->cluster_id != 0;
+    return !replica->caught_up && table->applied >= replica->target && table->cluster_id != 0 &&
+           !format_needs_switch(table->format);
 }
 
 struct event replica_make_disk_event(const struct replica *replica)

@@ -34,7 +34,8 @@ void replica_start(struct replica *replica, const struct consensus_state *state,
  */
 void replica_record_disk_progress(struct replica *replica, uint64_t last_term, uint64_t last_index);
 
-/* Returns whether the table has reached the catch-up target and replica->caught_up is not set yet. */
+/* Returns whether the table has reached the catch-up target, in a format in which the cluster can run, and
+ * replica->caught_up is not set yet. */
 bool replica_has_just_caught_up(const struct replica *replica, const struct table *table);
 
 /*

@@ -201,7 +201,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
         core->due.settling = settle;
         return;
     }
-    if (!leader_ready(core) || !core->table->cluster_id) {
+    if (!leader_ready(core) || !core->caught_up) {
         core->due.settling = settle;
         return;
     }

@@ -269,9 +269,9 @@ void core_node_slew(const struct core *core, int node, time_ns now, struct core_
     ret->unfit = slew_is_unfit(ret->slow_ppm, ret->fast_ppm);
 }
 
-/* Returns whether this node leads a bootstrapped cluster and has applied its Raft barrier. */
+/* Returns whether this node leads, has applied its Raft barrier, and has a table with which it can run. */
 bool core_is_leader(const struct core *core)
 {
     return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&
-           core->table->applied >= core->lead.barrier && core->table->cluster_id;
+           core->table->applied >= core->lead.barrier && core->caught_up;
 }

@@ -409,9 +409,10 @@ void apply_format(const struct apply *apply)
     struct table *table = apply->table;
     uint32_t format = apply->command->upgrade.format;
     int slot;
+    /* A node that can decode the entry reads the entry's own format, whatever it has last reported. */
+    uint32_t readable = MAX(format_common(table, &slot), apply->command->format);
 
-    if (apply->command->upgrade.was != table->format || format <= table->format ||
-        format_common(table, &slot) < format) {
+    if (apply->command->upgrade.was != table->format || format <= table->format || readable < format) {
         refuse(apply, OUTCOME_STALE, "not every node supports that data format");
         return;
     }
