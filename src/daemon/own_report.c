@@ -129,7 +129,7 @@ bool own_report_has_unreported_errors(const struct own_report *own)
 {
     const struct node *self = context_find_node(own->context, own->context->self);
 
-    if (!self || own->context->table->format < KERNEL_ERRORS_FORMAT) {
+    if (!self) {
         return false;
     }
     return !kernel_errors_equal(&self->kernel_errors, &own->report.kernel_errors) ||

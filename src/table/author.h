@@ -18,9 +18,9 @@ struct author
 /* Returns whether a user's name is short and plain enough to be recorded. */
 bool author_is_valid_user(const char *user);
 
-/* Returns an author as the data format stores it, with shortened names if they do not fit. `sudo_user` may be
+/* Returns an author as it is stored, with shortened names if they do not fit. `sudo_user` may be
  * NULL. It is recorded only for root, because other users must not be able to blame someone else. */
-struct author author_make_stored(uint32_t uid, const char *node, const char *sudo_user, uint32_t format);
+struct author author_make_stored(uint32_t uid, const char *node, const char *sudo_user);
 
 /* Returns the two parts of an author that was stored in any format. */
 struct author author_from_stored(const char *who, const char *sudo_user);

@@ -6,6 +6,16 @@
 #include "base/rule.h"
 #include "table/table.h"
 
+bool branch_is_stored(uint32_t format)
+{
+    return format >= BRANCH_FORMAT;
+}
+
+bool branch_is_stored_with_times(uint32_t format)
+{
+    return format >= DATED_BRANCH_FORMAT;
+}
+
 struct branch branch_describe(const struct table *table, uint32_t epoch, bool serves)
 {
     struct branch branch = {.epoch = epoch, .log_epoch = table->epoch.number};

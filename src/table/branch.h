@@ -44,6 +44,12 @@ static inline bool branch_is_defeat(enum meeting meeting)
     return meeting == MEETING_FOLLOW || meeting == MEETING_YIELD;
 }
 
+/* Nodes compare their branches before a leader can switch their stored data to a newer format. These
+ * functions return whether data in a format has what describes a branch, and also the times that order
+ * branches. */
+bool branch_is_stored(uint32_t format);
+bool branch_is_stored_with_times(uint32_t format);
+
 /* Describes the branch of a node that has `table`, and whose Raft term is in `epoch`. The caller sets
  * `is_dated`, because the table of a node that is starting may still be in an older format. */
 struct branch branch_describe(const struct table *table, uint32_t epoch, bool serves);

@@ -37,11 +37,9 @@ static uint8_t *encode_issuer_section(uint8_t *at, const struct invitation *invi
 {
     at = big_endian_put(at, 0, 1);
     at = big_endian_put(at, invitation->by, 8);
-    if (invitation->proves) {
-        for (unsigned i = 0; i < invitation->n; i++) {
-            memcpy(at, invitation->prints[i], INVITATION_FINGERPRINT_SIZE);
-            at += INVITATION_FINGERPRINT_SIZE;
-        }
+    for (unsigned i = 0; i < invitation->n; i++) {
+        memcpy(at, invitation->prints[i], INVITATION_FINGERPRINT_SIZE);
+        at += INVITATION_FINGERPRINT_SIZE;
     }
     memcpy(at, invitation->proof, invitation->proof_len);
     return at + invitation->proof_len;
@@ -63,9 +61,7 @@ const char *invitation_format(const struct invitation *invitation, char ret[INVI
     }
     memcpy(at, invitation->cluster, name_len);
     at += name_len;
-    if (invitation->proof_len > 0) {
-        at = encode_issuer_section(at, invitation);
-    }
+    at = encode_issuer_section(at, invitation);
     at = big_endian_put(at, fnv32_hash(bytes, (size_t)(at - bytes)), CHECKSUM_SIZE);
 
     memcpy(ret, INVITATION_PREFIX, PREFIX_LEN);
@@ -95,23 +91,16 @@ static bool decode_member_endpoint(const uint8_t **at, const uint8_t *end, struc
     return ret->port != 0;
 }
 
-/* Decodes the optional fields after the cluster name: the issuer's id, the members' fingerprints and the
- * signature. Returns false if they are present but invalid. */
+/* Decodes the fields after the cluster name: the issuer's id, the members' fingerprints and the
+ * signature. Returns false if they are invalid. */
 static bool decode_issuer_section(const uint8_t *at, const uint8_t *end, struct invitation *ret)
 {
     size_t size = (size_t)(end - at);
+    size_t fingerprints_size = ret->n * INVITATION_FINGERPRINT_SIZE;
 
-    if (size == 0) {
-        return true;
-    }
-    if (size <= ISSUER_SIZE) {
+    if (size <= ISSUER_SIZE + fingerprints_size) {
         return false;
     }
-    ret->proves = size > ISSUER_SIZE + PROOF_MAX;
-
-    _Static_assert(INVITATION_MEMBERS_MAX * INVITATION_FINGERPRINT_SIZE <= PROOF_MAX,
-                   "if `proves` is set, the fingerprints are within bounds");
-    size_t fingerprints_size = ret->proves ? ret->n * INVITATION_FINGERPRINT_SIZE : 0;
     if (size > ISSUER_SIZE + fingerprints_size + PROOF_MAX) {
         return false;
     }

@@ -15,13 +15,10 @@
  *     32 bytes  secret
  *     u8        number of members, n
  *     n times   u8 address family (4 or 6), address, u16 port
- *     string    cluster name, without a NUL
- *   optional, since format 2 (table/format.h):
- *     u8        0, which ends the name
+ *     string    cluster name, with its NUL
  *     u64       id of the member that issued the invitation
- *     n times   16 bytes fingerprint; since format 4, and present if more than PROOF_MAX bytes follow the id
+ *     n times   16 bytes fingerprint
  *     bytes     the issuer's signature
- *   always:
  *     u32       FNV-1a checksum of all preceding bytes
  */
 
@@ -43,17 +40,13 @@ struct invitation
     uint8_t secret[INVITATION_SECRET_SIZE];
     unsigned n;                                      /* number of members, 1 to INVITATION_MEMBERS_MAX */
     struct endpoint members[INVITATION_MEMBERS_MAX]; /* members that the joining host contacts */
-    /*
-     * If `proves` is true, `prints` is valid, and a contacted member must authenticate with the key that
-     * matches its fingerprint.
-     */
-    bool proves;
-    /* Each member's fingerprint is the first bytes of the x coordinate of its elliptic curve public key. */
+    /* A contacted member must authenticate with the key that matches its fingerprint, which is the first
+     * bytes of the x coordinate of its elliptic curve public key. */
     uint8_t prints[INVITATION_MEMBERS_MAX][INVITATION_FINGERPRINT_SIZE];
-    uint64_t by; /* id of the member that issued the invitation, or 0 if the token names none */
+    uint64_t by; /* id of the member that issued the invitation */
     /* The issuer's signature prevents a host that has only the cluster key from creating invitations. */
     uint8_t proof[PROOF_MAX];
-    uint8_t proof_len; /* length of the signature; 0 if there is no issuer */
+    uint8_t proof_len; /* length of the signature */
 };
 
 /* Encodes an invitation as a token. Returns `ret`. */

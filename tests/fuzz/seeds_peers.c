@@ -198,11 +198,8 @@ static void invitation(const char *name, unsigned members)
     for (unsigned i = 0; i < members; i++) {
         invitation.members[i] = seed_endpoint(i == 1 ? "[2001:db8::2]:7400" : "10.1.0.1:7400");
     }
-    if (members > 1) {
-        invitation.by = members;
-        fill(invitation.proof, invitation.proof_len = 70);
-        invitation.proves = members > 2;
-    }
+    invitation.by = members;
+    fill(invitation.proof, invitation.proof_len = 70);
     invitation_format(&invitation, text);
     seed("invitation", name, text, strlen(text));
 }

@@ -20,9 +20,6 @@ static void table_moved(struct sim_node *node)
     if (replica_apply_cluster_timing(&node->replica, node->table, node->consensus) < 0) {
         world_violated(VIOLATION_BUG, "Raft refuses the timing");
     }
-    if (node->consensus != NULL) {
-        consensus_set_reads(node->consensus, node->table->format >= 2);
-    }
     reader_reply_to_pending_reads(node);
     if (!node->applied_queued) {
         struct event event = {.type = EV_APPLIED};

@@ -8,7 +8,6 @@
 #include "daemon/cluster/yield.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
-#include "table/format.h"
 
 #define EXCLUDED_BY_STORE_KEY "excluded-by"
 
@@ -89,8 +88,7 @@ static struct admission_self collect_own_admission_state(const struct admission 
         .is_member = storage_is_member(admission->deps.storage),
         .has_founding_peers = context->config->n_peers > 0,
         .runs_raft = raft_node_consensus(admission->deps.raft) != NULL,
-        .knows_all_members = context->table->format >= CREDENTIALS_FORMAT && context->caught_up &&
-                             has_leader && !epoch_is_outdated(context->core),
+        .knows_all_members = context->caught_up && has_leader && !epoch_is_outdated(context->core),
         .may_lack_members = context->caught_up && roll_call_may_lack_members(context->core),
         .ms_since_join = daemon_now_ms() - admission->joined_ms,
     };
@@ -118,9 +116,6 @@ static struct log_position get_peer_last_log_position(const struct context *cont
 static bool is_from_wrong_address(const struct admission *admission, const struct hello *hello,
                                   const struct addr *from, struct peer_info *ret_info)
 {
-    if (storage_format(admission->deps.storage) == 1) {
-        return false; /* In data format 1, nodes have no key pairs, so the rule does not apply. */
-    }
     if (credentials_has_key_of(admission->deps.credentials, hello->from)) {
         return false;
     }

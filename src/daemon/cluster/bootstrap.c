@@ -165,7 +165,7 @@ void bootstrap_propose_initial_table(struct bootstrap *bootstrap)
     }
     TEXT_COPY(command.found.cluster, bootstrap->context->config->cluster);
     command.found.settings.range = bootstrap->context->config->range;
-    if (command.format >= LEASE_REQUEST_FORMAT && timing_is_auto(&command.found.settings)) {
+    if (timing_is_auto(&command.found.settings)) {
         command.found.timing = *timing_get_step(timing_find_step_for_interval(command.found.settings.range.fastest_ms));
     }
     TEXT_COPY(command.found.settings.arbiter, arbiter_get_default(command.format));

@@ -43,7 +43,7 @@ static uint64_t get_term(const struct branches *branches)
 
 static bool describes_branch(const struct branches *branches)
 {
-    return get_term(branches) != 0 && storage_format(branches->deps.storage) >= BRANCH_FORMAT;
+    return get_term(branches) != 0 && branch_is_stored(storage_format(branches->deps.storage));
 }
 
 static struct branch describe_own_branch(const struct branches *branches)
@@ -54,7 +54,7 @@ static struct branch describe_own_branch(const struct branches *branches)
     struct branch branch =
         pair_describe_branch(context->core, table, epoch_from_term(get_term(branches)), daemon_now());
 
-    branch.is_dated = storage_format(branches->deps.storage) >= DATED_BRANCH_FORMAT;
+    branch.is_dated = branch_is_stored_with_times(storage_format(branches->deps.storage));
     return branch;
 }
 

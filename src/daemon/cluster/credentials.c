@@ -6,7 +6,6 @@
 
 #include "base/big_endian.h"
 #include "daemon/cluster/credential_file.h"
-#include "table/format.h"
 
 #define MEMBER_KEYS_STORE_KEY "credentials"
 
@@ -255,8 +254,8 @@ struct signed_invitation
  * invalidate all invitations. The signed data therefore includes the number of node ids that no current
  * member has. That number changes with each removal, but not when a node is added.
  */
-static size_t encode_signed_invitation(const struct table *table, const struct invitation *invitation,
-                                       struct signed_invitation *ret)
+static void encode_signed_invitation(const struct table *table, const struct invitation *invitation,
+                                     struct signed_invitation *ret)
 {
     uint64_t n_ids_without_node = table->next_id;
 
@@ -269,19 +268,15 @@ static size_t encode_signed_invitation(const struct table *table, const struct i
     big_endian_put(ret->until_s, invitation->until_s, sizeof ret->until_s);
     big_endian_put(ret->cluster_id, table->cluster_id, sizeof ret->cluster_id);
     big_endian_put(ret->removals, n_ids_without_node, sizeof ret->removals);
-    if (table->format < REMOVALS_SIGNED_FORMAT) {
-        return offsetof(struct signed_invitation, removals);
-    }
-    return sizeof *ret;
 }
 
 int credentials_sign_invitation(const struct credentials *credentials, struct invitation *invitation)
 {
     struct signed_invitation bytes;
-    size_t n_bytes = encode_signed_invitation(credentials->context->table, invitation, &bytes);
     size_t proof_len = 0;
 
-    int err = credential_sign(credentials->own, &bytes, n_bytes, invitation->proof, &proof_len);
+    encode_signed_invitation(credentials->context->table, invitation, &bytes);
+    int err = credential_sign(credentials->own, &bytes, sizeof bytes, invitation->proof, &proof_len);
     if (err != 0) {
         return err;
     }
@@ -299,8 +294,8 @@ bool credentials_verify_invitation(const struct credentials *credentials, const 
     if (!signer || signer->removing) {
         return false;
     }
-    size_t n_bytes = encode_signed_invitation(context->table, invitation, &bytes);
+    encode_signed_invitation(context->table, invitation, &bytes);
     const uint8_t *key =
         signer->id == context->self ? credential_get_public_key(credentials->own) : signer->credential;
-    return credential_verify_signature(key, &bytes, n_bytes, invitation->proof, invitation->proof_len);
+    return credential_verify_signature(key, &bytes, sizeof bytes, invitation->proof, invitation->proof_len);
 }

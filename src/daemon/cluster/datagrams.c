@@ -10,7 +10,7 @@
 #include "wire/flows.h"
 #include "wire/heartbeat.h"
 
-/* These are whole datagrams of format 8. A probe is always marked, so its reply shows that the mark passes. */
+/* These are whole datagrams. A probe is always marked, so its reply shows that the mark passes. */
 #define MARK_MESSAGE_SIZE 5
 static const uint8_t MARK_PROBE[MARK_MESSAGE_SIZE] = {'V', 'I', 'P', 'M', 1};
 static const uint8_t MARK_REPLY[MARK_MESSAGE_SIZE] = {'V', 'I', 'P', 'M', 2};
@@ -77,20 +77,17 @@ static void send_to(struct datagrams *datagrams, uint64_t to, const uint8_t *byt
         return;
     }
     struct marking *marking = get_marking(datagrams, node);
-    uint32_t format = datagram_format(datagrams, to);
-    if (!seal_and_send(datagrams, node, bytes, len, marking_is_on(marking, format))) {
+    if (!seal_and_send(datagrams, node, bytes, len, marking->has_worked)) {
         return;
     }
-    if (marking_take_due_probe(marking, format, daemon_now_ms())) {
+    if (marking_take_due_probe(marking, daemon_now_ms())) {
         (void)seal_and_send(datagrams, node, MARK_PROBE, sizeof MARK_PROBE, true); /* A lost probe is repeated. */
     }
 }
 
 void datagrams_send_flows(struct datagrams *datagrams, int node, const uint8_t *bytes, size_t len)
 {
-    if (peers_protocol(members_peers(datagrams->members), datagrams->context->table->nodes[node].id) >= 2) {
-        send_to(datagrams, datagrams->context->table->nodes[node].id, bytes, len);
-    }
+    send_to(datagrams, datagrams->context->table->nodes[node].id, bytes, len);
 }
 
 void datagrams_send_heartbeat(struct datagrams *datagrams, uint64_t to, const struct heartbeat *heartbeat)
@@ -181,7 +178,7 @@ static bool receive_mark_message(struct datagrams *datagrams, uint64_t id, const
     bool is_probe = memcmp(bytes, MARK_PROBE, len) == 0;
     bool is_reply = memcmp(bytes, MARK_REPLY, len) == 0;
     if (node != NULL && is_probe) {
-        bool is_marked = marking_is_on(get_marking(datagrams, node), datagram_format(datagrams, id));
+        bool is_marked = get_marking(datagrams, node)->has_worked;
         (void)seal_and_send(datagrams, node, MARK_REPLY, sizeof MARK_REPLY, is_marked); /* The member repeats its probe. */
     } else if (node != NULL && is_reply) {
         marking_record_reply(get_marking(datagrams, node), daemon_now_ms());

@@ -302,7 +302,7 @@ static int authenticate_reply(const struct join_client *client, const uint8_t *f
 {
     struct hello hello;
 
-    if (!client->invitation.proves || reply->code != CONTROL_DONE) {
+    if (reply->code != CONTROL_DONE) {
         return 0;
     }
     if (hello_read(value_get(reply->result, "hello"), &hello) != 0) {

@@ -29,7 +29,7 @@ static int encode_alerts(const struct lost_alerts *lost, void *ret, size_t *ret_
 {
     struct command command = {
         .type = COMMAND_DELIVERY,
-        .format = ALERTS_FORMAT,
+        .format = FORMAT_FIRST_PEER,
         .delivery = {.n_items = RECEIVERS_MAX, .n_alerts = lost->n, .alerts = lost->items},
     };
 

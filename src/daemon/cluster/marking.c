@@ -1,11 +1,10 @@
 /* Decides whether the datagrams to one member carry DSCP CS6. See marking.h. */
 
 #include "daemon/cluster/marking.h"
-#include "table/format.h"
 
-bool marking_take_due_probe(struct marking *marking, uint32_t format, uint64_t now_ms)
+bool marking_take_due_probe(struct marking *marking, uint64_t now_ms)
 {
-    if (format < MARK_PROBES_FORMAT || now_ms < marking->next_probe_ms) {
+    if (now_ms < marking->next_probe_ms) {
         return false;
     }
     /* Probes are counted instead of timed, so that a pause of this node does not end the marking. */
@@ -21,13 +20,4 @@ bool marking_take_due_probe(struct marking *marking, uint32_t format, uint64_t n
 void marking_record_reply(struct marking *marking, uint64_t now_ms)
 {
     *marking = (struct marking){.has_worked = true, .next_probe_ms = now_ms + MARKING_RECHECK_MS};
-}
-
-bool marking_is_on(const struct marking *marking, uint32_t format)
-{
-    /* An older member cannot reply to probes, so it gets what its own version sends. */
-    if (format < MARK_PROBES_FORMAT) {
-        return format == ALWAYS_MARKED_FORMAT;
-    }
-    return marking->has_worked;
 }

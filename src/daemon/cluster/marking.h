@@ -14,19 +14,15 @@
 /* What is known about the path to one member. It begins zeroed. */
 struct marking
 {
-    bool has_worked;
+    bool has_worked; /* Datagrams to the member are marked. */
     uint8_t n_unanswered;
     uint64_t next_probe_ms;
 };
 
-/* Returns whether a probe is due, and if so counts it as sent. `format` is the newest data format that the
- * member is known to read. */
-bool marking_take_due_probe(struct marking *marking, uint32_t format, uint64_t now_ms);
+/* Returns whether a probe is due, and if so counts it as sent. */
+bool marking_take_due_probe(struct marking *marking, uint64_t now_ms);
 
 /* Records the member's reply to a probe. */
 void marking_record_reply(struct marking *marking, uint64_t now_ms);
-
-/* Returns whether datagrams to the member are to be marked. */
-bool marking_is_on(const struct marking *marking, uint32_t format);
 
 #endif

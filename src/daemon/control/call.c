@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "daemon/cluster/forward.h"
-#include "table/format.h"
 
 /* ----------------------------------------------------------------
  * The calls that there are, and their requests: decoded while somebody needs their words. */
@@ -216,9 +215,6 @@ struct api_view call_view(struct call *call, bool local)
 /* ----------------------------------------------------------------
  * A call's way to another node, and the answer's way back, on channels of the peers' connections. */
 
-/* While the cluster is of format 1 its leader may be of a version that ends the connection when a longer message comes. */
-#define FORWARD_MAX_1 ((size_t)1 << 20)
-
 bool call_wait_for_connection(struct call *call, uint64_t node)
 {
     const struct peers *peers = members_peers(call->calls->members);
@@ -234,7 +230,6 @@ bool call_wait_for_connection(struct call *call, uint64_t node)
 bool call_forward(struct call *call, uint64_t to, const struct control_request *instead)
 {
     uint64_t number = call->token | (call->favoured ? CALL_FAVOURED : 0);
-    bool fits = call->calls->context->table->format >= LARGE_COMMANDS_FORMAT || FORWARD_REQUEST_HEADER_SIZE + call->len <= FORWARD_MAX_1;
     bool is_sent = false;
 
     if (!instead && call_wait_for_connection(call, to)) {
@@ -242,7 +237,7 @@ bool call_forward(struct call *call, uint64_t to, const struct control_request *
     }
     if (instead) {
         is_sent = forward_send_request(call->calls->members, to, number, call->uid, instead);
-    } else if (fits) {
+    } else {
         is_sent = forward_send_encoded_request(call->calls->members, to, number, call->uid, call->bytes, call->len);
     }
     if (!is_sent) {

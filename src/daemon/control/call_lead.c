@@ -119,8 +119,7 @@ static int make_command(struct call *call, const struct api_view *view, struct v
     if (call->uid == CALL_GUEST) {
         TEXT_PRINT(author.who, "invitation on %.15s", call_origin(call));
     } else {
-        author =
-            author_make_stored(call->uid, call_origin(call), call->request.sudo_user, view->table->format);
+        author = author_make_stored(call->uid, call_origin(call), call->request.sudo_user);
     }
     int result = api_command(view, &call->request, author.who, arena, ret, ret_reply);
     TEXT_COPY(ret->sudo_user, author.sudo_user);

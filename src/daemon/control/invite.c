@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/buffer.h"
-#include "table/format.h"
 
 #define TTL_DEFAULT_MS 3600000u
 #define TTL_MIN_MS 60000u
@@ -44,12 +43,11 @@ static void list_contact_members(const struct invites *invites, struct invitatio
 {
     const struct context *context = invites->context;
 
-    invitation->proves = context->table->format >= PROVEN_REPLY_FORMAT;
     append_member(invitation, &context->config->listen,
                   credential_get_public_key(credentials_get_own(invites->deps.credentials)));
     FOR_OTHERS(slot, node, context) {
         if (has_bit(context->table->voters, slot) && invitation->n < INVITATION_MEMBERS_MAX &&
-            (node_has_credential(node) || !invitation->proves)) {
+            node_has_credential(node)) {
             append_member(invitation, &node->at, node->credential);
         }
     }
@@ -64,9 +62,6 @@ static int complete_invitation(const struct invites *invites, struct invitation 
     TEXT_COPY(invitation->cluster, invites->context->config->cluster);
     list_contact_members(invites, invitation);
     tls_invite(keys_get(invites->deps.keys)->key[0], invitation);
-    if (invites->context->table->format < SIGNED_INVITATION_FORMAT) {
-        return 0;
-    }
     return credentials_sign_invitation(invites->deps.credentials, invitation);
 }
 
@@ -208,9 +203,6 @@ static bool is_signed_by_member(const struct invites *invites, const struct cont
 {
     struct invitation invitation = {.until_s = until_s, .by = value_get_uint(request->args, "by", 0)};
 
-    if (invites->context->table->format < SIGNED_INVITATION_FORMAT) {
-        return true;
-    }
     invitation.proof_len =
         (uint8_t)value_as_bytes(value_get(request->args, "proof"), invitation.proof, sizeof invitation.proof);
     return credentials_verify_invitation(invites->deps.credentials, &invitation);
@@ -241,8 +233,8 @@ static bool validate_join_request(const struct invites *invites, const struct co
     }
     if (!is_signed_by_member(invites, request, until_s)) {
         api_refuse(arena, ret, ERROR_INVALID_TOKEN, "create a new token with vipctl invite on a member",
-                   "the join token is not valid: no current member created it, or a node was removed or vipd "
-                   "was upgraded since then");
+                   "the join token is not valid: no current member created it, or a node was removed "
+                   "since then");
         return false;
     }
     return true;
@@ -290,7 +282,7 @@ static struct call *make_node_add_call(const struct invites *invites, const stru
 
     size_t credential_len =
         value_as_bytes(value_get(join->args, "credential"), credential, sizeof credential);
-    if (invites->context->table->format >= SIGNED_INVITATION_FORMAT && credential_len == sizeof credential) {
+    if (credential_len == sizeof credential) {
         value_put_bytes(arena, args, "credential", credential, sizeof credential);
     }
     if (control_request_encode(&request, &frame, &len) != 0) {

@@ -410,7 +410,7 @@ bool lost_quorum_handle(struct lost_quorum *handler, struct call *call)
     const struct table *table = fsm_get_stored_table(handler->deps.fsm);
     int self = table_node_by_id(table, handler->context->self);
 
-    if (table->format < EPOCH_FORMAT || self == SLOT_NONE) {
+    if (self == SLOT_NONE) {
         return false;
     }
     if (handler->token != call->token) {

@@ -97,9 +97,6 @@ bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const c
 {
     struct pair_peer peer;
 
-    if (stored->format < EPOCH_FORMAT) {
-        return arbiter_take_over(arbiter, number, decided_by);
-    }
     if (!prepare_takeover(arbiter, number, &peer)) {
         return false;
     }

@@ -38,8 +38,8 @@ void arbiter_request_takeover(struct arbiter *arbiter);
  * takeover terms on which the decision was based. Returns false if those terms are no longer in force. */
 bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *decided_by);
 
-/* Does the same on an administrator's word, which begins a new epoch if the format of `stored` has epochs.
- * `stored` is the result of fsm_get_stored_table(). */
+/* Does the same on an administrator's word, which begins a new epoch. `stored` is the result
+ * of fsm_get_stored_table(). */
 bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const char *decided_by,
                                const struct table *stored, bool is_forced);
 

@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fnv.h"
 #include "daemon/programs/hooks.h"
 #include "io/process/program.h"
 
@@ -19,9 +18,6 @@
 
 #define TRIAL_VARIABLE "VIPD_TRIAL"
 #define SKIPPED_OUTPUT "vipd-trial-skipped"
-/* The FNV-1a hashes of the programs that users of vipd 0.6 copied to hooks-dir. They only take the lock. */
-#define SHARED_FOLDER_0_6_HASH 0x9427a70a01cf57c5ull
-#define ETCD_0_6_HASH 0xf2503c0e808cc0eeull
 
 struct query
 {
@@ -48,9 +44,8 @@ static bool supports_trials(const char *path)
         return false;
     }
     bool names_variable = memmem(content, size, TRIAL_VARIABLE, strlen(TRIAL_VARIABLE)) != NULL;
-    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, content, size);
     munmap(content, size);
-    return names_variable || hash == SHARED_FOLDER_0_6_HASH || hash == ETCD_0_6_HASH;
+    return names_variable;
 }
 
 /* Runs in the new process. A program that knows nothing of trials might power the other node off. */

@@ -231,8 +231,6 @@ void consensus_tell(struct consensus *c);
  * *ret_round is confirmed: that takes one round trip to a majority of the voters, and nothing is written. When the leadership is lost
  * before (`role`), it never is. CONSENSUS_NOT_LEADER; CONSENSUS_BUSY: its own first entry is not applied yet. */
 NODISCARD int consensus_read(struct consensus *c, uint64_t now_ms, uint64_t *ret_round, uint64_t *ret_index);
-/* Whether every member knows the messages for that (format 2); without them an entry has to be committed for it. */
-void consensus_set_reads(struct consensus *c, bool reads);
 
 /* Change the servers by one: added, removed, or given another role. A new server is a standby first and a voter
  * once it has caught up. As consensus_submit(), and CONSENSUS_NO_SUCH_SERVER, CONSENSUS_BEHIND. */

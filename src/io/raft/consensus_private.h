@@ -145,9 +145,7 @@ struct consensus
     bool barrier_due;
     bool is_taking_over; /* The entry of a takeover is being written. */
 
-    bool reads; /* all members know the messages of consensus_read.c */
     uint64_t read_round, read_confirmed; /* the last one begun; all up to this one are confirmed */
-    uint64_t read_barrier, read_barrier_round; /* without those messages: the entry under way, and what it confirms; 0 = none */
     bool read_news;
     bool said_role, said_leader;
     uint64_t said_term, said_leader_id;
@@ -240,7 +238,6 @@ struct read_round;
 uint64_t consensus_read_begin(struct consensus *c); /* a new round */
 void consensus_read_received(struct consensus *c, uint64_t from, const struct read_round *message);
 void consensus_read_again(struct consensus *c);   /* with each heartbeat: what was lost */
-void consensus_read_applied(struct consensus *c); /* after each entry */
 bool consensus_tell_read(struct consensus *c);    /* the callback, if it is due */
 
 /* consensus_pump.c */

@@ -224,7 +224,6 @@ static bool apply_one(struct consensus *c)
     c->applied = index;
     dispatch_entry(c, type, index, term, blob);
     consensus_blob_unref(blob);
-    consensus_read_applied(c);
     return true;
 }
 

@@ -8,8 +8,7 @@
  *
  * consensus_read() starts a round, and the callback `confirmed` reports its end. If a message is lost, the
  * round is repeated with the next heartbeat. If there is a newer leader, the voters reply with its term, and
- * the callback `role` reports the change. In a cluster that still uses data format 1, some members may not
- * know these messages, so the leader confirms its leadership by committing a barrier entry instead.
+ * the callback `role` reports the change.
  */
 
 #include "io/raft/consensus_private.h"
@@ -62,38 +61,11 @@ static void update_confirmed_read_round(struct consensus *c)
     }
 }
 
-/*
- * Confirms the leadership for the current read round by committing a barrier entry. Only one barrier is in
- * flight at a time, so a round that begins meanwhile waits for the next barrier.
- */
-static void append_read_barrier(struct consensus *c)
-{
-    uint64_t zero = 0;
-
-    if (c->read_barrier != 0 || c->read_confirmed >= c->read_round) {
-        return;
-    }
-    /* After an error, consensus_read_again() tries again with the next heartbeat. */
-    if (consensus_append(c, RAFT_BARRIER, &zero, sizeof zero) == 0) {
-        c->read_barrier = consensus_log_last(&c->log);
-        c->read_barrier_round = c->read_round;
-    }
-}
-
-static void request_read_confirmation(struct consensus *c)
-{
-    if (c->reads) {
-        send_read_requests(c);
-        update_confirmed_read_round(c); /* A single voter is a majority by itself. */
-    } else {
-        append_read_barrier(c);
-    }
-}
-
 uint64_t consensus_read_begin(struct consensus *c)
 {
     c->read_round++;
-    request_read_confirmation(c);
+    send_read_requests(c);
+    update_confirmed_read_round(c); /* A single voter is a majority by itself. */
     return c->read_round;
 }
 
@@ -102,24 +74,7 @@ void consensus_read_again(struct consensus *c)
     if (c->raft.state != RAFT_LEADER || c->read_confirmed >= c->read_round) {
         return;
     }
-    if (c->reads) {
-        send_read_requests(c);
-    } else {
-        append_read_barrier(c);
-    }
-}
-
-void consensus_read_applied(struct consensus *c)
-{
-    if (c->read_barrier != 0 && c->applied >= c->read_barrier) {
-        c->read_barrier = 0;
-        /* If the data format was raised meanwhile, messages may have confirmed later rounds. */
-        c->read_confirmed = MAX(c->read_confirmed, c->read_barrier_round);
-        c->read_news = true;
-        if (c->read_confirmed < c->read_round) {
-            request_read_confirmation(c);
-        }
-    }
+    send_read_requests(c);
 }
 
 static void handle_read_request(struct consensus *c, uint64_t from, const struct read_round *request)
@@ -168,9 +123,4 @@ bool consensus_tell_read(struct consensus *c)
         c->ops->confirmed(c->ud, c->read_confirmed);
     }
     return true;
-}
-
-void consensus_set_reads(struct consensus *c, bool reads)
-{
-    c->reads = reads;
 }

@@ -239,7 +239,6 @@ static void handle_role_change(struct consensus *c, const struct raft_update *up
      * round.
      */
     c->read_confirmed = c->read_round;
-    c->read_barrier = 0;
     if (c->raft.state == RAFT_LEADER) {
         c->stats.elections++;
         /* libraft appends a barrier entry for a new leader only if some entries may be uncommitted. */

@@ -120,7 +120,6 @@ static struct
     uint64_t leaders[4096];     /* of a term */
     uint64_t commands;
     uint64_t installed, taken, elections, crashes, applied, configured, elected, impossible, read;
-    bool old_reads; /* a member does not know the questions of the read index */
 } world;
 
 static bool comes_before(const struct event *a, const struct event *b)
@@ -304,7 +303,6 @@ static void check_promise(const struct node *node, uint64_t to, const void *fram
 
     if (read_round_matches_frame(frame, len)) {
         struct read_round round;
-        assert_false(world.old_reads);
         assert_int_equal(read_round_decode(frame, len, &round), 0);
         assert_true(round.term <= disk->term);
         return;
@@ -582,7 +580,6 @@ static void start(struct node *node)
     node->job_due = false;
     assert_int_equal(consensus_new(&options, &ops, node, &node->consensus), 0);
     memset(node->readings, 0, sizeof node->readings);
-    consensus_set_reads(node->consensus, !world.old_reads);
     assert_int_equal(consensus_start(node->consensus, &state, world.now), 0);
     assert_int_equal(node->said_index, disk_last(disk));
     node->said_low = node->said_index;
@@ -1001,7 +998,6 @@ static void schedule(uint64_t seed, uint64_t length_ms)
     world_begin(seed);
     world.membership = below(2) == 0;
     world.sync_disk = below(8) == 0;
-    world.old_reads = below(8) == 0;
     for (unsigned i = 0; i < NODES; i++) {
         start(&world.nodes[i]);
     }

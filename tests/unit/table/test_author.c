@@ -1,4 +1,4 @@
-/* Tests what each data format keeps of the author of a change (table/author.h). */
+/* Tests what is stored of the author of a change (table/author.h). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,38 +7,32 @@
 
 #include <cmocka.h>
 
-#include "base/base.h"
 #include "table/author.h"
 
-static const struct author_case
+static void test_only_root_can_name_the_user_behind_sudo(void **state)
 {
-    uint32_t format;
-    uint32_t uid;
-    const char *who;
-    const char *sudo_user;
-} CASES[] = {
-    {6, 0, "uid 0 on lb-prod-fra-2", ""},
-    {7, 0, "uid 0 on lb-prod-fra", "operator"},
-    {8, 0, "uid 0 on lb-prod-fra-2", "operator"},
-    {8, 1000, "uid 1000 on lb-prod-fra-2", ""},
-};
+    struct author root = author_make_stored(0, "lb-prod-fra-2", "operator");
+    struct author user = author_make_stored(1000, "lb-prod-fra-2", "operator");
 
-static void test_each_format_keeps_what_it_can(void **state)
+    assert_string_equal(root.who, "uid 0 on lb-prod-fra-2");
+    assert_string_equal(root.sudo_user, "operator");
+    assert_string_equal(user.who, "uid 1000 on lb-prod-fra-2");
+    assert_string_equal(user.sudo_user, "");
+}
+
+static void test_an_author_of_format_7_is_split(void **state)
 {
-    FOR_ALL(row, CASES) {
-        struct author stored = author_make_stored(row->uid, "lb-prod-fra-2", "operator", row->format);
-        struct author shown = author_from_stored(stored.who, stored.sudo_user);
+    struct author shown = author_from_stored("uid 0 on lb-prod-fra (operator)", "");
 
-        assert_true(row->format >= 8 || stored.sudo_user[0] == '\0');
-        assert_string_equal(shown.who, row->who);
-        assert_string_equal(shown.sudo_user, row->sudo_user);
-    }
+    assert_string_equal(shown.who, "uid 0 on lb-prod-fra");
+    assert_string_equal(shown.sudo_user, "operator");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_format_keeps_what_it_can),
+        cmocka_unit_test(test_only_root_can_name_the_user_behind_sudo),
+        cmocka_unit_test(test_an_author_of_format_7_is_split),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

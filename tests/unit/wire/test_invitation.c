@@ -26,6 +26,10 @@ static struct invitation make_invitation(unsigned n, size_t name_len)
     for (unsigned i = 0; i < n; i++) {
         assert_int_equal(endpoint_parse(MEMBERS[i], &invitation.members[i]), 0);
     }
+    memset(invitation.prints, 0xa5, n * sizeof invitation.prints[0]);
+    invitation.by = name_len;
+    invitation.proof_len = (uint8_t)(PROOF_MAX - name_len % 4);
+    invitation.proof[0] = 'x'; /* The rest of the signature is NUL bytes. */
     return invitation;
 }
 
@@ -43,23 +47,6 @@ static void test_invitation_survives_format_and_parse(void **state)
             assert_int_equal(
                 strspn(text + 6, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"),
                 strlen(text + 6));
-            assert_int_equal(invitation_parse(text, &parsed), 0);
-            assert_memory_equal(&original, &parsed, sizeof original);
-            original.by = name_len;
-            original.proof_len = (uint8_t)(name_len == NAME_MAX_LEN ? PROOF_MAX : name_len);
-            memset(original.proof, 0, original.proof_len); /* A signature may contain NUL bytes. */
-            original.proof[0] = 'x';
-            invitation_format(&original, text);
-            assert_int_equal(invitation_parse(text, &parsed), 0);
-            assert_memory_equal(&original, &parsed, sizeof original);
-
-            /*
-             * Invitations of format 4 also contain fingerprints. The signature is given a realistic length.
-             */
-            original.proves = true;
-            original.proof_len = (uint8_t)(PROOF_MAX - name_len % 4);
-            memset(original.prints, 0xa5, n * sizeof original.prints[0]);
-            invitation_format(&original, text);
             assert_int_equal(invitation_parse(text, &parsed), 0);
             assert_memory_equal(&original, &parsed, sizeof original);
         }
