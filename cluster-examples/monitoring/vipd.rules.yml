@@ -59,7 +59,7 @@ groups:
           summary: "VIP {{ $labels.vip }} is held, but its systemd unit is not running"
           action: "vipctl doctor; journalctl -u vipd on the VIP's node"
 
-      # Nobody is paged while every enabled VIP is held, which stateless VIPs and long leases allow.
+      # Nobody is paged while every enabled VIP is held, which stateless VIPs and pairs allow.
       # The last part keeps the alert firing if the last node fails too, so that the page stays open.
       - alert: VipdNoMajority
         expr: |

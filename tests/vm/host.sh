@@ -189,7 +189,7 @@ dpkg-deb -R /packages/vipd_*.deb /run/next
 sed -i 's/^first=.*/first=98 last=99/' /run/next/DEBIAN/preinst
 dpkg-deb -b /run/next /run/next.deb >/dev/null
 dpkg -i /run/next.deb >/run/refused 2>&1
-check 'a package that cannot read the data is refused' says 'reads only 98 to 99' /run/refused
+check 'a package that cannot read the data is refused' says 'runs only in 98 to 99' /run/refused
 check 'and the one that can stays' grep -q '^ii' <(dpkg -l vipd | tail -n 1)
 soon 'its daemon runs' all_up
 check 'and no VIP has moved' test "$(moves)" = "$before"
@@ -385,7 +385,7 @@ if compgen -G '/packages/*.rpm' >/dev/null; then
     try_package 'the .rpm' 'rpm --install --nodeps /packages/*.rpm' 'rpm --reinstall --nodeps /packages/*.rpm' 'rpm --erase vipd'
 fi
 
-# An upgrade from the version that had no packages yet, in a cluster that was founded by hand, while a client pings
+# An upgrade from the last release, in a cluster that was founded by hand, while a client pings
 check 'the package of the released version' apt-get -q -y install --no-install-recommends /released/vipd.deb
 mkdir -p /etc/vipd /run/old
 cp /usr/sbin/vipd /run/old/
@@ -423,7 +423,7 @@ pinged() { [ "$(grep -c 'bytes from' /run/pings)" -ge "$1" ]; }
 soon 'a client pings it' pinged 20
 check 'the upgrade' apt-get -q -y install --no-install-recommends vipd
 check 'begins a new run' runs_anew "$pid"
-check 'of the new version' grep -q 'vipd 0.[2-9]' <(vipctl status)
+check 'of the new version' grep -qF "$(vipd --version)" <(vipctl status)
 soon 'which the cluster admits' all_up
 check 'moves no VIP' test "$(moves)" = "$before"
 answers=$(grep -c 'bytes from' /run/pings)

@@ -1,25 +1,39 @@
 """A snapshot and a log of every data format open whole. harness/stored_formats.py has made them with the real earlier versions."""
 
+import contextlib
 import re
+import sqlite3
 
 import pytest
 
-from cluster import TOP, Cluster, run
+from cluster import NO_QUORUM, TOP, Cluster, run
+from compacted import column
 from stored_formats import CLUSTER_NAME, FOLDER
 from waits import eventually
 
 FORMATS = sorted(int(path.stem.removeprefix("format-")) for path in FOLDER.glob("format-*.yaml"))
+NEWEST_FORMAT = int(re.search(r"define FORMAT_LAST \((\d+)", (TOP / "src/table/format.h").read_text())[1])
 
 
 def test_every_earlier_format_is_stored():
-    newest = int(re.search(r"define FORMAT_LAST \((\d+)", (TOP / "src/table/format.h").read_text())[1])
-    assert set(range(1, newest)) <= set(FORMATS)
+    assert set(range(1, NEWEST_FORMAT)) <= set(FORMATS)
+
+
+def unpack(cluster, data_format):
+    run("tar", "-C", cluster.folder, "-xf", FOLDER / f"format-{data_format}.tar.xz")
+
+
+def drop_last_entries(node, n_entries):
+    """Makes the node look as if it had stopped before the others."""
+    with contextlib.closing(sqlite3.connect(node.data / "vipd.db")) as database, database:
+        database.execute("DELETE FROM log WHERE idx > (SELECT max(idx) FROM log) - ?", (n_entries,))
 
 
 @pytest.mark.parametrize("data_format", FORMATS)
 def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
     with Cluster(3, name=CLUSTER_NAME) as cluster:
-        run("tar", "-C", cluster.folder, "-xf", FOLDER / f"format-{data_format}.tar.xz")
+        unpack(cluster, data_format)
+        drop_last_entries(cluster["c"], 8)
         a = cluster.start().wait_formed()["a"]
         eventually(lambda: (version := a.vipctl("version"))["reads"].endswith(f" {version['format']}"), what="the newest format")
         assert not a.vipctl("diff", "-f", FOLDER / f"format-{data_format}.yaml", "--force")["differs"]
@@ -28,3 +42,20 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         assert (a.vipctl("settings")["unit_kill_after_ms"] == 0) == (data_format < 8)
         with cluster.witness("10.77.9.1") as witness:
             cluster.wait_served(witness, "10.77.9.1")
+
+
+def test_older_data_waits_for_a_majority_but_not_for_every_node():
+    with Cluster(3, name=CLUSTER_NAME) as cluster:
+        unpack(cluster, 6)
+        a, b, c = cluster
+        last_entry = column(a, "SELECT max(idx) FROM log")
+        a.start()
+        assert a.vipctl("vip", "list", "--timeout", "1s", code=NO_QUORUM)["cause"] == "no-quorum"
+        assert column(a, "SELECT max(idx) FROM log") == last_entry
+
+        b.start()
+        with cluster.witness("10.77.9.1") as witness:
+            eventually(lambda: witness.answering("10.77.9.1"), ["b"])
+        assert a.vipctl("version")["format"] == NEWEST_FORMAT
+        c.start()
+        cluster.wait_formed()

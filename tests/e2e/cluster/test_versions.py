@@ -17,9 +17,8 @@ from compacted import column, compact, wait_snapshot
 from releases import BUILD_S
 from restarts import LONG_LEASE, lengthen_leases, restart_daemon
 
-CONVERSION_DELAY_S = 30  # docs/operate/upgrading.md promises this delay.
 VERSION = run(VIPD, "--version").stdout.split()[1]
-LAST = 9  # the format of this version
+LAST = 10  # the format of this version
 OURS, THEIRS = f"1 to {LAST}", f"1 to {LAST + 1}"
 OF_THE_MACHINE = ("clock", "disk", "timing")  # its clock may be set just now, its disk be slow, and it be busy
 
@@ -187,48 +186,6 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         assert "install the version that vipctl version shows on the other nodes" in said, said
         late.start(vipd=newer.vipd)
         wait_until(lambda: {row["name"]: row["status"] for row in cluster["a"].rows("node", "list")}["d"] == "up", "it is up")
-
-
-def test_held_addresses_are_converted_after_the_upgrade_without_a_gap(newer):
-    lan, wan, wan6 = "10.77.1.1", "203.0.113.10", "2001:db8:1::10"
-    with Cluster(3, profile=LONG_LEASE) as cluster:
-        cluster.start().wait_formed()
-        owner = cluster["a"]
-        owner.vipctl("vip", "add", f"{lan}/16", f"{wan}/24", f"{wan6}/64", "--dev", "eth0", "--nodes", "a", "--wait")
-        moved = {row["name"]: row["moved"] for row in owner.rows("vip", "list")}
-        owner.signal(signal.SIGUSR2)
-        assert owner.process.wait(PATIENCE_S) == 0
-        ip_batch([f"addr del {address} dev eth0" for address in (f"{lan}/32", f"{wan}/24", f"{wan6}/64")], owner.netns)
-        for address in (lan, wan, wan6):
-            add_address_as_vipd_0_5_did(owner, "eth0", address)
-        owner.start(vipd=newer.vipd)
-        # These routes detect the shortest gap: the kernel deletes a route, or clears its source, when the source
-        # address is gone.
-        routes = {lan: "192.0.2.0/25", wan: "192.0.2.128/25", wan6: "2001:db8:9::/48"}
-        for address, subnet in routes.items():
-            ip("-n", owner.netns, "route", "add", subnet, "dev", "eth0", "src", address)
-        cluster.wait_formed()
-        restart_daemon(cluster["b"], vipd=newer.vipd)
-        cluster.wait_formed()
-
-        with cluster.witness(lan, period_ms=50, ping_ms=10) as witness:
-            last_restart = time.monotonic()
-            restart_daemon(cluster["c"], vipd=newer.vipd)
-            wait_until(lambda: formats(owner)[0] == LAST + 1, "the cluster has switched to the new format")
-            cluster.wait_formed()
-            upgraded_ns = time.monotonic_ns()
-            own = f"{owner.ip4}/16"
-            wait_until(lambda: list_addresses(owner, "eth0") != [own], "a VIP has global scope", every=0.2)
-            assert time.monotonic() - last_restart >= CONVERSION_DELAY_S
-            wait_addresses(owner, "eth0", [own, f"{lan}/32", f"{wan}/24"])
-            converted_ns = time.monotonic_ns()
-            wait_until(lambda: any(asked > converted_ns for asked, _ in witness.of(lan).ping_seqs), "a later ping is answered")
-            assert witness.of(lan).lost_pings(upgraded_ns) == 0
-
-        assert f"{wan6}/128" in list_addresses(owner, "eth0", "-6")  # Another prefix length would cost an outage.
-        listed = ip("-n", owner.netns, "route").stdout + ip("-6", "-n", owner.netns, "route").stdout
-        assert [address for address in routes if f"src {address} " not in listed] == []
-        assert {row["name"]: row["moved"] for row in owner.rows("vip", "list")} == moved
 
 
 def test_an_entry_that_is_too_new_stops_the_node(newer):
