@@ -4,18 +4,16 @@ The next version is this one, built to pretend it (docs/design/formats.md): its 
 knows one command more, `vipctl mark`, which came with its format."""
 
 import json
-import signal
 import sqlite3
 import subprocess
 import time
 
 import pytest
 
-from address_forms import add_address_as_vipd_0_5_did, list_addresses, wait_addresses
-from cluster import BIN, CALM, DONE, FAILED, PATIENCE_S, UNWANTED, USAGE, VIPD, Cluster, ip, ip_batch, run, wait_until
+from cluster import BIN, CALM, DONE, FAILED, PATIENCE_S, UNWANTED, USAGE, VIPD, Cluster, run, wait_until
 from compacted import column, compact, wait_snapshot
 from releases import BUILD_S
-from restarts import LONG_LEASE, lengthen_leases, restart_daemon
+from restarts import lengthen_leases, restart_daemon
 
 VERSION = run(VIPD, "--version").stdout.split()[1]
 LAST = 10  # the format of this version
