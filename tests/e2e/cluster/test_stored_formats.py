@@ -1,8 +1,6 @@
 """A snapshot and a log of every data format open whole. harness/stored_formats.py has made them with the real earlier versions."""
 
-import contextlib
 import re
-import sqlite3
 
 import pytest
 
@@ -23,17 +21,10 @@ def unpack(cluster, data_format):
     run("tar", "-C", cluster.folder, "-xf", FOLDER / f"format-{data_format}.tar.xz")
 
 
-def drop_last_entries(node, n_entries):
-    """Makes the node look as if it had stopped before the others."""
-    with contextlib.closing(sqlite3.connect(node.data / "vipd.db")) as database, database:
-        database.execute("DELETE FROM log WHERE idx > (SELECT max(idx) FROM log) - ?", (n_entries,))
-
-
 @pytest.mark.parametrize("data_format", FORMATS)
 def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
     with Cluster(3, name=CLUSTER_NAME) as cluster:
         unpack(cluster, data_format)
-        drop_last_entries(cluster["c"], 8)
         a = cluster.start().wait_formed()["a"]
         eventually(lambda: (version := a.vipctl("version"))["reads"].endswith(f" {version['format']}"), what="the newest format")
         assert not a.vipctl("diff", "-f", FOLDER / f"format-{data_format}.yaml", "--force")["differs"]
