@@ -527,13 +527,17 @@ static void update_kept_count(struct dispatcher *dispatcher)
 static void poll_modules(struct dispatcher *dispatcher)
 {
     const struct modules *modules = dispatcher->modules;
+
+    if (fsm_awaits_format_switch(modules->fsm)) {
+        fsm_propose_format_switch(modules->fsm);
+        return;
+    }
     bool is_full_poll = begin_full_poll(dispatcher);
 
     /* Units, services and resets follow the lease, which a routine event can begin or end. */
     units_poll(modules->units);
     if (is_full_poll) {
         bootstrap_propose_initial_table(modules->bootstrap);
-        fsm_propose_format_switch(modules->fsm);
         owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);

@@ -7,6 +7,7 @@
 #include "kubernetes/pod/program.h"
 #include "kubernetes/support/memory.h"
 #include "kubernetes/support/say.h"
+#include "table/format.h"
 
 /* `vipd --credential` and `vipd --check` need a complete file, also before the node has a cluster key. */
 #define TRIAL_CONFIG_FILE POD_DIRECTORY "/trial.yaml"
@@ -98,10 +99,11 @@ static bool can_read_format(uint64_t format)
         say("vipd --formats has failed: %s", output);
         return false;
     }
-    uint64_t first = strtoull(output, &rest, 10);
+    uint64_t first_stored = strtoull(output, &rest, 10);
+    uint64_t first = MAX(first_stored, FORMAT_FIRST_PEER);
     uint64_t last = strtoull(rest, NULL, 10);
     if (format != 0 && (format < first || format > last)) {
-        say("the cluster uses data format %" PRIu64 ", and this image reads only %" PRIu64 " to %" PRIu64,
+        say("the cluster uses data format %" PRIu64 ", and this image runs only in %" PRIu64 " to %" PRIu64,
             format, first, last);
         return false;
     }

@@ -21,7 +21,8 @@ static void apply_body(const struct apply *apply)
     }
     /* A snapshot has the table's format, so it could not store the effect of a command of a newer format. */
     uint32_t needed_format = MAX(format_since(apply->command->type), apply->command->format);
-    if (needed_format > apply->table->format && apply->command->type != COMMAND_FOUND) {
+    bool sets_format = apply->command->type == COMMAND_FOUND || apply->command->type == COMMAND_FORMAT;
+    if (needed_format > apply->table->format && !sets_format) {
         refuse(apply, OUTCOME_INVALID, "the cluster still uses an older data format: upgrade every node first");
         return;
     }

@@ -151,7 +151,7 @@ def test_an_installation_of_the_last_release_works_as_before_after_its_upgrade(l
 
 
 @pytest.mark.parametrize("script, complaint", [
-    ('[ "$1" != --formats ] || exec echo 1 2', "reads only 1 to 2"),
+    ('[ "$1" != --formats ] || exec echo 98 99', "runs only in 98 to 99"),
     ('[ "$1" != -c ] || exit 1', "the old pod takes over again"),
     ('[ "$1" != -c ] || { sleep 4; kill -USR2 $$; } &', "the old pod takes over again"),
 ], ids=["too-old", "crashes", "exits-late"])
