@@ -63,7 +63,7 @@ def test_old_owner_does_not_forward_packets_for_a_moved_vip(fabric):
 
 def test_bgp_settings_and_vips_survive_export_and_apply(fabric):
     text = fabric["a"].vipctl_raw("export").stdout
-    assert "bgp: {as: 65100, hold: 6s, bfd: off, " in text.replace("\n", " ") and "bgp: true" in text
+    assert "bgp: {as: 65100, hold: 6s}" in text.replace("\n", " ") and "bgp: true" in text
     fabric["a"].vipctl("vip", "del", "web", "--wait")
     (fabric.folder / "cluster.yaml").write_text(text)
     fabric["a"].vipctl("apply", "-f", str(fabric.folder / "cluster.yaml"), "--wait")

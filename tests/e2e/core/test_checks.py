@@ -390,7 +390,7 @@ def test_in_the_document(clean, tmp_path):
     done = node.vipctl_raw("apply", "-f", str(path))
     assert done.returncode == USAGE and ":1:" in done.stderr and "did you mean 'here'" in done.stderr, done
     path.write_text("groups: {}\n" + vips.replace("group: g, require: [here]", "nodes: [a]"))
-    node.vipctl("apply", "-f", str(path))
+    node.vipctl("apply", "-f", str(path), "--prune")
     assert "require" not in clean.vip("web") and node.vipctl("check", "show", "here")["required_by"] == []
 
 
