@@ -91,9 +91,9 @@ static int state_write(struct cli *cli)
     if (r != 0) {
         return r;
     }
-    r = cli_ask(cli, "service.list", NULL, &services); /* an older daemon has none */
-    if (r < 0) {
-        return cli_failed(cli, r, NULL);
+    r = cli_call(cli, "service.list", NULL, &services);
+    if (r != 0) {
+        return r;
     }
     FOR_EACH (node, vipd_reply_result(nodes)) {
         const char *name = get_text(node, "name"), *wanted = get_text_or(node, "role_wanted", NULL);
