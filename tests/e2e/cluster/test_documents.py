@@ -34,7 +34,7 @@ def document(tmp_path):
 
 
 BASE = """\
-settings: {failback: never, announce: {count: 5, interval: 200ms, refresh: 60s}}
+settings: {timing: wan, failback: never, announce: {count: 5, interval: 200ms, refresh: 60s}}
 groups:
   web: {prefer: {a: 100}}                      # VIPs of a group move together
 vips:

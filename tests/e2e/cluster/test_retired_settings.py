@@ -56,7 +56,7 @@ def test_the_documents_of_0_9_still_apply():
         old_export, change = cluster.folder / "export.yaml", cluster.folder / "change.yaml"
         old_export.write_text(b.vipctl_raw("export").stdout)
         change.write_text("settings: {announce: {count: 7}}")
-        b.vipctl("apply", "-f", change)
+        b.vipctl("apply", "--prune", "-f", change)
 
         finish_upgrade(b, c)
         assert list_noted(a.vipctl("rollback", a.rows("revisions")[0]["revision"])) == list(RETIRED)

@@ -168,6 +168,6 @@ def test_a_pause_lengthens_the_lease_of_that_node_alone(cluster, tmp_path):
     assert node.vipctl("diff", "-f", str(document))["changes"] == []
     document.write_text("settings: {timing: auto}\n")
     node.vipctl("apply", "-f", str(document))
-    assert "  timing: auto\n" in node.vipctl_raw("export").stdout
+    assert "settings: {}\n" in node.vipctl_raw("export").stdout
     node.vipctl("settings", "set", "timing=wan")
     assert "mode" not in node.vipctl("settings")["timing"]

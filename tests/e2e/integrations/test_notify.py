@@ -173,17 +173,18 @@ def test_notifications_survive_export_apply_and_rollback(cluster, tmp_path):
         return path
 
     node.vipctl("notify", "add", "doc", "--webhook", f"{WEB}/hooks/secret", "--vip", "web-*", "--force")
-    before = node.vipctl_raw("export").stdout
+    before = node.vipctl_raw("export", "--secrets").stdout
     assert f'doc: {{webhook: "{WEB}/hooks/secret", vips: ["web-*"]}}' in before
     assert not node.vipctl("diff", "-f", write_document(before))["differs"]
     revision = node.vipctl("diff", "-f", write_document(before))["revision"]
-    changed = node.vipctl("apply", "-f", write_document("notifications:\n  ops: {mail: [ops@example.com, root], severity: info}\n"))
+    only_ops = write_document("notifications:\n  ops: {mail: [ops@example.com, root], severity: info}\n")
+    changed = node.vipctl("apply", "--prune", "-f", only_ops)
     assert {row["name"]: row["change"] for row in changed["changes"]}["doc"] == "delete"
     assert [row["name"] for row in node.rows("notify", "list")] == ["ops"]
     shown = node.vipctl("rollback", str(revision), "--dry-run")
     assert "secret" not in json.dumps(shown) and f"{WEB}/***" in json.dumps(shown)
     node.vipctl("rollback", str(revision))
-    assert node.vipctl_raw("export").stdout.split("\n", 1)[1] == before.split("\n", 1)[1]
+    assert node.vipctl_raw("export", "--secrets").stdout.split("\n", 1)[1] == before.split("\n", 1)[1]
     # Applying a read-only user's export, in which the URL is redacted, leaves the URL unchanged.
     hidden = before.replace("/hooks/secret", "/***")
     assert not node.vipctl("diff", "-f", write_document(hidden))["differs"]
