@@ -84,7 +84,7 @@ FIELDS(SNAPSHOT_HEAD,
     LIST(table, alerts.items, alerts.n, ALERTS_MAX, ALERT_FIELDS, .since = 8),
     UINT(table, managed_index, .since = 8),
     INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8),
-    BOOL(table, keeps_unsuitable_gateway, .since = 8),
+    BOOL(table, keeps_unsuitable_gateway, .since = 8, .until = 9),
     STRUCT(table, kinds, KIND_CHANGES, .since = 9));
 
 FIELDS(SNAPSHOT_NODE,

@@ -429,9 +429,6 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, table->long_lease.granted_index), table->long_lease.lease_ms);
     }
     hash = digest_kind_changes(hash, &table->kinds);
-    if (table->keeps_unsuitable_gateway) {
-        hash = digest_number(hash, 1);
-    }
     if (table->epoch.number != 0) {
         hash = digest_number(digest_number(digest_number(hash, table->epoch.number), table->epoch.index), table->epoch.awaited);
     }
