@@ -36,11 +36,11 @@ struct flow_copy
     struct endpoint vip; /* in the same address family as the client */
     uint16_t port;       /* the client's source port as the backend sees it */
     bool udp;
-    bool seen;  /* whether the backend sees the client's own address */
-    bool dnat;  /* whether the backend also routes its replies through the owner; since data format 7 */
-    bool ended; /* whether the connection is closed */
-    bool kept;  /* whether the sender serves the socket even without its VIP; since data format 8 */
-    bool began_in_drain; /* whether its backend accepted no new clients then; since DRAIN_FLOWS_FORMAT */
+    bool seen;           /* whether the backend sees the client's own address */
+    bool dnat;           /* whether the backend also routes its replies through the owner */
+    bool ended;          /* whether the connection is closed */
+    bool kept;           /* whether the sender serves the socket even without its VIP */
+    bool began_in_drain; /* whether its backend accepted no new clients then */
     bool begins;         /* whether the flow is new and not yet sent to any node; not encoded */
     uint64_t backend;    /* the backend's id from slots_compute_backend_id() */
 };

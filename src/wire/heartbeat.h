@@ -9,7 +9,7 @@
 #include "table/format.h"
 #include "ownership/message.h"
 
-#define DATAGRAM_MAX 1360 /* bytes that are read: earlier versions send so many */
+#define DATAGRAM_MAX 1360 /* bytes that are read */
 /* Bytes that are sent: sealed (io/peers/seal.h), and with the heads of UDP and IPv6, at most 1280, which every path takes (RFC 8200, 5). */
 #define DATAGRAM_SENT_MAX 1192
 
@@ -32,10 +32,10 @@ struct datagram_message
 enum heartbeat_outcome
 {
     HEARTBEAT_OTHER_CLUSTER = 1,
-    HEARTBEAT_OTHER_VERSION = 2, /* of a format that this version does not read */
+    HEARTBEAT_OTHER_VERSION = 2, /* of a format below FORMAT_FIRST_PEER or above FORMAT_LAST */
 };
 
-/* `format` is one that the receiver reads (hello_protocol()), `cluster` the cluster's tag (its id). Each returns the length of the datagram; it always fits. An answer that
+/* `format` is one that the receiver reads (hello_protocol()) and at least FORMAT_FIRST_PEER, `cluster` the cluster's tag (its id). Each returns the length of the datagram; it always fits. An answer that
  * would not fit is cut: the node that is left out counts as not reported, which is safe (V3), and which nodes those are
  * changes with the answer's seq, so that each is named soon. */
 size_t heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX]);

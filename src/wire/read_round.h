@@ -3,7 +3,7 @@
 
 /* Messages for Raft's read index. The leader sends a request to the voters, and their replies confirm that
  * they are still in its term. The messages share a channel with those of the Raft library
- * (wire/raft_message.h), and exist since format 2. The layout is little endian:
+ * (wire/raft_message.h). The layout is little endian:
  *
  *     u8 2 | u8 1 = request, 2 = reply | 6 zeros | u64 term | u64 round */
 

@@ -33,11 +33,11 @@ static FIELDS(LINK,
     BOOL(link, no_ipv6),
     OTHER(link, mac, mac),
     LIST(link, prefixes, n_prefixes, LINK_PREFIXES_MAX, ADDRESS_ITEM),
-    LIST(link, hops, n_hops, LINK_HOPS_MAX, HOP_FIELDS, .since = 3),
-    BOOL(link, answered, .since = 3),
-    INT_FROM(link, alone_ms, 0, INT64_MAX, .since = 3),
-    UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6, .since = 3),
-    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6, .since = 3));
+    LIST(link, hops, n_hops, LINK_HOPS_MAX, HOP_FIELDS),
+    BOOL(link, answered),
+    INT_FROM(link, alone_ms, 0, INT64_MAX),
+    UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6),
+    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6));
 
 static void pack_links(struct packer *packer, const void *from)
 {
@@ -46,9 +46,6 @@ static void pack_links(struct packer *packer, const void *from)
 
     for (int i = 0; i < report->n_links; i++) {
         n += is_link_name(report->links[i].name);
-    }
-    if (!packer_allows(packer, n, link_names_limit(packer->format))) {
-        return;
     }
     pack_array(packer, n);
     for (int i = 0; i < report->n_links; i++) {
@@ -62,7 +59,7 @@ static void unpack_links(struct unpacker *unpacker, void *ret)
 {
     struct report *report = ret;
 
-    report->n_links = (uint16_t)unpack_array(unpacker, 0, link_names_limit(unpacker->format));
+    report->n_links = (uint16_t)unpack_array(unpacker, 0, LINK_NAMES_MAX);
     FOR_FIRST(link, report->links, report->n_links) {
         unpack_struct(unpacker, LINK, link);
         unpacker->failed |= !is_link_name(link->name);
@@ -83,15 +80,15 @@ static FIELDS(REPORT,
     UINT(report, reads_last),
     ITEM_OTHER(links),
     LIST(report, conflicts, n_conflicts, CONFLICTS_MAX, CONFLICT_FIELDS),
-    LIST(report, tracked, n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
-    OTHER(report, credential, credential, .since = 2),
-    LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
-    BOOL(report, links_full, .since = 6),
-    LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
-    TEXT(report, faults.fence, .since = 6),
-    TEXT(report, faults.services, .since = 6),
-    LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
-    UINT(report, yielded_ms, .since = 8));
+    LIST(report, tracked, n_tracked, TRACKED_MAX, TRACKED_FIELDS),
+    OTHER(report, credential, credential),
+    LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS),
+    BOOL(report, links_full),
+    LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS),
+    TEXT(report, faults.fence),
+    TEXT(report, faults.services),
+    LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS),
+    UINT(report, yielded_ms));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 
@@ -99,6 +96,9 @@ int report_encode(const struct report *report, uint32_t format, uint8_t *buf, si
 {
     struct packer packer;
 
+    if (format < FORMAT_FIRST_PEER) {
+        return -EPROTONOSUPPORT;
+    }
     packer_init(&packer, buf, size);
     packer.format = format;
     pack_array(&packer, 1 + fields_count_values(REPORT, format));
@@ -112,7 +112,7 @@ static void unpack_report(struct unpacker *unpacker, struct report *ret)
     uint32_t values = unpack_array(unpacker, 1, UINT32_MAX);
     uint64_t format = unpack_uint(unpacker, UINT64_MAX);
 
-    if (format < FORMAT_FIRST || format > FORMAT_LAST) {
+    if (format < FORMAT_FIRST_PEER || format > FORMAT_LAST) {
         unpacker->failed = true;
         return;
     }

@@ -12,7 +12,7 @@
 #define REPORT_BYTES_MAX (4096 + 3 * BLOCKED_VIPS_MAX + 192 * KERNEL_ERRORS_MAX + 320 * LINK_NAMES_MAX)
 
 /* Encodes into buf, in a format that the receiver reads; 0 and *ret_len, or -ENOBUFS. A link whose name has spaces or control characters is left out: the
- * leader would refuse it, and the whole report with it. Returns -EINVAL if the format does not allow this many links.
+ * leader would refuse it, and the whole report with it. Returns -EPROTONOSUPPORT if the format is below FORMAT_FIRST_PEER.
  * If buf is NULL, only *ret_len is computed. */
 NODISCARD int report_encode(const struct report *report, uint32_t format, uint8_t *buf, size_t size, size_t *ret_len);
 

@@ -157,7 +157,7 @@ static size_t falsify_health_report(const void *data, size_t len, uint8_t *ret, 
                                    .moved = draw_random_below(1000),
                                    .obstacles.conflict.kind = CONFLICT_NONE};
     }
-    if (report_encode(&report, 2, ret, size, &n) != 0) {
+    if (report_encode(&report, FORMAT_FIRST_PEER, ret, size, &n) != 0) {
         return 0;
     }
     return n;

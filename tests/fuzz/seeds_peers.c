@@ -46,7 +46,7 @@ static void datagrams(void)
                                    .slow_ppm = 83333,
                                    .fast_ppm = 1,
                                    .last_index = 5000000001ull,
-                                   .format = 2};
+                                   .format = FORMAT_LAST};
     const struct heartbeat first = {.from = 1, .run = 1};
     uint8_t bytes[DATAGRAM_MAX];
 
@@ -298,7 +298,7 @@ void seeds_peers(void)
     invitation("three", 3);
     report("witness", 0, 0);
     report("two-links", 2, 2);
-    report("full", LINKS_MAX_FORMAT_5, LINK_PREFIXES_MAX);
+    report("full", LINKS_MAX, LINK_PREFIXES_MAX);
     uptimes();
     read_rounds();
     raft_messages();

@@ -75,25 +75,7 @@ static void heartbeat_round_trip(void **state)
     assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
 }
 
-/* The first format is released: it says nothing of reached VIPs. */
-static void heartbeat_of_the_first_format(void **state)
-{
-    uint8_t bytes[DATAGRAM_MAX];
-    struct datagram_message got;
-    struct heartbeat beat = BEAT;
-    size_t len = heartbeat_encode(&BEAT, 1, CLUSTER, bytes);
-
-    beat.n_reaches = 0;
-    memset(beat.reaches, 0, sizeof beat.reaches);
-    beat.own_delay = beat.seen_delay = (struct delay){0};
-    beat.rests = false;
-    assert_int_equal(bytes[16], 0xdc); /* 22 values */
-    assert_int_equal(bytes[18], 22);
-    assert_int_equal(heartbeat_decode(bytes, len, CLUSTER, &got), 0);
-    assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
-}
-
-static void fields_of_format_6_are_not_sent_to_older_nodes(void **state)
+static void faults_and_takeovers_round_trip(void **state)
 {
     uint8_t bytes[DATAGRAM_MAX];
     struct datagram_message got;
@@ -109,13 +91,11 @@ static void fields_of_format_6_are_not_sent_to_older_nodes(void **state)
     beat.pause.ms = 1500;
     beat.pause.cause = DELAY_LOOP;
 
-    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 6, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, FORMAT_FIRST_PEER, CLUSTER, bytes), CLUSTER, &got), 0);
     assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
-    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 5, CLUSTER, bytes), CLUSTER, &got), 0);
-    assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
 }
 
-static void older_nodes_get_no_release_with_exceptions(void **state)
+static void release_with_exceptions_round_trip(void **state)
 {
     uint8_t bytes[DATAGRAM_MAX];
     struct datagram_message got;
@@ -126,10 +106,8 @@ static void older_nodes_get_no_release_with_exceptions(void **state)
     while (beat.partial.n_exceptions < RELEASE_EXCEPTIONS_MAX) {
         beat.partial.exceptions[beat.partial.n_exceptions++] = VIPS_MAX - 1;
     }
-    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 7, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, FORMAT_FIRST_PEER, CLUSTER, bytes), CLUSTER, &got), 0);
     assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
-    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 6, CLUSTER, bytes), CLUSTER, &got), 0);
-    assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
 }
 
 /* The encoder aborts if a heartbeat does not fit into a datagram. */
@@ -153,7 +131,7 @@ static void the_largest_heartbeat_fits(void **state)
     assert_in_range(heartbeat_encode(&beat, FORMAT_LAST, CLUSTER, bytes), 1, DATAGRAM_SENT_MAX);
 }
 
-static void older_nodes_get_no_report_of_stateless_vips(void **state)
+static void report_of_stateless_vips_round_trip(void **state)
 {
     uint8_t bytes[DATAGRAM_MAX];
     struct datagram_message got;
@@ -166,10 +144,8 @@ static void older_nodes_get_no_report_of_stateless_vips(void **state)
     beat.stateless.unfit.n_bytes = 1;
     beat.stateless.unfit.bytes[0] = 2;
     beat.stateless.covered_owners = 4;
-    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 9, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, FORMAT_FIRST_PEER, CLUSTER, bytes), CLUSTER, &got), 0);
     assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
-    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 8, CLUSTER, bytes), CLUSTER, &got), 0);
-    assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
 }
 
 static void answer_round_trip(void **state)
@@ -245,7 +221,9 @@ static void strangers_are_told_apart(void **state)
     assert_int_equal(heartbeat_decode(bytes, len, CLUSTER + 1, &got), HEARTBEAT_OTHER_CLUSTER);
     bytes[4]++;
     assert_int_equal(heartbeat_decode(bytes, len, CLUSTER, &got), HEARTBEAT_OTHER_VERSION);
-    bytes[4]--;
+    bytes[4] = FORMAT_FIRST_PEER - 1;
+    assert_int_equal(heartbeat_decode(bytes, len, CLUSTER, &got), HEARTBEAT_OTHER_VERSION);
+    bytes[4] = FORMAT_LAST;
     bytes[0]++;
     assert_int_equal(heartbeat_decode(bytes, len, CLUSTER, &got), -EBADMSG);
     bytes[0]--;
@@ -336,11 +314,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(heartbeat_round_trip),
-        cmocka_unit_test(heartbeat_of_the_first_format),
-        cmocka_unit_test(fields_of_format_6_are_not_sent_to_older_nodes),
-        cmocka_unit_test(older_nodes_get_no_release_with_exceptions),
+        cmocka_unit_test(faults_and_takeovers_round_trip),
+        cmocka_unit_test(release_with_exceptions_round_trip),
         cmocka_unit_test(the_largest_heartbeat_fits),
-        cmocka_unit_test(older_nodes_get_no_report_of_stateless_vips),
+        cmocka_unit_test(report_of_stateless_vips_round_trip),
         cmocka_unit_test(answer_round_trip),
         cmocka_unit_test(answer_too_large_is_cut_in_turns),
         cmocka_unit_test(strangers_are_told_apart),

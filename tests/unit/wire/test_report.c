@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "wire/obstacle_fields.h"
 #include "wire/pack.h"
 #include "wire/report.h"
+#include "wire/table_fields.h"
 
 static struct prefix prefix_of(const char *text)
 {
@@ -137,16 +137,14 @@ static void test_largest(void **state)
     assert_int_equal(report_encode(&report, FORMAT_LAST, bytes, sizeof bytes, &len), 0);
 }
 
-static void test_format_5_has_at_most_16_links(void **state)
+static void test_old_format_is_not_written(void **state)
 {
     static struct report report;
     size_t len;
 
-    fill(&report, LINKS_MAX_FORMAT_5, 1);
-    assert_int_equal(report_encode(&report, 5, NULL, 0, &len), 0);
-    fill(&report, LINKS_MAX_FORMAT_5 + 1, 1);
-    assert_int_equal(report_encode(&report, 5, NULL, 0, &len), -EINVAL);
-    assert_int_equal(report_encode(&report, 6, NULL, 0, &len), 0);
+    fill(&report, 1, 1);
+    assert_int_equal(report_encode(&report, FORMAT_FIRST_PEER, NULL, 0, &len), 0);
+    assert_int_equal(report_encode(&report, FORMAT_FIRST_PEER - 1, NULL, 0, &len), -EPROTONOSUPPORT);
 }
 
 static void test_no_room(void **state)
@@ -205,7 +203,7 @@ static void pack_links(struct packer *packer, const struct parts *parts)
 
     pack_array(packer, parts->n_links);
     for (uint32_t i = 0; i < parts->n_links; i++) {
-        pack_array(packer, 5);
+        pack_array(packer, 10);
         pack_text(packer, parts->name);
         pack_bool(packer, true);
         pack_bool(packer, false);
@@ -216,18 +214,32 @@ static void pack_links(struct packer *packer, const struct parts *parts)
             pack_addr(packer, &prefix.addr);
             pack_uint(packer, parts->len > 0 ? parts->len : prefix.len);
         }
+        pack_array(packer, 0); /* hops */
+        pack_bool(packer, false);
+        pack_int(packer, 0);
+        pack_uint(packer, 0);
+        pack_uint(packer, 0);
     }
 }
 
 static void pack_conflicts(struct packer *packer, const struct parts *parts)
 {
-    pack_array(packer, (size_t)parts->n_conflicts * 5);
+    pack_array(packer, (size_t)parts->n_conflicts * 14);
     for (uint32_t i = 0; i < parts->n_conflicts; i++) {
         pack_uint(packer, parts->vip);
         pack_uint(packer, 7);
+        pack_uint(packer, 1); /* the MAC address */
         pack_uint(packer, parts->kind);
-        pack_uint(packer, 1);
+        pack_bool(packer, false);
+        pack_uint(packer, REFUSAL_NONE);
+        pack_bool(packer, false);
         pack_uint(packer, 0);
+        pack_uint(packer, 0);
+        pack_uint(packer, 0);
+        pack_uint(packer, PROVIDER_IDLE);
+        pack_bool(packer, false);
+        pack_bool(packer, false);
+        pack_uint(packer, 0); /* the dry run */
     }
 }
 
@@ -239,7 +251,7 @@ static int decode_parts(const struct parts *parts)
     size_t len;
 
     packer_init(&packer, bytes, sizeof bytes);
-    pack_array(&packer, 11);
+    pack_array(&packer, 20);
     pack_uint(&packer, parts->version);
     pack_uint(&packer, 1);
     pack_uint(&packer, 2);
@@ -251,6 +263,15 @@ static int decode_parts(const struct parts *parts)
     pack_uint(&packer, 2);
     pack_links(&packer, parts);
     pack_conflicts(&packer, parts);
+    pack_array(&packer, 0); /* tracked links */
+    pack_credential(&packer, (uint8_t[CREDENTIAL_SIZE]){0});
+    pack_array(&packer, 0); /* neighbors */
+    pack_bool(&packer, false);
+    pack_array(&packer, 0); /* kernel errors */
+    pack_text(&packer, "");
+    pack_text(&packer, "");
+    pack_array(&packer, 0); /* blocked VIPs */
+    pack_uint(&packer, 0);
     assert_int_equal(packer_done(&packer, &len), 0);
     return decode_exact(bytes, len, &report);
 }
@@ -263,33 +284,33 @@ static void test_limits(void **state)
         struct parts parts;
         int expected;
     } CASES[] = {
-        {"sound", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"sound", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
         {"newer format", {FORMAT_LAST + 1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"format of nobody", {FORMAT_FIRST - 1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"no software version", {1, "", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"long software version", {1, "1234567890123456789012345678901", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too long", {1, "12345678901234567890123456789012", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"escape sequence", {1, "\033[2J", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"all links", {1, "0.1.0", LINKS_MAX_FORMAT_5, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too many links", {1, "0.1.0", LINKS_MAX_FORMAT_5 + 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"link without a name", {1, "0.1.0", 1, "", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"long name", {1, "0.1.0", 1, "enp0s31f6.40951", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too long name", {1, "0.1.0", 1, "enp0s31f6.409512", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"name of another script", {1, "0.1.0", 1, "l\xc3\xa4n0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"name with a space", {1, "0.1.0", 1, "eth 0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"name with an escape", {1, "0.1.0", 1, "eth\033", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"name with a delete", {1, "0.1.0", 1, "eth\x7f", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"all prefixes", {1, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too many prefixes", {1, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX + 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"no address", {1, "0.1.0", 1, "eth0", 1, NULL, 0, 0, 0, 0}, -EBADMSG},
-        {"longest of IPv4", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 32, 0, 0, 0}, 0},
-        {"too long for IPv4", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 33, 0, 0, 0}, -EBADMSG},
-        {"longest of IPv6", {1, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 128, 0, 0, 0}, 0},
-        {"all conflicts", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX, VIPS_MAX - 1, CONFLICT_YIELDED}, 0},
-        {"too many conflicts", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX + 1, 0, 1}, -EBADMSG},
-        {"conflict of no VIP", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, VIPS_MAX, 1}, -EBADMSG},
-        {"no such outcome", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, 0, SINGLE_OBSTACLES_N}, -EBADMSG},
-        {"too long for IPv6", {1, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 129, 0, 0, 0}, -EBADMSG},
+        {"older format", {FORMAT_FIRST_PEER - 1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"no software version", {9, "", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"long software version", {9, "1234567890123456789012345678901", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too long", {9, "12345678901234567890123456789012", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"escape sequence", {9, "\033[2J", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"all links", {9, "0.1.0", LINK_NAMES_MAX, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too many links", {9, "0.1.0", LINK_NAMES_MAX + 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"link without a name", {9, "0.1.0", 1, "", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"long name", {9, "0.1.0", 1, "enp0s31f6.40951", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too long name", {9, "0.1.0", 1, "enp0s31f6.409512", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"name of another script", {9, "0.1.0", 1, "l\xc3\xa4n0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"name with a space", {9, "0.1.0", 1, "eth 0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"name with an escape", {9, "0.1.0", 1, "eth\033", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"name with a delete", {9, "0.1.0", 1, "eth\x7f", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"all prefixes", {9, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too many prefixes", {9, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX + 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"no address", {9, "0.1.0", 1, "eth0", 1, NULL, 0, 0, 0, 0}, -EBADMSG},
+        {"longest of IPv4", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 32, 0, 0, 0}, 0},
+        {"too long for IPv4", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 33, 0, 0, 0}, -EBADMSG},
+        {"longest of IPv6", {9, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 128, 0, 0, 0}, 0},
+        {"all conflicts", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX, VIPS_MAX - 1, CONFLICT_YIELDED}, 0},
+        {"too many conflicts", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX + 1, 0, 1}, -EBADMSG},
+        {"conflict of no VIP", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, VIPS_MAX, 1}, -EBADMSG},
+        {"no such outcome", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, 0, CONFLICT_KINDS_N}, -EBADMSG},
+        {"too long for IPv6", {9, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 129, 0, 0, 0}, -EBADMSG},
     };
 
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
@@ -321,8 +342,8 @@ static void test_odd_interface(void **state)
 /* An array that claims four thousand million links in a few bytes costs nothing. */
 static void test_claimed_links(void **state)
 {
-    static const uint8_t HEAD[] = {0x98, 1, 1, 2, 3, 0xc2, 0xc2, 0xa1, 'v', 0xdd, 0xff, 0xff, 0xff, 0xff};
-    static const uint8_t OUTER[] = {0xdd, 0xff, 0xff, 0xff, 0xff, 1};
+    static const uint8_t HEAD[] = {0xdc, 0, 20, 9, 1, 2, 3, 0xc2, 0xc2, 0xa1, 'v', 1, 9, 0xdd, 0xff, 0xff, 0xff, 0xff};
+    static const uint8_t OUTER[] = {0xdd, 0xff, 0xff, 0xff, 0xff, 9};
     struct report report;
 
     assert_int_equal(decode_exact(HEAD, sizeof HEAD, &report), -EBADMSG);
@@ -342,7 +363,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),      cmocka_unit_test(test_largest),
-      cmocka_unit_test(test_format_5_has_at_most_16_links),
+        cmocka_unit_test(test_old_format_is_not_written),
         cmocka_unit_test(test_no_room),         cmocka_unit_test(test_cut),
         cmocka_unit_test(test_limits),          cmocka_unit_test(test_odd_interface),
         cmocka_unit_test(test_claimed_links),   cmocka_unit_test(test_too_many_bytes),
