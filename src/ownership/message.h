@@ -133,8 +133,8 @@ struct heartbeat
     uint32_t lease_ms;     /* what is left of its lease */
     bool returns;          /* it has no lease, nothing of a VIP is in its kernel, and no ack of this heartbeat or an earlier one
                             * will give it one: what voters promised it is void (V4) */
-    bool rests;            /* since format 2: it has nothing and is to have nothing, and its next one comes after REST_INTERVALS */
-    bool waits;            /* since format 2: for its kernel, which does not answer a request about addresses yet */
+    bool rests;            /* it has nothing and is to have nothing, and its next one comes after REST_INTERVALS */
+    bool waits;            /* for its kernel, which does not answer a request about addresses yet */
     uint64_t leader;       /* whom it takes for the leader, 0 = nobody */
     uint64_t missing;      /* set of slots of its own table that it has not heard for `suspect` */
     uint64_t checks;       /* the checks_index of its own table ... */
@@ -146,12 +146,11 @@ struct heartbeat
     uint64_t last_term;    /* of its last log entry on disk */
     uint64_t last_index;
     uint32_t format; /* the highest that it reads */
-    uint8_t n_reaches; /* since format 2: what is new of VIPs that it asked */
+    uint8_t n_reaches; /* what is new of VIPs that it asked */
     struct reach_item reaches[REACHES_MAX];
-    struct delay own_delay;  /* since format 2, both the longest of the last minute: what delayed it ... */
+    struct delay own_delay;  /* both the longest of the last minute: what delayed it ... */
     struct delay seen_delay; /* ... and another node, as it saw it; slots of its own table */
-    struct ack ack;          /* since format 3: of the receiver's last one */
-    /* Since format 6: */
+    struct ack ack;          /* of the receiver's last one */
     uint32_t sync_ms;    /* the shortest of its last three syncs */
     uint16_t disk_error; /* the errno of its last test write, or 0 */
     bool hands_over;     /* It keeps a VIP until the next owner has applied the move, or for a hook or unit (release.c). */
@@ -162,7 +161,6 @@ struct heartbeat
     uint64_t unreachable; /* the voters with which it has no connection, or whose replies do not arrive (replies.c) */
     uint64_t claimed_number;  /* the terms of a pair that it may have claimed at the arbiter, or 0 (pair.c) */
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
-    /* Since format 7: */
     struct unit_starts unit_starts; /* the details of `starts_units` */
     struct release_set partial; /* what it has released beyond `released`; the index is 0 if there is nothing */
     uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
@@ -171,17 +169,15 @@ struct heartbeat
     uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
     uint32_t epoch;       /* the epoch of its table (table/epoch.h) */
     uint32_t timeout_ms;  /* the heartbeat timeout that it requests, or 0 (lease_request.c) */
-    /* Since format 8: */
     struct kept_count kept;
     bool is_returning; /* It does not know yet whether the cluster has gone on without it (roll_call.c). */
     bool awaits_members; /* It takes no VIP until the absent members respond, or ROLL_CALL_NS has passed. */
     bool has_changes;  /* The configuration was changed after the takeover of `takeover_number`. */
-    int64_t revised_ms; /* With `takeover_number`, the time of the configuration's last change; or 0 (DATED_BRANCH_FORMAT) */
+    int64_t revised_ms; /* With `takeover_number`, the time of the configuration's last change; or 0 */
     uint64_t link_holdings; /* the stateless VIPs that it holds by the link's decision (stateless_is_in_holdings()) */
     uint64_t stand_in_vips; /* the stateless VIPs that it owns, but leaves to a fitter node, in the same form */
     uint8_t stand_in;       /* one more than the slot of such a node, or 0 */
     uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
-    /* Since format 9: */
     bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
     struct stopped_servers stopped;
     struct stateless_report stateless;
@@ -213,18 +209,18 @@ struct answer
     uint64_t run, gen, seq; /* echoed */
     bool acked;
     uint64_t applied; /* the voter's; one snapshot with the reports */
-    uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent; 0 = not told (format 1) */
-    uint64_t long_lease_index; /* Only an older version sets or reads this: the grant under which the ack is also a long promise. */
-    uint32_t epoch; /* Since format 7: the epoch of the voter's table. */
-    uint32_t silence_ms; /* Since format 7: how late one of the receiver's last heartbeats came, or 0 (delay.c). */
-    bool is_returning;   /* Since format 8: as in struct heartbeat. */
-    uint64_t resigned_number; /* Since format 8: the pair's terms under which the voter has resigned (P6), or 0. */
-    bool is_covered; /* Since format 9: each stateless VIP of the receiver has a successor that could take over early. */
+    uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent */
+    uint64_t long_lease_index; /* Only vipd 0.9 sets or reads this: the grant under which the ack is also a long promise. */
+    uint32_t epoch; /* the epoch of the voter's table. */
+    uint32_t silence_ms; /* how late one of the receiver's last heartbeats came, or 0 (delay.c). */
+    bool is_returning;   /* as in struct heartbeat. */
+    uint64_t resigned_number; /* the pair's terms under which the voter has resigned (P6), or 0. */
+    bool is_covered; /* each stateless VIP of the receiver has a successor that could take over early. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */
     struct released_report released[ANSWER_REPORTS_MAX];
-    uint64_t partial_node; /* Since format 7: the node among these whose `partial` is relayed, or 0. */
+    uint64_t partial_node; /* the node among these whose `partial` is relayed, or 0. */
     struct release_set partial;
 };
 

@@ -206,7 +206,7 @@ uint32_t plan_defer_moves_for_dry_runs(const struct table *table, struct plan_sc
     FOR_FIRST(move, moves, n) {
         has_attached_vip |= vip_is_attached(&table->vips[move->vip]);
     }
-    if (!has_attached_vip || table->format < PROVIDER_FORMAT) {
+    if (!has_attached_vip) {
         return n;
     }
     memset(scratch->aux, 0, (size_t)table->vips_end * sizeof scratch->aux[0]);

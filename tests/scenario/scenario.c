@@ -13,7 +13,8 @@
 #include <string.h>
 
 #include "ownership/core.h"
-#include "table/defaults.h"
+#include "ownership/lease/lease_private.h"
+#include "table/format.h"
 #include "table/timing.h"
 #include "wire/obstacle_fields.h"
 #include "empty_table.h"
@@ -29,12 +30,13 @@ static const char *WORDS =
     "entry vip NAME ADDR [prefer=NODE] [probe] [yield] [reset] [attach] [before-take=MS] [after-take=MS] [before-release=MS] [after-release=MS] | conflict NODE VIP none|taken|defended|yielded|refused|refused-long MAC | move VIP NODE|none [VIP NODE|none]... [REASON] | fence NODE [VIP>NODE...] | clear NODE | admit NODE\n"
     "      | drain NODE | undrain NODE | leave NODE [run=N] | delete VIP | purge VIP | disable VIP | links NODE DEV up|down|alone|untested PREFIX [MAC]\n"
     "      | add NODE | set NODE voter|spare|auto | remove NODE | gone NODE | voting COUNT REPLACE-MS | voters\n"
-    "      | timing fast|default|wan | failback MS | hold-down AFTER MS | timing-done | format 2 | reached VIP NODE|ok   the VIP is not reached there\n"
+    "      | timing fast|default|wan | failback MS | hold-down AFTER MS | timing-done | reached VIP NODE|ok   the VIP is not reached there\n"
     "      | configure NODE voter|standby|none   a configuration of Raft, with that node in its new place\n"
     "      | terms                   the takeover terms of a pair without an arbiter\n"
     "      | arbiter NAME            the setting, in its stored form\n"
     "      | check NAME [weight] | require VIP CHECK | health NODE CHECK passes|fails|unknown\n"
     "      | vips COUNT NODE         so many, v1 .. from 10.0.1.1 on, on that node: two entries\n"
+    "      | serving                 the change of a VIP's serving state that the core proposed last\n"
     "      | planned                 the moves that the core proposed last\n"
     "      | maintenance begin NODE... [restart] | step NODE STATE | claim | end STATUS | beat | lost | pause | resume [retry|done] | abort\n"
     "                                settling 100 ms, draining 1 s, returning 2 s; by runner 7\n"
@@ -49,6 +51,7 @@ static const char *WORDS =
     "heartbeat NODE [run=N seq=N gen=N|table applied=N|table released=N|table held=N|table lacks=VIP lease=N returns=0|1 waits=0|1 missing=A+B term=N writing=MS\n"
     "          checks=N|table passing=CHECK failing=CHECK except=VIP+VIP (all other VIPs are released)\n"
     "          index=N leader=NODE standbys=NODE reach=VIP:WORD]  from another node; `table` = as a good node would say now\n"
+    "                                a voter's ack waits for the next heartbeat, unless `lease` is below 225\n"
     "asked VIP WORD                  this node asked it as a client does: unknown answered silent no-neighbour filtered no-route alone other-mac no-arp\n"
     "answer NODE acked|refused [resigned seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table except=VIP+VIP]\n"
     "kernel ADDR present|gone [failed] [refused] [late] [interim]   refused: EINVAL; late: the addition is under way; interim: a route answers\n"
@@ -58,7 +61,7 @@ static const char *WORDS =
     "reset-done VIP                  the connections of that VIP have been reset\n"
     "result CHECK passed|failed      a health check of this node has come to a result\n"
     "report NODE VIP none|taken|defended|yielded|refused|refused-long MAC   a node's report of a conflict, to the leader\n"
-    "role leader|follower TERM LEADER|none\n"
+    "role leader|follower TERM LEADER|none [new]   new: the history lacks this leader, which therefore proposes `voters` first\n"
     "proposed INDEX|ok|refused       ok: the proposal was appended at the next index\n"
     "disk TERM INDEX                 last entry on this node's disk\n"
     "writing MS|none                 since when a write has been at this node's disk\n"
@@ -279,6 +282,7 @@ static void commit(struct command *command)
     struct outcome outcome;
     *before = *table;
     command->at_ms = 1700000000000;
+    command->format = FORMAT_LAST;
     table_apply(table, table->applied + 1, command, &outcome);
     if (outcome.code != OUTCOME_DONE && outcome.code != OUTCOME_STALE) {
         fail("the entry was refused: %s", outcome.detail);
@@ -443,8 +447,7 @@ static bool entry_of_roster(char **words, int n)
         command.voting = (struct voting){(uint8_t)number(words[1]), (uint32_t)number(words[n > 2 ? 2 : 1])};
     } else if (!strcmp(kind, "timing")) {
         const struct timing *timing = timing_find_profile(words[1]);
-        table->format = table->format < 2 ? 2 : table->format;
-        command = (struct command){.type = COMMAND_SETTINGS, .format = table->format, .settings = table->settings};
+        command = (struct command){.type = COMMAND_SETTINGS, .settings = table->settings};
         command.settings.timing = timing ? *timing : (struct timing){0};
     } else if (!strcmp(kind, "failback") || !strcmp(kind, "hold-down")) {
         command = (struct command){.type = COMMAND_SETTINGS, .settings = table->settings};
@@ -467,6 +470,19 @@ static bool entry_of_roster(char **words, int n)
     }
     commit(&command);
     return true;
+}
+
+static void entry_serving(void)
+{
+    for (unsigned i = n_pile; i > 0; i--) {
+        struct pile *proposal = &pile[i - 1];
+
+        if (proposal->action.type == ACT_PROPOSE && proposal->command.type == COMMAND_SERVING) {
+            commit(&proposal->command);
+            return;
+        }
+    }
+    fail("no change of a serving state was proposed");
 }
 
 static void entry_conflict(char **words)
@@ -515,7 +531,7 @@ static void entry_links(char **words, int n)
     command.report.id = table->nodes[slot].id;
     command.report.identity = command.report.id + 100;
     command.report.run = 5;
-    command.report.reads_last = table->format >= 2 ? table->format : 0;
+    command.report.reads_last = FORMAT_LAST;
     static struct link links[1];
     memset(links, 0, sizeof links);
     command.report.links = links;
@@ -705,24 +721,18 @@ static void do_entry(char **words, int n)
         entry_vip(words, n);
     } else if (!strcmp(kind, "vips")) {
         entry_vips((int)number(words[1]), node_slot(words[2]));
+    } else if (!strcmp(kind, "serving")) {
+        entry_serving();
     } else if (!strcmp(kind, "planned")) {
         entry_planned();
     } else if (!strcmp(kind, "move") || !strcmp(kind, "fence")) {
         entry_moves(words, n);
     } else if (!strcmp(kind, "links")) {
         entry_links(words, n);
-    } else if (!strcmp(kind, "format")) {
-        table->format = (uint32_t)number(words[1]);
-        /* The cluster behaves as if it had been created with this format. */
-        FOR_FIRST(change, CHANGED_DEFAULTS, CHANGED_DEFAULTS_N) {
-            const struct attribute *setting = defaults_get_setting(change);
-            attribute_set_number(setting, &table->settings, defaults_get_value(setting, table->format));
-        }
     } else if (!strcmp(kind, "arbiter")) {
         TEXT_COPY(table->settings.arbiter, words[1]);
     } else if (!strcmp(kind, "terms")) {
         command.type = COMMAND_PAIR;
-        command.format = table->format;
         command.pair.action = PAIR_SET_TERMS;
         commit(&command);
     } else if (!strcmp(kind, "reached")) {
@@ -885,7 +895,7 @@ static void do_answer(char **words, int n)
         .seq = option_or(words, n, "seq", last_seq),
         .acked = flag(words, n, "acked"),
         .applied = option_or(words, n, "applied", table->applied),
-        .lease_us = (uint32_t)option_or(words, n, "lease", 0) * 1000,
+        .lease_us = (uint32_t)(option(words, n, "lease") ? option_or(words, n, "lease", 0) * 1000 : core_lease(core) / 1000),
         .resigned_number = flag(words, n, "resigned") ? table->pair.number : 0,
     };
     answer_reports(words, n, &answer);
@@ -896,7 +906,9 @@ static void do_links(char **words, int n)
 {
     struct report report = {.node = node_id(self_name), .identity = node_id(self_name) + 100, .run = run, .n_links = 1};
     snprintf(report.links[0].name, DEV_SIZE, "%s", words[0]);
+    report.reads_last = FORMAT_LAST;
     report.links[0].up = !strcmp(words[1], "up");
+    report.links[0].answered = report.links[0].up;
     if (n > 3) {
         parse_mac(words[3], report.links[0].mac);
     }
@@ -985,7 +997,7 @@ static void do_probed(char **words)
 static void do_report(char **words)
 {
     const struct node *node = &table->nodes[node_slot(words[0])];
-    struct report report = {.node = node->id, .identity = node->identity, .run = 5, .n_links = node->n_links};
+    struct report report = {.node = node->id, .identity = node->identity, .run = 5, .n_links = node->n_links, .reads_last = node->reads_last};
     memcpy(report.links, node->links, sizeof report.links);
     report.n_conflicts = 1;
     report.conflicts[0] = parse_conflict(words + 1);
@@ -1022,13 +1034,14 @@ static void do_result(char **words)
     step(&event);
 }
 
-static void do_role(char **words)
+static void do_role(char **words, int n)
 {
     struct event event = {.type = EV_ROLE};
     event.role.role = !strcmp(words[0], "leader") ? RAFT_ROLE_LEADER : RAFT_ROLE_FOLLOWER;
     event.role.term = number(words[1]);
     event.role.leader = !strcmp(words[2], "none") ? 0 : node_id(words[2]);
     step(&event);
+    core->lead.told = !flag(words, n, "new");
 }
 
 static void do_proposed(char **words)
@@ -1358,7 +1371,7 @@ static void do_line(char **words, int n)
     } else if (!strcmp(word, "result")) {
         do_result(rest);
     } else if (!strcmp(word, "role")) {
-        do_role(rest);
+        do_role(rest, m);
     } else if (!strcmp(word, "proposed")) {
         do_proposed(rest);
     } else if (!strcmp(word, "request")) {

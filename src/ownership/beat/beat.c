@@ -20,7 +20,7 @@ static time_ns rest_of(const struct core *core)
     time_ns interval = core_interval(core), rest = (REST_INTERVALS - 1) * interval;
     bool idle = !core->voted && !core->agent.n_present && !in_set(core->owners, core->slot) && !core->reach.n && !core->shutdown.has_begun;
     bool lasts = slew_lease(core) >= rest + 11 * interval / 4; /* so that a lost one can be made good: next_beat() */
-    return idle && lasts && core->agent.running && table->format >= IDLE_HEARTBEATS_FORMAT && !table->timing_change.open ? rest : 0;
+    return idle && lasts && core->agent.running && !table->timing_change.open ? rest : 0;
 }
 
 /* Voters wait that long for a node that has told them. So it rests when the leader and a majority have acked a heartbeat that says so: one that is
@@ -253,9 +253,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     schedule_next_heartbeat(core, now);
     core->due.heartbeat = core->due.ack = false;
     uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0);
-    if (core->table->format >= HANDOVER_FORMAT) {
-        to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
-    }
+    to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
     to |= core->voter.acking_standbys | owners_to_tell;
     if (epoch_is_table_behind(core)) {
         to = 0; /* The heartbeat would name one epoch, and report the log indexes of another. */

@@ -154,7 +154,7 @@ static void handle_program_success(struct core *core, unsigned vip, const struct
     if (is_present) {
         refusal_end(core, vip, REFUSAL_ATTACH);
     }
-    if (event->hook.result.end == PROGRAM_REPAIRED && core->table->format >= PROVIDER_FORMAT) {
+    if (event->hook.result.end == PROGRAM_REPAIRED) {
         set_state(core, vip, PROVIDER_REPAIRED);
     } else if (watch->state != PROVIDER_REPAIRED) {
         set_state(core, vip, PROVIDER_IDLE);

@@ -17,7 +17,7 @@
 /*
  * These limit the waits for the flows of services and for the resets. The leader does not know of these
  * waits, and fences a node that does not release within a lease (L1). The address is not renewed meanwhile,
- * but has two seconds left (daemon/vip/kernel.c). Before HANDOVER_FORMAT, a hook has the first limit too.
+ * but has two seconds left (daemon/vip/kernel.c).
  */
 #define FLOWS_MAX (1500 * MS)
 #define RESETS_MAX (250 * MS)
@@ -95,15 +95,9 @@ static bool has_flows_or_hook(const struct core *core, unsigned slot)
            has_flows(core, slot);
 }
 
-/* Returns the VIP's before-release hook if the release may wait for its whole timeout, and otherwise NULL. */
-static const struct hook *get_awaited_hook(const struct table *table, const struct vip *vip)
-{
-    return table->format >= HANDOVER_FORMAT ? table_hook(table, vip, HOOK_BEFORE_RELEASE) : NULL;
-}
-
 time_ns release_get_longest_preparation(const struct table *table, const struct vip *vip)
 {
-    const struct hook *hook = get_awaited_hook(table, vip);
+    const struct hook *hook = table_hook(table, vip, HOOK_BEFORE_RELEASE);
     time_ns longest = units_follow_vip(table, vip) ? UNIT_STOP_MAX_MS * MS : 0;
 
     if (hook != NULL) {
@@ -116,8 +110,7 @@ static bool waits_for_next_owner(const struct core *core, unsigned slot, time_ns
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    return still_answers(core, slot, now) && core->table->format >= HANDOVER_FORMAT &&
-           vip->owner != SLOT_NONE && early_or_planned_move_was_last(vip) &&
+    return still_answers(core, slot, now) && vip->owner != SLOT_NONE && early_or_planned_move_was_last(vip) &&
            get_stage(core, slot, now) == RELEASE_NEXT_OWNER;
 }
 
@@ -150,7 +143,7 @@ static bool is_being_prepared(const struct core *core, unsigned slot, time_ns no
         return true;
     }
     return waits_for_flows_or_hook(core, slot, now) &&
-           get_awaited_hook(core->table, &core->table->vips[slot]) != NULL;
+           table_hook(core->table, &core->table->vips[slot], HOOK_BEFORE_RELEASE) != NULL;
 }
 
 /* Returns whether the VIP's release could not be reported yet, so that a removal would leave it down. */
@@ -199,7 +192,6 @@ bool core_may_run_units(const struct core *core, int vip, time_ns now)
 /* Returns the log index of the first move for which a report could not list all VIPs of `set`, or NEVER. */
 static uint64_t find_overflow(const struct core *core, const uint64_t set[BIT_WORDS])
 {
-    const unsigned capacity = core->table->format >= RELEASE_EXCEPTIONS_FORMAT ? RELEASE_EXCEPTIONS_MAX : 0;
     uint64_t earliest[RELEASE_EXCEPTIONS_MAX + 2]; /* in ascending order; the last item is scratch space */
     unsigned n = 0;
 
@@ -210,9 +202,9 @@ static uint64_t find_overflow(const struct core *core, const uint64_t set[BIT_WO
             earliest[i] = earliest[i - 1];
         }
         earliest[i] = moved;
-        n = MIN(n + 1, capacity + 1);
+        n = MIN(n + 1, RELEASE_EXCEPTIONS_MAX + 1);
     }
-    return n > capacity ? earliest[capacity] : NEVER;
+    return n > RELEASE_EXCEPTIONS_MAX ? earliest[RELEASE_EXCEPTIONS_MAX] : NEVER;
 }
 
 static bool next_owner_has_yet_to_apply_move(const struct core *core, const struct vip *vip, time_ns now)
@@ -332,12 +324,11 @@ static time_ns request_flows_and_hook(const struct core *core, unsigned slot, st
     time_ns timeout = MIN(core_lease(core) / 2, FLOWS_MAX);
     time_ns time_for_flows = 0;
 
-    if (hook != NULL && !copies_flows) {
-        timeout = MIN(timeout, hook->timeout_ms * MS);
-    }
-    if (hook != NULL && core->table->format >= HANDOVER_FORMAT) {
+    if (hook != NULL && copies_flows) {
         timeout = MAX(timeout, hook->timeout_ms * MS);
-        time_for_flows = copies_flows ? timeout / 2 : 0;
+        time_for_flows = timeout / 2;
+    } else if (hook != NULL) {
+        timeout = hook->timeout_ms * MS;
     }
     hook_request(slot, HOOK_BEFORE_RELEASE, HOOK_MOVED, vip->moved, timeout, actions);
     return time_for_flows + timeout;

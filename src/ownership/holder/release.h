@@ -4,7 +4,6 @@
 /* The release of the VIPs that moves have taken from this node (docs/design/release.md). */
 
 #include "ownership/core_state.h"
-#include "table/format.h"
 
 /* The slowest supported disk may need three syncs of 5 s: the write under way, a new term, and the move. */
 #define HANDOVER_MAX (17000 * MS)

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "table/bgp.h"
-#include "table/format.h"
 #include "table/track.h"
 
 const struct report *core_report(const struct core *core)
@@ -27,23 +26,23 @@ void report_copy(struct report *to, const struct report *from)
 bool report_known(const struct table *table, int node, const struct report *r)
 {
     const struct node *n = &table->nodes[node];
-    bool news = table->format >= CREDENTIALS_FORMAT && memcmp(n->credential, r->credential, CREDENTIAL_SIZE) != 0;
-    if (table->format >= MORE_LINKS_FORMAT && n->links_full != r->links_full) {
+    bool news = memcmp(n->credential, r->credential, CREDENTIAL_SIZE) != 0;
+    if (n->links_full != r->links_full) {
         return false;
     }
-    if (table->format >= BRANCH_FORMAT && n->yielded_ms != r->yielded_ms) {
+    if (n->yielded_ms != r->yielded_ms) {
         return false;
     }
-    if (table->format >= KERNEL_ERRORS_FORMAT && !kernel_errors_equal(&n->kernel_errors, &r->kernel_errors)) {
+    if (!kernel_errors_equal(&n->kernel_errors, &r->kernel_errors)) {
         return false;
     }
-    if (table->format >= NODE_FAULTS_FORMAT && !node_faults_equal(&n->faults, &r->faults)) {
+    if (!node_faults_equal(&n->faults, &r->faults)) {
         return false;
     }
     return !news && n->identity == r->identity && n->witness == r->witness && n->leaving == r->leaving &&
            (!r->leaving || n->leaving_run == r->run) && strncmp(n->version, r->version, VERSION_SIZE) == 0 &&
            n->reads_first == r->reads_first && n->reads_last == r->reads_last &&
-           links_equal(n->links, n->n_links, r->links, r->n_links, table->format >= LINK_HOPS_FORMAT) && tracked_links_equal(n->tracked, n->n_tracked, r->tracked, r->n_tracked) &&
+           links_equal(n->links, n->n_links, r->links, r->n_links, true) && tracked_links_equal(n->tracked, n->n_tracked, r->tracked, r->n_tracked) &&
            neighbors_equal(n->neighbors, n->n_neighbors, r->neighbors, r->n_neighbors);
 }
 

@@ -100,8 +100,7 @@ static void record_response(struct core *core, int node, bool is_returning)
     if (core->last_now < core->roll_call.backlog_until) {
         return; /* The sender's confirmation may have lapsed since it sent this. */
     }
-    /* In older formats, the sender may not know the flag. */
-    if (!is_returning && core->table->format >= BRANCH_FORMAT) {
+    if (!is_returning) {
         confirm(core);
     }
 }
@@ -172,7 +171,7 @@ void roll_call_begin(struct core *core, time_ns now)
     }
     /* Adopted addresses and the acks of other voters both show that the network was working a moment ago. */
     bool doubts_network = is_only_voter(core) && !has_adopted;
-    bool doubts_probes = core->table->format >= BRANCH_FORMAT && has_vip_without_probe(core->table);
+    bool doubts_probes = has_vip_without_probe(core->table);
 
     core->roll_call.is_waiting = core->roll_call.required_id != 0 || doubts_network || doubts_probes;
     /* The packet fence cannot be open for some adopted addresses, and closed for others. */
@@ -221,7 +220,7 @@ static void end_wait_if_due(struct core *core, time_ns now, struct actions *acti
 
 bool roll_call_must_probe(const struct core *core)
 {
-    return !core->roll_call.is_confirmed && core->table->format >= BRANCH_FORMAT && RULE(N8_PROBE);
+    return !core->roll_call.is_confirmed && RULE(N8_PROBE);
 }
 
 static bool does_node_hold_vip(const struct core *core, time_ns now)
@@ -313,15 +312,6 @@ static bool has_served_unopposed(struct core *core, time_ns now)
     return true;
 }
 
-/* Returns whether a node that has a lease may be confirmed without a confirmed member's word. */
-static bool may_confirm_itself(struct core *core, time_ns now)
-{
-    if (core->table->format < BRANCH_FORMAT) {
-        return true; /* Older versions would fence a node that probes. */
-    }
-    return has_served_unopposed(core, now);
-}
-
 void roll_call_step(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->roll_call.is_certain) {
@@ -340,7 +330,7 @@ void roll_call_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     core->roll_call.is_certain = !core->roll_call.has_removed && find_absent_members(core) == 0;
-    if (core->roll_call.is_certain || core->roll_call.is_confirmed || may_confirm_itself(core, now)) {
+    if (core->roll_call.is_certain || core->roll_call.is_confirmed || has_served_unopposed(core, now)) {
         confirm(core);
         core->roll_call.lapses_at = core->lease.end + LAPSE_NS;
         core->roll_call.serving_since = 0;

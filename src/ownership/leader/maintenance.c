@@ -14,7 +14,6 @@
 #include "ownership/standing/contact.h"
 #include "ownership/standing/departure.h"
 #include "table/fallback.h"
-#include "table/format.h"
 #include "table/managed.h"
 #include "table/provider.h"
 #include "table/resting.h"
@@ -216,20 +215,12 @@ static bool has_restarted_as_expected(const struct core *core, int node)
 }
 
 /* Returns whether the node runs the check, and runs that began after the command have not shown yet that it passes. */
-static bool is_check_unconfirmed(const struct core *core, int node, int slot, time_ns now)
+static bool is_check_unconfirmed(const struct core *core, int node, int slot)
 {
-    const struct check *check = &core->table->checks[slot];
-    const struct heartbeat *beat = &core->hearing[node].last;
-
     if (node == core->slot) {
         return has_bit(health_get_unconfirmed_checks(core), slot);
     }
-    if (beat->format >= MAINTENANCE_EVIDENCE_FORMAT) {
-        return has_bit(beat->unconfirmed, slot);
-    }
-    /* An older daemon reports only its verdicts, so a failure must have had the time to become one. */
-    time_ns time_to_fail = ((time_ns)check->spec.fall * check->spec.every_ms + check->spec.timeout_ms) * MS;
-    return in_set(check->passing, node) && now < core->lead.maintenance.since + time_to_fail;
+    return has_bit(core->hearing[node].last.unconfirmed, slot);
 }
 
 /* Writes the message of a condition of the node under maintenance into `ret_why`. Returns `kind`. */
@@ -253,7 +244,7 @@ static enum condition_kind find_role_wait(const struct core *core, int node, int
     if (is_role_wrong(core->table, check, ret_why)) {
         return CONDITION_ROLE_NOT_UNIQUE;
     }
-    if (!in_set(check->failing, node) && is_check_unconfirmed(core, node, slot, now)) {
+    if (!in_set(check->failing, node) && is_check_unconfirmed(core, node, slot)) {
         return describe_wait(CONDITION_CHECK_UNKNOWN, check->spec.name, ret_why);
     }
     return CONDITION_NONE;
@@ -273,7 +264,7 @@ static enum condition_kind find_ordinary_check_wait(const struct core *core, int
     }
     /* A check that has been redefined meanwhile may not apply to the node, and then never gets a result. */
     bool expects_result = has_bit(m->before.passing, slot) && check->changed <= m->run;
-    if ((expects_result && !in_set(check->passing, node)) || is_check_unconfirmed(core, node, slot, now)) {
+    if ((expects_result && !in_set(check->passing, node)) || is_check_unconfirmed(core, node, slot)) {
         return describe_wait(CONDITION_CHECK_UNKNOWN, check->spec.name, ret_why);
     }
     return CONDITION_NONE;

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "ownership/leader/outage_private.h"
-#include "table/format.h"
 #include "table/serving.h"
 
 /* While an event waits to be committed, it takes no outage whose start or end differs by more. */
@@ -150,8 +149,7 @@ static bool has_event_stateless_vip(const struct core *core)
 /* Returns whether a node that has not returned with the quorum could have held one of the event's VIPs. */
 static bool may_absent_node_have_served(const struct core *core)
 {
-    if (core->table->format < UPTIME_FORMAT || !core->outage_record.no_majority ||
-        core->outage_record.was_held) {
+    if (!core->outage_record.no_majority || core->outage_record.was_held) {
         return false;
     }
     if (!has_event_stateless_vip(core)) {
@@ -169,7 +167,7 @@ static bool may_absent_node_have_served(const struct core *core)
 
 bool outage_events_propose(struct core *core, struct actions *actions)
 {
-    if (core->outage_record.n_back == 0 || core->table->format < OUTAGE_FORMAT) {
+    if (core->outage_record.n_back == 0) {
         return false;
     }
     if (!core->outage_record.is_urgent && core->wall_ms - core->outage_record.until_ms < OUTAGE_GROUPING_MS) {

@@ -2,7 +2,6 @@
  * docs/design/serving.md. */
 
 #include "ownership/leader/outage_private.h"
-#include "table/format.h"
 #include "table/serving.h"
 
 /* The nodes report their uptimes within this time after the return of the quorum. */
@@ -33,9 +32,6 @@ static struct uptime clip_report(const struct core *core, const struct uptime_re
                                   report->without_quorum.until_ms + RETURN_SPREAD_MS};
     struct uptime uptime = report->uptime;
 
-    if (core->table->format < UPTIME_FORMAT) {
-        uptime.faulty.n = 0; /* An event could not say that the VIP was held. */
-    }
     uptime.is_still_faulty &= periods_get_end_ms(&uptime.faulty) <= bounds.until_ms;
     periods_clip(&uptime.served, bounds);
     periods_clip(&uptime.faulty, bounds);

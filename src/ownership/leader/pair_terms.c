@@ -31,8 +31,7 @@ static struct pair_terms make_takeover_terms(const struct core *core)
     TEXT_COPY(terms.arbiter, resolve_arbiter(table));
     if (streq(terms.arbiter, PAIR_GATEWAY_ARBITER)) {
         terms.gateway = arbiter_choose_gateway(table);
-        bool is_fixed = table->format >= EPOCH_FORMAT && RULE(P2_TIMING);
-        terms.promise_ms = is_fixed ? GATEWAY_PROMISE_MS : table->timing.promise_ms;
+        terms.promise_ms = RULE(P2_TIMING) ? GATEWAY_PROMISE_MS : table->timing.promise_ms;
     }
     return terms;
 }

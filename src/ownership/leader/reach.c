@@ -8,7 +8,6 @@
  */
 
 #include "ownership/leader/leader_private.h"
-#include "table/format.h"
 #include "table/lookup.h"
 
 _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");
@@ -45,15 +44,12 @@ int reach_find_probe_interface(const struct table *table, int node, const struct
     return SLOT_NONE;
 }
 
-/*
- * Returns whether `node` is able to probe the VIP. A node whose version supports only data format 1 is not,
- * because it cannot report probe results.
- */
+/* Returns whether `node` is able to probe the VIP. */
 static bool can_probe_vip(const struct table *table, int node, const struct vip *vip)
 {
     const struct node *n = &table->nodes[node];
 
-    return n->used && n->status == NODE_ADMITTED && n->reads_last >= REACH_FORMAT && node != vip->owner &&
+    return n->used && n->status == NODE_ADMITTED && node != vip->owner &&
            reach_find_probe_interface(table, node, &vip->address.addr) != SLOT_NONE;
 }
 
@@ -116,39 +112,6 @@ void reach_queue_probe_results(struct core *core, const struct event *event)
     }
 }
 
-/*
- * Maps a probe result to one that the given data format has. Formats before COMPARISON_FORMAT lack the
- * results which state that the owner replies at its own address but not at the VIP.
- */
-static enum reach convert_probe_result_to_format(uint32_t format, enum reach reach)
-{
-    if (format >= COMPARISON_FORMAT) {
-        return reach;
-    }
-    switch (reach) {
-    case REACH_NOT_PASSED:
-        return REACH_NO_NEIGHBOUR;
-    case REACH_CLOSED:
-        return REACH_FILTERED;
-    case REACH_UNKNOWN:
-    case REACH_ANSWERED:
-    case REACH_SILENT:
-    case REACH_NO_NEIGHBOUR:
-    case REACH_FILTERED:
-    case REACH_NO_ROUTE:
-    case REACH_ALONE:
-    case REACH_OTHER_MAC:
-    case REACH_NO_ARP:
-    case REACH_DROPPED:
-    case REACH_NO_GATEWAY:
-    case REACH_ANSWERED_FAR:
-    case REACH_GATEWAY_SILENT:
-    case REACH_MUTE:
-        break;
-    }
-    return reach;
-}
-
 /* Moves queued probe results into an outgoing heartbeat, and records them locally. Results from before the
  * last move of their VIP are dropped. */
 void reach_fill_heartbeat(struct core *core, struct heartbeat *beat, time_ns now)
@@ -159,8 +122,6 @@ void reach_fill_heartbeat(struct core *core, struct heartbeat *beat, time_ns now
         core->reach.n--;
         if (core->table->vips[asked->item.vip].moved == asked->moved) {
             beat->reaches[beat->n_reaches] = asked->item;
-            beat->reaches[beat->n_reaches].reach =
-                (uint8_t)convert_probe_result_to_format(core->table->format, (enum reach)asked->item.reach);
             beat->n_reaches++;
         }
     }
@@ -561,8 +522,7 @@ bool reach_propose_changes(struct core *core, time_ns now, struct actions *actio
 {
     uint32_t n = 0;
 
-    if (core->table->format < REACH_FORMAT || now < core->reach.look_at ||
-        (!core->reach.silence && core->reach.seen == core->table->changed)) {
+    if (now < core->reach.look_at || (!core->reach.silence && core->reach.seen == core->table->changed)) {
         return false;
     }
     core->reach.look_at = now + EVALUATION_INTERVAL_NS;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/leader/leader_private.h"
+#include "table/upgrade.h"
 #include "table/provider.h"
 #include "table/role.h"
 
@@ -39,7 +40,7 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
 void request_report(struct core *core, const struct report *report, struct actions *actions)
 {
     int slot = table_node_by_id(core->table, report->node);
-    if (!core_is_leader(core) || slot == SLOT_NONE || report->n_links > link_names_limit(core->table->format)) {
+    if (!core_is_leader(core) || slot == SLOT_NONE) {
         return; /* it is sent again until the table has it */
     }
     const struct node *n = &core->table->nodes[slot];

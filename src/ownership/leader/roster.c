@@ -11,7 +11,6 @@
 #include "ownership/pair/pair.h"
 #include "ownership/standing/departure.h"
 #include "ownership/standing/kind_changes.h"
-#include "table/format.h"
 
 #define FURTHER_STOPS_WAIT_NS (500 * MS)
 /* A node that cannot reach the standby must not keep the cluster without a further voter for ever. */
@@ -428,7 +427,7 @@ static bool change_members(struct core *core, time_ns now, struct actions *actio
 
 static bool tell_history(struct core *core, struct actions *actions)
 {
-    bool leads = core->table->format >= LEADER_EVENTS_FORMAT && !core->lead.told;
+    bool leads = !core->lead.told;
 
     if (core->table->voters_told == core->table->voters && !leads) {
         return false;

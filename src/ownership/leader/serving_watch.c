@@ -44,14 +44,10 @@ static bool is_starting_after_failure(const struct core *core, int slot)
            awaits_first_start(core, slot);
 }
 
-/* Older formats have only the events of the probes, and record no outage for an unreachable VIP. */
 static void add_unreachable_vips(const struct core *core, uint64_t faulty[VIPS_MAX / 64])
 {
     enum reach why;
 
-    if (core->table->format < ALERTS_FORMAT) {
-        return;
-    }
     FOR_VIPS(slot, vip, core->table) {
         if (vip->silence != 0 && core_get_vip_reachability(core, slot, &why) == REACHED_NO) {
             bitset_assign(faulty, slot, true);
@@ -180,8 +176,7 @@ static bool has_outage_begun(const struct core *core, int slot, time_ns now)
         outage_awaits_reports(core, now)) {
         return false;
     }
-    if (core->table->format >= ALERTS_FORMAT && is_restarting_units(core, slot) &&
-        core_get_outage_state(core, slot).has_outlasted_grace) {
+    if (is_restarting_units(core, slot) && core_get_outage_state(core, slot).has_outlasted_grace) {
         return true;
     }
     if (since == 0 || now < since + FAULT_GRACE_NS) {
@@ -239,7 +234,7 @@ int64_t serving_watch_find_downtime_start(const struct core *core, int slot, tim
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    if (core->table->format < SERVING_FORMAT || has_stand_in(core, slot, now)) {
+    if (has_stand_in(core, slot, now)) {
         return 0;
     }
     if (vip->unserved_since_ms != 0) {
@@ -306,7 +301,7 @@ static bool has_trial_passed(const struct core *core, int slot, time_ns now)
 /* The commit of an event clears the stored time, so a change waits for that. */
 static bool is_unheld_time_outdated(const struct core *core, int slot)
 {
-    if (core->table->format < UNHELD_SINCE_FORMAT || core->outage_record.n_back > 0) {
+    if (core->outage_record.n_back > 0) {
         return false;
     }
     int64_t stored_ms = core->table->vips[slot].unheld_since_ms;
@@ -341,7 +336,7 @@ static int64_t get_change_time_ms(const struct core *core, enum serving_change c
     if (change == SERVING_OUTAGE_BEGINS) {
         return outage.start_ms != 0 ? outage.start_ms : core->wall_ms;
     }
-    if (change == SERVING_OUTAGE_ENDS && core->table->format >= OUTAGE_END_FORMAT) {
+    if (change == SERVING_OUTAGE_ENDS) {
         return outage.served_ms != 0 ? outage.served_ms : core->wall_ms;
     }
     return change == SERVING_UNHELD_SINCE ? outage_events_find_unheld_since_ms(core, slot) : 0;
@@ -377,17 +372,12 @@ static bool propose_change(struct core *core, enum serving_change change, time_n
 
 void serving_watch_find_faults(struct core *core, time_ns now)
 {
-    if (core->table->format >= SERVING_FORMAT) {
-        update_trials(core, now);
-        update_fault_times(core, now);
-    }
+    update_trials(core, now);
+    update_fault_times(core, now);
 }
 
 bool serving_watch_propose_change(struct core *core, time_ns now, struct actions *actions)
 {
-    if (core->table->format < SERVING_FORMAT) {
-        return false;
-    }
     for (int change = 0; change < SERVING_CHANGES_N; change++) {
         if (propose_change(core, (enum serving_change)change, now, actions)) {
             return true;

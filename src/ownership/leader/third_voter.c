@@ -35,7 +35,7 @@ int third_voter_choose(const struct core *core, time_ns now)
     const struct table *table = core->table;
     int chosen = SLOT_NONE;
 
-    if (__builtin_popcountll(table->voters) > 2 || table->format < REPORTED_ACKS_FORMAT || !RULE(L5_THIRD)) {
+    if (__builtin_popcountll(table->voters) > 2 || !RULE(L5_THIRD)) {
         return SLOT_NONE;
     }
     /* A pair's terms give it a failover that three voters with one of them absent do not have. */

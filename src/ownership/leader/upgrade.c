@@ -8,6 +8,7 @@
  */
 
 #include "ownership/leader/leader_private.h"
+#include "table/upgrade.h"
 
 /* Returns whether every other admitted node is sending heartbeats which report that it reads `format`. */
 static bool heartbeats_confirm_format(const struct core *core, uint32_t format, time_ns now)

@@ -3,7 +3,6 @@
 #include "ownership/lease/acking_standbys.h"
 
 #include "ownership/lease/lease_private.h"
-#include "table/format.h"
 
 /* Every node sends its heartbeats to each acking standby, so only the next voter and one reserve are chosen.
  */
@@ -86,13 +85,13 @@ static uint64_t choose_next_voters(const struct core *core)
 
 uint64_t acking_standbys_find(const struct core *core)
 {
-    if (core->table->format < DEPARTURE_FORMAT || !does_promotion_raise_majority(core)) {
+    if (!does_promotion_raise_majority(core)) {
         return 0;
     }
     if (__builtin_popcountll(core->table->voters) == 1) {
         return find_standbys_of_only_voter(core);
     }
-    if (core->table->format < REPORTED_ACKS_FORMAT || !RULE(L5_ACKS)) {
+    if (!RULE(L5_ACKS)) {
         return 0;
     }
     return choose_next_voters(core);
@@ -113,8 +112,7 @@ uint64_t acking_standbys_find_supporters(const struct core *core, time_ns now)
 
 bool acking_standbys_is_ack_missing(const struct core *core, int standby, time_ns now)
 {
-    if (core->table->format < REPORTED_ACKS_FORMAT || !does_promotion_raise_majority(core) ||
-        !RULE(L5_ACKS)) {
+    if (!does_promotion_raise_majority(core) || !RULE(L5_ACKS)) {
         return false;
     }
     FOR_MEMBERS_OF(slot, member, core) {

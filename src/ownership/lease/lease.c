@@ -9,14 +9,11 @@
 #include "ownership/lease/released.h"
 
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
- * any timing of that table allows: a faulty voter says anything. Versions that do not say so know of one timing only. */
+ * any timing of that table allows: a faulty voter says anything. */
 static time_ns granted_by(const struct core *core, uint32_t lease_us)
 {
-    if (lease_us) {
-        time_ns lease = lease_us * 1000ull, longest = pace_get_longest_lease(core);
-        return MIN(lease, longest);
-    }
-    return core->table->timing_change.index ? 0 : core_lease(core);
+    time_ns lease = lease_us * 1000ull, longest = pace_get_longest_lease(core);
+    return MIN(lease, longest);
 }
 
 /* An ack of this run's heartbeat `seq`, which is good for `lease` from when that was sent. Returns whether it counts. */
@@ -114,7 +111,7 @@ static bool is_confirmed_since_claim(const struct core *core)
     if (core->lease.supported > core->lease.foreign || !RULE(N6_LATER)) {
         return true;
     }
-    if (core->table->format < EPOCH_FORMAT || core->lease.is_claimed_by_member || core->last_now < core->lease.supported_until) {
+    if (core->lease.is_claimed_by_member || core->last_now < core->lease.supported_until) {
         return false;
     }
     return pair_may_continue_alone(core, core->last_now) && core->lease.acked[core->slot] > core->lease.foreign && RULE(P1_CLAIM);

@@ -6,8 +6,6 @@
 #include "base/rule.h"
 #include "ownership/actions.h"
 #include "ownership/core_state.h"
-#include "table/format.h"
-#include "table/upgrade.h"
 
 /* ---------------------------------------------------------------- delay.c */
 

@@ -188,6 +188,6 @@ struct delay core_get_limiting_delay(const struct core *core, int node)
 {
     struct delay delay = core->hearing[node].last.pause;
 
-    /* A node of an earlier release may report the pause of another node. */
+    /* Callers look the node up in the table, and a faulty member may name any slot. */
     return delay.node == node ? delay : (struct delay){0};
 }

@@ -32,8 +32,7 @@ time_ns pair_get_gateway_lease_length(const struct core *core)
     time_ns length = get_lease_length_of_terms(core);
 
     /* The other node waits for the longest promise that it knows of (P5). */
-    if (peer == SLOT_NONE || core->table->format < EPOCH_FORMAT ||
-        core->hearing[peer].applied < core->table->timing_change.index) {
+    if (peer == SLOT_NONE || core->hearing[peer].applied < core->table->timing_change.index) {
         return length;
     }
     return MAX(length, core_lease(core));
@@ -118,8 +117,8 @@ void pair_record_own_ack(struct core *core, time_ns now)
     if (core->pair_lease.number == 0 || now < core->lease.end) {
         return;
     }
-    if (core->table->format < EPOCH_FORMAT || !RULE(P1_RESUME)) {
-        core->pair_lease.number = 0; /* Without epochs, this node would not learn of a takeover. */
+    if (!RULE(P1_RESUME)) {
+        core->pair_lease.number = 0;
         return;
     }
     /* With a slow timing, the heartbeats during the wait must not count as further pauses. */

@@ -64,8 +64,7 @@ static bool serves_clients(const struct core *core, int node)
 
 bool restart_needs_longer_lease(const struct core *core, int node, time_ns now)
 {
-    if (core->table->format < format_since(COMMAND_RESTART) ||
-        core_get_promise_ms(core, node) >= TIMING_RESTART_MS || !serves_clients(core, node)) {
+    if (core_get_promise_ms(core, node) >= TIMING_RESTART_MS || !serves_clients(core, node)) {
         return false;
     }
     return restart_fits_ceiling(core) || !has_slow_disk(core, core->table->voters | 1ull << node, now);

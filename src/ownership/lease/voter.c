@@ -7,7 +7,6 @@
 #include "ownership/lease/lease_private.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/lease/released.h"
-#include "table/format.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
 static bool can_promise(const struct core *core)
@@ -155,7 +154,7 @@ static bool fits_into_heartbeat(const struct core *core, int node, const struct 
     if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
         return false; /* A late ack would leave the other node less time to ask the arbiter. */
     }
-    if (!core->voted || !in_set(core->table->voters, node) || heartbeat->format < DELAYED_ACKS_FORMAT || heartbeat->restarts) {
+    if (!core->voted || !in_set(core->table->voters, node) || heartbeat->restarts) {
         return false;
     }
     if ((answer->n_released > 0 || answer->partial_node != 0) && released_voter_needs_relay(core, heartbeat)) {

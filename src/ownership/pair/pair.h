@@ -13,7 +13,7 @@
 #include "table/branch.h"
 
 /* Returns the slots of the cluster's two members as a set. Returns 0 if the cluster does not have exactly two
- * members, if one is being removed, or if the data format has no pairs. */
+ * members, or if one is being removed. */
 uint64_t pair_find_two_members(const struct core *core);
 
 /* Returns whether the cluster has exactly two members, both of which can hold VIPs, so that both should

@@ -8,9 +8,6 @@ uint64_t pair_find_two_members(const struct core *core)
 {
     uint64_t members = 0;
 
-    if (core->table->format < PAIR_FORMAT) {
-        return 0;
-    }
     FOR_MEMBERS_OF(slot, member, core) {
         if (member->removing) {
             return 0;
@@ -39,7 +36,7 @@ bool pair_has_only_two_candidates(const struct core *core)
 {
     uint64_t candidates = core->table->voters;
 
-    if (core->table->format < EPOCH_FORMAT || !arbiter_is_named(&core->table->settings)) {
+    if (!arbiter_is_named(&core->table->settings)) {
         return false;
     }
     FOR_MEMBERS_OF(slot, member, core) {
@@ -63,7 +60,7 @@ bool pair_needs_terms(const struct core *core)
     if (table->voters == pair_find_two_members(core)) {
         return true;
     }
-    if (table->format < EPOCH_FORMAT || !RULE(P2_MEMBER)) {
+    if (!RULE(P2_MEMBER)) {
         return false;
     }
     /* A further member does not end a pair before it votes. Its lease needs the acks of both voters, so the

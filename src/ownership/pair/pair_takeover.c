@@ -5,7 +5,6 @@
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
 #include "ownership/pair/resignation.h"
-#include "table/format.h"
 
 /* After its start, a node gives the other one this long to connect before it asks the arbiter. */
 #define START_GRACE_NS (2000 * MS)
@@ -167,8 +166,7 @@ static bool has_restart_failed(const struct core *core, int peer, time_ns now)
 {
     const struct hearing *hearing = &core->hearing[peer];
 
-    return core->table->format >= FAILED_RESTART_FORMAT && hearing->last.restarts &&
-           now >= hearing->restart_until;
+    return hearing->last.restarts && now >= hearing->restart_until;
 }
 
 /* Evaluates the last round of ARP or ND probes to the gateway and to the pair's other node. Returns whether

@@ -4,7 +4,6 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/lease/epoch.h"
-#include "table/format.h"
 
 static bool can_peer_hold_own_vips(const struct core *core, int peer)
 {
@@ -39,8 +38,7 @@ void resignation_offer_if_due(struct core *core, int peer, time_ns now, struct a
 {
     uint64_t number = core->table->pair.number;
 
-    if (core->table->format < RESIGNATION_FORMAT || !RULE(P6) || pair_has_resigned(core) ||
-        !disk_hangs_alone(core, peer, now)) {
+    if (!RULE(P6) || pair_has_resigned(core) || !disk_hangs_alone(core, peer, now)) {
         return;
     }
     if (core->pair.taken_number == number || core->pair.is_asking || epoch_suspends_leases(core)) {

@@ -95,13 +95,13 @@ struct branch pair_describe_branch(const struct core *core, const struct table *
 
 bool pair_has_changes_since_takeover(const struct core *core)
 {
-    return core->table->format >= BRANCH_FORMAT && pair_get_own_takeover_number(core) != 0 &&
+    return pair_get_own_takeover_number(core) != 0 &&
            branch_describe(core->table, core->table->epoch.number, true).has_changes;
 }
 
 int64_t pair_get_reported_revision_ms(const struct core *core)
 {
-    if (core->table->format < DATED_BRANCH_FORMAT || pair_get_own_takeover_number(core) == 0) {
+    if (pair_get_own_takeover_number(core) == 0) {
         return 0;
     }
     return core->table->revised_ms;
@@ -128,7 +128,7 @@ static bool wins_against_sender(const struct core *core, const struct heartbeat 
     if (epoch > heartbeat->epoch) {
         return true;
     }
-    if (heartbeat->epoch == epoch && core->table->format >= BRANCH_FORMAT) {
+    if (heartbeat->epoch == epoch) {
         own.has_changes = pair_has_changes_since_takeover(core);
         other.has_changes = heartbeat->has_changes;
     }

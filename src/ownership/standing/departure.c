@@ -43,9 +43,7 @@ bool departure_is_own_stop_recorded(const struct core *core)
 static bool does_drained_node_of_pair_vote(const struct table *table)
 {
     /* The takeover terms in force may still name an arbiter that the setting has dropped. */
-    bool has_arbiter = arbiter_is_named(&table->settings) || table->pair.arbiter[0] != '\0';
-
-    return table->format >= EPOCH_FORMAT && has_arbiter;
+    return arbiter_is_named(&table->settings) || table->pair.arbiter[0] != '\0';
 }
 
 static bool does_drain_move_vote(const struct core *core)
@@ -151,7 +149,7 @@ static struct departure_step plan_next_voter_change(const struct core *core, int
 {
     uint64_t voters = core->table->voters;
 
-    if (!RULE(PLANNED_STOP) || core->table->format < DEPARTURE_FORMAT || !in_set(voters, departing) ||
+    if (!RULE(PLANNED_STOP) || !in_set(voters, departing) ||
         core->table->nodes[departing].wish == WISH_VOTER) {
         return NO_STEP;
     }

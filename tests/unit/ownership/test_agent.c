@@ -10,7 +10,7 @@
 
 #include "core_bed.h"
 
-#define LEASE (515 * MS * 99 / 101 - 5 * MS)
+#define LEASE ((515 * MS * 99 / 101 - 5 * MS) / 1000 * 1000) /* An ack has whole microseconds. */
 
 static int setup(void **state)
 {
@@ -201,7 +201,6 @@ static void test_a_node_rests_when_that_is_known(void **state)
     (void)state;
 
     bed->table->voters = 2 | 4 | 8;
-    bed->table->format = 2;
     bed->table->changed++;
     bed_role(bed, RAFT_ROLE_FOLLOWER, 1, 2);
     bed_applied(bed);
@@ -297,6 +296,7 @@ static void test_what_goes_before_it_is_released(void **state)
     assert_int_equal(bed->core->agent.released, bed->table->applied);
     bed_move(bed, vip, 1);
     bed_applied(bed);
+    bed_heard(bed, 1); /* The next owner has applied the move. */
     assert_true(addr_equal(&bed_find(bed, ACT_ADDR_DEL)->addr, &bed->table->vips[vip].address.addr));
     assert_true(bed->core->agent.released < bed->table->applied); /* not before the kernel has said so (N3) */
     struct event event = {.type = EV_KERNEL};
@@ -471,10 +471,6 @@ static void test_what_makes_a_report_news(void **state)
     report.run++; /* another run of the same node is no news by itself */
     assert_true(report_known(bed->table, 0, &report));
     report.credential[0] = 2;
-    bed->table->format = 1; /* which has no place for it */
-    assert_true(report_known(bed->table, 0, &report));
-    bed->table->format = 2;
-    bed->table->changed++;
     assert_false(report_known(bed->table, 0, &report));
 }
 

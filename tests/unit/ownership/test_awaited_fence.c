@@ -167,7 +167,7 @@ static void test_node_acks_heartbeats_while_it_waits(void **state)
     struct bed *bed = *state;
 
     start_node(bed, true);
-    bed_heard(bed, PEER);
+    bed_heard_urgently(bed, PEER);
     assert_non_null(bed_find(bed, ACT_ANSWER));
     assert_true(bed->answer.acked);
 }
@@ -193,7 +193,6 @@ static void test_a_leader_sets_new_terms_only_after_attaching(void **state)
     struct command withdrawal = {
         .type = COMMAND_PAIR, .format = FORMAT_LAST, .pair.action = PAIR_WITHDRAW_TERMS};
 
-    bed->table->format = FORMAT_LAST;
     bed->table->settings.pair_has_one_voter = false;
     bed->awaits_fence = true;
     bed_caught_up(bed);

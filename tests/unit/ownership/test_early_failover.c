@@ -48,7 +48,6 @@ static struct bed *open_cluster(int n_nodes)
     struct report report = bed_report(0, true);
 
     bed->has_exact_fence = true;
-    bed->table->format = FORMAT_LAST;
     bed->table->settings.range = range;
     bed->table->settings.min_lease = MIN_LEASE_PATIENT;
     bed->table->settings.drain_timeout_ms = 30000;

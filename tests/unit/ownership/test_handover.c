@@ -47,7 +47,6 @@ static int set_up_node_with_two_vips(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = HANDOVER_FORMAT;
     for (int vip = 0; vip < VIPS_N; vip++) {
         bed_move(bed, bed_vip(bed, vip), NODE_A);
     }
@@ -99,26 +98,6 @@ static void test_wait_for_next_owner_times_out(void **state)
     assert_true(run_cluster_for_ms(bed, 200) > 0);
 }
 
-static void test_later_planned_move_waits_for_an_earlier_one(void **state)
-{
-    struct bed *bed = *state;
-
-    move_first_vip_to_node_c(bed);
-    bed_move(bed, 1, NODE_B);
-    assert_int_equal(run_cluster_for_ms(bed, 1000), 0);
-}
-
-static void test_move_after_a_fault_ends_the_wait_for_next_owner(void **state)
-{
-    struct bed *bed = *state;
-
-    move_first_vip_to_node_c(bed);
-    bed_move(bed, 1, NODE_B);
-    bed->table->vips[1].reason = REASON_HEALTH;
-    bed_applied(bed);
-    assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
-}
-
 static void test_waiting_vip_is_removed_when_the_lease_ends(void **state)
 {
     struct bed *bed = *state;
@@ -128,15 +107,6 @@ static void test_waiting_vip_is_removed_when_the_lease_ends(void **state)
     assert_false(core_may_hold(bed->core, 0, bed->now));
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
-}
-
-static void test_vip_is_released_at_once_in_an_older_table_format(void **state)
-{
-    struct bed *bed = *state;
-
-    bed->table->format = HANDOVER_FORMAT - 1;
-    move_first_vip_to_node_c(bed);
-    assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 1);
 }
 
 static void add_systemd_unit_to_first_vip(struct bed *bed)
@@ -233,7 +203,6 @@ static void test_other_vip_is_released_while_units_stop(void **state)
 {
     struct bed *bed = *state;
 
-    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
     add_systemd_unit_to_first_vip(bed);
     move_first_vip_to_node_b(bed);
     bed_move(bed, 1, NODE_B);
@@ -244,7 +213,6 @@ static void test_failover_does_not_end_another_wait_for_next_owner(void **state)
 {
     struct bed *bed = *state;
 
-    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
     move_first_vip_to_node_c(bed);
     bed_move(bed, 1, NODE_B);
     bed->table->vips[1].reason = REASON_HEALTH;
@@ -255,7 +223,6 @@ static void test_group_waits_for_the_units_of_one_vip(void **state)
 {
     struct bed *bed = *state;
 
-    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
     bed->table->vips[0].group = 0;
     bed->table->vips[1].group = 0;
     add_systemd_unit_to_first_vip(bed);
@@ -273,7 +240,6 @@ static void test_later_vip_keeps_answering_while_the_exceptions_are_full(void **
 {
     struct bed *bed = *state;
 
-    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
     const int end = VIPS_N + RELEASE_EXCEPTIONS_MAX;
     for (int vip = VIPS_N; vip < end; vip++) {
         bed_move(bed, bed_vip(bed, vip), NODE_A);
@@ -302,13 +268,7 @@ int main(void)
                                         set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_wait_for_next_owner_times_out, set_up_node_with_two_vips,
                                         tear_down_core),
-        cmocka_unit_test_setup_teardown(test_later_planned_move_waits_for_an_earlier_one,
-                                        set_up_node_with_two_vips, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_move_after_a_fault_ends_the_wait_for_next_owner,
-                                        set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_waiting_vip_is_removed_when_the_lease_ends,
-                                        set_up_node_with_two_vips, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_vip_is_released_at_once_in_an_older_table_format,
                                         set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_vip_stays_until_its_units_have_stopped,
                                         set_up_node_with_two_vips, tear_down_core),

@@ -114,7 +114,6 @@ static int set_up_lone_node(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = FORMAT_LAST;
     bed->table->settings.announce_rate = 5;
     for (int vip = 0; vip < N_VIPS; vip++) {
         bed->table->vips[bed_vip(bed, vip)].settings.stateless = true;

@@ -97,7 +97,6 @@ static int set_up_holder_in_pair(void **state)
     struct bed *bed = bed_open_up(2);
 
     bed->has_exact_fence = true;
-    bed->table->format = FORMAT_LAST;
     bed->table->vips[bed_vip(bed, VIP)].settings.stateless = true;
     bed_move(bed, VIP, 0);
     bed_applied(bed);

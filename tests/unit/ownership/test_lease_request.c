@@ -394,7 +394,6 @@ static void receive_short_lease_heartbeat(struct bed *bed, unsigned after_ms)
 {
     struct heartbeat beat = bed_beat(bed, 1);
 
-    beat.format = FORMAT_LAST;
     beat.timeout_ms = 1;
     bed->now += after_ms * MS;
     bed_hear(bed, &beat);
@@ -451,7 +450,6 @@ static bool is_acked_separately(struct bed *bed, uint64_t held, uint64_t missing
 {
     struct heartbeat beat = bed_beat(bed, 1);
 
-    beat.format = FORMAT_LAST;
     beat.timeout_ms = 1;
     beat.held = held;
     beat.missing = missing;
@@ -495,8 +493,6 @@ static void test_voters_grant_requests_only_within_the_bounds(void **state)
     assert_int_equal(get_promise_for_request_ms(bed, 0), FAST_PROMISE_MS);
     assert_int_equal(get_promise_for_request_ms(bed, 1), SHORT_PROMISE_MS);
     assert_in_range(get_promise_for_request_ms(bed, UINT32_MAX), CEILING_MS - 2, CEILING_MS);
-    bed->table->format = LEASE_REQUEST_FORMAT - 1;
-    assert_int_equal(get_promise_for_request_ms(bed, UINT32_MAX), FAST_PROMISE_MS);
 }
 
 static void test_a_restart_needs_no_log_entry(void **state)
@@ -508,14 +504,12 @@ static void test_a_restart_needs_no_log_entry(void **state)
     assert_false(bed->table->timing_change.open);
 }
 
-static void test_an_unfinished_upgrade_keeps_the_step_of_the_earlier_leader(void **state)
+static void test_the_base_timing_ignores_a_stored_slower_step(void **state)
 {
     struct table *table = ((struct bed *)*state)->table;
 
     table->timing = *timing_find_profile("wan");
     assert_int_equal(timing_get_base(table)->interval_ms, FAST_INTERVAL_MS);
-    table->format = LEASE_REQUEST_FORMAT - 1;
-    assert_int_equal(timing_get_base(table)->interval_ms, WAN_INTERVAL_MS);
 }
 
 static void test_a_proposed_base_timing_does_not_undo_an_administrators_change(void **state)
@@ -559,7 +553,6 @@ static int set_up_three_voters(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = 2;
     *state = bed;
     return 0;
 }
@@ -569,7 +562,6 @@ static int set_up_automatic_timing(void **state)
     struct bed *bed = bed_open_up(3);
 
     bed->has_exact_fence = true;
-    bed->table->format = FORMAT_LAST;
     bed->table->timing = *timing_find_profile("fast");
     bed->table->settings.min_lease = MIN_LEASE_AUTO;
     bed->table->settings.range = timing_range_default();
@@ -655,8 +647,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_voters_grant_requests_only_within_the_bounds, set_up_owner,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_restart_needs_no_log_entry, set_up_owner, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_an_unfinished_upgrade_keeps_the_step_of_the_earlier_leader,
-                                        set_up_owner, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_the_base_timing_ignores_a_stored_slower_step, set_up_owner,
+                                        tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_proposed_base_timing_does_not_undo_an_administrators_change,
                                         set_up_owner, tear_down_core),
         cmocka_unit_test(test_timing_steps_are_valid_ordered_and_named),

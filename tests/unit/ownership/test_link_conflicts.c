@@ -229,7 +229,6 @@ static void test_between_nodes_that_hear_each_other_only_the_winner_announces(vo
     FOR_ALL(row, CASES) {
         struct bed *bed = bed_open_up(3);
 
-        bed->table->format = FORMAT_LAST;
         hold_group_by_link(bed, row->owner);
         uint64_t applied = bed->table->applied + (uint64_t)row->lead_of_b;
         bool has_announced = hear_b_hold_vips(bed, applied, row->can_b_serve);
@@ -245,7 +244,6 @@ static int set_up_core(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = FORMAT_LAST;
     *state = bed;
     return 0;
 }

@@ -172,7 +172,6 @@ static int set_up_owner_of_stateless_vip(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = FORMAT_LAST;
     bed->table->vips[bed_vip(bed, VIP)].settings.stateless = true;
     bed_move(bed, VIP, NODE_A);
     bed->table->vips[VIP].settings.pinned = SLOT_NONE;

@@ -21,7 +21,6 @@ static int set_up_three_voters(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = 2;
     *state = bed;
     return 0;
 }
@@ -46,7 +45,7 @@ static void change_timing_profile(struct bed *bed, const char *profile)
  * that the ack grants. */
 static uint32_t send_heartbeat_and_get_lease_us(struct bed *bed, uint64_t applied)
 {
-    struct heartbeat beat = bed_beat(bed, 1);
+    struct heartbeat beat = bed_urgent_beat(bed, 1);
 
     beat.applied = beat.released = beat.held = applied;
     bed_hear(bed, &beat);
@@ -81,13 +80,6 @@ static void test_lease_lasts_as_long_as_the_acks_grant(void **state)
     change_timing_profile(bed, "wan");
     struct answer answer = bed_answer_of(bed, 1);
     time_ns sent = bed->core->lease.sent[answer.seq % SEND_RING];
-    time_ns before = bed->core->lease.end;
-    /*
-     * Older versions send acks without a lease length. Once the timing has changed, such an ack does not
-     * extend the lease.
-     */
-    bed_answer(bed, &answer);
-    assert_int_equal(bed->core->lease.end, before);
     answer.lease_us = 119000;
     bed_answer(bed, &answer);
     assert_int_equal(bed->core->lease.end, sent + 119 * MS);
@@ -142,7 +134,7 @@ static void test_restarted_voter_assumes_it_has_promised_the_longest_lease(void 
 static void test_timing_change_ends_after_all_members_have_applied_it(void **state)
 {
     struct bed *bed = *state;
-    struct command done = {.type = COMMAND_TIMING_DONE, .format = 2};
+    struct command done = {.type = COMMAND_TIMING_DONE};
 
     bed_lead(bed);
     change_timing_profile(bed, "fast");

@@ -24,7 +24,6 @@ static int set_up_pair_with_gateway(void **state)
                        .promise_ms = 1000},
     };
 
-    bed->table->format = FORMAT_LAST;
     bed_commit(bed, &command);
     bed_applied(bed);
     *state = bed;
@@ -160,16 +159,6 @@ static void test_any_heartbeat_of_the_new_process_ends_the_restart(void **state)
     beat.run++;
     beat.lease_ms = 0;
     bed_hear(bed, &beat);
-    assert_int_equal(run_beside_running_host(bed, 110, 6000), 0);
-    assert_true(core_is_leased(bed->core, bed->now));
-}
-
-static void test_restart_of_a_node_that_may_run_an_older_version_is_awaited(void **state)
-{
-    struct bed *bed = *state;
-
-    bed->table->format = 7;
-    hear_of_restart(bed);
     assert_int_equal(run_beside_running_host(bed, 110, 6000), 0);
     assert_true(core_is_leased(bed->core, bed->now));
 }
@@ -333,7 +322,6 @@ static void test_heartbeats_make_no_node_yield_that_has_the_later_change(void **
     struct bed *bed = *state;
     struct heartbeat beat = begin_split_brain(bed);
 
-    bed->table->format = FORMAT_LAST;
     bed->table->revised_ms = 2;
     beat.revised_ms = 1;
     assert_false(yields_to(bed, beat, UINT64_MAX));
@@ -344,7 +332,6 @@ static void test_within_one_epoch_the_lower_id_yields_to_a_later_change(void **s
     struct bed *bed = *state;
     struct heartbeat beat = begin_split_brain(bed);
 
-    bed->table->format = FORMAT_LAST;
     beat.epoch = 0;
     beat.has_changes = true;
     beat.revised_ms = 2;
@@ -468,8 +455,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_node_takes_over_from_a_running_host_whose_restart_has_failed,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_any_heartbeat_of_the_new_process_ends_the_restart,
-                                        set_up_pair_with_gateway, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_restart_of_a_node_that_may_run_an_older_version_is_awaited,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_gateway_extends_the_lease_once_a_cancelled_restart_is_known,
                                         set_up_pair_with_gateway, tear_down_core),

@@ -42,9 +42,6 @@ static int set_up_vip_on_node_b(void **state)
 {
     struct bed *bed = bed_open_up(NODES);
 
-    for (int i = 0; i < NODES; i++) {
-        bed->table->nodes[i].reads_last = 2;
-    }
     int vip = bed_vip(bed, 0);
     bed_move(bed, vip, 1);
     bed_applied(bed);
@@ -67,10 +64,8 @@ static void test_up_to_three_eligible_nodes_probe_a_vip(void **state)
     assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 2 | 1 << 3);
     bed_links(bed, 2, false); /* A node whose interface is down does not probe. */
     assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 3 | 1 << 4);
-    bed->table->nodes[3].reads_last = 1; /* A node with an older version does not probe. */
-    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 4);
     bed_fence(bed, 4); /* A fenced node does not probe. */
-    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0);
+    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 3);
 }
 
 static void test_one_reply_makes_a_vip_reachable(void **state)
@@ -237,7 +232,6 @@ static void test_leader_moves_an_unreachable_vip(void **state)
     struct bed *bed = *state;
     struct outcome outcome;
 
-    bed->table->format = 2;
     bed_lead(bed);
     for (uint64_t ms = 100; ms <= 6000 && bed->table->vips[0].unreached == 0; ms += 100) {
         for (int node = 1; node < NODES; node++) {
@@ -267,7 +261,6 @@ static void test_failback_to_an_unreachable_node_backs_off(void **state)
     struct outcome outcome;
     unsigned returns = 0;
 
-    bed->table->format = 2;
     bed->table->timing = *timing_find_profile("wan");
     bed->table->settings.failback_ms = 1;
     bed->table->vips[0].settings.n_prefers = 1;
@@ -306,7 +299,6 @@ static void test_unreachable_vip_is_recorded_once_despite_changing_reasons(void 
     struct outcome outcome;
     unsigned written = 0;
 
-    bed->table->format = 2;
     bed_lead(bed);
     for (uint64_t ms = 100; ms <= 8000; ms += 100) {
         for (int node = 1; node < NODES; node++) {
@@ -367,7 +359,6 @@ static void test_unreachable_vip_is_recorded_after_one_prober_fails_twice(void *
 {
     struct bed *bed = *state;
 
-    bed->table->format = 2;
     bed_lead(bed);
     assert_int_equal(run_cluster_and_count_reachability_log_entries(bed, 100, 5000, 2), 0);
     /* A status query shows the failure although it is not recorded. */

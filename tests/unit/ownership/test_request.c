@@ -67,10 +67,6 @@ static void test_reports_that_count_nothing(void **state)
     report.identity++; /* another disk under the same id */
     tell(bed, &report);
     assert_int_equal(bed->proposals, 0);
-    report = bed_report(1, false);
-    report.n_links = (uint16_t)(link_names_limit(bed->table->format) + 1);
-    tell(bed, &report);
-    assert_int_equal(bed->proposals, 0);
     bed_role(bed, RAFT_ROLE_FOLLOWER, 3, 2);
     report = bed_report(1, false);
     tell(bed, &report);

@@ -106,7 +106,6 @@ static void commit_restart_entry(struct bed *bed)
 {
     struct command command = {.type = COMMAND_RESTART, .format = FORMAT_LAST, .restart.promise_ms = 2000};
 
-    bed->table->format = FORMAT_LAST;
     bed_commit(bed, &command);
     bed_applied(bed);
 }
@@ -152,7 +151,6 @@ static void test_node_that_only_forwards_for_a_vip_waits_for_the_longer_lease(vo
     struct bed *bed = *state;
     int slot = bed_vip(bed, 0);
 
-    bed->table->format = FORMAT_LAST;
     bed_move(bed, slot, NODE_B);
     bed_applied(bed);
     bed_acked(bed, NODE_B);

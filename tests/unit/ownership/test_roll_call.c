@@ -38,7 +38,6 @@ static struct site *open_site(int n_nodes, void **state)
 
     site->bed = bed_open(n_nodes);
     site->has_acks = n_nodes > 2;
-    site->bed->table->format = FORMAT_LAST;
     bed_move(site->bed, bed_vip(site->bed, VIP), 0);
     site->bed->table->vips[VIP].settings.no_probe = false;
     if (n_nodes == 2) {

@@ -142,7 +142,6 @@ static int set_up_core(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
-    bed->table->format = FORMAT_LAST;
     *state = bed;
     return 0;
 }

@@ -34,7 +34,7 @@ static struct vip *web;
 static int setup(void **state)
 {
     cluster = cluster_open();
-    cluster->table->format = SERVING_FORMAT;
+    cluster->table->format = FORMAT_LAST;
     cluster_add_vip(cluster, "web", "10.0.0.50/24", NODE_B);
     assert_true(
         table_set_vip_strings(cluster->table, 0, &(struct vip_texts){.unit = "app.service"}, VIP_SET_UNIT));
@@ -158,7 +158,7 @@ static void test_outage_spans_the_attempts(void **state)
     cluster->starts_units[NODE_C] = true;
     drain(NODE_B);
     cluster_pass(cluster, 10000);
-    assert_int_equal(web->unserved_since_ms, 0); /* A slow start is no failure. */
+    assert_int_not_equal(web->unserved_since_ms, 0); /* The start has outlasted the grace. */
 
     cluster->starts_units[NODE_B] = true;
     fail_units_on(NODE_C);

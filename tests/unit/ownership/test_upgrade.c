@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "table/upgrade.h"
 #include "table_digest.h"
 
 static int setup(void **state)
@@ -58,7 +59,6 @@ static void test_a_credential_stays(void **state)
     struct bed *bed = *state;
     struct command command = report_of(bed, 1), other;
 
-    bed->table->format = 2;
     command.report.credential[0] = 2;
     command.report.credential[CREDENTIAL_SIZE - 1] = 7;
     assert_int_equal(bed_apply(bed, &command), OUTCOME_DONE);
@@ -83,7 +83,7 @@ static void test_the_lowest_of_all(void **state)
     struct bed *bed = *state;
     int who;
 
-    assert_int_equal(bed->table->format, FORMAT_FIRST);
+    bed->table->format = FORMAT_FIRST;
     assert_int_equal(format_common(bed->table, &who), FORMAT_FIRST); /* nobody has said anything */
     assert_int_equal(who, 0);
     reads(bed, 0, 1, 4);
@@ -102,6 +102,7 @@ static void test_when_an_entry_counts(void **state)
 {
     struct bed *bed = *state;
 
+    bed->table->format = FORMAT_FIRST;
     reads(bed, 0, 1, 4);
     reads(bed, 1, 1, 3);
     assert_int_equal(go_over(bed, FORMAT_FIRST, 2), OUTCOME_STALE); /* c has not said what it reads */
@@ -159,15 +160,11 @@ static void test_the_leader_waits_for_every_heartbeat(void **state)
         reads(bed, node, 0, FORMAT_LAST);
     }
     bed->table->format = FORMAT_LAST - 1; /* the cluster of the version before this one */
-    for (int node = 1; node < 3; node++) {
+    for (int node = 2; node > 0; node--) {
         struct heartbeat beat = bed_beat(bed, node);
         beat.format = node == 1 ? FORMAT_LAST : FORMAT_LAST - 1;
         bed_hear(bed, &beat);
     }
-    assert_int_equal(bed->command.type, COMMAND_VOTERS); /* history is told who leads */
-    bed_commit(bed, &bed->command);
-    bed->proposals = 0;
-    bed_proposed(bed, bed->table->applied);
     assert_int_equal(bed->proposals, 0);
     struct heartbeat beat = bed_beat(bed, 2);
     beat.format = FORMAT_LAST;

@@ -34,7 +34,7 @@ static bool answered(struct bed *bed, const struct heartbeat *beat, bool *ret_ac
 static void test_an_ack_is_a_promise(void **state)
 {
     struct bed *bed = *state;
-    struct heartbeat beat = bed_beat(bed, 1);
+    struct heartbeat beat = bed_urgent_beat(bed, 1);
     bool acked;
 
     beat.seq = 9;
@@ -56,7 +56,7 @@ static void test_an_ack_is_a_promise(void **state)
 static void test_old_heartbeats(void **state)
 {
     struct bed *bed = *state;
-    struct heartbeat beat = bed_beat(bed, 1);
+    struct heartbeat beat = bed_urgent_beat(bed, 1);
     bool acked;
 
     beat.seq = 9;
@@ -83,7 +83,6 @@ static void test_an_ack_goes_with_the_next_heartbeat(void **state)
     const struct action *next = NULL;
     bool acked;
 
-    beat.format = FORMAT_LAST;
     beat.lease_ms = 300; /* of 499, two intervals after its last ack */
     assert_false(answered(bed, &beat, &acked));
     assert_int_equal(bed->core->voter.promised[1], bed->now + PROMISE); /* from now, whenever it is told */
@@ -98,14 +97,9 @@ static void test_an_ack_goes_with_the_next_heartbeat(void **state)
     assert_int_equal(next->heartbeat.ack.kept_us, (bed->now - bed->start) / 1000);
     assert_int_equal(bed->core->voter.owed[1].seq, 0);
     beat = bed_beat(bed, 1);
-    beat.format = FORMAT_LAST;
     beat.lease_ms = 200; /* one was lost */
     assert_true(answered(bed, &beat, &acked));
     assert_true(acked);
-    beat = bed_beat(bed, 1);
-    beat.format = 2; /* it would not understand */
-    beat.lease_ms = 300;
-    assert_true(answered(bed, &beat, &acked));
 }
 
 static void test_an_ack_does_not_wait_after_a_move(void **state)
@@ -119,7 +113,6 @@ static void test_an_ack_does_not_wait_after_a_move(void **state)
     bed_applied(bed);
     bed_heard(bed, 2);
     struct heartbeat beat = bed_beat(bed, 1);
-    beat.format = FORMAT_LAST;
     beat.lease_ms = 300;
     beat.held = bed->table->changed;
     assert_true(answered(bed, &beat, &acked));
@@ -163,24 +156,24 @@ static void test_strangers(void **state)
 static void test_refusals(void **state)
 {
     struct bed *bed = *state;
-    struct heartbeat beat = bed_beat(bed, 1);
+    struct heartbeat beat = bed_urgent_beat(bed, 1);
     time_ns before = bed->core->voter.promised[1];
     bool acked;
 
     beat.gen++;
     assert_true(answered(bed, &beat, &acked));
     assert_false(acked);
-    beat = bed_beat(bed, 1);
+    beat = bed_urgent_beat(bed, 1);
     beat.gen--;
     assert_true(answered(bed, &beat, &acked));
     assert_false(acked);
     bed_fence(bed, 1);
-    beat = bed_beat(bed, 1);
+    beat = bed_urgent_beat(bed, 1);
     assert_true(answered(bed, &beat, &acked));
     assert_false(acked);
     assert_int_equal(bed->core->voter.promised[1], before);
     bed_node(bed, COMMAND_ADMIT, 1);
-    beat = bed_beat(bed, 1);
+    beat = bed_urgent_beat(bed, 1);
     assert_true(answered(bed, &beat, &acked));
     assert_true(acked);
 }
@@ -228,23 +221,23 @@ static void test_reports(void **state)
 {
     struct bed *bed = *state;
 
-    bed_heard(bed, 1);
+    bed_heard_urgently(bed, 1);
     bed_fence(bed, 1);
     bed_applied(bed);
     bed->now = bed->start + 100 * MS + 1;
-    bed_heard(bed, 2);
+    bed_heard_urgently(bed, 2);
     assert_int_equal(bed->answer.n_promises, 1);
     assert_int_equal(bed->answer.promises[0].node, 2);
     assert_int_equal(bed->answer.promises[0].fence, bed->table->nodes[1].fence);
     assert_int_equal(bed->answer.promises[0].left_us, 415000); /* 414999.999 */
     bed->now = bed->start + 515 * MS - 1;
-    bed_heard(bed, 2);
+    bed_heard_urgently(bed, 2);
     assert_int_equal(bed->answer.promises[0].left_us, 1);
     bed->now = bed->start + 515 * MS;
-    bed_heard(bed, 2);
+    bed_heard_urgently(bed, 2);
     assert_int_equal(bed->answer.promises[0].left_us, 0);
     bed_node(bed, COMMAND_CLEAR, 1);
-    bed_heard(bed, 2);
+    bed_heard_urgently(bed, 2);
     assert_int_equal(bed->answer.n_promises, 0); /* cleared: nobody waits any more */
 }
 
@@ -272,17 +265,17 @@ static void test_released_is_relayed(void **state)
 
     bed_move(bed, vip, 1);
     bed_applied(bed);
-    bed_heard(bed, 1);
+    bed_heard_urgently(bed, 1);
     bed_move(bed, vip, 2); /* c waits for b */
     bed_applied(bed);
     uint64_t moved = bed->table->vips[vip].moved;
-    bed_heard(bed, 2);
+    bed_heard_urgently(bed, 2);
     assert_int_equal(bed->answer.n_released, 1);
     assert_int_equal(bed->answer.released[0].node, 2);
     assert_true(bed->answer.released[0].released < moved);
-    bed_heard(bed, 1);
+    bed_heard_urgently(bed, 1);
     assert_int_equal(bed->answer.n_released, 0); /* b waits for nobody */
-    bed_heard(bed, 2);
+    bed_heard_urgently(bed, 2);
     assert_int_equal(bed->answer.released[0].released, bed->table->applied);
 }
 

@@ -15,7 +15,7 @@ static uint32_t n_moves;
 static int set_up(void **state)
 {
     cluster(3);
-    table.format = PROVIDER_FORMAT;
+    table.format = FORMAT_LAST;
     n_moves = 0;
     return 0;
 }
@@ -82,13 +82,6 @@ static void test_move_does_not_wait_if_the_vip_cannot_stay(void **state)
     assert_int_equal(scratch.target[0], SLOT_NONE);
 }
 
-static void test_move_does_not_wait_in_an_earlier_format(void **state)
-{
-    (void)add_moving_vip(NODE_A, NODE_B, "hcloud");
-    table.format = PROVIDER_FORMAT - 1;
-    assert_int_equal(find_ready_moves(), 0x1);
-}
-
 static void test_group_waits_together_unless_one_move_is_urgent(void **state)
 {
     add_moving_vip(NODE_A, NODE_B, "")->group = 0;
@@ -122,7 +115,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_move_waits_until_the_dry_run_has_passed_on_its_target, set_up),
         cmocka_unit_test_setup(test_move_does_not_wait_if_the_vip_cannot_stay, set_up),
-        cmocka_unit_test_setup(test_move_does_not_wait_in_an_earlier_format, set_up),
         cmocka_unit_test_setup(test_group_waits_together_unless_one_move_is_urgent, set_up),
         cmocka_unit_test_setup(test_vip_does_not_join_a_waiting_vip_that_it_must_be_apart_from, set_up),
     };

@@ -16,7 +16,7 @@ static uint64_t doubts[NODES_MAX];
 static void make_cluster(int n_nodes)
 {
     cluster(n_nodes);
-    table.format = EARLY_MOVE_FORMAT;
+    table.format = FORMAT_LAST;
     table.settings.drain_timeout_ms = 30000;
     table.checks[0] = (struct check){.spec = check_spec_default(), .changed = 1, .passing = input.usable};
     strcpy(table.checks[0].spec.name, "server");
@@ -63,8 +63,6 @@ static void other_vips_stay(void **state)
     add_vip(NODE_A);
     assert_int_equal(plan(), 1);
     assert_move(0, 3, NODE_B, REASON_HEALTH);
-    table.format = EARLY_MOVE_FORMAT - 1;
-    assert_int_equal(plan(), 0);
 }
 
 static void a_vip_stays_without_a_better_node(void **state)

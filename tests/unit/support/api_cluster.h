@@ -161,6 +161,14 @@ static inline void cluster_step(struct cluster *cluster, struct event event)
     }
 }
 
+/* Returns the lease that a voter's ack grants under the table's timing. */
+static inline uint32_t cluster_get_lease_us(const struct cluster *cluster)
+{
+    const struct timing *timing = &cluster->table->timing;
+
+    return (uint32_t)(timing->promise_ms * 1000ull * 99 / 101 - timing->margin_ms * 1000ull);
+}
+
 /* b and c say that they have applied, released and taken what they should. */
 static inline void cluster_peers(struct cluster *cluster)
 {
@@ -179,7 +187,8 @@ static inline void cluster_peers(struct cluster *cluster)
                                   .last_index = cluster->table->applied };
         cluster_step(cluster, (struct event){ .type = EV_HEARTBEAT, .heartbeat = &beat });
         struct answer answer = { .from = node->id, .to = 1, .run = CLUSTER_RUN, .gen = cluster->table->nodes[0].gen,
-                                 .seq = cluster->own_seq, .acked = true, .applied = cluster->table->applied };
+                                 .seq = cluster->own_seq, .acked = true, .applied = cluster->table->applied,
+                                 .lease_us = cluster_get_lease_us(cluster) };
         cluster_step(cluster, (struct event){ .type = EV_ANSWER, .answer = &answer });
     }
 }

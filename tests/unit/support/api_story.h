@@ -97,6 +97,7 @@ static inline void story_run_peer(struct story *story, int slot)
         .gen = table->nodes[STORY_OWN_NODE].gen,
         .seq = cluster->own_seq,
         .acked = true,
+        .lease_us = cluster_get_lease_us(cluster),
         .applied = table->applied,
     };
     /* A voter reports that its promises to the fenced nodes have ended. */

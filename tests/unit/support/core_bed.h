@@ -36,6 +36,7 @@ static inline enum outcome_code bed_apply(struct bed *bed, struct command *comma
     struct outcome outcome;
 
     command->at_ms = 1700000000000;
+    command->format = command->format != 0 ? command->format : bed->table->format;
     table_apply(bed->table, bed->table->applied + 1, command, &outcome);
     return outcome.code;
 }
@@ -117,7 +118,7 @@ static inline bool bed_said(const struct bed *bed, enum log_id id)
 static inline void bed_found(struct bed *bed, int n, const struct timing *timing)
 {
     struct found_node nodes[NODES_MAX];
-    struct command command = {.type = COMMAND_FOUND};
+    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST};
 
     memset(nodes, 0, sizeof nodes);
     for (int i = 0; i < n; i++) {
@@ -257,6 +258,7 @@ static inline void bed_role(struct bed *bed, enum raft_role role, uint64_t term,
     event.role.term = term;
     event.role.leader = leader;
     bed_step(bed, event);
+    bed->core->lead.told = true; /* The history needs no entry about the new leader. */
 }
 
 static inline void bed_proposed(struct bed *bed, uint64_t index)
@@ -282,7 +284,7 @@ static inline struct heartbeat bed_beat(struct bed *bed, int node)
     return (struct heartbeat){
         .from = (uint64_t)node + 1, .run = 5, .gen = bed->table->nodes[node].gen, .seq = ++bed->seq[node],
         .applied = bed->table->applied, .released = bed->table->applied, .held = bed->table->applied,
-        .lease_ms = 400, .leader = 1, .last_term = 1, .last_index = bed->table->applied,
+        .lease_ms = 400, .leader = 1, .last_term = 1, .last_index = bed->table->applied, .format = FORMAT_LAST,
     };
 }
 
@@ -297,12 +299,28 @@ static inline void bed_heard(struct bed *bed, int node)
     bed_hear(bed, &beat);
 }
 
+/* Returns a heartbeat of a node whose lease is so short that its ack cannot wait for this node's next heartbeat. */
+static inline struct heartbeat bed_urgent_beat(struct bed *bed, int node)
+{
+    struct heartbeat beat = bed_beat(bed, node);
+
+    beat.lease_ms = 1;
+    return beat;
+}
+
+static inline void bed_heard_urgently(struct bed *bed, int node)
+{
+    struct heartbeat beat = bed_urgent_beat(bed, node);
+    bed_hear(bed, &beat);
+}
+
 /* The answer of a voter to this node's last heartbeat. */
 static inline struct answer bed_answer_of(const struct bed *bed, int node)
 {
     return (struct answer){
         .from = (uint64_t)node + 1, .to = 1, .run = BED_RUN, .gen = bed->table->nodes[0].gen,
         .seq = bed->core->beat.seq, .acked = true, .applied = bed->table->applied,
+        .lease_us = (uint32_t)(core_lease(bed->core) / 1000),
     };
 }
 
