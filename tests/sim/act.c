@@ -23,7 +23,10 @@ static void propose(struct sim_node *node, uint64_t token, const struct command 
 {
     size_t len = 0;
     uint64_t index = 0;
-    int rv = command_encode(command, bytes, sizeof bytes, &len);
+    struct command in_cluster_format = *command;
+
+    in_cluster_format.format = node->table->format;
+    int rv = command_encode(&in_cluster_format, bytes, sizeof bytes, &len);
 
     if (rv == 0) {
         rv = consensus_submit(node->consensus, bytes, len, clock_own(node) / MS, &index);
@@ -140,7 +143,7 @@ void act_links(struct sim_node *node)
     node->report.run = node->run;
     node->report.witness = node->founder_witness;
     memcpy(node->report.version, "sim", 4);
-    node->report.reads_last = world.reach ? release_0_9_get_format(node) : 0; /* who has not said so asks nobody */
+    node->report.reads_last = world.reach ? release_0_9_get_format(node) : 0; /* See release_0_9_choose_version(). */
     node->report.n_links = 1;
     memcpy(node->report.links[0].name, "eth0", 5);
     node->report.links[0].up = node->kernel.link_up && !node->fence_refused;

@@ -383,7 +383,6 @@ static bool fill_member(struct sim_node *node, int s, int slot)
     }
     if (kind == OP_TIMING) {
         c->type = COMMAND_SETTINGS;
-        c->format = node->table->format;
         c->settings = node->table->settings;
         run_choose_timing(&world.client, &c->settings.timing);
         c->settings.range = (struct timing_range){0, 0};
@@ -447,7 +446,6 @@ static bool fill(struct sim_node *node, int s)
         /* Such a VIP makes every returning node wait, which would hide what happens without the wait. */
         node->spec.settings.no_probe = address % 8 == 1 && (!world.takeovers || world.seed / 4 % 2 == 0);
         node->spec.settings.stateless = world.kinds ? chance_permille(&world.client, 500) : stateless_has_address(address);
-        c->format = node->spec.settings.stateless ? node->table->format : 0;
         hooks_of(address, &node->spec);
         c->type = COMMAND_VIP_ADD;
         c->vip_add.n_vips = 1;
@@ -488,7 +486,6 @@ static bool fill(struct sim_node *node, int s)
     memcpy(c->vip_set.name, name, sizeof name);
     c->vip_set.spec = node->spec;
     if (kind == OP_KIND) {
-        c->format = node->table->format;
         c->vip_set.set = VIP_SET_STATELESS;
         c->vip_set.spec.settings.stateless = !node->table->vips[vip].settings.stateless;
         return true;
