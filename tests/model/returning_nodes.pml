@@ -351,20 +351,8 @@ inline take_vip() {
 
 #define decided_at(it) (counts_takeover(it) && it.taken_over_at > it.changed_at -> it.taken_over_at : it.changed_at)
 
-/* These two belong to the order of data format 8. */
-#define has_changes(it) (it.epoch != 0 && it.changed_at > it.taken_over_at)
-#define is_revived(serving, idle) (takeovers_of(idle) > takeovers_of(serving) && has_changes(idle) && idle.changed_at > serving.changed_at)
-
 #if defined(NO_T4)
 #define wins(a, b) (a.epoch > b.epoch)
-#elif defined(FORMAT_8)
-#define wins(a, b) \
-    (a.is_serving && !b.is_serving -> !is_revived(a, b) : \
-    (b.is_serving && !a.is_serving -> is_revived(b, a) : \
-    (takeovers_of(a) != takeovers_of(b) -> takeovers_of(a) > takeovers_of(b) : \
-    (has_changes(a) != has_changes(b) -> has_changes(a) : \
-    (!a.is_serving && a.changed_at != b.changed_at -> a.changed_at > b.changed_at : \
-    author_of(a) < author_of(b))))))
 #else
 #define wins(a, b) \
     (decided_at(a) != decided_at(b) -> is_ahead(1, decided_at(a), decided_at(b)) : \
