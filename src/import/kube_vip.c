@@ -212,8 +212,9 @@ static void report_unsupported_features(const struct manifest *manifest)
     static const struct unsupported_variable FEATURES[] = {
         {"svc_enable", "vipd does not assign addresses to Kubernetes Services. Keep kube-vip running for "
                        "them, without `cp_enable`"},
-        {"lb_enable", "`vipctl service add api --vip kube-api --port " DEFAULT_API_PORT
-                      " --to ADDRESSES` load-balances connections across the control plane nodes"},
+        {"lb_enable",
+         "`vipctl service add api --vip kube-api --port " DEFAULT_API_PORT
+         " --to ADDRESSES --allow NETWORKS` load-balances connections across the control plane nodes"},
         {"vip_ddns", "a VIP has a fixed address, and vipd does not use DHCP"},
         {"vip_wireguard", "vipd does not configure WireGuard. Set up the tunnel on each node"},
         {"zebra_enable", "vipd announces VIPs itself. To use FRR, set `bgp: {table: N}` in the node "
