@@ -157,6 +157,9 @@ struct draft
     struct name_index vip_positions; /* position of each VIP in `vips`, by its name and by its address */
     struct draft_service *services;
     size_t n_services;
+    bool allows_all_clients;       /* Every service gets `allow: all`. */
+    const char **allowed_networks; /* the list `allow` of every service */
+    size_t n_allowed_networks;
 
     /* Each of these cluster settings is 0 if the input does not set it. */
     uint32_t bgp_as;

@@ -378,6 +378,18 @@ static void add_backends_and_backups(struct import *import, struct text *line,
     add_attribute(line, "backup", format_service_backends(import, &backups));
 }
 
+/* Returns the value of the attribute "allow", or NULL if the user has named no clients. The input cannot tell
+ * whether a service is public, because a firewall may have restricted its port. */
+static const char *format_allowed_clients(struct import *import)
+{
+    const struct draft *draft = &import->draft;
+
+    if (draft->allows_all_clients) {
+        return "all";
+    }
+    return format_string_list(import, draft->allowed_networks, draft->n_allowed_networks);
+}
+
 static void write_service_line(struct import *import, const struct draft_service *service)
 {
     struct text ports = {.arena = &import->arena};
@@ -400,7 +412,7 @@ static void write_service_line(struct import *import, const struct draft_service
     add_attribute(&line, "sticky", service->is_sticky ? "client" : NULL);
     add_attribute(&line, "on-fail", service->keeps ? "keep" : NULL);
     add_attribute(&line, "check", format_service_check(import, service));
-    add_attribute(&line, "allow", "all");
+    add_attribute(&line, "allow", format_allowed_clients(import));
     finish_yaml_object_line(import, &line, service->at);
 }
 

@@ -6,8 +6,10 @@
 #include "import/import.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "import/import_private.h"
+#include "table/service_text.h"
 
 struct import *import_new(const struct import_access *access, const char *cluster)
 {
@@ -36,6 +38,26 @@ void import_write_only_checks(struct import *import)
 void import_prefer_stateless(struct import *import)
 {
     import->draft.prefers_stateless = true;
+}
+
+bool import_allow_clients(struct import *import, const char *item)
+{
+    struct draft *draft = &import->draft;
+    struct service parsed = {0};
+
+    if (strcasecmp(item, "all") == 0) {
+        draft->allows_all_clients = true;
+        return draft->n_allowed_networks == 0;
+    }
+    if (draft->allows_all_clients || draft->n_allowed_networks == SERVICE_ALLOW_MAX) {
+        return false;
+    }
+    if (service_parse_attribute(&parsed, SERVICE_ALLOW, item) != NULL || parsed.n_allow != 1) {
+        return false;
+    }
+    const char *network = IMPORT_PRINT(import, "%s", item);
+    APPEND(import, draft->allowed_networks, draft->n_allowed_networks, network);
+    return true;
 }
 
 void import_free(struct import *import)

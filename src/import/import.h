@@ -81,6 +81,10 @@ void import_write_only_checks(struct import *import);
 /* Gives the attribute `stateless: true` to every VIP for which that is allowed. */
 void import_prefer_stateless(struct import *import);
 
+/* Adds a network, or the word "all", to the attribute `allow` of every service. The services lack that
+ * attribute unless this function is called. Returns false if `item` would make the list invalid. */
+bool import_allow_clients(struct import *import, const char *item);
+
 /* Adds an input file that the user named. `node` is the name of the node that the file belongs to, or NULL if
  * the importer is to guess it. The bytes are copied; `node` must stay valid until import_free(). */
 void import_add_file(struct import *import, const char *node, const char *path, const void *bytes,

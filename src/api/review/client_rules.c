@@ -57,7 +57,8 @@ static bool review_clients_of_service(struct review *review, const char *replace
             return true;
         }
         objection.hint =
-            "write 'allow: [10.0.0.0/8]' with your networks, or 'allow: all' for a public service";
+            "write 'allow: [10.0.0.0/8]' with your networks, or 'allow: all' for a public service; "
+            "vipctl import writes that with --allow";
     } else {
         if (request_allows_all(review->call)) {
             return true;

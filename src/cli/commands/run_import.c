@@ -17,6 +17,7 @@
 
 #define IMPORT_PATH_SIZE 4096
 #define IMPORT_NODE_NAME_SIZE 64
+#define IMPORT_NETWORK_SIZE 128
 
 /* Reads a file, or standard input for "-". It reads up to one byte more than IMPORT_FILE_MAX, so that the
  * importer detects a file that is too large. Returns 0 or a negative errno. The caller frees *ret_bytes. */
@@ -292,13 +293,38 @@ static int write_node_files(struct cli *cli, const struct import *import, const 
     return 0;
 }
 
+/* Passes the items of every option --allow to the importer. Returns 0 or an exit code. */
+static int read_allowed_clients(struct cli *cli, struct import *import)
+{
+    FOR_FIRST(given, cli->given, cli->n_given) {
+        const char *list = given->value;
+        char item[IMPORT_NETWORK_SIZE];
+
+        if (!streq(given->option->name, "allow")) {
+            continue;
+        }
+        while (arguments_item(&list, item, sizeof item)) {
+            if (!import_allow_clients(import, item)) {
+                return complain(cli, ERROR_INVALID_ARGUMENT,
+                                "give at most 16 networks, like 10.0.0.0/8, or only the word all",
+                                "--allow cannot take \"%s\"", item);
+            }
+        }
+    }
+    return 0;
+}
+
 /* Imports the files of all arguments and prints the result. `nodes` has space for one node name per argument.
  * Returns the exit code. */
 static int import_and_print_document(struct cli *cli, struct import *import,
                                      char (*nodes)[IMPORT_NODE_NAME_SIZE])
 {
     const char *directory = arguments_option(cli, "nodes");
+    int err = read_allowed_clients(cli, import);
 
+    if (err != 0) {
+        return err;
+    }
     if (has_option(cli, "no-probe")) {
         import_disable_probes(import);
     }
@@ -309,7 +335,7 @@ static int import_and_print_document(struct cli *cli, struct import *import,
         import_prefer_stateless(import);
     }
     for (int i = 0; i < cli->n_args; i++) {
-        int err = import_file_argument(cli, import, cli->args[i], nodes[i]);
+        err = import_file_argument(cli, import, cli->args[i], nodes[i]);
         if (err != 0) {
             return err;
         }
@@ -327,7 +353,7 @@ static int import_and_print_document(struct cli *cli, struct import *import,
     if (directory != NULL && cli->options.dry_run) {
         fprintf(stderr, "%s: nothing was written (--dry-run)\n", directory);
     } else if (directory != NULL) {
-        int err = write_node_files(cli, import, directory);
+        err = write_node_files(cli, import, directory);
         if (err != 0) {
             return err;
         }

@@ -44,6 +44,7 @@ static const struct restriction
     {"service add", "allow", EMPTY_IS_REJECTED, "all", "admits every client"},
     {"service set", "allow", EMPTY_IS_REJECTED, "all",
      "admits every client; vipctl service del deletes the service"},
+    {"import", "allow", EMPTY_IS_REJECTED, "all", "admits every client"},
     {"service set", "ca", EMPTY_IS_REJECTED, "none", "trusts the system's certificate authorities"},
     {"check set", "ca", EMPTY_IS_REJECTED, "none", "trusts the system's certificate authorities"},
     {"check add", "expect", EMPTY_IS_REJECTED, "none", "accepts any body"},

@@ -178,6 +178,7 @@ static const struct option_spec import_options[] = {
     {"no-probe", 0, NULL, "set probe: false, so that VIPs are taken without probing for an address conflict while you switch to vipd"},
     {"only-checks", 0, NULL, "print only the health checks, so that they can run before you switch to vipd"},
     {"stateless", 0, NULL, "make the VIPs stateless where that is allowed; use it if their servers may run on several nodes at once"},
+    {"allow", 0, "PREFIX,..", "let the services accept only clients from these networks; \"all\" makes them public; apply refuses a service without either"},
     {"cluster", 0, "NAME", "the cluster name in the node configuration files (default: prod)"},
     { 0 },
 };
@@ -777,7 +778,8 @@ static const struct command table[] = {
         "converted is reported on standard error, with file and line. The command needs no daemon and does\n"
         "not change the cluster: use vipctl diff and vipctl apply next.",
         "  vipctl import /etc/keepalived/keepalived.conf > cluster.yaml\n"
-        "  vipctl import a=a.conf b=b.conf --nodes new > cluster.yaml\n",
+        "  vipctl import a=a.conf b=b.conf --nodes new > cluster.yaml\n"
+        "  vipctl import a=a.conf b=b.conf --allow 10.0.0.0/8 > cluster.yaml\n",
         import_options, 1, 64, false, run_import,
     },
     {

@@ -725,13 +725,11 @@ static void report_lost_access_control(struct import *import, const struct draft
 
     if (is_snat && name_index_add(&import->arena, &import->seen, "note", "snat", 0)) {
         import_add_note(import, IMPORT_LOST, service->at, "virtual_server",
-                        "the nodes' firewall does not apply to the ports of a service, and with `mode: nat` "
-                        "the backends see the VIP instead of the client's address (SNAT). If you restrict "
-                        "clients on the nodes or on the backends, replace `allow: all` with their networks");
+                        "a service bypasses the nodes' firewall, so --allow must name its clients. With "
+                        "`mode: nat`, the backends see the VIP instead of the client's address (SNAT)");
     } else if (import->draft.n_services == 0) {
         import_add_note(import, IMPORT_LOST, service->at, "virtual_server",
-                        "the nodes' firewall does not apply to the ports of a service. If you restrict "
-                        "clients there, replace `allow: all` with their networks");
+                        "a service bypasses the nodes' firewall, so --allow must name its clients");
     }
 }
 

@@ -5,6 +5,7 @@
  *     --- &NAME                 a file that the input files may include
  *     --- stateless             an empty section that stands for the option --stateless
  *     --- only-checks           an empty section that stands for the option --only-checks
+ *     --- allow                 on each line, an item of the option --allow
  *     --- notes                 the expected notes, each as "file:line: keyword: severity"
  *     --- document              the expected document, without comments other than rows for the user to
  *                               complete
@@ -306,6 +307,19 @@ static void compare_with_expected_phrases(const struct example *example, const s
     }
 }
 
+static void allow_clients_of_example(const struct example *example, struct import *import)
+{
+    const struct example_section *allow = find_example_section(example, "allow");
+
+    if (allow == NULL) {
+        return;
+    }
+    for (const char *line = allow->text; line < allow->text + allow->len;
+         line = string_skip_past(line, '\n')) {
+        assert_true(import_allow_clients(import, FORMAT_TEMP("%.*s", (int)strcspn(line, "\n"), line)));
+    }
+}
+
 /* Loads an example into `current_example`. Returns an import to which its input files have been added. */
 static struct import *import_example_file(const char *file)
 {
@@ -319,6 +333,7 @@ static struct import *import_example_file(const char *file)
     if (find_example_section(&current_example, "only-checks") != NULL) {
         import_write_only_checks(import);
     }
+    allow_clients_of_example(&current_example, import);
     for (int i = 0; i < current_example.n; i++) {
         char *name = current_example.sections[i].name;
         char *equals = strchr(name, '=');
@@ -326,7 +341,7 @@ static struct import *import_example_file(const char *file)
         const char *path = name;
 
         if (name[0] == '&' ||
-            word_list_contains("notes document programs phrases stateless only-checks", name)) {
+            word_list_contains("notes document programs phrases stateless only-checks allow", name)) {
             continue;
         }
         if (equals != NULL) {
