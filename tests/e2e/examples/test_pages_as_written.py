@@ -153,6 +153,19 @@ def test_readme_commands_work_in_their_order():
         assert sorted(a.path("/var/tmp/ssh.log").read_text().split()) == [machine.address for machine in machines.machines]
 
 
+# Only the copies that are imported have these lines, because the kernel may lack IPVS. They give the documents services and settings.
+LOAD_BALANCER_CONF = """\
+global_defs {
+    vrrp_garp_master_refresh 30
+}
+virtual_server 10.1.0.50 80 {
+    protocol TCP
+    real_server 10.1.0.11 80 {
+    }
+}
+"""
+
+
 @pytest.mark.skipif(not shutil.which("keepalived"), reason="keepalived is not installed")
 def test_steps_of_the_switch_from_keepalived():
     page = get_section((TOP / "docs/recipes/from-keepalived.md").read_text(), "Switching over")
@@ -164,7 +177,8 @@ def test_steps_of_the_switch_from_keepalived():
             machine.path("/etc/keepalived/keepalived.conf").write_text(KEEPALIVED_CONF.format(state=state, priority=priority))
             machine.shell("systemctl enable keepalived; systemctl start keepalived")
         for host, machine in (("a", a), ("b", b)):
-            shutil.copy(machine.path("/etc/keepalived/keepalived.conf"), machines.folder / f"{host}.conf")
+            config = machine.path("/etc/keepalived/keepalived.conf").read_text()
+            (machines.folder / f"{host}.conf").write_text(LOAD_BALANCER_CONF + config)
         a.put_program("scp", SCP.format(folder=machines.folder))
 
         # Step 1
@@ -172,11 +186,19 @@ def test_steps_of_the_switch_from_keepalived():
         wait_until(lambda: machines.list_holders(VIP) == ["a"], "keepalived holds the address on a")
         make_cluster_as_the_readme_says(machines, until="vip add")
         wait_until(lambda: VIP in str(a.vipctl("node show a")["links"]), "the cluster knows that")
+        a.vipctl("settings set rebalance=auto")
 
         # Step 2
         conversion, preparation, switch = re.findall(r"```\n.*?```", page, re.DOTALL)
-        for command, _ in list_code_lines(conversion):
-            done = a.shell(command)
+        *imports, diff = [command for command, _ in list_code_lines(conversion)]
+        for command in imports:
+            a.shell(command)
+        assert "--allow" in a.shell(diff, code=3).stderr
+        allow = re.search(r"such as `(--allow [^`]*)`", page)[1]
+        a.shell("rm -r new")
+        for command in imports:
+            a.shell(command.replace("--stateless", f"--stateless {allow}"))
+        done = a.shell(diff)
         assert "+ vip web" in done.stdout and f"node a has {VIP} now" in done.stderr, done
 
         # Step 3
@@ -185,13 +207,13 @@ def test_steps_of_the_switch_from_keepalived():
                 machine.path(f"/etc/vipd/{program.parent.name}").mkdir(exist_ok=True)
                 shutil.copy(program, machine.path(f"/etc/vipd/{program.parent.name}"))
 
-        # Step 4. The example has no services.
-        for command, comment in list_code_lines(preparation):
-            if "only for services" not in comment:
-                a.shell(command)
+        # Step 4
+        for command, _ in list_code_lines(preparation):
+            a.shell(command)
         wait_until(lambda: a.vipctl("vip show spare")["state"] == "held", "the check has passed before the switch")
 
         # Step 5: the comments say where each line is typed. The lines of one node are typed into one shell.
+        a.shell(re.search(r"First make sure that `([^`]*)`", page)[1])
         on_master = []
         lines = list_code_lines(switch)
         for command, comment in lines:
@@ -207,6 +229,10 @@ def test_steps_of_the_switch_from_keepalived():
         assert len(machines.list_holders(VIP)) == 1 and not a.vipctl("diff -f cluster.yaml")["differs"]
         assert [row["kind"] for row in a.vipctl("history --vip web")].count("vip-add") == 1
         wait_until(lambda: machines.client_reaches(VIP), "the VIP replies")
+        assert [row["name"] for row in a.vipctl("vip list")] == ["web"]
+        assert [row["allow"] for row in a.vipctl("service list")] == [["10.0.0.0/8", "192.0.2.7/32"]]
+        exported = a.shell("vipctl export").stdout
+        assert "rebalance: auto" in exported and "refresh: 30s" in exported, exported
 
         # The way back
         stop, start = re.search(r"Run `([^`]*)` on all nodes, then `([^`]*)`", page).groups()
