@@ -23,7 +23,7 @@ def boot_network():
         host.power_on()
         host.wait_booted()
         b.start()
-        wait_until(lambda: b.vipctl_raw("settings", "set", f"bgp.as={AS}", "bgp.hold=60s").returncode == 0, "a cluster")
+        wait_until(lambda: b.vipctl_raw("settings", "set", f"bgp.as={AS}", "bgp.hold=60s", "arbiter=none").returncode == 0, "a cluster")
         for config in (host.path("/var/lib/vipd/bgp/bird.conf"), b.data / "bgp/bird.conf"):
             wait_until(config.exists, "vipd has written BIRD's file")
         host.systemctl("start", "vipd-bgp")

@@ -12,6 +12,7 @@ from cluster import CALM, CONFLICT, DONE, FAILED, NOT_FOUND, PATIENCE_S, UNSAFE,
 
 VIPS = 16384
 ETH_P_ARP = 0x0806
+ARP_REQUEST = 1
 
 # Each command is sent to all nodes at once, and exactly one client makes the change. The columns are the command, the exit codes allowed
 # for the other clients, and the event in the history. The other clients find the change already made (exit code 0), or impossible to
@@ -103,12 +104,12 @@ def open_arp_socket():
 
 
 def read_probed_addresses(link):
-    """Returns the target of each ARP probe, in the order of arrival. A probe has no sender's address."""
+    """Returns the target of each ARP request that is no announcement, in the order of arrival."""
     packets = []
     with contextlib.suppress(BlockingIOError):
         while True:
             packets.append(link.recv(64))
-    return [socket.inet_ntoa(packet[24:28]) for packet in packets if packet[14:18] == bytes(4)]
+    return [socket.inet_ntoa(packet[24:28]) for packet in packets if packet[7] == ARP_REQUEST and packet[14:18] != packet[24:28]]
 
 
 def test_enabling_many_vips_waits_for_them_in_parallel(cluster):

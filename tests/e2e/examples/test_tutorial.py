@@ -91,7 +91,7 @@ def test_every_step_of_the_tutorial_works():
                 wait_redundant(hosts["lb1"])
             else:
                 for name in re.findall(r"`(\w+)`", step["hosts"]):
-                    output = run_block(hosts[name], step["block"].replace("sudo vipctl join", f"echo {token} | sudo vipctl join"))
+                    output = run_block(hosts[name], step["block"].replace("vipctl join", f"echo {token} | vipctl join"))
                     if re.search("vipctl (init|invite)", step["block"]):
                         token = re.search(r"vipd1:\S+", output)[0]
                     if "vipctl init" in step["block"]:
