@@ -16,7 +16,7 @@
 #include "kubernetes/support/say.h"
 
 #define LISTEN_BACKLOG 64
-#define CONNECTIONS_MAX 128u
+#define METRICS_CLIENTS_MAX 128u
 #define CONNECTIONS_PER_ADDRESS_MAX 16u
 #define RETRY_MS 1000
 #define COMMAND_TIMEOUT_MS 10000
@@ -179,7 +179,7 @@ static void *start_serving(void *ud)
     /* clang-format off */
     struct MHD_Daemon *http = MHD_start_daemon(MHD_USE_AUTO_INTERNAL_THREAD, 0, NULL, NULL, answer_request, server,
                                                MHD_OPTION_LISTEN_SOCKET, fd,
-                                               MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX,
+                                               MHD_OPTION_CONNECTION_LIMIT, METRICS_CLIENTS_MAX,
                                                MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_PER_ADDRESS_MAX,
                                                MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S,
                                                MHD_OPTION_END);

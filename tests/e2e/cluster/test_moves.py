@@ -60,10 +60,10 @@ def test_rebalance_evens_out_the_load(cluster):
 def test_dry_run_of_a_document_lists_its_moves(cluster, tmp_path):
     a, document = cluster["a"], tmp_path / "cluster.yaml"
     document.write_text(f"vips:\n  new: {{address: {cluster.vip4(9)}, track: [lo]}}\n")
-    told = a.vipctl("apply", "-f", str(document), "--dry-run", "--force")
+    told = a.vipctl("apply", "-f", str(document), "--dry-run", "--prune", "--force")
     assert [row["vip"] for row in told["moves"]] == ["new"]  # No node has reported the state of lo yet, so it counts as up.
     document.write_text(f"vips:\n  new: {{address: {cluster.vip4(9)}}}\n")
-    told = a.vipctl("diff", "-f", str(document), "--force")
+    told = a.vipctl("diff", "-f", str(document), "--prune", "--force")
     assert [(row["vip"], row["reason"]) for row in told["moves"]] == [("new", "new")]
 
 
