@@ -298,7 +298,7 @@ void seeds_peers(void)
     invitation("three", 3);
     report("witness", 0, 0);
     report("two-links", 2, 2);
-    report("full", LINKS_MAX, LINK_PREFIXES_MAX);
+    report("full", 16, LINK_PREFIXES_MAX);
     uptimes();
     read_rounds();
     raft_messages();
