@@ -46,7 +46,6 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
  */
 uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now);
 
-
 /* Returns the checks that fail on the node by its latest heartbeat. The table lacks them while it cannot
  * change. */
 uint64_t standing_get_reported_failures(const struct core *core, int node);
