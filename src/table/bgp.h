@@ -74,7 +74,6 @@ uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *v
 /* Returns the host route to the VIP, through the VIP's interface, that the node installs for BGP. */
 struct vip_route bgp_build_vip_route(const struct table *table, const struct vip *vip);
 
-/* Before NEIGHBOR_DETAILS_FORMAT, a report has no code for a fault, and this `why` stands for one. */
 #define BGP_WHY_BIRD_NOT_RUNNING "BIRD does not run"
 
 #endif

@@ -26,12 +26,6 @@ struct link
     struct addr hops[LINK_HOPS_MAX]; /* gateways of the host's routes */
 };
 
-/* Returns how many interfaces a node may report in a cluster of this format. */
-static inline unsigned links_limit(uint32_t format)
-{
-    return format >= MORE_LINKS_FORMAT ? LINKS_MAX : LINKS_MAX_FORMAT_5;
-}
-
 /* Returns how many entries a node may report in a cluster of this format, alternative names included. */
 static inline unsigned link_names_limit(uint32_t format)
 {
