@@ -131,9 +131,9 @@ static int show_check(const char *path, const struct config *config)
 {
     printf("%s" CHECK_OUTPUT_VALID_MARKER "node %s of cluster %s, %d peer%s\n", path, config->node, config->cluster, config->n_peers, config->n_peers == 1 ? "" : "s");
     if (config->n_peers == 2) {
-        printf("  Warning: two nodes without an arbiter fail over only by vipctl takeover. A new pair uses its\n"
-               "  gateway as the arbiter, if it can. A third node is safer, and can be a witness\n"
-               "  (witness: true). See docs/start/two-machines.md.\n");
+        printf("  Warning: with two nodes, exclusive VIPs fail over only if you have chosen an arbiter.\n"
+               "  A third node is safer, and can be a witness (witness: true).\n"
+               "  See docs/start/two-machines.md.\n");
     }
     if (is_key_hidden_from_unit(path, config)) {
         printf("  Warning: systemd runs vipd as the user vipd, which cannot read the key file.\n"

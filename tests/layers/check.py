@@ -73,7 +73,7 @@ FOLDER_ORDER = {
 SUBFOLDERS = FOLDER_ORDER | {
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections",
                "uptime"),
-    "table": ("apply", "attribute"),
+    "table": ("apply", "attribute", "stored"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),
 }

@@ -63,7 +63,8 @@ bool api_require_no_deletions(const struct api_call *call, const struct cluster_
     }
     api_get_document_name(call->request, source);
     api_reject(call, ERROR_UNSAFE,
-               "add what is missing to the document (vipctl export shows it), or use --prune to delete it",
+               "add what is missing to the document (vipctl export shows it), or use --prune, which deletes "
+               "it and resets the omitted settings",
                "%s would delete what it does not list: %s", source, deletions.names);
     return false;
 }

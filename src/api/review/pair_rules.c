@@ -15,10 +15,10 @@ static bool was_exclusive(const struct table *table, int slot, const struct vip 
 bool review_exclusive_vips_of_pair(struct review *review)
 {
     enum command_type type = review->command->type;
-    bool changes_vips = type == COMMAND_VIP_ADD || type == COMMAND_VIP_SET || type == COMMAND_GROUP_SET ||
-                        type == COMMAND_APPLY;
+    bool may_matter = type == COMMAND_VIP_ADD || type == COMMAND_VIP_SET || type == COMMAND_GROUP_SET ||
+                      type == COMMAND_SETTINGS || type == COMMAND_APPLY;
 
-    if (!changes_vips || !arbiter_awaits_choice(review->table, review_get_settings(review))) {
+    if (!may_matter || !arbiter_awaits_choice(review->table, review_get_settings(review))) {
         return true;
     }
     const struct table *result = review_get_result(review);
@@ -42,5 +42,11 @@ bool review_exclusive_vips_of_pair(struct review *review)
                              "tie-breaker",
                              vip->name);
     }
-    return true;
+    if (arbiter_is_unset(&review->table->settings) || !arbiter_is_missing(result)) {
+        return true;
+    }
+    const struct objection objection = {
+        .level = OBJECTION_WARNS, .cause = ERROR_UNSAFE, .section = "settings", .hint = API_PAIR_CHOICES};
+    return review_object(review, &objection,
+                         "the arbiter becomes unset, so the exclusive VIPs of this pair do not fail over");
 }

@@ -49,8 +49,8 @@ static void add_findings_of_check(const struct api_call *call, int slot)
         };
         api_add_finding(call,
                         api_format(call,
-                                   "check %s: node %s is barred as a stale primary, because it began to pass "
-                                   "while the owner passed",
+                                   "check %s: node %s is barred, because it began to pass while the owner "
+                                   "passed. One of the two has outdated data",
                                    check->spec.name, name),
                         &finding);
     }
@@ -71,8 +71,8 @@ static void add_findings_of_services(const struct api_call *call)
 
             api_add_finding(call,
                             api_format(call,
-                                       "service %s: backend %s is barred as a stale primary, because it "
-                                       "began to pass while another one passed",
+                                       "service %s: backend %s is barred, because it began to pass while "
+                                       "another one passed. One of the two has outdated data",
                                        service->name, name),
                             &finding);
         }

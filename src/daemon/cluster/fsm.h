@@ -68,8 +68,8 @@ const struct table *fsm_get_stored_table(struct fsm *fsm);
 /* Returns a new table with all entries of the log, which the caller frees, or NULL after an error. */
 struct table *fsm_build_stored_table(struct fsm *fsm);
 
-/* Returns whether this node's whole log is in a format in which the cluster cannot run. The node then does not
- * catch up, and runs only Raft, until a leader has switched the format (docs/design/formats.md). */
+/* Returns whether this node's whole log is in a format in which the cluster cannot run. The node then does
+ * not catch up, and runs only Raft, until a leader has switched the format (docs/design/formats.md). */
 bool fsm_awaits_format_switch(struct fsm *fsm);
 
 /* Proposes that switch, if this node is the leader and it is due. */

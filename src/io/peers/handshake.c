@@ -270,7 +270,8 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
     struct hello own = {.protocol_min = FORMAT_FIRST_PEER, .protocol_max = PROTOCOL_MAX};
 
     if (hello_protocol(hello, &own) == 0) {
-        return reject_hello(reason, "vipd %.20s of node %.30s reads formats %u to %u, this one needs %u to %u",
+        return reject_hello(reason,
+                            "vipd %.20s of node %.30s reads formats %u to %u, this one needs %u to %u",
                             hello->version, hello->name, hello->protocol_min, hello->protocol_max,
                             own.protocol_min, own.protocol_max);
     }

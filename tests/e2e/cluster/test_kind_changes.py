@@ -99,6 +99,7 @@ def test_an_address_that_a_removed_node_takes_for_stateless_needs_force():
     with Cluster(3) as cluster:
         a = cluster["a"]
         add_vips(cluster.start().wait_formed())
+        a.vipctl("settings", "set", "arbiter=none")
         remove_dead_node(cluster, "c")
         a.vipctl("vip", "set", VIP, "--stateless", "no", code=USAGE)
         a.vipctl("vip", "set", VIP, "--stateless", "no", "--force", "--wait")
@@ -142,6 +143,7 @@ def test_a_node_that_has_learnt_of_its_removal_needs_no_force():
     with Cluster(3) as cluster:
         a = cluster["a"]
         add_vips(cluster.start().wait_formed())
+        a.vipctl("settings", "set", "arbiter=none")
         a.vipctl("node", "remove", "c", "--force", "--wait")
         a.vipctl("vip", "set", VIP, "--stateless", "no", "--wait")
 

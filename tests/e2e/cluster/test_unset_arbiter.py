@@ -51,6 +51,7 @@ def test_a_new_pair_refuses_exclusive_vips_until_somebody_has_chosen():
             cluster.wait_served(witness, exclusive)
         assert "no-arbiter" not in list_problems(a)
         assert "arbiter: none" in a.vipctl_raw("export").stdout
+        assert "do not fail over" in a.vipctl_raw("settings", "set", "arbiter=auto").stderr
 
 
 def test_join_says_what_a_pair_needs():

@@ -31,7 +31,7 @@ def list_notified_causes():
     page = (TOP / "docs/reference/messages.md").read_text()
     table = page.partition("<!-- table: alerts -->")[2].partition("<!-- end -->")[0]
     for row in table.strip().splitlines()[2:]:
-        alert, severity, causes, delay, _ = (cell.strip(" `") for cell in row.strip("|").split("|"))
+        alert, severity, causes, delay = (cell.strip(" `") for cell in row.strip("|").split("|"))
         for cause in re.findall(r"[\w-]+", causes):
             yield cause, alert, severity, int(delay.split()[0]) if delay.endswith("min") else 0
 
