@@ -19,7 +19,7 @@
 #include "table/maintenance.h"
 #include "table/pair.h"
 #include "table/receiver.h"
-#include "table/retired_values.h"
+#include "table/stored/retired_values.h"
 #include "table/sessions.h"
 #include "table/service.h"
 
@@ -185,7 +185,7 @@ struct settings
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
     uint32_t drain_timeout_ms; /* how long a drain waits for kept connections; 0: none are kept */
 
-    /* The defaults of the following settings have changed (table/defaults.h). */
+    /* The defaults of the following settings have changed (table/stored/defaults.h). */
     bool bgp_has_short_path;   /* The normal AS path is BGP_PATH_MEDIUM instead of BGP_PATH_LONG. */
     bool bgp_lacks_extensions; /* Sessions offer no graceful restart, and no IPv4 over IPv6 by default. */
     bool bgp_uses_port_179;

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 #include "table/format.h"
 #include "table/history.h"
 #include "table/valid.h"

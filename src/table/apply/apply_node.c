@@ -12,7 +12,7 @@
 #include "table/format.h"
 #include "table/lookup.h"
 #include "table/bgp.h"
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 #include "table/role.h"
 #include "table/track.h"
 #include "table/upgrade.h"

@@ -6,7 +6,7 @@
 
 #include "base/rule.h"
 #include "table/apply/apply.h"
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 #include "table/detail.h"
 #include "table/format.h"
 #include "table/timing.h"

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "table/attribute/type.h"
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 
 #define QUOTED_ITEM_MAX_LEN 60 /* number of characters of an invalid item that a message shows */
 #define LIST_ITEM_SIZE 1024

@@ -2,7 +2,7 @@
 
 #include "table/stored/kept_settings.h"
 
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 #include "table/format.h"
 
 void kept_settings_copy_unknown(struct settings *to, const struct settings *from)

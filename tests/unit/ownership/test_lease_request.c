@@ -10,7 +10,7 @@
 
 #include "core_bed.h"
 #include "ownership/lease/lease_request.h"
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 #include "table/timing.h"
 #include "table/vip_texts.h"
 

@@ -1,4 +1,5 @@
-/* Tests that a cluster keeps the defaults of the data format with which it was created (table/defaults.h). */
+/* Tests that a cluster keeps the defaults of the data format with which it was created
+ * (table/stored/defaults.h). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 #include "table/first_probe.h"
 #include "table/format.h"
 #include "wire/snapshot.h"

@@ -1,6 +1,6 @@
 /* This file supplies the values of settings that an older data format cannot store. See defaults.h. */
 
-#include "table/defaults.h"
+#include "table/stored/defaults.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "table/retired_values.h"
+#include "table/stored/retired_values.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_TABLE_DEFAULTS_H
-#define VIPD_TABLE_DEFAULTS_H
+#ifndef VIPD_TABLE_STORED_DEFAULTS_H
+#define VIPD_TABLE_STORED_DEFAULTS_H
 
 /* This module lists the defaults that have changed between releases. Each is a setting, and a cluster keeps
  * the value of the release that created it (docs/design/formats.md, "Changed defaults").

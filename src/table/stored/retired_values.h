@@ -1,5 +1,5 @@
-#ifndef VIPD_TABLE_RETIRED_VALUES_H
-#define VIPD_TABLE_RETIRED_VALUES_H
+#ifndef VIPD_TABLE_STORED_RETIRED_VALUES_H
+#define VIPD_TABLE_STORED_RETIRED_VALUES_H
 
 /* The values that the formats before RETIRED_SETTINGS_FORMAT store for the retired settings
  * (base/retired_setting.h). They decide what an entry of such a format does to the table, which must be the
