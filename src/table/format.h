@@ -59,16 +59,11 @@
  */
 
 #define DATED_BRANCH_FORMAT 9 /* The table lacks the time of a takeover, and branches are not ordered by time. */
-#define DRAIN_FLOWS_FORMAT 9 /* Nodes reject a datagram with the flag for `began_in_drain`. */
 #define EARLY_MOVE_FORMAT 9 /* A move cannot have the cause `clients-refused`. */
-#define EBPF_REPORT_FORMAT 9 /* A node's report does not say whether it lacks the eBPF packet fence. */
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
 #define LONE_RESOLUTION_FORMAT 9 /* The resolution of a past outage may share a message with other news. */
-#define OUTAGE_END_FORMAT 9 /* The outage of a held VIP ends when the leader records its end. */
 #define PERSISTENT_CONFLICT_FORMAT 9 /* A defended VIP always counts as served. */
-#define QUORUM_PAGES_FORMAT 9 /* The table does not know whether a node has paged without a quorum. */
 #define UNHELD_SINCE_FORMAT 9 /* A new leader does not know since when a VIP has had no holder. */
-#define UPTIME_FORMAT 9 /* The leader knows only when it has itself served VIPs without a quorum. */
 
 /* ------------------------------------------------------------------ format 8 */
 
@@ -108,21 +103,12 @@
  */
 
 #define ALERTS_FORMAT 8 /* Open problems are found in the history. */
-#define BACKEND_NODE_REPORTS_FORMAT 8 /* A node that only runs a backend of a service does not report on it. */
 #define BRANCH_FORMAT 8 /* Nodes do not describe their branches. */
 #define DNS_CHECKS_FORMAT 8 /* There is no kind of check `dns`. */
-#define FAILED_RESTART_FORMAT 8 /* A node may rely on the gateway after it has announced a restart. */
-#define IDLE_PREFERENCES_FORMAT 8 /* A document may not prefer a node outside a VIP's `nodes`. */
-#define INVENTORY_FORMAT 8 /* A node's report does not list its units, programs and interfaces. */
 #define MANAGED_FORMAT 8 /* There are no managed objects. */
-#define MARK_PROBES_FORMAT 8 /* Nodes do not probe the DSCP mark. */
 #define NEIGHBOR_ERROR_FORMAT 8 /* BIRD's error is reported only as a sentence. */
 #define OBJECT_ITEMS_FORMAT 8 /* COMMAND_APPLY has a list for each kind of object. */
 #define PATIENT_LEASE_FORMAT 8 /* The setting `min-lease` is a boolean, without `patient`. */
-#define REPORTED_ACKS_FORMAT 8 /* Standbys ack only beside a single voter, and heartbeats do not list them. */
-#define RESIGNATION_FORMAT 8 /* A node of a pair does not resign when its disk hangs. */
-#define STANDBY_REPORTS_FORMAT 8 /* A report of services does not say that it is from a standby. */
-#define STATELESS_FORMAT 8 /* There are no stateless VIPs. */
 #define SUDO_USER_FORMAT 8 /* The user behind sudo has no field of its own. */
 
 /* ------------------------------------------------------------------ format 7 */
@@ -160,27 +146,19 @@
  * because they are not replicated, and older versions ignore them.
  */
 
-#define ALWAYS_MARKED_FORMAT 7 /* Datagrams have no DSCP mark. Only this format marks them without a probe. */
 #define ARBITER_AUTO_FORMAT 7 /* The setting `arbiter` has no value `auto`. */
-#define BLOCKED_VIPS_FORMAT 7 /* A node does not report the VIPs whose units it cannot start. */
 #define CHECK_SCOPE_OWNER_FORMAT 7 /* The scope of a check is a boolean, without `owner`. */
 #define DNAT_FORMAT 7 /* A service has no mode `dnat`. */
 #define EPOCH_FORMAT 7 /* There are no epochs. */
 #define FORMER_FORMAT 7 /* A removed node loses its place in `nodes` and `prefer`. */
-#define INTERIM_ROUTES_FORMAT 7 /* A daemon would not delete leftover interim routes. */
 #define LEASE_REQUEST_FORMAT 7 /* With `timing: auto`, the leader chooses one timing for all nodes. */
 #define MAINTENANCE_EVIDENCE_FORMAT 7 /* A maintenance knows only the verdicts of checks, and its resumption keeps the failures of units. */
-#define MAINTENANCE_REBOOT_FORMAT 7 /* A maintenance has no --reboot. */
 #define OBSTACLES_FORMAT 7 /* A VIP has one slot for its most important obstacle. */
 #define PORT_RANGES_FORMAT 7 /* A service lists single ports. */
-#define RELAY_FORMAT 7 /* A node does not deliver messages for the leader. */
-#define RELEASE_EXCEPTIONS_FORMAT 7 /* A node could not take a VIP that is released out of order. */
 #define RESTING_FORMAT 7 /* Backends do not rest during a maintenance. */
 #define SERVING_FORMAT 7 /* The table does not record that a held VIP is not serving. */
 #define STORED_CAUSE_FORMAT 7 /* The cause of a move is inferred when it is shown. */
-#define TCX_ALONE_FORMAT 7 /* A daemon needs tc filters to take over the packet fence. */
 #define UNIT_CHECKS_FORMAT 7 /* A check has neither the kind `unit` nor the target `localhost`. */
-#define USER_IN_WHO_FORMAT 7 /* The user behind sudo is not stored. Only this format has it in `who`. */
 
 /* ------------------------------------------------------------------ format 6 */
 
@@ -199,57 +177,35 @@
  */
 
 #define BACKUPS_FORMAT 6 /* A service has neither `backup` nor `all-failed`. */
-#define DEPARTURE_FORMAT 6 /* A planned stop does not wait for a change of the voters. */
 #define FIRST_PROBE_FORMAT 6 /* A new VIP is taken once another host stops replying. */
-#define HANDOVER_FORMAT 6 /* The leader would fence a node that waits for a handover. */
 #define HTTPS_FORMAT 6 /* A check has neither HTTPS nor {address}. */
-#define KERNEL_ERRORS_FORMAT 6 /* A node does not report the errors of its kernel. */
 #define MORE_LINKS_FORMAT 6 /* A node reports at most LINKS_MAX_FORMAT_5 interfaces, and not whether it has more. */
 #define NEIGHBOR_DETAILS_FORMAT 6 /* A BGP session is reported without struct neighbor_details. */
-#define NODE_FAULTS_FORMAT 6 /* A node does not report that its kernel has rejected a program. */
 #define PAIR_FORMAT 6 /* A pair has no terms, and so no takeover. */
 #define PROVIDER_FORMAT 6 /* A VIP has no `provider_node`, and no state after PROVIDER_ATTACHING. */
 #define STALE_ROUTES_FORMAT 6 /* The table does not record which fenced nodes may still announce a VIP. */
-#define TICKLES_FORMAT 6 /* An owner does not send its list of sockets. */
 #define ZONE_FORMAT 6 /* There are no link-local VIPs. */
-
-/* ------------------------------------------------------------------ format 5 */
-
-#define INITIAL_OWNERS_FORMAT 5 /* A new VIP gets its owner by a second entry. */
 
 /* ------------------------------------------------------------------ format 4 */
 
 #define CHANGED_ATTRIBUTES_FORMAT 4 /* An event lists all attributes that were given, whether or not they have changed. */
 #define LOST_ROUTERS_FORMAT 4 /* A node's loss of its BGP routers is no event. */
-#define PROVEN_REPLY_FORMAT 4 /* A member does not prove to a joining host that the invitation names it. */
 
 /* ------------------------------------------------------------------ format 3 */
 
-#define COMPARISON_FORMAT 3 /* A probe's result does not say that the owner replies only at its own address. */
-#define DELAYED_ACKS_FORMAT 3 /* A voter acks every heartbeat at once. */
 #define HISTORY_DETAILS_FORMAT 3 /* The history lacks the nodes of a pin and the name of a timing, and a drain has no time or user. */
-#define LINK_HOPS_FORMAT 3 /* An interface is reported without its next hops, and without the time since which nobody answers. */
-#define OUTAGE_FORMAT 3 /* Outages are not recorded. */
-#define REMOVALS_SIGNED_FORMAT 3 /* The signature of an invitation does not cover `removals`. */
 #define UNHELD_COUNT_FORMAT 3 /* The table does not record how many VIPs a message has reported as down. */
 
 /* ------------------------------------------------------------------ format 2 */
 
 #define BULK_CHANGES_FORMAT 2 /* A client sends a request for each VIP, and every COMMAND_APPLY is an event. */
 #define COMPACT_HISTORY_FORMAT 2 /* Every event has its own entry in the history. */
-#define CREDENTIALS_FORMAT 2 /* The table lacks the members' public keys. */
 #define GROUP_RETRY_FORMAT 2 /* A pin does not let the other VIPs of the group try the node again. */
 #define HOMES_FORMAT 2 /* A VIP does not return to its node after a maintenance. */
-#define IDLE_HEARTBEATS_FORMAT 2 /* A node without VIPs and without a vote sends heartbeats at the full rate. */
 #define LARGE_COMMANDS_FORMAT 2 /* Commands and forwarded requests are smaller, and kept documents are not compressed. */
-#define LEADER_EVENTS_FORMAT 2 /* The history does not record a new leader. */
 #define NODE_RENAMING_FORMAT 2 /* A node cannot be renamed, and a change of a node that changes nothing is an event. */
-#define NOTIFICATIONS_FORMAT 2 /* There are no notifications. */
-#define REACH_FORMAT 2 /* Heartbeats carry no results of probes. */
-#define READ_ROUNDS_FORMAT 2 /* Raft has no rounds of messages that confirm a read. */
 #define SERVICES_FORMAT 2 /* There are no services. */
 #define SESSIONS_FORMAT 2 /* The results of requests are kept in a small ring, without their replies. */
-#define SIGNED_INVITATION_FORMAT 2 /* Invitations are not signed. */
 #define TIMING_CHANGE_FORMAT 2 /* The timing of a running cluster cannot be changed. */
 #define UTF8_TARGETS_FORMAT 2 /* The target of a check is ASCII. */
 

@@ -2,7 +2,7 @@
 #define VIPD_TABLE_STORED_DEFAULTS_H
 
 /* This module lists the defaults that have changed between releases. Each is a setting, and a cluster keeps
- * the value of the release that created it (docs/design/formats.md, "Changed defaults").
+ * the value of the release that created it (docs/design/formats.md, "Older stored data").
  *
  * In memory, table->settings has the right values even while the data format cannot store them. Code that
  * uses such a setting therefore does not test the format. */
