@@ -33,7 +33,8 @@ def run_site(**start_options):
         a.vipctl("vip", "add", f"{VIP}/16", "--name", "db", "--require", "primary", "--prefer", "a=100", "--failback", "auto", "--wait")
         a.vipctl("vip", "add", f"{SERVICE}/16", "--name", "pool", "--prefer", "c=100", "--wait")
         backends = ",".join(f"{cluster[name].ip4}:8008" for name in "ab")
-        a.vipctl("service", "add", "writers", "--vip", "pool", "--port", "80", "--to", backends, "--allow", "all", "--http", "/primary", *CHECK)
+        options = ["--vip", "pool", "--port", "80", "--to", backends, "--allow", "all"]
+        a.vipctl("service", "add", "writers", *options, "--http", "/primary", *CHECK)
         wait_for_servers(cluster, ("a", "a"))
         yield cluster
 

@@ -69,7 +69,8 @@ def test_diff_refuses_what_apply_refuses(tmp_path):
         for what, text in OVER_LIMIT.items():
             refused = run_with_document(text, "apply", "--prune", "--force")
             assert refused[0] in (FAILED, USAGE) and ("at most" in refused[1] or "limits.md" in refused[1]), (what, refused)
-            assert run_with_document(text, "diff", "--prune", "--force") == run_with_document(text, "apply", "--prune", "--dry-run", "--force") == refused, what
+            assert run_with_document(text, "diff", "--prune", "--force") == refused, what
+            assert run_with_document(text, "apply", "--prune", "--dry-run", "--force") == refused, what
         crowded = format_groups(200) + "vips: {v: {address: 10.77.1.1/16, group: t7}}\n"
         assert re.search(r"one of s0, s1, .*s\d+ and \d+ others; did you mean 's7'", run_with_document(crowded, "diff")[1])
         assert node.vipctl("export")["revision"] == before
