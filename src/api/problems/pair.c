@@ -383,12 +383,11 @@ void api_put_pair(const struct api_call *call, struct value *result)
     if (terms->number == 0) {
         return;
     }
-    const char *gateway =
-        terms->gateway.family != 0 ? api_format(call, "%s", ADDR_TEXT(&terms->gateway)) : NULL;
-    struct value *pair = value_row(call->arena, "arbiter %s, gateway %s?", terms->arbiter, gateway);
+    struct value *pair = value_row(call->arena, "arbiter %s", terms->arbiter);
 
-    if (gateway != NULL) {
-        value_fill(call->arena, pair, "assumes %s", GATEWAY_ASSUMPTION);
+    if (terms->gateway.family != 0) {
+        value_fill(call->arena, pair, "gateway %s, assumes %s",
+                   api_format(call, "%s", ADDR_TEXT(&terms->gateway)), GATEWAY_ASSUMPTION);
     }
     if (api_do_heartbeats_bypass_gateway_link(call->table)) {
         value_fill(call->arena, pair, "heartbeats_off_gateway_link %d", true);
