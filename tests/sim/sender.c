@@ -262,8 +262,8 @@ bool sender_execute(struct sim_node *node, const struct action *action)
         announce_stop(sender->announce, action->vip);
     } else if (action->type == ACT_PROBE) {
         probe_start(sender->probe, action->probe.vip, action->probe.moved, DEV,
-                    get_vip_address(node, action->probe.vip), &(struct probe_sources){0}, action->probe.n_frames,
-                    action->probe.interval_ms);
+                    get_vip_address(node, action->probe.vip), &(struct probe_sources){0},
+                    action->probe.n_frames, action->probe.interval_ms);
     } else {
         return false;
     }
