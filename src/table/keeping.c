@@ -161,7 +161,7 @@ const char *keeping_describe_limit(enum keeping_limit limit)
     case KEEPING_GROUP_TAKES_ROUTES:
         return "routes or rules leave the node with another VIP of the group";
     case KEEPING_CHECK_FAILS:
-        return "a required check fails";
+        return "a check fails";
     case KEEPING_INTERFACE_DOWN:
         return "a tracked interface is down";
     case KEEPING_LOST_ROUTES:
@@ -172,21 +172,15 @@ const char *keeping_describe_limit(enum keeping_limit limit)
 
 /* ---------------------------------------------------------------- The last move, and the node's health */
 
-bool keeping_has_moved_for_fault(const struct table *table, const struct vip *vip)
+bool keeping_has_moved_for_fault(const struct vip *vip)
 {
-    if (vip->reason != REASON_HEALTH || early_move_was_last(vip)) {
-        return false;
-    }
-    if (vip->cause.kind != CONDITION_CHECK_FAILS || vip->cause.check == 0) {
-        return true;
-    }
-    return has_bit(table->required, vip->cause.check - 1);
+    return vip->reason == REASON_HEALTH && !early_move_was_last(vip);
 }
 
 /* A result that is not known yet, as after a restart, is no failure. */
-static bool fails_required_check(const struct table *table, int node, const struct vip *vip)
+static bool fails_any_check(const struct table *table, int node, const struct vip *vip)
 {
-    FOR_BITS(check, table_checks_of(table, vip) & table->required) {
+    FOR_BITS(check, table_checks_of(table, vip)) {
         if (has_bit(table->checks[check].failing, node)) {
             return true;
         }
@@ -200,7 +194,7 @@ static enum keeping_limit find_limit_of_health(const struct table *table, int no
 
     /* A server that has only stopped listening may be finishing its requests, although it fails its check. */
     bool has_left_early = vip->prev == node && early_move_was_last(vip);
-    if (!has_left_early && fails_required_check(table, node, vip)) {
+    if (!has_left_early && fails_any_check(table, node, vip)) {
         return KEEPING_CHECK_FAILS;
     }
     if (track_find_down_interface(table, vip, node, true, dev)) {
@@ -250,7 +244,7 @@ const char *keeping_find_obstacle(const struct table *table, const struct keepin
     if (!keeping_suits_vip(table, vip)) {
         return "the VIP's settings have changed";
     }
-    if (vip->prev == survey->node && keeping_has_moved_for_fault(table, vip)) {
+    if (vip->prev == survey->node && keeping_has_moved_for_fault(vip)) {
         return "the VIP has moved because of a fault";
     }
     enum keeping_limit limit = find_limit_of_health(table, survey->node, vip);

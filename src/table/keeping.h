@@ -60,8 +60,8 @@ enum keeping_limit keeping_find_temporary_limit(const struct table *table, uint6
 /* Returns a clause that can follow "because", or NULL for KEEPING_POSSIBLE. */
 const char *keeping_describe_limit(enum keeping_limit limit);
 
-/* Returns whether a fault has caused the VIP's last move. A weighted check only lowers a preference. */
-bool keeping_has_moved_for_fault(const struct table *table, const struct vip *vip);
+/* Returns whether a fault has caused the VIP's last move. The failure of a weighted check is one too. */
+bool keeping_has_moved_for_fault(const struct vip *vip);
 
 /* Returns why the surveyed node must reset its connections to the VIP now, or NULL if it may keep them. */
 const char *keeping_find_obstacle(const struct table *table, const struct keeping_survey *survey,

@@ -176,7 +176,7 @@ void keeper_prepare_vip(struct keeper *keeper, int slot)
     keeper->count.is_incomplete = true;
     const struct arrival_facts facts = {
         .is_owner = context_owns_vip(keeper->context, vip),
-        .has_moved_for_fault = keeping_has_moved_for_fault(keeper->context->table, vip),
+        .has_moved_for_fault = keeping_has_moved_for_fault(vip),
         .was_owner_running = reason_is_planned(vip->reason) || vip->reason == REASON_HEALTH,
         .has_limit = keeper_has_limit(keeper, slot),
         .has_temporary_limit = has_former_owner_temporary_limit(keeper, vip),

@@ -20,10 +20,7 @@ if "MOVE_SEED" in os.environ:
 
 ROUTERS = {"gateway": "in-group", "outbound_nat": "snat", "services": ("server", "port-forward", "inbound", "outbound")}
 FILTERED_BRIDGE = {"is_bridged": True, "filters_bridge": True}
-PLAIN_SITES = {
-    "drain": Plan(move="drain", services=("server", "container", "proxy"), firewall="drop-unknown", rp_filter=1),
-    "weighted-check": Plan(move="weighted check"),
-}
+PLAIN_SITE = Plan(move="drain", services=("server", "container", "proxy"), firewall="drop-unknown", rp_filter=1)
 SITES = {
     "routers-with-conntrackd": Plan(move="drain", own_front="none", way_to_far="vip-default-route", has_conntrackd=True, **ROUTERS),
     "routers-with-own-addresses": Plan(move="drain", **ROUTERS),
@@ -44,10 +41,9 @@ def compare_twins(request, plan, is_timed, least_fate=Fate.HANGS, environment=""
         return Trial(site, traffic, is_timed, least_fate).run()
 
 
-@pytest.mark.parametrize("name", ["drain", pytest.param("weighted-check", marks=pytest.mark.release)])
-def test_every_connection_lives_in_a_plain_site(name, request):
+def test_every_connection_lives_in_a_plain_site(request):
     """The comparison alone would be satisfied with a node that keeps nothing."""
-    compare_twins(request, PLAIN_SITES[name], is_timed=False, least_fate=Fate.LIVES)
+    compare_twins(request, PLAIN_SITE, is_timed=False, least_fate=Fate.LIVES)
 
 
 def test_the_fixed_seeds_cover_the_features():

@@ -99,7 +99,8 @@ def list_rules(node):
 # -- Weighted checks --
 
 
-def test_a_move_for_a_weighted_check_keeps_the_connections(site):
+@pytest.mark.parametrize("when", ["before the move", "after the move"])
+def test_a_node_that_fails_a_weighted_check_keeps_no_connection(site, when):
     a, b, _ = site.cluster
     listeners = {node: site._listen(node, HEALTH_PORT) for node in site.cluster}
     b.vipctl("check", "add", "wanted", "--tcp", f"127.0.0.1:{HEALTH_PORT}", "--every", "1s", "--weight", "60")
@@ -107,11 +108,13 @@ def test_a_move_for_a_weighted_check_keeps_the_connections(site):
     wait_until(lambda: set(b.vipctl("check", "show", "wanted")["nodes"].values()) == {"passes"}, "all nodes pass the check")
     site.set_vips("--unpin")
     pairs = site.connect(a)
+    if when == "after the move":
+        site.move(b)
+    exchange(pairs)
 
     listeners[a].close()
     assert site.cluster.wait_held(*VIPS, but=["a"]) == [b, b]
-    exchange(pairs)
-    site.wait_until_kept(a, len(pairs))
+    expect_reset(pairs)
 
 
 # -- Port forwards --
@@ -292,7 +295,7 @@ def fail_check_everywhere(site):
 
 
 @pytest.mark.release
-@pytest.mark.parametrize(("prepare", "reason"), [(lose_routes, "with another VIP"), (fail_check_everywhere, "a required check fails")])
+@pytest.mark.parametrize(("prepare", "reason"), [(lose_routes, "with another VIP"), (fail_check_everywhere, "a check fails")])
 def test_a_temporary_reason_to_keep_nothing_is_shown_before_the_move(site, prepare, reason):
     a = site.cluster["a"]
     site.add_vips()

@@ -141,13 +141,8 @@ static void test_a_loss_of_routes_counts_for_30_seconds(void **state)
     free(table);
 }
 
-static void test_only_a_weighted_check_moves_a_vip_for_health_without_a_fault(void **state)
+static void test_only_an_early_move_is_for_health_without_a_fault(void **state)
 {
-    enum
-    {
-        REQUIRED = 1, /* one more than the check's slot */
-        WEIGHTED,
-    };
     static const struct
     {
         enum reason reason;
@@ -155,21 +150,16 @@ static void test_only_a_weighted_check_moves_a_vip_for_health_without_a_fault(vo
         bool is_fault;
     } CASES[] = {
         {REASON_MANUAL, {CONDITION_NONE, 0}, false},
-        {REASON_HEALTH, {CONDITION_CHECK_FAILS, WEIGHTED}, false},
-        {REASON_HEALTH, {CONDITION_CHECK_FAILS, REQUIRED}, true},
-        {REASON_HEALTH, {CONDITION_CHECK_FAILS, 0}, true},
+        {REASON_HEALTH, {CONDITION_CLIENTS_REFUSED, 1}, false},
+        {REASON_HEALTH, {CONDITION_CHECK_FAILS, 1}, true},
         {REASON_HEALTH, {CONDITION_INTERFACE_DOWN, 0}, true},
         {REASON_HEALTH, {CONDITION_NONE, 0}, true},
     };
 
     FOR_ALL(row, CASES) {
-        struct table *table = create_table();
         const struct vip vip = {.reason = row->reason, .cause = row->cause};
 
-        table->required = UINT64_C(1) << (REQUIRED - 1);
-        bool is_fault = keeping_has_moved_for_fault(table, &vip);
-        free(table);
-        if (is_fault != row->is_fault) {
+        if (keeping_has_moved_for_fault(&vip) != row->is_fault) {
             fail_msg("case %d is judged wrongly", (int)(row - CASES));
         }
     }
@@ -180,7 +170,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_whatever_leaves_with_the_vip_or_its_group_is_a_limit),
         cmocka_unit_test(test_a_loss_of_routes_counts_for_30_seconds),
-        cmocka_unit_test(test_only_a_weighted_check_moves_a_vip_for_health_without_a_fault),
+        cmocka_unit_test(test_only_an_early_move_is_for_health_without_a_fault),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
