@@ -612,6 +612,13 @@ struct core
         time_ns due;                 /* the first `until`; NEVER = nothing waits */
     } hook;
 
+    struct /* hook_repeat.c */
+    {
+        uint64_t vips[BIT_WORDS]; /* the VIPs that have had a second holder since their hooks were repeated */
+        time_ns recorded_at;      /* when a second holder was last noticed */
+        time_ns scan_at;          /* 0 if `vips` is empty */
+    } hook_repeat;
+
     struct /* dry_run.c */
     {
         struct dry_run runs[VIPS_MAX];

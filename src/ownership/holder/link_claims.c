@@ -8,6 +8,7 @@
 #include "ownership/holder/early_failover.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/holder_watch.h"
+#include "ownership/holder/hook_repeat.h"
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/link_reports.h"
 #include "ownership/holder/link_stages.h"
@@ -289,6 +290,7 @@ static void reclaim_vip(struct core *core, unsigned vip, int member, time_ns now
         schedule_group_announcements(core, vip, now + RECLAIM_NS);
     }
     watch->n_reclaims++;
+    hook_repeat_record_vips(core, vip / 64, UINT64_C(1) << vip % 64, now);
     answer_claim(core, vip, now, actions);
     if (core->table->nodes[member].status != NODE_ADMITTED) {
         second_holders_record_claim(core, member, now);

@@ -4,6 +4,7 @@
 
 #include "ownership/holder/early_failover.h"
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/hook_repeat.h"
 #include "ownership/holder/link_reports.h"
 
 #define ACTIONS_PER_STEP_MAX 64
@@ -46,6 +47,7 @@ static void find_due_announcements(struct core *core, time_ns now)
             continue;
         }
         core->second_holders.due[word] |= held & before & ~holdings;
+        hook_repeat_record_vips(core, word, held & before & ~holdings, now);
         core->second_holders.due[word] |= find_won_vips(core, word, held & holdings & ~before, now);
         core->second_holders.has_due = true;
         core->second_holders.suspected_at = now;
@@ -56,8 +58,13 @@ void second_holders_record_claim(struct core *core, int member, time_ns now)
 {
     time_ns swept_at = core->second_holders.swept_at;
 
-    if (in_set(core->second_holders.holders, member) ||
-        (swept_at != 0 && now < swept_at + SWEEP_INTERVAL_NS)) {
+    if (in_set(core->second_holders.holders, member)) {
+        return;
+    }
+    for (unsigned word = 0; word < core->words; word++) {
+        hook_repeat_record_vips(core, word, core->link.governed[word] & core->agent.present[word], now);
+    }
+    if (swept_at != 0 && now < swept_at + SWEEP_INTERVAL_NS) {
         return;
     }
     core->second_holders.swept_at = now;
@@ -137,6 +144,7 @@ void second_holders_step(struct core *core, time_ns now, struct actions *actions
         }
         find_due_announcements(core, now);
     }
+    hook_repeat_step(core, now, actions);
     find_admitted_nodes(core);
     if (core->second_holders.has_due) {
         announce_due_vips(core, now, actions);

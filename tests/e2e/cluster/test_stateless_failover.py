@@ -184,6 +184,24 @@ def test_connections_of_both_nodes_outlive_a_needless_failover_in_a_pair():
             assert client.recv(1) == b"r"
 
 
+@pytest.mark.short_lease
+def test_the_hooks_of_the_node_that_stays_run_last_after_a_needless_failover():
+    """The hooks tell a registry where the VIP is. Those of b are slow, so they outlast its time as a holder."""
+    with start_pair(f"{VIP}/16") as pair:
+        a, b = pair
+        registry = pair.folder / "registry"
+        registry.touch()
+        registry.chmod(0o666)
+        pair.install_program("register", f'#!/bin/sh\n[ $VIPD_NODE = a ] || sleep 0.5\necho $VIPD_NODE $VIPD_EVENT >>{registry}\n')
+        a.vipctl("vip", "set", VIP, "--hook", "before-take=register,after-take=register,after-release=register", "--wait")
+        eventually(lambda: "register" in str(b.rows("vip", "list")))
+        a.carry(False)
+        eventually(lambda: list_vips_sent_to(pair, b, [VIP]))
+        a.carry(True)
+        eventually(lambda: (a.has(VIP), b.has(VIP), list_vips_sent_to(pair, a, [VIP])), (True, False, {VIP}))
+        eventually(lambda: registry.read_text().splitlines()[-3:], ["b after-release", "a before-take", "a after-take"])
+
+
 @pytest.mark.release  # The grace lasts only a few seconds.
 def test_a_returning_owner_resets_no_connection_of_the_other_node():
     """The other node is paused, and its list of connections has not arrived, so only the owner's grace holds the reset back."""
