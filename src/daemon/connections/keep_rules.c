@@ -36,6 +36,9 @@ const char *keep_find_reason_to_end(const struct departure_facts *facts)
     if (facts->unable_ms >= KEEP_GRACE_MS) {
         return facts->has_lease ? "no owner shares a link with this node" : "this node has no lease";
     }
+    if (facts->n_silent_rounds >= KEEP_SILENT_ROUNDS_MAX) {
+        return "no client has replied to probes, so the network may drop what the new owner forwards";
+    }
     if (facts->has_drain_timed_out) {
         return "drain-timeout has passed, so they are reset";
     }

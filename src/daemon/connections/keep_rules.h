@@ -12,6 +12,9 @@
 /* A running former owner lists its connections at once. A client that nobody keeps is reset after this time,
  * by a tickle ACK, its first repetition or the client's own retransmission, and so within five seconds. */
 #define KEEP_PLANNED_GRACE_MS 2500
+/* A keeper gives up after so many rounds of probes without a reply, which is within five seconds too. */
+#define KEEP_PROBE_INTERVAL_MS 250
+#define KEEP_SILENT_ROUNDS_MAX 14
 
 /* ---------------------------------------------------------------- A VIP that arrives */
 
@@ -37,7 +40,8 @@ struct departure_facts
     bool lacks_owner_at_shutdown;
     bool was_absent_too_long;
     bool has_lease;
-    uint64_t unable_ms; /* for how long no packets of kept connections could arrive */
+    uint64_t unable_ms;       /* for how long no packets of kept connections could arrive */
+    unsigned n_silent_rounds; /* the rounds of probes since a segment of a client has arrived */
     bool has_drain_timed_out;
     bool is_empty; /* The connections have been listed, and none is left. */
 };

@@ -151,6 +151,7 @@ struct keeper *keeper_new(const struct context *context, const struct keeper_dep
     keeper->exemptions = nat_exemptions_new(context, on_kernel_changed, keeper);
     keeper->withheld_resets = withheld_resets_new(context, deps->fence, may_learn_of_connections, keeper);
     timer_init(&keeper->timer, context, keeper);
+    timer_init(&keeper->probe_timer, context, keeper);
     tickles_set_listener(deps->tickles, &TICKLES_LISTENER, keeper);
     socket_table_set_listener(deps->sockets, on_sockets_scanned, keeper);
     return keeper;

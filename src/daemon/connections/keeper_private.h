@@ -41,6 +41,8 @@ struct kept_vip
     uint64_t since_ms;        /* when the state began */
     uint64_t grace_end_ms;    /* 0 outside a grace */
     uint64_t unable_since_ms; /* since when no packets of kept connections can arrive, or 0 */
+    int forwarder;            /* the owner from which a forwarded segment has arrived, or SLOT_NONE */
+    unsigned n_silent_rounds; /* the rounds of probes since any segment has arrived */
 };
 
 struct keeper
@@ -51,6 +53,8 @@ struct keeper
     struct nat_exemptions *exemptions;
     struct withheld_resets *withheld_resets;
     struct timer timer;
+    struct timer probe_timer;
+    uint32_t probed_index; /* the entry of the socket table at which the last round of probes has ended */
     bool has_started;
     bool has_stateless_vips;
     bool has_had_lease;
@@ -100,6 +104,11 @@ void keeper_extend_grace(struct keeper *keeper, int slot, uint64_t duration_ms);
 
 /* Does what the VIP's state requires now. Returns whether the state has changed. */
 bool keeper_advance_vip(struct keeper *keeper, int slot, uint64_t now_ms);
+
+/* ---------------------------------------------------------------- keeper_probes.c */
+
+/* Has the clients of a kept VIP probed, until its owner has forwarded one of their segments. */
+void keeper_schedule_probes(struct keeper *keeper, int slot);
 
 /* ---------------------------------------------------------------- keeper_routes.c */
 

@@ -126,6 +126,8 @@ static void enter_state(struct keeper *keeper, int slot, enum keeper_state state
     kept->since_ms = daemon_now_ms();
     end_grace(keeper, kept);
     kept->unable_since_ms = 0;
+    kept->forwarder = SLOT_NONE;
+    kept->n_silent_rounds = 0;
     kept->has_logged = false;
     socket_table_set_tracking(keeper->deps.sockets, slot, choose_tracking(keeper, slot));
     kept_entries_schedule_update(keeper->entries);
@@ -305,6 +307,7 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     facts.has_lease = core_is_leased(context->core, daemon_now());
     bool is_unable = !facts.has_lease || !shares_link_with_owner(context, vip);
     facts.unable_ms = keeper_measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms);
+    facts.n_silent_rounds = kept->n_silent_rounds;
     facts.has_drain_timed_out = has_drain_timed_out(keeper, kept, now_ms);
     facts.is_source = socket_table_is_source(keeper->deps.sockets, slot);
     facts.is_empty = socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED &&
@@ -354,6 +357,7 @@ static void update_kept_vip(struct keeper *keeper, int slot, uint64_t now_ms)
         begin_resetting(keeper, slot, why);
         return;
     }
+    keeper_schedule_probes(keeper, slot);
     if (is_counted && !kept->has_logged) {
         kept->has_logged = true;
         log_write(LOG_CONNECTIONS_KEPT, "vip=%s connections=%u", vip->name, n_connections);

@@ -315,6 +315,17 @@ static __always_inline int kept_forward_frame(struct __sk_buff *skb, struct kept
     return (int)bpf_redirect(entry->connection.ifindex, 0);
 }
 
+/* The daemon learns from the frame's sender whether the holder's frames arrive. */
+static __always_inline int kept_accept_frame(struct __sk_buff *skb, struct kept_work *work)
+{
+    struct fence_kept *entry = kept_lookup_vip(work);
+
+    if (entry && bpf_skb_load_bytes(skb, ETH_ALEN, &work->mac, ETH_ALEN) == 0) {
+        __builtin_memcpy(entry->vip.sender, &work->mac, ETH_ALEN);
+    }
+    return TC_ACT_UNSPEC;
+}
+
 /* Returns the entry of the packet's source if that is a VIP to which this host has a local route, or NULL. */
 static __always_inline const struct fence_kept *kept_lookup_routed_source(struct kept_work *work)
 {
@@ -431,7 +442,7 @@ static __always_inline int kept_filter_incoming(struct __sk_buff *skb, bool has_
     }
     bool is_new_connection = kept_has_only_flag(skb, &work, TCP_SYN);
     if (entry->kind == FENCE_KEPT_HERE) {
-        return is_new_connection ? KEPT_NOT_HANDLED : TC_ACT_UNSPEC;
+        return is_new_connection ? KEPT_NOT_HANDLED : kept_accept_frame(skb, &work);
     }
     if (!kept_is_frame_for_host(skb, &work, entry)) {
         return KEPT_NOT_HANDLED;

@@ -82,6 +82,22 @@ void fence_delete_kept_vip(struct fence *fence, const struct addr *vip)
     delete_entry(fence, &key);
 }
 
+bool fence_take_kept_sender(struct fence *fence, const struct addr *vip, uint8_t ret_mac[6])
+{
+    static const uint8_t NO_SENDER[6];
+    const struct fence_kept_key key = make_key(vip, FENCE_KEPT_VIP_BITS);
+    struct fence_kept entry;
+
+    if (!lookup_entry(fence, &key, true, &entry) ||
+        memcmp(entry.vip.sender, NO_SENDER, sizeof NO_SENDER) == 0) {
+        return false;
+    }
+    memcpy(ret_mac, entry.vip.sender, sizeof entry.vip.sender);
+    memset(entry.vip.sender, 0, sizeof entry.vip.sender);
+    (void)set_entry(fence, &key, &entry); /* After a failure, the next call reports the same frame. */
+    return true;
+}
+
 int fence_set_kept_connection(struct fence *fence, const struct connection *connection,
                               const struct fence_kept_path *path, uint64_t tag)
 {

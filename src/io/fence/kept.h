@@ -31,6 +31,10 @@ NODISCARD int fence_set_kept_vip(struct fence *fence, const struct addr *vip,
 /* Deletes the entry of a VIP, if there is one. */
 void fence_delete_kept_vip(struct fence *fence, const struct addr *vip);
 
+/* Returns whether a frame of a connection that this host keeps for the VIP has arrived since the last call,
+ * and stores the source address of the last one. */
+NODISCARD bool fence_take_kept_sender(struct fence *fence, const struct addr *vip, uint8_t ret_mac[6]);
+
 /* Adds or replaces the entry of a connection. Without a `path`, this host serves the connection. Returns 0 or
  * -errno. */
 NODISCARD int fence_set_kept_connection(struct fence *fence, const struct connection *connection,

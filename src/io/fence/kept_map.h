@@ -48,8 +48,9 @@ struct fence_kept
         struct
         {
             __u64 grace_end_ns;  /* CLOCK_BOOTTIME */
-            __u32 has_route;     /* This host has a local route to the VIP instead of its address. */
-            __u32 is_managed;    /* Its manager may give the address to another program. */
+            __u8 has_route;      /* This host has a local route to the VIP instead of its address. */
+            __u8 is_managed;     /* Its manager may give the address to another program. */
+            __u8 sender[6];      /* The programs store the source of the last frame of a kept connection. */
             __u32 ifindex;       /* the interface of its bypass route */
             __u32 own_ipv4;      /* in network order */
             __u64 last_fragment; /* The programs store the ports and a digest of the last first fragment. */

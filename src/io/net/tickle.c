@@ -122,6 +122,12 @@ int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequ
     return send_segment(fd, connection, 0, (struct tcphdr){.seq = htonl(sequence), .rst = 1});
 }
 
+int tickle_send_syn_ack(int fd, const struct connection *connection)
+{
+    return send_segment(fd, connection, 0,
+                        (struct tcphdr){.syn = 1, .ack = 1, .window = htons(WINDOW_BYTES)});
+}
+
 int tickle_send_syn_to_server(int fd, const struct connection *connection)
 {
     const struct connection reversed = {.local = connection->remote, .remote = connection->local};

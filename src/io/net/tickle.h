@@ -28,6 +28,10 @@ NODISCARD int tickle_send(int fd, const struct connection *connection, unsigned 
 /* Sends a reset with that sequence number in the same way, between addresses that are not link-local. */
 NODISCARD int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence);
 
+/* Sends a SYN-ACK in the same way. A client replies with an ACK (RFC 5961, 4.2). Unlike a tickle ACK, it
+ * creates no conntrack entry on this host, which would clash with that of a port forward. */
+NODISCARD int tickle_send_syn_ack(int fd, const struct connection *connection);
+
 /* Opens a socket like tickle_open_socket(), which may send from the addresses of other hosts. */
 NODISCARD int tickle_open_transparent_socket(uint8_t family);
 

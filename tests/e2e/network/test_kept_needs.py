@@ -13,6 +13,7 @@ import pytest
 
 import control
 import kernel
+from bounds import timed_in_release
 from cluster import PATIENCE_S, VIPD, Cluster, ip_batch, run, wait_for_ipv6_addresses, wait_until
 from releases import LAST_RELEASE, build_vipd, upgrade_node
 from reported import has_logged, list_findings
@@ -408,6 +409,42 @@ def test_a_drain_does_not_wait_for_a_handshake_that_never_ends(site):
     wait_until(lambda: VIP4 in a.exec("ss", "-tn", "state", "syn-recv").stdout, "a has answered the SYN")
     scanner.close()
     b.vipctl("drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s")
+
+
+# -- Port filters --
+
+
+def filter_sources(cluster, node):
+    """The node's port on the switch then passes only packets from the node's own addresses and the VIPs."""
+    port = f"iifname p-{node.name}"
+    drops = f"{port} ip saddr != {{ {node.ip4}, {VIP4} }} drop; {port} ip6 saddr != {{ {node.ip6}, {VIP6}, fe80::/10, :: }} drop;"
+    table = f"table bridge ports {{ chain forward {{ type filter hook forward priority 0; {drops} }}; }}"
+    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=table))
+
+
+@timed_in_release
+def test_connections_are_kept_only_while_the_switch_passes_what_the_holder_forwards(site, is_timed):
+    """The clients are idle, and behind a firewall. Only a port forward can show that the forwarding works for VIP4."""
+    a, b, c = site.cluster
+    far = add_far_client(site.cluster)
+    for node in site.cluster:
+        ip_batch([f"route add {FAR4} via {ROUTER4}", f"route add {FAR6} via {ROUTER6}"], node.netns)
+    rules = "table inet site { chain forward { type filter hook forward priority 0; ct state invalid drop; }; }"
+    kernel.inside(site.cluster.client, lambda: run("nft", "-f", "-", input=rules))
+    container = publish_container(site, a)
+    filter_sources(site.cluster, c)
+    site.add_vips()
+    pairs = site.connect(container, [VIP4], port=FORWARDED_PORT, netns=far) + site.connect(a, [VIP6], netns=far)
+    site.move(b)
+    site.wait_until_kept(a, len(pairs))
+    stays(lambda: site.count_kept(a), len(pairs), until=after(RESET_BOUND_S), every=0.5)
+    exchange(pairs)
+
+    site.move(c)
+    moved_at = time.monotonic()
+    expect_reset(pairs)
+    assert not is_timed or time.monotonic() - moved_at < RESET_BOUND_S
+    wait_until(lambda: has_logged(a, "keeping-ended", "replied to probes"), "a logs the reason")
 
 
 # -- Proxies --

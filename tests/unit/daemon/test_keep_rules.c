@@ -52,6 +52,8 @@ static void test_keeping_ends_with_the_first_reason(void **state)
         {{.is_source = true}, "opens connections"},
         {{.lacks_owner_at_shutdown = true}, "no owner"},
         {{.was_absent_too_long = true, .has_lease = true}, "has had no lease"},
+        {{.n_silent_rounds = KEEP_SILENT_ROUNDS_MAX - 1}, NULL},
+        {{.n_silent_rounds = KEEP_SILENT_ROUNDS_MAX}, "replied to probes"},
         {{.has_drain_timed_out = true}, "drain-timeout"},
         {{.is_empty = true}, "have ended"},
     };
