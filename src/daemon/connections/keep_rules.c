@@ -24,8 +24,9 @@ const char *keep_find_reason_to_end(const struct departure_facts *facts)
     if (facts->has_lost_routes) {
         return "routes or rules have left the node with another VIP";
     }
-    if (facts->is_source) {
-        return "this node opens connections from the VIP or its group, whose replies go to the new owner";
+    if (facts->is_needed) {
+        return "this node opens connections from the VIP or its group, or a new port there, whose packets go "
+               "to the new owner";
     }
     if (facts->lacks_owner_at_shutdown) {
         return "the VIP has no owner";

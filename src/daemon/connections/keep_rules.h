@@ -36,7 +36,7 @@ struct departure_facts
 {
     const char *obstacle; /* See keeping_find_obstacle(). */
     bool has_lost_routes; /* Another VIP has lately taken routes away from this node. */
-    bool is_source;       /* The host opens connections from the VIP, or from another one of its group. */
+    bool is_needed;       /* See kept_needs_is_vip_needed(). */
     bool lacks_owner_at_shutdown;
     bool was_absent_too_long;
     bool has_lease;

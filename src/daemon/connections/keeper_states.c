@@ -309,7 +309,7 @@ static const char *find_reason_to_give_up(struct keeper *keeper, int slot, uint6
     facts.unable_ms = keeper_measure_duration_ms(&kept->unable_since_ms, is_unable, now_ms);
     facts.n_silent_rounds = kept->n_silent_rounds;
     facts.has_drain_timed_out = has_drain_timed_out(keeper, kept, now_ms);
-    facts.is_source = socket_table_is_source(keeper->deps.sockets, slot);
+    facts.is_needed = socket_table_is_vip_needed(keeper->deps.sockets, slot);
     facts.is_empty = socket_table_get_tracking(keeper->deps.sockets, slot) != TRACKING_DEPARTED &&
                      socket_table_count_kept(keeper->deps.sockets, slot) == 0;
     return keep_find_reason_to_end(&facts);

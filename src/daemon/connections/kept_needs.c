@@ -3,6 +3,7 @@
 #include "daemon/connections/kept_needs.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,6 +46,7 @@ struct kept_needs
     struct node_address *addresses;
     uint64_t is_cluster_port[(UINT16_MAX + 1) / 64]; /* the ports on which the nodes' daemons listen */
     bool is_sorted;
+    uint64_t was_port_used[(UINT16_MAX + 1) / 64]; /* the ports of the VIPs' sockets when the VIPs left */
 
     /* These members exist during a pass. */
     struct route_finder *finder;
@@ -59,8 +61,8 @@ struct kept_needs
     struct connection_list doomed;
 
     /* These are the results of a pass. */
-    uint64_t is_source[VIPS_MAX / 64];
-    bool is_group_source[GROUPS_MAX];
+    uint64_t is_needed[VIPS_MAX / 64];
+    bool is_group_needed[GROUPS_MAX];
     uint32_t n_verdicts[CONNECTION_VERDICTS_N];
 
     struct addr addrs[VIPS_MAX]; /* of `vips` */
@@ -82,6 +84,9 @@ void kept_needs_free(struct kept_needs *needs)
 
 void kept_needs_clear(struct kept_needs *needs)
 {
+    if (needs->n_vips == 0) {
+        memset(needs->was_port_used, 0, sizeof needs->was_port_used);
+    }
     free(needs->addresses);
     needs->addresses = NULL;
     needs->n_addresses = 0;
@@ -137,9 +142,9 @@ void kept_needs_copy_cluster(struct kept_needs *needs, const struct context *con
     }
 }
 
-bool kept_needs_is_source(const struct kept_needs *needs, int slot)
+bool kept_needs_is_vip_needed(const struct kept_needs *needs, int slot)
 {
-    return bitset_test(needs->is_source, slot);
+    return bitset_test(needs->is_needed, slot);
 }
 
 uint32_t kept_needs_count_verdicts(const struct kept_needs *needs, enum connection_verdict verdict)
@@ -232,11 +237,11 @@ static bool leads_to_daemon(const struct kept_needs *needs, const struct endpoin
     return find_vip(needs, &destination->addr) != NULL; /* A departed VIP may have no owner. */
 }
 
-static void record_source(struct kept_needs *needs, const struct departed_vip *vip)
+static void record_need(struct kept_needs *needs, const struct departed_vip *vip)
 {
-    bitset_assign(needs->is_source, vip->slot, true);
+    bitset_assign(needs->is_needed, vip->slot, true);
     if (vip->group != SLOT_NONE) {
-        needs->is_group_source[vip->group] = true;
+        needs->is_group_needed[vip->group] = true;
     }
 }
 
@@ -244,7 +249,7 @@ static void examine_socket_of_vip(struct kept_needs *needs, const struct departe
                                   const struct connection *connection, bool is_connecting)
 {
     /* A program that has connected to the VIP on its holder has got the VIP as its own address. */
-    if (bitset_test(needs->is_source, vip->slot) ||
+    if (bitset_test(needs->is_needed, vip->slot) ||
         addr_equal(&connection->remote.addr, &vip->address.addr)) {
         return;
     }
@@ -254,7 +259,7 @@ static void examine_socket_of_vip(struct kept_needs *needs, const struct departe
     /* The first pass comes before the local route. Later, only a new connection is news. */
     bool is_suspect = !vip->has_route && !vip->is_default_source;
     if (is_connecting || (is_suspect && is_outgoing(needs, connection->local.port))) {
-        record_source(needs, vip);
+        record_need(needs, vip);
     }
 }
 
@@ -268,7 +273,7 @@ static void examine_translated_socket(struct kept_needs *needs, const struct con
     const struct translated_connection *found =
         bsearch(connection, needs->translated, needs->n_translated, sizeof *found, connections_compare);
     if (found != NULL) {
-        record_source(needs, found->vip);
+        record_need(needs, found->vip);
     }
 }
 
@@ -278,6 +283,9 @@ static void examine_socket(void *ud, const struct connection *connection, bool i
     const struct departed_vip *vip = find_vip(needs, &connection->local.addr);
 
     if (vip != NULL) {
+        if (!vip->has_route) {
+            bitset_assign(needs->was_port_used, connection->local.port, true);
+        }
         examine_socket_of_vip(needs, vip, connection, is_connecting);
         return;
     }
@@ -288,6 +296,24 @@ static void examine_socket(void *ud, const struct connection *connection, bool i
     }
     if (needs->n_borrowed < CONNECTIONS_MAX && HEAP_GROW(needs->borrowed, needs->n_borrowed)) {
         needs->borrowed[needs->n_borrowed++] = connection->local.addr;
+    }
+}
+
+/* A server that opens a port for a client's next connection, as for passive FTP, waits in vain. One that has
+ * only restarted uses a well-known port, or one that it had before. */
+static void examine_listener(void *ud, const struct connection *listener, bool is_connecting)
+{
+    struct kept_needs *needs = ud;
+    const struct departed_vip *vip = find_vip(needs, &listener->local.addr);
+    uint16_t port = listener->local.port;
+
+    if (vip == NULL || port < IPPORT_RESERVED) {
+        return;
+    }
+    if (!vip->has_route) {
+        bitset_assign(needs->was_port_used, port, true);
+    } else if (!bitset_test(needs->was_port_used, port)) {
+        record_need(needs, vip);
     }
 }
 
@@ -310,7 +336,7 @@ static void examine_translation(void *ud, const struct conntrack_connection *ent
     bool has_socket_here = route_finder_look_up(needs->finder, NULL, source).is_local;
     if (!has_socket_here || needs->n_translated == CONNECTIONS_MAX ||
         !HEAP_GROW(needs->translated, needs->n_translated)) {
-        record_source(needs, vip);
+        record_need(needs, vip);
         return;
     }
     needs->translated[needs->n_translated++] = (struct translated_connection){
@@ -348,7 +374,11 @@ static int examine_host(struct kept_needs *needs)
     if (err < 0) {
         return err;
     }
-    return connections_for_each_open(examine_socket, needs);
+    err = connections_for_each_open(examine_socket, needs);
+    if (err < 0) {
+        return err;
+    }
+    return connections_for_each_listener(examine_listener, needs);
 }
 
 static void free_pass(struct kept_needs *needs)
@@ -367,8 +397,8 @@ static void free_pass(struct kept_needs *needs)
 int kept_needs_begin_pass(struct kept_needs *needs)
 {
     memset(needs->has_listener, 0, sizeof needs->has_listener);
-    memset(needs->is_source, 0, sizeof needs->is_source);
-    memset(needs->is_group_source, 0, sizeof needs->is_group_source);
+    memset(needs->is_needed, 0, sizeof needs->is_needed);
+    memset(needs->is_group_needed, 0, sizeof needs->is_group_needed);
     memset(needs->n_verdicts, 0, sizeof needs->n_verdicts);
     sort_input(needs);
 
@@ -378,8 +408,8 @@ int kept_needs_begin_pass(struct kept_needs *needs)
         return err;
     }
     FOR_FIRST(vip, needs->vips, needs->n_vips) {
-        if (vip->group != SLOT_NONE && needs->is_group_source[vip->group]) {
-            bitset_assign(needs->is_source, vip->slot, true);
+        if (vip->group != SLOT_NONE && needs->is_group_needed[vip->group]) {
+            bitset_assign(needs->is_needed, vip->slot, true);
         }
     }
     if (needs->n_borrowed > 0) {

@@ -29,8 +29,8 @@ void kept_needs_add_vip(struct kept_needs *needs, const struct context *context,
 void kept_needs_copy_cluster(struct kept_needs *needs, const struct context *context);
 
 /* Returns whether the last pass has found that this host opens connections from the VIP or from another one
- * of its group. */
-bool kept_needs_is_source(const struct kept_needs *needs, int slot);
+ * of its group, or waits for one at a new port there. */
+bool kept_needs_is_vip_needed(const struct kept_needs *needs, int slot);
 
 /* Returns how many connections the last pass has reset with that verdict. */
 uint32_t kept_needs_count_verdicts(const struct kept_needs *needs, enum connection_verdict verdict);

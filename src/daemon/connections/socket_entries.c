@@ -168,8 +168,8 @@ static void advance_departures(struct socket_table *table)
         if (!has_departed(table->tracking[slot]) || bitset_test(table->is_scan_outdated, slot)) {
             continue;
         }
-        if (kept_needs_is_source(table->scan.needs, slot)) {
-            bitset_assign(table->is_source, slot, true);
+        if (kept_needs_is_vip_needed(table->scan.needs, slot)) {
+            bitset_assign(table->is_needed, slot, true);
         }
         if (table->tracking[slot] == TRACKING_DEPARTED) {
             table->tracking[slot] = TRACKING_LISTED;

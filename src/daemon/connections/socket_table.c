@@ -186,9 +186,9 @@ uint32_t socket_table_count_kept(const struct socket_table *table, int slot)
     return table->n_kept[slot];
 }
 
-bool socket_table_is_source(const struct socket_table *table, int slot)
+bool socket_table_is_vip_needed(const struct socket_table *table, int slot)
 {
-    return bitset_test(table->is_source, slot);
+    return bitset_test(table->is_needed, slot);
 }
 
 /* Discards what a running scan finds for the VIP, and schedules another scan. */
@@ -228,7 +228,7 @@ void socket_table_set_tracking(struct socket_table *table, int slot, enum socket
     }
     table->tracking[slot] = (uint8_t)tracking;
     if (!has_departed(tracking)) {
-        bitset_assign(table->is_source, slot, false);
+        bitset_assign(table->is_needed, slot, false);
     }
     rescan_vip(table, slot, tracking != TRACKING_HELD); /* The holder waits for the result. */
 }

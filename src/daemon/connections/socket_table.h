@@ -55,8 +55,8 @@ bool socket_table_needs_forwarding(const struct socket_table *table, uint32_t in
 /* Returns the number of such connections to the VIP in that slot. */
 uint32_t socket_table_count_kept(const struct socket_table *table, int slot);
 
-/* Returns whether this host has opened connections from the departed VIP in that slot, or from its group. */
-bool socket_table_is_source(const struct socket_table *table, int slot);
+/* Returns whether kept_needs_is_vip_needed() has been true since the VIP in that slot has departed. */
+bool socket_table_is_vip_needed(const struct socket_table *table, int slot);
 
 /* Adds the port forwards of a stateless VIP that has just left this host, even if none of its connections is
  * kept. They have no socket to reset, so their clients depend on the holder's tickle ACKs. */

@@ -27,7 +27,7 @@ struct socket_table
     uint8_t tracking[VIPS_MAX]; /* enum socket_tracking */
     uint64_t
         is_scan_outdated[VIPS_MAX / 64]; /* the VIPs whose tracking has changed since they were collected */
-    uint64_t is_source[VIPS_MAX / 64];   /* see socket_table_is_source() */
+    uint64_t is_needed[VIPS_MAX / 64];   /* see socket_table_is_vip_needed() */
     uint64_t awaits_forwards[VIPS_MAX / 64]; /* see socket_table_add_port_forwards() */
     uint32_t n_kept[VIPS_MAX];
     uint32_t end;

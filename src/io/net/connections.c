@@ -343,6 +343,7 @@ struct visit
 {
     connections_visitor *visit;
     void *ud;
+    uint32_t states; /* the TCP states of the sockets to visit, as a bit mask */
 };
 
 static bool visit_socket(void *ud, const struct nlmsghdr *message)
@@ -360,21 +361,29 @@ static bool visit_socket(void *ud, const struct nlmsghdr *message)
 
 static int visit_family(uint8_t family, struct visit *visit)
 {
-    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, STATES, NULL);
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, visit->states, NULL);
     int err = nlsock_send_query(NETLINK_SOCK_DIAG, request, visit_socket, visit);
 
     return MIN(err, 0);
 }
 
-int connections_for_each_open(connections_visitor *visit, void *ud)
+static int visit_both_families(struct visit state)
 {
-    struct visit state = {.visit = visit, .ud = ud};
-
     int err = visit_family(AF_INET, &state);
     if (err < 0) {
         return err;
     }
     return visit_family(AF_INET6, &state);
+}
+
+int connections_for_each_open(connections_visitor *visit, void *ud)
+{
+    return visit_both_families((struct visit){.visit = visit, .ud = ud, .states = STATES});
+}
+
+int connections_for_each_listener(connections_visitor *visit, void *ud)
+{
+    return visit_both_families((struct visit){.visit = visit, .ud = ud, .states = 1u << TCP_LISTEN});
 }
 
 struct ephemeral_ports connections_read_ephemeral_ports(void)

@@ -61,6 +61,9 @@ typedef void connections_visitor(void *ud, const struct connection *connection, 
  * waits for the reply. Returns 0 or a negative errno. The event loop must not call this function. */
 NODISCARD int connections_for_each_open(connections_visitor *visit, void *ud);
 
+/* Works like connections_for_each_open(), but visits the listening sockets, which have no remote end. */
+NODISCARD int connections_for_each_listener(connections_visitor *visit, void *ud);
+
 struct ephemeral_ports
 {
     uint16_t first;

@@ -4,6 +4,8 @@ test_drawn_moves.py combines such setups at random."""
 
 import contextlib
 import errno
+import ftplib
+import shutil
 import signal
 import socket
 import time
@@ -34,13 +36,15 @@ from test_kept_connections import (
     open_site,
 )
 from twin_traffic import RESET_AT_CLOSE
-from waits import after, stays
+from waits import after, stays, wait_listening
+from witness import spawn
 
 ROUTER4, ROUTER6 = "10.77.0.250", "fd77::c"
 FAR4, FAR6 = "10.99.0.0/24", "fd99::/64"
 LAN_HOST4, LAN_GATEWAY4 = "10.77.0.199", "10.77.1.254"
 RESET_BOUND_S = 5
 IP_TRANSPARENT = 19
+VSFTPD_CONFIG = "listen=YES\nrun_as_launching_user=YES\nseccomp_sandbox=NO\nanonymous_enable=YES\nanon_root=/\n"
 
 
 @pytest.fixture
@@ -532,6 +536,56 @@ def test_a_client_whose_address_a_proxy_uses_is_reset(site):
     site.move(b)
     expect_reset(pairs)
     exchange(others)
+
+
+# -- Servers that open a port for the client's next connection --
+
+
+@pytest.mark.skipif(not shutil.which("vsftpd"), reason="packages are missing: tests/install all")
+def test_a_session_of_passive_ftp_is_reset_when_it_needs_a_transfer(site):
+    a, b, _ = site.cluster
+    config = site.cluster.folder / "vsftpd.conf"
+    config.write_text(VSFTPD_CONFIG)
+    for node in (a, b):
+        server = site.sockets.enter_context(spawn(["ip", "netns", "exec", node.netns, "vsftpd", config]))
+        site.sockets.callback(server.kill)
+        wait_listening(node.netns, ":21")
+
+    def log_in():
+        ftp = kernel.inside(site.cluster.client, lambda: ftplib.FTP(VIP4, "ftp", timeout=PATIENCE_S))
+        return site.sockets.enter_context(contextlib.closing(ftp))
+
+    site.add_vips()
+    session = log_in()
+    assert kernel.inside(site.cluster.client, session.nlst)
+    site.move(b)
+    site.wait_until_kept(a, 1)
+    session.voidcmd("NOOP")
+
+    session.makepasv()
+    expect_reset([(session.sock, None)])
+    assert kernel.inside(site.cluster.client, log_in().nlst)
+
+
+def test_a_server_that_restarts_on_the_vip_does_not_end_the_keeping(site):
+    a, b, _ = site.cluster
+
+    def listen_on_vip(port):
+        return site.sockets.enter_context(kernel.inside(a.netns, lambda: socket.create_server((VIP4, port))))
+
+    site.add_vips()
+    site.servers[a].close()
+    site.servers[a] = listen_on_vip(PORT)
+    listen_on_vip(HEALTH_PORT)
+    pairs, ending = site.connect(a, [VIP4]), site.connect(a, [VIP4])
+    site.servers[a].close()
+    site.move(b)
+    site.wait_until_kept(a, len(pairs + ending))
+    for port in (PORT, 80):
+        listen_on_vip(port)
+    close(ending)
+    wait_until(lambda: site.count_kept(a) != len(pairs + ending), "a scan has seen the listeners", every=0.1)
+    exchange(pairs)
 
 
 # -- Guests --

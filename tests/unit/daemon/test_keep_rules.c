@@ -49,7 +49,7 @@ static void test_keeping_ends_with_the_first_reason(void **state)
         {{.unable_ms = KEEP_GRACE_MS, .has_lease = true}, "shares a link"},
         {{.obstacle = "a check fails", .is_empty = true}, "a check fails"},
         {{.has_lost_routes = true}, "another VIP"},
-        {{.is_source = true}, "opens connections"},
+        {{.is_needed = true}, "opens connections"},
         {{.lacks_owner_at_shutdown = true}, "no owner"},
         {{.was_absent_too_long = true, .has_lease = true}, "has had no lease"},
         {{.n_silent_rounds = KEEP_SILENT_ROUNDS_MAX - 1}, NULL},
