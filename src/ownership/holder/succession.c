@@ -8,15 +8,12 @@
 #include "table/keeping.h"
 #include "table/timing.h"
 
-#define EARLY_VIPS_MAX 1000 /* With more VIPs, a needless move takes too long. */
-
 /* ---------------------------------------------------------------- The VIPs */
 
 /* A cluster that has chosen to tolerate longer pauses waits for the lease. */
 static bool does_timing_allow_early_failover(const struct table *table)
 {
-    return timing_get_shortest_timeout_ms(table) < table->timing.suspect_ms &&
-           table->n_vips <= EARLY_VIPS_MAX;
+    return timing_get_shortest_timeout_ms(table) < table->timing.suspect_ms;
 }
 
 /* An early failover may be needless, so the owner must be able to keep the connections. */
