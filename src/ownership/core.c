@@ -322,6 +322,10 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_DNS_MUTE:
         core->dns_mute = event->dns_mute;
         return;
+    case EV_ISOLATION:
+        core->is_isolated = event->is_isolated;
+        core->due.vips = true;
+        return;
     case EV_UPTIME:
         outage_store_report(core, event->uptime);
         return;

@@ -314,6 +314,7 @@ struct core
     struct kept_count kept; /* core_set_kept_count() */
     struct service_silence service_silences[SERVICES_MAX]; /* EV_SILENCE */
     struct lacks dns_mute;                                 /* EV_DNS_MUTE */
+    bool is_isolated;                                      /* EV_ISOLATION */
 
     struct /* shutdown.c */
     {

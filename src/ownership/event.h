@@ -47,6 +47,7 @@ enum event_type
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_SILENCE,   /* the reports on the silent backends of a service have changed */
     EV_DNS_MUTE,  /* the VIPs at which this node's name server does not answer have changed */
+    EV_ISOLATION, /* this node has lost both its quorum and the replies of its gateways, or has regained one */
     EV_UPTIME,    /* a node has reported when it has served VIPs without a quorum (leader only) */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
@@ -226,6 +227,7 @@ struct event
             struct service_silence state;
         } silence;
         struct lacks dns_mute;
+        bool is_isolated;
         const struct uptime_report *uptime;
         struct
         {

@@ -4,6 +4,7 @@
 
 #include "daemon/reach/arp_loss.h"
 #include "daemon/reach/first_probes.h"
+#include "daemon/reach/isolation.h"
 #include "daemon/reach/link_check.h"
 #include "daemon/reach/neighbours.h"
 #include "daemon/reach/probes.h"
@@ -65,6 +66,7 @@ struct prober
     uint64_t arp_loss_ms;                  /* when the last suspicion of such a loss began, or 0 */
     unsigned n_paced_retries;              /* in this tick, of VIPs whose ARP seems to be lost */
     struct first_probes first_probes;
+    struct isolation isolation;
 
     /*
      * The following fields serve to find out whether this node or the VIP's owner is at fault when an
@@ -450,6 +452,7 @@ static void on_router_replied(void *ud, const struct addr *router, const struct 
     struct prober *prober = ud;
 
     self_check_handle_router_reply(prober->self_check, router, tag);
+    isolation_handle_reply(&prober->isolation, tag);
 }
 
 static void on_own_reply_dropped(void *ud, const struct addr *own)
@@ -638,6 +641,7 @@ static void run_prober_tick(void *ud)
     probe_urgent_vips(prober);
     probe_routine_vips(prober);
     reach_round_end_tick(prober->round);
+    isolation_poll(&prober->isolation, prober->context, prober->round);
 }
 
 static void start_tick_timer(struct prober *prober)

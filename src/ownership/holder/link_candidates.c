@@ -85,25 +85,29 @@ static bool are_tracked_links_up(const struct core *core, const struct vip *vip)
     return true;
 }
 
-static bool has_link_and_passes(const struct core *core, const struct vip *vip, uint64_t checks,
-                                bool is_holding)
+bool link_is_up_for_vip(const struct core *core, const struct vip *vip)
 {
     const struct link *link = core_link_for(core, (int)(vip - core->table->vips));
-    uint64_t missing = checks & (is_holding ? core->health.failing : ~core->health.passing);
 
-    return link != NULL && link->up && missing == 0;
+    return link != NULL && link->up;
+}
+
+static bool passes_checks(const struct core *core, uint64_t checks, bool is_holding)
+{
+    return (checks & (is_holding ? core->health.failing : ~core->health.passing)) == 0;
 }
 
 bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding)
 {
     uint64_t required = table_checks_of(core->table, vip) & core->table->required;
 
-    return has_link_and_passes(core, vip, required, is_holding) && are_tracked_links_up(core, vip);
+    return !core->is_isolated && link_is_up_for_vip(core, vip) && passes_checks(core, required, is_holding) &&
+           are_tracked_links_up(core, vip);
 }
 
-bool link_may_hold_vip(const struct core *core, const struct vip *vip, bool is_holding)
+bool link_passes_excluding_checks(const struct core *core, const struct vip *vip, bool is_holding)
 {
-    return has_link_and_passes(core, vip, last_resort_get_excluding_checks(core->table, vip), is_holding);
+    return passes_checks(core, last_resort_get_excluding_checks(core->table, vip), is_holding);
 }
 
 enum link_fitness link_get_fitness(const struct table *table, const struct vip *vip, int node, bool can_serve)
@@ -111,33 +115,9 @@ enum link_fitness link_get_fitness(const struct table *table, const struct vip *
     return last_resort_get_fitness(table, vip, node, 0, can_serve);
 }
 
-static bool can_serve_slot(const struct core *core, unsigned slot)
-{
-    return link_can_serve_vip(core, &core->table->vips[slot], bit_get(core->agent.present, slot));
-}
-
-static bool do_all_checks_and_tracked_links_work(const struct core *core)
-{
-    FOR_FIRST(tracked, core->agent.report.tracked, core->agent.report.n_tracked) {
-        if (!tracked->up) {
-            return false;
-        }
-    }
-    return (core->health.running & core->table->required & ~core->health.passing) == 0;
-}
-
 static bool can_serve_with_group(const struct core *core, const struct vip *vip)
 {
-    /* A group may have thousands of VIPs, so a node without a fault does not look at the others. */
-    if (vip->group == SLOT_NONE || do_all_checks_and_tracked_links_work(core)) {
-        return can_serve_slot(core, (unsigned)(vip - core->table->vips));
-    }
-    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
-        if (core->table->vips[slot].group == vip->group && !can_serve_slot(core, slot)) {
-            return false;
-        }
-    }
-    return true;
+    return !bit_get(core->link_reports.unfit, (unsigned)(vip - core->table->vips));
 }
 
 static enum link_fitness get_own_fitness(const struct core *core, const struct vip *vip)

@@ -20,13 +20,15 @@ bool link_is_vip_unattended(const struct core *core, const struct vip *vip, time
 /* Returns whether the table and this daemon's state let this node take the VIP without a quorum. */
 bool link_is_candidate(const struct core *core, const struct vip *vip);
 
-/* Returns whether the VIP's interfaces are up on this node, and its required checks pass. For a node that
- * `is_holding` the VIP, a check without a result counts as passed. */
+/* Returns whether the VIP's interfaces are up on this node, its required checks pass, and the node is not
+ * isolated. For a node that `is_holding` the VIP, a check without a result counts as passed. */
 bool link_can_serve_vip(const struct core *core, const struct vip *vip, bool is_holding);
 
-/* Returns whether this node may hold the VIP if no better node does: the VIP's interface is up, and its
- * checks with `all-failed: release` pass. `is_holding` is as above. */
-bool link_may_hold_vip(const struct core *core, const struct vip *vip, bool is_holding);
+/* Returns whether this node has an interface for the VIP, and that interface is up. */
+bool link_is_up_for_vip(const struct core *core, const struct vip *vip);
+
+/* Returns whether the VIP's checks with `all-failed: release` pass. `is_holding` is as above. */
+bool link_passes_excluding_checks(const struct core *core, const struct vip *vip, bool is_holding);
 
 /* Returns the fitness of `node`, for which link_can_serve_vip() returns `can_serve`. */
 enum link_fitness link_get_fitness(const struct table *table, const struct vip *vip, int node,

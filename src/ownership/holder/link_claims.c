@@ -246,7 +246,7 @@ static void challenge_sender(const struct link_frame *frame, struct actions *act
 
 /* Returns whether this node keeps a VIP that it holds by the link's decision. ARP does not show whether the
  * sender has a lease, or another table. So this node defends the VIP once against a worse node, and yields if
- * that has no effect. It yields to a stranger that answers a probe. */
+ * that has no effect. It yields to a stranger that answers a further probe. */
 static bool defend_vip(struct core *core, const struct link_frame *frame, bool is_answer,
                        struct actions *actions)
 {
@@ -264,7 +264,7 @@ static bool defend_vip(struct core *core, const struct link_frame *frame, bool i
     if (watch->defended_at != 0 && now < watch->defended_at + CONFLICT_NS) {
         return is_first && (now < watch->defended_at + YIELD_NS || yields_to_probe(core, vip, member, now));
     }
-    if (!is_first && (!is_answer || member == SLOT_NONE)) {
+    if (!is_first && !is_answer) {
         return false;
     }
     await_yield(core, vip, now);

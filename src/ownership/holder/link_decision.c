@@ -132,7 +132,16 @@ static bool is_free_at_once(const struct core *core, unsigned vip, time_ns now)
 
 static bool may_hold_vip(const struct core *core, unsigned vip)
 {
-    return link_may_hold_vip(core, &core->table->vips[vip], bit_get(core->agent.present, vip));
+    return link_is_up_for_vip(core, &core->table->vips[vip]) &&
+           link_passes_excluding_checks(core, &core->table->vips[vip], bit_get(core->agent.present, vip));
+}
+
+/* Returns whether the rest of a group may be held without this VIP, as a router's LAN address while its WAN
+ * has no carrier. A holder first lets go of all, which is the quickest way to a fitter node. */
+static bool can_group_do_without(const struct core *core, unsigned vip)
+{
+    return !link_is_up_for_vip(core, &core->table->vips[vip]) && !bit_get(core->agent.present, vip) &&
+           link_passes_excluding_checks(core, &core->table->vips[vip], false);
 }
 
 static void survey_groups(const struct core *core, time_ns now, struct group_survey *survey)
@@ -146,6 +155,9 @@ static void survey_groups(const struct core *core, time_ns now, struct group_sur
         }
         bool is_free = stage >= LINK_FREE || is_free_at_once(core, slot, now);
         survey->lacks_candidate[vip->group] |= !link_is_candidate(core, vip);
+        if (can_group_do_without(core, slot)) {
+            continue;
+        }
         survey->is_excluded[vip->group] |= !may_hold_vip(core, slot);
         survey->is_unprobed[vip->group] |= !is_free && is_unattended(core, slot, now);
         survey->has_holder[vip->group] |= stage == LINK_WATCHING;
@@ -277,7 +289,7 @@ static void step_vip(struct core *core, unsigned slot, const struct group_survey
     }
     bool lacks_holder = is_unattended(core, slot, now);
     bool is_due = watch->stage > LINK_SILENT || (watch->stage == LINK_SILENT && now >= watch->due);
-    bool is_excluded = has_group ? survey->is_excluded[vip->group] : !may_hold_vip(core, slot);
+    bool is_excluded = (has_group && survey->is_excluded[vip->group]) || !may_hold_vip(core, slot);
     if (is_due && is_excluded && !has_stand_in(core, slot, now)) {
         link_enter_stage(core, slot, lacks_holder ? LINK_UNFIT : LINK_IDLE, 0);
     } else if (lacks_holder) {

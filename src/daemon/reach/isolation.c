@@ -1,0 +1,92 @@
+/* Sends echo requests to this node's gateways. See isolation.h. */
+
+#include "daemon/reach/isolation.h"
+
+#include "daemon/reach/self_check.h"
+#include "table/stateless.h"
+
+#define UNANSWERED_MAX 3
+#define INTERVAL_TICKS 50 /* With a quorum, the requests only show whether a gateway replies at all. */
+#define INTERVAL_WITHOUT_QUORUM_TICKS 5
+#define PINGED_GATEWAYS_MAX 4
+
+static void send_echoes(struct isolation *isolation, const struct context *context,
+                        const struct reach_round *round)
+{
+    const struct node *self = reach_round_get_own_node(round);
+    unsigned n_gateways = 0;
+
+    if (isolation->token == 0) {
+        isolation->token = daemon_random();
+    }
+    const struct echo_tag tag = {.number = ECHO_TO_ROUTER, .token = isolation->token};
+    FOR_FIRST(link, self->links, self->n_links) {
+        for (int i = 0; i < link->n_hops && n_gateways < PINGED_GATEWAYS_MAX; i++) {
+            const struct echo_source source = {.ifindex = netlink_index(context->netlink, link->name)};
+
+            /* A request that the firewall rejects counts as unanswered. */
+            (void)reach_round_send_echo(round, &link->hops[i], &source, &tag);
+            n_gateways++;
+        }
+    }
+    isolation->sent_tick = reach_round_get_current_tick(round);
+    isolation->n_unanswered = (uint8_t)MIN(isolation->n_unanswered + 1, UNANSWERED_MAX + 1);
+}
+
+/* The last requests may still be answered. */
+static bool are_gateways_silent(const struct isolation *isolation)
+{
+    return isolation->n_unanswered > UNANSWERED_MAX;
+}
+
+static uint32_t get_interval_ticks(const struct isolation *isolation)
+{
+    if (!isolation->lacks_quorum || !isolation->has_replied) {
+        return INTERVAL_TICKS;
+    }
+    bool is_in_doubt = isolation->n_unanswered > 0 && !are_gateways_silent(isolation);
+    return is_in_doubt ? 1 : INTERVAL_WITHOUT_QUORUM_TICKS;
+}
+
+void isolation_poll(struct isolation *isolation, const struct context *context,
+                    const struct reach_round *round)
+{
+    bool lacks_quorum = !core_has_quorum(context->core, daemon_now());
+
+    if (lacks_quorum != isolation->lacks_quorum) {
+        isolation->lacks_quorum = lacks_quorum;
+        isolation->sent_tick = 0;
+        isolation->n_unanswered = 0;
+    }
+    if (context->table->changed != isolation->table_changed) {
+        isolation->table_changed = context->table->changed;
+        isolation->is_needed = stateless_is_used(context->table);
+        if (!isolation->has_replied) {
+            isolation->sent_tick = 0; /* The change may have added a gateway. */
+        }
+    }
+    if (isolation->is_needed &&
+        !reach_round_is_tick_recent(round, isolation->sent_tick, get_interval_ticks(isolation) - 1)) {
+        send_echoes(isolation, context, round);
+    }
+    if (are_gateways_silent(isolation) && !lacks_quorum) {
+        isolation->has_replied = false; /* Their silence says nothing about this node. */
+    }
+    bool is_isolated = isolation->has_replied && are_gateways_silent(isolation);
+    if (is_isolated == isolation->is_isolated) {
+        return;
+    }
+    isolation->is_isolated = is_isolated;
+    if (is_isolated) {
+        log_write(LOG_ISOLATED, "node=%s", context->name);
+    }
+    POST_EVENT(context, EV_ISOLATION, .is_isolated = is_isolated);
+}
+
+void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *tag)
+{
+    if (isolation->token != 0 && tag->token == isolation->token) {
+        isolation->has_replied = true;
+        isolation->n_unanswered = 0;
+    }
+}

@@ -1,0 +1,31 @@
+#ifndef VIPD_DAEMON_REACH_ISOLATION_H
+#define VIPD_DAEMON_REACH_ISOLATION_H
+
+/* Finds out whether a node without a quorum is also cut off from its clients, as by a firewall that drops
+ * everything (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that. */
+
+#include "daemon/context.h"
+#include "daemon/reach/round.h"
+
+/* What is known about the replies of this node's gateways. It begins zeroed. */
+struct isolation
+{
+    uint64_t table_changed;
+    uint64_t token;       /* of the echo requests; 0 before the first one */
+    uint32_t sent_tick;   /* when the last ones were sent, or 0 if the next ones are due */
+    uint8_t n_unanswered; /* how often they were sent since the last reply */
+    bool has_replied;     /* A gateway replied while the node last had a quorum, or since. */
+    bool lacks_quorum;
+    bool is_needed; /* The table had a stateless VIP at `table_changed`. */
+    bool is_isolated;
+};
+
+/* Sends the echo requests that are due in this tick of the prober, and posts EV_ISOLATION if the result
+ * changes. */
+void isolation_poll(struct isolation *isolation, const struct context *context,
+                    const struct reach_round *round);
+
+/* Handles an echo reply from a router, which may answer another module's request. */
+void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *tag);
+
+#endif
