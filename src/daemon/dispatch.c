@@ -650,6 +650,7 @@ void dispatcher_reset_core(struct dispatcher *dispatcher)
     free(dispatcher->core);
     dispatcher->core = daemon_alloc(core_size());
     core_init(dispatcher->core, context->self, context->incarnation, context->table, daemon_now());
+    core_enable_probe_pace(dispatcher->core);
     core_set_boot_id(dispatcher->core, host_get_boot_id());
     core_set_last_majority_time(dispatcher->core,
                                 store_alive_ms(storage_store(dispatcher->modules->storage)));

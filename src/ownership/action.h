@@ -73,6 +73,7 @@ struct action
             uint64_t moved;
             uint32_t interval_ms; /* between the frames, and after the last one: then nobody answered */
             uint8_t n_frames;
+            bool can_wait; /* for the ARP budget, before the first frame */
         } probe;
         struct
         {

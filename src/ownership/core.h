@@ -39,6 +39,9 @@ void *core_get_scratch(struct core *core, size_t *ret_size);
  * holds no VIP that EV_KERNEL has not reported. */
 void core_init(struct core *core, uint64_t self, uint64_t run, const struct table *table, time_ns now);
 
+/* Tells the core that the caller lets probes with `can_wait` wait for the ARP budget, on all nodes. */
+void core_enable_probe_pace(struct core *core);
+
 /* A restored table in the place of the one before; EV_APPLIED comes next. */
 void core_replace_table(struct core *core, const struct table *table);
 

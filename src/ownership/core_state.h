@@ -556,6 +556,7 @@ struct core
         struct link_record records[VIPS_MAX];
         uint16_t rounds[ROUNDS_MAX]; /* the VIP slots whose records have a round for stateless VIPs */
         unsigned n_rounds;
+        bool is_paced;   /* The caller lets probes wait for the ARP budget (probe_pace.h). */
         time_ns full_at; /* The probes' share of the ARP budget is unused from this time on. */
     } probes;
 

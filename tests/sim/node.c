@@ -537,6 +537,9 @@ void node_start(struct sim_node *node)
     table_init(node->table);
     memset(node->core, 0, core_size());
     core_init(node->core, node->id, node->run, node->table, clock_own(node));
+    if (world.clients) {
+        core_enable_probe_pace(node->core);
+    }
     roll_call_require_member(node->core, node->disk.store.excluded_by);
     roll_call_inherit_lease(node->core, node->kernel.inherited_lease_end);
     world.stats->restarts++;

@@ -242,8 +242,7 @@ static void start_announcing(const struct sim_node *node, uint16_t vip)
     const struct settings *settings = &stateless_get_vip_table(node)->settings;
     const struct announce_burst burst = {.count = settings->announce_count,
                                          .interval_ms = settings->announce_interval_ms,
-                                         .refresh_ms = settings->announce_refresh_ms,
-                                         .per_s = settings->announce_rate};
+                                         .refresh_ms = settings->announce_refresh_ms};
 
     if (announce_start(senders[node->slot].announce, vip, DEV, get_vip_address(node, vip), &burst) < 0) {
         world_violated(VIOLATION_BUG, "%c cannot announce a VIP", 'a' + node->slot);
@@ -252,8 +251,10 @@ static void start_announcing(const struct sim_node *node, uint16_t vip)
 
 bool sender_execute(struct sim_node *node, const struct action *action)
 {
-    const struct sender *sender = &senders[node->slot];
+    struct sender *sender = &senders[node->slot];
 
+    sender->budget.rate = stateless_get_vip_table(node)->settings.announce_rate;
+    sender->budget.n_cluster_vips = (uint32_t)world.n_addresses;
     if (action->type == ACT_ANNOUNCE) {
         start_announcing(node, action->vip);
     } else if (action->type == ACT_DEFEND) {
@@ -263,7 +264,7 @@ bool sender_execute(struct sim_node *node, const struct action *action)
     } else if (action->type == ACT_PROBE) {
         probe_start(sender->probe, action->probe.vip, action->probe.moved, DEV,
                     get_vip_address(node, action->probe.vip), &(struct probe_sources){0},
-                    action->probe.n_frames, action->probe.interval_ms);
+                    action->probe.n_frames, action->probe.interval_ms, action->probe.can_wait);
     } else {
         return false;
     }

@@ -4,6 +4,7 @@
 
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
+#include "table/arp_limit.h"
 #include "table/link_gateway.h"
 #include "table/lookup.h"
 #include "table/stateless.h"
@@ -13,6 +14,7 @@
 #define PEER_ADDRESSES_MAX 16
 #define VIPS_PER_ROUND 4
 #define REPLY_TIMEOUT_MS 1000
+#define ROUND_LATENESS_MS 50
 
 /* What a round of the gateway arbiter probes besides the gateway. The rounds take turns. */
 enum probe_target
@@ -189,7 +191,12 @@ static bool leads_to_gateway(const struct presence *presence, const struct link 
 static void solicit_gateway(struct presence *presence, const struct addr *gateway)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
+    struct arp_budget *budget = presence->context->arp_budget;
 
+    /* The next round cannot wait for the budget. */
+    if (arp_limit_applies(budget->rate, budget->n_cluster_vips)) {
+        arp_budget_reserve(budget, uv_now(presence->context->loop) + PAIR_PROBE_ROUND_MS + ROUND_LATENESS_MS);
+    }
     FOR_FIRST(link, report->links, report->n_links) {
         if (leads_to_gateway(presence, link, gateway)) {
             solicit_address(presence, link, gateway);

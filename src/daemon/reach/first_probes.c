@@ -3,8 +3,26 @@
 #include "daemon/reach/first_probes.h"
 
 #include "daemon/reach/round.h"
+#include "table/arp_limit.h"
 
 #define US_PER_S 1000000
+#define DEFAULT_FRAMES_PER_S 4
+#define PROMPT_VIPS_MAX 2 /* An owner takes so many VIPs before a kernel repeats its request. */
+
+uint32_t first_probes_get_rate(const struct table *table)
+{
+    if (table->settings.announce_rate > 0) {
+        return table->settings.announce_rate;
+    }
+    return table->n_vips > ARP_LIMIT_FEW_VIPS && table->n_vips <= ARP_LIMIT_VIPS_MAX ? DEFAULT_FRAMES_PER_S
+                                                                                     : 0;
+}
+
+bool first_probes_await_holder(const struct table *table)
+{
+    return table->n_vips > PROMPT_VIPS_MAX &&
+           arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips);
+}
 
 static uint64_t get_tick_start_us(uint32_t tick)
 {

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "daemon/reach/first_probes.h"
+
 #define PROBE_NODES_AFTER_TICKS                                                                              \
     7 /* Other nodes are probed on an interface that has had no reply for this long. */
 
@@ -15,6 +17,7 @@ struct link_state
     uint32_t since_tick;  /* Only replies after this tick count. */
     struct addr last_vip; /* the address of `vip` when the interface last had one */
     uint32_t reply_kept_until_tick;
+    uint32_t first_vip_tick;
 };
 
 struct link_check
@@ -152,6 +155,11 @@ static bool check_replies_on_link(struct link_check *check, int link)
         return false;
     }
     const struct addr *vip = context_vip_addr(check->context, state->vip);
+    if (tick >= state->reply_kept_until_tick) {
+        /* The nodes' kernels are about to resolve each other's addresses. */
+        arp_budget_expect_kernel(check->context->arp_budget, uv_now(check->context->loop));
+        state->first_vip_tick = tick;
+    }
     state->last_vip = *vip;
     state->reply_kept_until_tick = tick + REPLY_KEPT_TICKS;
 
@@ -165,6 +173,11 @@ static bool check_replies_on_link(struct link_check *check, int link)
     }
     if (!reported->answered) {
         solicit_next_node(check, in_table, vip);
+    }
+    /* While new VIPs use up the ARP budget, the nodes get the time to reply before other hosts are asked. */
+    if (first_probes_await_holder(check->context->table) &&
+        tick <= state->first_vip_tick + PROBE_TIMEOUT_TICKS) {
+        return false;
     }
     return !has_node_replied(check, link, OWN_PROOF_TICKS / 2);
 }

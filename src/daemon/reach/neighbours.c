@@ -6,8 +6,10 @@
 #include "daemon/vip/member_mac.h"
 #include "io/net/neighbours.h"
 #include "io/net/route.h"
+#include "table/arp_limit.h"
 
 #define SNAPSHOT_INTERVAL_MS 800 /* It is below 1 s, so that one snapshot per second is always allowed. */
+#define LIMITED_NEIGHBOURS_MAX 4 /* So many hosts are resolved again at a time if ARP is limited. */
 #define SNAPSHOT_MAX_AGE_MS 5000
 #define REPLY_MAX_AGE_MS                                                                                     \
     3000 /* A neighbour counts as present if it replied this recently before the snapshot. */
@@ -43,6 +45,8 @@ struct snapshot_job
 {
     struct job job;
     struct neighbour_snapshot snapshot;
+    unsigned n_resolved_max;     /* Known neighbours fill `to_resolve` up to this length. */
+    struct resolve_list skipped; /* These neighbours are not resolved again. */
     int err;
 };
 
@@ -129,7 +133,9 @@ static void run_snapshot_job(void *data)
     /* The neighbours that replied last are the most likely to be still there. */
     qsort(snapshot->entries.list, snapshot->entries.n, sizeof *snapshot->entries.list, compare_reply_age);
     FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
-        if (!has_recent_reply(snapshot, entry->ifindex, RESOLVE_AFTER_MS)) {
+        if (snapshot->to_resolve.n < job->n_resolved_max &&
+            !is_address_in_resolve_list(&job->skipped, &entry->addr) &&
+            !has_recent_reply(snapshot, entry->ifindex, RESOLVE_AFTER_MS)) {
             add_address_to_resolve_list(&snapshot->to_resolve, &entry->addr);
         }
     }
@@ -174,6 +180,21 @@ static void on_snapshot_taken(void *ud)
     }
 }
 
+/* The kernel's requests cannot wait for the ARP budget, and it repeats those for the VIPs of a failed node.
+ */
+static void limit_resolutions(struct snapshot_job *job, const struct table *table)
+{
+    job->n_resolved_max = RESOLVE_LIST_MAX;
+    job->skipped.n = 0;
+    if (!arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips)) {
+        return;
+    }
+    job->n_resolved_max = job->snapshot.to_resolve.n + LIMITED_NEIGHBOURS_MAX;
+    FOR_USED_VIPS(slot, vip, table) {
+        add_address_to_resolve_list(&job->skipped, &vip->address.addr);
+    }
+}
+
 void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent)
 {
     const struct context *context = neighbours->context;
@@ -190,6 +211,7 @@ void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const s
         bitset_assign(snapshot->may_have_gateway, i, i < EAGER_LINKS_MAX || self->links[i].n_hops > 0);
     }
     snapshot->to_resolve = *silent;
+    limit_resolutions(&neighbours->job, context->table);
     worker_queue(context->workers[WORKER_KERNEL], &neighbours->job.job);
 }
 

@@ -182,8 +182,12 @@ static bool must_first_probe_wait(const struct prober *prober, int slot)
         vip->owner == reach_round_get_own_node_slot(prober->round)) {
         return false;
     }
-    return first_probes_must_wait(&prober->first_probes, table->settings.announce_rate, vip->owner,
-                                  reach_round_get_current_tick(prober->round));
+    if (first_probes_must_wait(&prober->first_probes, first_probes_get_rate(table), vip->owner,
+                               reach_round_get_current_tick(prober->round))) {
+        return true;
+    }
+    return first_probes_await_holder(table) &&
+           core_vip_state(prober->context->core, slot, daemon_now(), (char[192]){0}) == VIP_MOVING;
 }
 
 /* ---------------------------------------------------------------- Why an address does not reply */
@@ -519,7 +523,7 @@ static bool probe_remote_vip(struct prober *prober, int slot)
         return true;
     }
     if (is_first_probe(state)) {
-        first_probes_record_probe(&prober->first_probes, table->settings.announce_rate,
+        first_probes_record_probe(&prober->first_probes, first_probes_get_rate(table),
                                   (unsigned)__builtin_popcountll(probers),
                                   reach_round_get_current_tick(prober->round));
     }
@@ -601,7 +605,7 @@ static void handle_vip_move(struct prober *prober, int slot)
     prober->vips[slot] = (struct vip_probe_state){0};
     self_check_forget_vip(prober->self_check, slot);
     if (vip_is_there(vip) && vip->owner != SLOT_NONE && !vip->settings.bgp) {
-        first_probes_record_move(&prober->first_probes, table->settings.announce_rate, vip->owner,
+        first_probes_record_move(&prober->first_probes, first_probes_get_rate(table), vip->owner,
                                  reach_round_get_current_tick(prober->round));
     }
 }

@@ -28,13 +28,8 @@
 #define LIFETIME_PER_IPV4_PAIR_US 10
 #define LIFETIME_PER_IPV6_PAIR_US 75
 
-/* Switches that inspect ARP allow 15 frames a second, and the probes of the gateway arbiter use ten. With
- * more VIPs than PACED_VIPS_MAX, the first announcements alone exceed that limit. */
-#define TAKEOVER_FRAMES_PER_S 5
-#define TAKEOVER_PACING_MS 10000
 /* The gateway must answer for the length of its promise, and the first announcements may cost it a round. */
-#define PENDING_TAKEOVER_PACING_MS 2500
-#define PACED_VIPS_MAX 4
+#define PENDING_TAKEOVER_MS 2500
 
 struct addresses
 {
@@ -165,33 +160,13 @@ static int list_vip_clients(void *ud, uint16_t slot, uint32_t *at,
     return conflict_list_clients(addresses->deps.conflict, slot, at, ret);
 }
 
-/* Returns whether this node has taken over in a pair that may use its gateway, and that has few VIPs. */
-static bool should_pace_after_takeover(const struct context *context)
-{
-    const struct table *table = context->table;
-    int n_vips = 0;
-
-    if (table->takeover.node != context->self || table->takeover.index != table->voters_index) {
-        return false;
-    }
-    FOR_VIPS(slot, vip, table) {
-        n_vips++;
-        if (n_vips > PACED_VIPS_MAX) {
-            return false;
-        }
-    }
-    return streq(table->settings.arbiter, PAIR_GATEWAY_ARBITER);
-}
-
-/* Returns how long the repeats of the VIP's announcement must leave room for the probes of the gateway, or 0.
- */
-static uint32_t get_pacing_ms(const struct context *context, uint16_t slot)
+/* A node that holds a VIP without its peer is about to probe the gateway, for the exclusive VIPs. */
+static void reserve_room_for_takeover(const struct context *context, uint16_t slot)
 {
     if (pair_get_arbiter_kind(&context->table->pair) == ARBITER_GATEWAY &&
         core_holds_by_link(context->core, slot)) {
-        return PENDING_TAKEOVER_PACING_MS;
+        arp_budget_reserve(context->arp_budget, uv_now(context->loop) + PENDING_TAKEOVER_MS);
     }
-    return should_pace_after_takeover(context) ? TAKEOVER_PACING_MS : 0;
 }
 
 void addresses_announce(struct addresses *addresses, uint16_t slot)
@@ -207,14 +182,11 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
     if (!addresses->announce || item.dev[0] == '\0' || !vip_is_announced(vip)) {
         return;
     }
-    struct announce_burst burst = {.count = settings->announce_count,
-                                   .interval_ms = settings->announce_interval_ms,
-                                   .refresh_ms = settings->announce_refresh_ms,
-                                   .per_s = settings->announce_rate};
-    if (burst.per_s == 0) {
-        burst.soft_ms = get_pacing_ms(context, slot);
-        burst.per_s = burst.soft_ms != 0 ? TAKEOVER_FRAMES_PER_S : 0;
-    }
+    const struct announce_burst burst = {.count = settings->announce_count,
+                                         .interval_ms = settings->announce_interval_ms,
+                                         .refresh_ms = settings->announce_refresh_ms};
+    conflict_update_arp_limit(addresses->deps.conflict);
+    reserve_room_for_takeover(context, slot);
     int err = announce_start(addresses->announce, slot, item.dev, &vip->address.addr, &burst);
     if (err < 0) {
         log_write(LOG_NETLINK, "what=announce vip=%s error=\"%s\"", vip->name, strerror(-err));

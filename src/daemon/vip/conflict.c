@@ -164,13 +164,23 @@ static struct probe_sources choose_sources(const struct conflict_detector *detec
     return sources;
 }
 
+void conflict_update_arp_limit(const struct conflict_detector *detector)
+{
+    const struct context *context = detector->context;
+
+    context->arp_budget->rate = context->table->settings.announce_rate;
+    context->arp_budget->n_cluster_vips = (uint32_t)context->table->n_vips;
+}
+
 void conflict_start_probe(struct conflict_detector *detector, const struct action *action)
 {
     const struct link *link = core_link_for(detector->context->core, action->probe.vip);
     const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
     if (link && detector->probe) {
         const struct probe_sources from = choose_sources(detector, link, vip);
-        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, action->probe.n_frames, action->probe.interval_ms);
+        conflict_update_arp_limit(detector);
+        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, action->probe.n_frames, action->probe.interval_ms,
+                    action->probe.can_wait);
     } else {
         tell_probe(detector, action->probe.vip, action->probe.moved, true);
     }
@@ -431,6 +441,7 @@ bool conflict_table_changed(struct conflict_detector *detector, uint64_t address
 {
     bool has_macs = false;
 
+    conflict_update_arp_limit(detector);
     if (!detector->watch) {
         return false;
     }

@@ -37,6 +37,10 @@ void conflict_close(struct conflict_detector *detector);
  */
 bool conflict_table_changed(struct conflict_detector *detector, uint64_t addresses_version);
 
+/* Gives the ARP budget the table's setting and number of VIPs. The core may act on a new table before
+ * conflict_table_changed() is called. */
+void conflict_update_arp_limit(const struct conflict_detector *detector);
+
 /* Sets the interfaces on which the module watches ARP and ND packets. */
 void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names);
 

@@ -12,8 +12,8 @@
  * as it can and before all else; repeats are paced, for they are broadcasts that every host of the link has to take in,
  * and those of 10,000 VIPs at once would crowd out the heartbeats on the way. While first ones still come, repeats go more
  * slowly: the time is for the VIPs that nobody has heard of yet. Repeats of many VIPs come in another order each time, for a switch that drops
- * the end of each burst; with a limit of frames a second, those go first that have waited longest.
- * Without such a limit, follow-ups and the questions for other hosts wait in a ring, and go out one at a time as the budget allows.
+ * the end of each burst; when the budget delays them, those go first that have waited longest.
+ * Without `announce.rate`, follow-ups and the questions for other hosts wait in a ring, and go out one at a time as the budget allows.
  *
  * Failure modes, none of which ends anything: the interface is gone or down, or the queue is full: counted, logged, and
  * the announcement is due again after the interval, or RETRY_MS. may says no: likewise, without a log line, for the one
@@ -77,6 +77,7 @@ struct vip_entry
     uint64_t arrival;              /* Of two entries with the same `due_ms`, the one with the lower number goes first. */
     uint64_t due_ms;               /* loop time, or AT_ONCE, or SOON */
     uint64_t refresh_ms, doubt_ms; /* loop time of both, once the burst is over */
+    uint64_t interrupt_ms;         /* loop time from which the burst goes before the users that are left, or UINT64_MAX */
     uint64_t follow_up_ms;         /* loop time of the next follow-up, or UINT64_MAX */
 };
 
@@ -89,12 +90,11 @@ struct announce
     struct announce_stats stats;
     struct arp_budget *budget;
     const uint8_t *receiver; /* During announce_to_host(), this is the MAC address that gets the frame. */
+    unsigned n_frames; /* of the last send_parts() */
     bool is_overdrawn; /* A frame of the last send_parts() has exceeded the budget. */
     uint64_t repeats_from_ms; /* loop time; no repeat before */
     uint64_t firsts_until_ms; /* loop time; more of them are expected */
-    uint32_t per_s;           /* the limit, 0 = none */
-    uint64_t limit_until_ms;  /* loop time at which it ends */
-    uint64_t free_us;         /* loop time from which on it permits the next frame */
+    uint64_t retry_ms;        /* loop time at which the budget is asked again for a turn that it has refused */
     struct                    /* the interface of the last VIP in this turn */
     {
         char name[DEV_SIZE];
@@ -141,7 +141,7 @@ static struct vip_entry *add_entry(struct announce *an, const struct vip_entry *
 {
     an->entries[an->stats.active++] = *entry;
     an->entry_numbers[entry->key] = (uint16_t)an->stats.active;
-    an->budget->n_vips = an->stats.active;
+    an->budget->n_announced_vips = an->stats.active;
     return entry_of(an, entry->key);
 }
 
@@ -153,7 +153,7 @@ static void remove_entry(struct announce *an, uint16_t key)
     *entry_of(an, key) = last;
     an->entry_numbers[last.key] = an->entry_numbers[key];
     an->entry_numbers[key] = 0;
-    an->budget->n_vips = an->stats.active;
+    an->budget->n_announced_vips = an->stats.active;
 }
 
 /* ---- the heap ---- */
@@ -242,7 +242,7 @@ static void send_frame(struct announce *an, uint8_t *frame, size_t size, int *er
     if (!arp_budget_charge(an->budget, uv_now(an->handles.loop))) {
         an->is_overdrawn = true;
     }
-    an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
+    an->n_frames++;
 }
 
 static bool is_router(struct announce *an)
@@ -259,7 +259,7 @@ static bool is_router(struct announce *an)
 }
 
 /* Announces an IPv4 VIP with an ARP request and an ARP reply, or defends it with the request alone.
- * Under a rate limit, a burst alternates between the two frames. */
+ * If the budget has no room for both, a burst alternates between the two frames. */
 static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip, int parts, int *err)
 {
     uint8_t frame[ARP_ND_FRAME_MAX];
@@ -269,7 +269,7 @@ static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip
     if (parts & FOLLOWS_UP) {
         sends_reply = (ANNOUNCE_FOLLOW_UPS - vip->n_follow_ups_left) % 2 == 1;
         sends_request = !sends_reply;
-    } else if (an->per_s > 0) {
+    } else if (!(parts & DEFENDS) && !arp_budget_allows_two_frames(an->budget, uv_now(an->handles.loop))) {
         sends_reply = vip->left > 0 && (vip->burst.count - vip->left) % 2 == 1;
         sends_request = !sends_reply;
     } else if (an->stats.active > MANY_VIPS && vip->left == vip->burst.count && vip->left > 1) {
@@ -283,13 +283,13 @@ static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip
     }
 }
 
-/* Returns the number of users to ask now. Under a rate limit that is one, because a whole batch would exceed it. */
+/* Returns the number of users to ask now. Under a limit that is one, because a whole batch would exceed it. */
 static int list_next_users(struct announce *an, struct vip_entry *vip, struct announce_user ret[ANNOUNCE_USERS_MAX])
 {
     uint32_t next_at = vip->users_at;
     int n = an->ops.users(an->ud, vip->key, &next_at, ret);
 
-    if (an->per_s > 0 && n > 0) {
+    if (arp_budget_is_limited(an->budget, uv_now(an->handles.loop)) && n > 0) {
         ret[0] = ret[MIN(vip->n_users_asked, n - 1)];
         vip->n_users_asked++;
         if (vip->n_users_asked < n) {
@@ -341,7 +341,12 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
     return err;
 }
 
-/* Likewise, and counts it: against the limit, too. */
+static enum arp_priority get_priority(const struct vip_entry *vip)
+{
+    return vip->due_ms == AT_ONCE ? ARP_FIRST : ARP_REPEAT;
+}
+
+/* Likewise, and counts it. All frames but a defence have had their turn, and are booked. */
 static int send_parts(struct announce *an, uint16_t key, int parts)
 {
     const struct vip_entry *vip = entry_of(an, key);
@@ -352,7 +357,7 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
         an->device.err = device_query_address(an->handles.fd, vip->dev, &an->device.is);
         an->device.forwards = 0;
     }
-    an->free_us = MAX(an->free_us, uv_now(an->handles.loop) * 1000);
+    an->n_frames = 0;
     an->is_overdrawn = false;
     int err = an->device.err;
     if (err == 0 && an->device.is.ethernet) {
@@ -360,7 +365,10 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
     }
     if (parts & DOUBTS) {
         an->ops.doubt(an->ud, key);
-        an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
+        an->n_frames++;
+    }
+    for (unsigned i = 0; i < an->n_frames && parts != DEFENDS; i++) {
+        arp_budget_book(an->budget, get_priority(vip), uv_now(an->handles.loop), 0);
     }
     if (err == REFUSED) {
         an->stats.refused++;
@@ -407,7 +415,7 @@ static uint64_t interval_of(struct announce *an, uint16_t key)
  * after the second announcements, which repair a lost first one for all hosts at once. */
 static bool is_crowded(const struct announce *an)
 {
-    return an->per_s > 0 && (uint32_t)an->stats.active > an->per_s;
+    return an->budget->rate > 0 && an->stats.active > an->budget->rate;
 }
 
 /* Queues the VIP for the next thing that it has to send. What waits for the budget is queued when it has had its turn. */
@@ -432,7 +440,7 @@ static void queue_next(struct announce *an, uint16_t key)
 /* A switch may drop the whole burst if one of its announcements exceeds the budget, because the kernel's own frames are not counted. */
 static void plan_follow_ups(const struct announce *an, struct vip_entry *vip)
 {
-    if (an->is_overdrawn && an->per_s == 0 && vip->burst.refresh_ms > 0) {
+    if (an->is_overdrawn && an->budget->rate == 0 && vip->burst.refresh_ms > 0) {
         vip->n_follow_ups_left = ANNOUNCE_FOLLOW_UPS;
         vip->follow_up_ms = uv_now(an->handles.loop) + vip->burst.interval_ms;
     }
@@ -449,8 +457,10 @@ static void go_on(struct announce *an, uint16_t key, int parts)
         if (vip->left > 0) {
             plan_follow_ups(an, vip);
         }
-        vip->users = an->ops.users != NULL && (are_users_due || vip->left == 1);
+        vip->users = an->ops.users != NULL && (are_users_due || vip->left == 1 || vip->users);
         vip->left = (uint16_t)(vip->left > 0 ? vip->left - 1 : 0);
+        bool may_users_take_long = arp_budget_is_limited(an->budget, now) && !is_crowded(an);
+        vip->interrupt_ms = vip->left > 0 && may_users_take_long ? now + interval_of(an, key) : UINT64_MAX;
         vip->refresh_ms = vip->burst.refresh_ms > 0 ? now + early(key, vip->burst.refresh_ms) : UINT64_MAX;
     }
     if (parts & DOUBTS) {
@@ -472,7 +482,7 @@ static int find_due_parts(const struct vip_entry *vip, uint64_t now_ms)
 {
     int parts = 0;
 
-    if (vip->users) {
+    if (vip->users && now_ms < vip->interrupt_ms) {
         return ASKS_USERS;
     }
     if (vip->left > 0) {
@@ -493,7 +503,7 @@ static int find_due_parts(const struct vip_entry *vip, uint64_t now_ms)
 /* Puts the key into the ring if some of `parts` have to wait for the budget. Returns the other parts. */
 static int defer_parts(struct announce *an, uint16_t key, int parts)
 {
-    int deferred = parts & (an->per_s > 0 ? FOLLOWS_UP : FOLLOWS_UP | DOUBTS);
+    int deferred = parts & (an->budget->rate > 0 ? FOLLOWS_UP : FOLLOWS_UP | DOUBTS);
 
     if (deferred != 0 && !bitset_test(an->waiting.members, key)) {
         bitset_assign(an->waiting.members, key, true);
@@ -556,9 +566,13 @@ static int send_due(struct announce *an, uint16_t key)
     return err;
 }
 
-static bool is_limited(const struct announce *an)
+static bool ask_turn(struct announce *an, enum arp_priority priority)
 {
-    return an->per_s > 0 && an->free_us >= (uv_now(an->handles.loop) + 1) * 1000;
+    uint64_t now = uv_now(an->handles.loop);
+    bool has_turn = arp_budget_ask_turn(an->budget, priority, now);
+
+    an->retry_ms = has_turn ? 0 : arp_budget_get_retry_ms(an->budget, priority, now);
+    return has_turn;
 }
 
 /* These two functions return the loop time at which the ring or the heap is served next, or UINT64_MAX. */
@@ -590,9 +604,7 @@ static void arm(struct announce *an, uint64_t least_ms)
         uv_timer_stop(&an->timer);
         return;
     }
-    if (is_limited(an)) {
-        due = MAX(due, MIN(an->free_us / 1000, an->limit_until_ms));
-    }
+    due = MAX(due, an->retry_ms);
     (void)uv_timer_start(&an->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
 }
 
@@ -601,14 +613,16 @@ static void on_timer(uv_timer_t *timer)
     struct announce *an = timer->data;
     uint64_t now = uv_now(an->handles.loop);
     uint32_t per_ms = now < an->firsts_until_ms ? ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS : ANNOUNCE_REPEATS_PER_MS, repeats = 0;
+    bool is_refused = false;
 
-    if (now >= an->limit_until_ms) {
-        an->per_s = 0;
-    }
-    for (int i = 0; i < VIPS_PER_TURN && an->heap_n > 0 && !is_limited(an); i++) {
+    for (int i = 0; i < VIPS_PER_TURN && an->heap_n > 0; i++) {
         uint16_t key = an->heap[0];
         uint64_t due = entry_of(an, key)->due_ms;
         if (due != AT_ONCE && (due > now || now < an->repeats_from_ms || repeats == per_ms * TURN_MS)) {
+            break;
+        }
+        if (!ask_turn(an, get_priority(entry_of(an, key)))) {
+            is_refused = true;
             break;
         }
         if (due != AT_ONCE) {
@@ -620,7 +634,7 @@ static void on_timer(uv_timer_t *timer)
     if (repeats > 0) {
         an->repeats_from_ms = now + (repeats + per_ms - 1) / per_ms;
     }
-    for (int i = 0; i < VIPS_PER_TURN && get_ring_due_ms(an) <= now && !is_limited(an); i++) {
+    for (int i = 0; i < VIPS_PER_TURN && get_ring_due_ms(an) <= now && !is_refused && ask_turn(an, ARP_REPEAT); i++) {
         send_waiting(an);
     }
     arm(an, 1);
@@ -681,10 +695,8 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
     vip->left = burst_count(vip);
     vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->handles.loop) + FIRST_DOUBT_MS : UINT64_MAX;
     TEXT_COPY(vip->dev, dev);
-    an->per_s = burst->per_s;
-    an->limit_until_ms = burst->soft_ms > 0 ? uv_now(an->handles.loop) + burst->soft_ms : UINT64_MAX;
     an->firsts_until_ms = uv_now(an->handles.loop) + FIRSTS_MS;
-    bool waits = is_limited(an) && burst->soft_ms == 0;
+    bool waits = !ask_turn(an, ARP_FIRST);
     if (waits) {
         queue(an, key, AT_ONCE);
     } else {
@@ -726,6 +738,7 @@ bool announce_is_elsewhere(const struct announce *an, uint16_t key, const char *
 void announce_again(struct announce *an, const char *dev)
 {
     an->device.name[0] = '\0'; /* The interface has changed. */
+    an->retry_ms = 0;
     FOR_FIRST(vip, an->entries, an->stats.active) {
         if (streq(vip->dev, dev)) {
             vip->left = burst_count(vip);

@@ -20,7 +20,7 @@ struct announce;
 /* The same while VIPs are announced for the first time. */
 #define ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS 1
 
-/* A VIP whose burst has exceeded the budget gets so many single frames after its burst, unless it has no refresh or a limit. */
+/* A VIP whose burst has exceeded the budget gets so many single frames after its burst, unless it has no refresh, or `announce.rate` is set. */
 #define ANNOUNCE_FOLLOW_UPS 3
 
 #define ANNOUNCE_USERS_MAX 16 /* that are asked at a time */
@@ -45,11 +45,9 @@ struct announce_ops
 
 struct announce_burst
 {
-    uint16_t count;       /* announcements, 1.. ; each is both forms of ARP, or one advertisement */
+    uint16_t count;       /* announcements, 1.. ; each is one advertisement, or both forms of ARP, which take turns if the budget has no room for two */
     uint32_t interval_ms; /* between them, 1.. ; longer where there are more than can go, and by up to as much again where there are many */
     uint32_t refresh_ms;  /* and then for ever, 0 = never */
-    uint32_t per_s;       /* frames a second, of all VIPs together; 0 = no limit. With a limit, the forms of ARP take turns */
-    uint32_t soft_ms;     /* If not 0, the limit ends after this time, and does not delay the first announcement. */
 };
 
 struct announce_stats
@@ -61,17 +59,17 @@ struct announce_stats
 };
 
 /* Positive outcome of announce_start: the first announcement did not go out (may said no, the interface is not
- * there or not able, or the limit is reached); it is tried again as if it had. */
+ * there or not able, or it has to wait for the budget); it is tried again as if it had. */
 #define ANNOUNCE_LATER 1
 
-/* Every frame is charged to `budget`. Returns 0, -EPERM without CAP_NET_RAW, or another negative errno. */
+/* `budget` paces all frames but those of announce_once() and announce_to_host(). Returns 0, -EPERM without CAP_NET_RAW, or another negative errno. */
 NODISCARD int announce_init(struct announce **ret, uv_loop_t *loop, struct arp_budget *budget, const struct announce_ops *ops, void *ud);
 
 /* Announces nothing more; the loop frees it. Takes NULL. */
 void announce_close(struct announce *announce);
 
 /* Announces addr on dev under key (0..VIPS_MAX - 1), instead of what the key announced before. The first announcement
- * has been sent when this returns. 0, ANNOUNCE_LATER, or -EINVAL for arguments out of range. Interfaces that have no
+ * has been sent when this returns 0. Returns 0, ANNOUNCE_LATER, or -EINVAL for arguments out of range. Interfaces that have no
  * Ethernet address have no neighbours to tell: 0, and nothing is sent. */
 NODISCARD int announce_start(struct announce *announce, uint16_t key, const char *dev, const struct addr *addr,
                              const struct announce_burst *burst);

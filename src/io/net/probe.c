@@ -3,7 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* One AF_PACKET socket that never receives, one timer, and a queue of probes by the time of their next frame.
+/* One AF_PACKET socket that never receives, one timer, and a queue of probes by the time of their next frame. Probes that wait for
+ * the budget have a second queue. They have sent nothing yet, so their wait never counts as silence.
  *
  * Failure modes: the interface is gone or down, or its queue is full: that frame is lost, and a probe of which every frame
  * was lost says so. The interface's index and hardware address are looked up for each frame, which is rare. More probes are
@@ -30,6 +31,7 @@ enum mark
 struct item
 {
     bool active, queued;
+    bool needs_turn, is_waiting; /* The second says that the key is in `waiting`, where it stays when its probe is replaced. */
     bool sent; /* at least one frame */
     int left;
     uint64_t token, due_ms;
@@ -49,6 +51,11 @@ struct probe
     struct item items[VIPS_MAX];
     uint16_t queue[VIPS_MAX]; /* a ring; each key is in it once at most */
     uint32_t head, n;
+    struct
+    {
+        uint16_t keys[VIPS_MAX]; /* a ring */
+        uint32_t head, n;
+    } waiting;
     uint32_t n_started; /* since the memory of `items` was last given back */
 };
 
@@ -83,11 +90,22 @@ static bool send_question(const struct probe *probe, const char *dev, const stru
     return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
 }
 
+static void wait_for_turn(struct probe *probe, uint16_t key)
+{
+    if (!probe->items[key].is_waiting) {
+        probe->items[key].is_waiting = true;
+        probe->waiting.keys[(probe->waiting.head + probe->waiting.n) % VIPS_MAX] = key;
+        probe->waiting.n++;
+    }
+}
+
 static void go_on(struct probe *probe, uint16_t key)
 {
     struct item *item = &probe->items[key];
     if (!item->active || !probe->ops.wanted(probe->ud, key)) {
         item->active = false;
+    } else if (item->needs_turn) {
+        wait_for_turn(probe, key);
     } else if (item->left > 0) {
         item->left--;
         enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
@@ -103,13 +121,47 @@ static void go_on(struct probe *probe, uint16_t key)
     }
 }
 
+/* Starts the probes that wait for the budget, as far as it has room. */
+static void start_waiting_probes(struct probe *probe)
+{
+    uint64_t now = uv_now(probe->handles.loop);
+
+    for (int i = 0; i < PROBES_PER_TURN && probe->waiting.n > 0; i++) {
+        uint16_t key = probe->waiting.keys[probe->waiting.head];
+        struct item *item = &probe->items[key];
+        bool starts = item->active && item->needs_turn && probe->ops.wanted(probe->ud, key);
+
+        if (starts && !arp_budget_ask_turn(probe->budget, ARP_PROBE, now)) {
+            return;
+        }
+        probe->waiting.head = (probe->waiting.head + 1) % VIPS_MAX;
+        probe->waiting.n--;
+        item->is_waiting = false;
+        if (!starts) {
+            continue;
+        }
+        item->needs_turn = false;
+        for (int frame = 0; frame < item->left; frame++) {
+            arp_budget_book(probe->budget, ARP_PROBE, now, (uint32_t)frame * item->interval_ms);
+        }
+        if (!item->queued) {
+            go_on(probe, key);
+        }
+    }
+}
+
 static void on_timer(uv_timer_t *timer);
 
 /* From on_timer least_ms is 1: libuv 1.44 calls a timer of 0 ms again before the loop does anything else. */
 static void arm(struct probe *probe, uint64_t least_ms)
 {
-    if (probe->n > 0) {
-        uint64_t now = uv_now(probe->handles.loop), due = probe->items[probe->queue[probe->head]].due_ms;
+    uint64_t now = uv_now(probe->handles.loop);
+    uint64_t due = probe->n > 0 ? probe->items[probe->queue[probe->head]].due_ms : UINT64_MAX;
+
+    if (probe->waiting.n > 0) {
+        due = MIN(due, arp_budget_get_retry_ms(probe->budget, ARP_PROBE, now));
+    }
+    if (due != UINT64_MAX) {
         (void)uv_timer_start(&probe->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
     }
 }
@@ -125,7 +177,8 @@ static void on_timer(uv_timer_t *timer)
         probe->items[key].queued = false;
         go_on(probe, key);
     }
-    if (probe->n == 0 && probe->n_started >= PROBES_BEFORE_GIVING_BACK) {
+    start_waiting_probes(probe);
+    if (probe->n == 0 && probe->waiting.n == 0 && probe->n_started >= PROBES_BEFORE_GIVING_BACK) {
         /* No item is in use, and most VIPs are probed only once. */
         pages_give_back(probe->items, sizeof probe->items);
         probe->n_started = 0;
@@ -134,7 +187,7 @@ static void on_timer(uv_timer_t *timer)
 }
 
 void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct probe_sources *from, int count,
-                 uint32_t interval_ms)
+                 uint32_t interval_ms, bool can_wait)
 {
     if (key >= VIPS_MAX || count < 1 || interval_ms < 1) {
         abort();
@@ -143,12 +196,13 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
     bool queued = item->queued; /* of a probe that is replaced: this one begins at that one's next frame */
     uint64_t due_ms = queued ? item->due_ms : uv_now(probe->handles.loop);
     *item = (struct item){.active = true, .queued = queued, .left = count, .token = token, .due_ms = due_ms,
-                          .interval_ms = interval_ms, .addr = *addr, .from = *from};
+                          .interval_ms = interval_ms, .addr = *addr, .from = *from, .needs_turn = can_wait, .is_waiting = item->is_waiting};
     TEXT_COPY(item->dev, dev);
     probe->n_started++;
     if (!queued) {
         go_on(probe, key);
     }
+    start_waiting_probes(probe);
     arm(probe, 0);
 }
 

@@ -31,7 +31,7 @@ struct probe_ops
     void (*over)(void *ud, uint16_t key, uint64_t token, bool failed);
 };
 
-/* Every frame is charged to `budget`, but none waits for it. */
+/* Every frame is charged to `budget`. */
 NODISCARD int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud);
 
 /* Asks nothing more; takes NULL. */
@@ -39,9 +39,9 @@ void probe_close(struct probe *probe);
 
 /* Sends `count` (1..) questions for addr on dev, from these sources, the first in this or the coming loop turn, interval_ms (1..) apart, and calls
  * ops.over an interval after the last one. key is 0..VIPS_MAX - 1; a probe of the same key is replaced. token comes back in
- * ops.over. */
+ * ops.over. With `can_wait`, the first question waits until the budget has room for all of them. */
 void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct probe_sources *from, int count,
-                 uint32_t interval_ms);
+                 uint32_t interval_ms, bool can_wait);
 
 /* Asks once: whoever has the address is seen by io/net/watch, and nothing else follows. False: the frame is lost; an interface without neighbours
  * loses none. */

@@ -3,6 +3,7 @@
 #include "ownership/holder/link_probes.h"
 
 #include "ownership/actions.h"
+#include "ownership/holder/probe_pace.h"
 #include "ownership/holder/tenure.h"
 
 #define INTERVAL_MS 40
@@ -36,6 +37,8 @@ static void emit_probe(const struct core *core, const struct probe_round *round,
     action->probe.moved = is_round_of_owner(round) ? core->table->vips[vip].moved : 0;
     action->probe.interval_ms = interval_ms;
     action->probe.n_frames = is_round_of_owner(round) ? PROBES_N : 1;
+    action->probe.can_wait =
+        (round->purpose == ROUND_CONFLICT || round->purpose == ROUND_RIVAL) && probe_pace_applies(core);
 }
 
 /* ---------------------------------------------------------------- The rounds for stateless VIPs */

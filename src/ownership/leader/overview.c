@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "ownership/holder/release.h"
+#include "ownership/holder/probe_pace.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/leader/leader_private.h"
@@ -174,6 +175,9 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
     time_ns rival_probe = last->is_returning ? rival_get_probe_ms(&core->table->timing) * MS : 0;
     *ret_more = hooks + MAX(probes, hooks != 0 ? 2 * rival_probe : rival_probe) + /* A returning node probes again after a slow hook. */
                 (last->awaits_members ? ROLL_CALL_NS : 0);
+    if ((probes != 0 || rival_probe != 0) && probe_pace_applies(core)) {
+        *ret_more += PROBE_PACE_WAIT_NS;
+    }
     return least;
 }
 

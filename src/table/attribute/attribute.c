@@ -145,8 +145,9 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "time between the announcements of a burst"},
     {"announce.refresh", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
      .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "how often a held VIP is announced again"},
-    /** A node sends at most this many announcements per second, for switches that limit ARP. `0` means no
-     * limit. */
+    /** A node sends at most this many announcements and probes of new VIPs per second, for switches that
+     * limit ARP. With `0`, only a cluster with up to eight VIPs has
+     * [a limit](../design/addresses.md#the-budget). */
     {"announce.rate", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
      .help = "maximum announcements per second from one node, for switches that rate-limit ARP"},

@@ -80,7 +80,8 @@ def test_a_drain_with_an_announcement_rate_stays_within_the_limit(n_nodes):
         cluster.start().wait_formed()
         a = cluster["a"]
         a.vipctl("settings", "set", "announce.rate=5")
-        a.vipctl("vip", "add", *(f"10.77.2.{1 + number}/16" for number in range(30)), "--nodes", "a,b", "--prefer", "a=100", "--wait")
+        vips = [f"10.77.2.{1 + number}/16" for number in range(30)]
+        a.vipctl("vip", "add", *vips, "--nodes", "a,b", "--prefer", "a=100", "--no-probe", "--wait")
 
         def are_all_reached_on(name):
             return all(row["owner"] == name and row["reached"] for row in a.rows("vip", "list"))
@@ -114,7 +115,7 @@ def test_a_drain_moves_vips_no_faster_than_they_are_announced():
     with Cluster(3, profile=CALM, separate=True) as cluster:
         a, b, _ = cluster.start().wait_formed()
         a.vipctl("settings", "set", "announce.rate=5")
-        a.vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--nodes", "a,b", "--prefer", "a=100", "--wait")
+        a.vipctl("vip", "add", *(f"{vip}/16" for vip in vips), "--nodes", "a,b", "--prefer", "a=100", "--no-probe", "--wait")
         wait_until(lambda: a.addresses() >= vips, "a has all VIPs")
         old_mac = a.mac()
         ip_batch([f"neigh replace {vip} lladdr {old_mac} dev eth0 nud stale" for vip in vips], cluster.client)

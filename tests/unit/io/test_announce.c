@@ -438,7 +438,8 @@ static void test_limit(void **state)
 {
     enum { MANY = 40, PER_S = 100 };
     struct addr addr = address("10.7.0.0");
-    struct announce_burst burst = {.count = 3, .interval_ms = 10, .per_s = PER_S};
+    struct announce_burst burst = {.count = 3, .interval_ms = 10};
+    fx->budget.rate = PER_S;
     uint64_t begin = uv_hrtime();
     uv_update_time(&fx->loop);
     for (int i = 0; i < MANY; i++) {
@@ -452,6 +453,19 @@ static void test_limit(void **state)
         assert_false(seen[fx->frames[i].target.bytes[3]]);
         seen[fx->frames[i].target.bytes[3]] = true;
     }
+}
+
+static void test_a_waiting_announcement_asks_the_gate_at_its_turn(void **state)
+{
+    int asked = 2;
+
+    fx->budget.rate = 100;
+    assert_int_equal(start(1, "10.0.0.50", 1, 60000, 0), 0);
+    assert_int_equal(start(2, "10.0.0.51", 1, 60000, 0), ANNOUNCE_LATER);
+    fx->gate = false;
+    assert_true(run_for(&fx->loop, asked_at_least, &asked, NETNS_DEADLINE_MS) >= 0);
+    assert_int_equal(announce_stats(fx->an).refused, 1);
+    assert_int_equal(captured_unaided(NULL, 1), 1);
 }
 
 static int list_one_user(void *ud, uint16_t key, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
@@ -469,7 +483,8 @@ static void test_many_vips_under_a_limit_are_repeated_before_their_users_are_ask
     enum { MANY = 101, PER_S = 100 };
     const struct announce_ops with_users = {.may = may, .users = list_one_user};
     struct addr addr = address("10.7.0.0");
-    struct announce_burst burst = {.count = 3, .interval_ms = 10, .per_s = PER_S};
+    struct announce_burst burst = {.count = 3, .interval_ms = 10};
+    fx->budget.rate = PER_S;
 
     announce_close(fx->an);
     assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &with_users, NULL), 0);
@@ -485,6 +500,29 @@ static void test_many_vips_under_a_limit_are_repeated_before_their_users_are_ask
         uv_run(&fx->loop, UV_RUN_ONCE);
     }
     assert_in_range(fx->n_sent_before_users, 2 * MANY - 3, 2 * MANY + 1);
+}
+
+static int list_endless_users(void *ud, uint16_t key, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+{
+    ret[0] = (struct announce_user){.addr = address("10.0.0.9")};
+    ++*at;
+    return 1;
+}
+
+static bool is_announced_thrice(const void *arg)
+{
+    return announce_stats(fx->an).sent >= 3;
+}
+
+static void test_many_users_under_a_limit_do_not_hold_up_the_burst(void **state)
+{
+    const struct announce_ops with_users = {.may = may, .users = list_endless_users};
+
+    announce_close(fx->an);
+    assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &with_users, NULL), 0);
+    fx->budget.rate = 100;
+    assert_int_equal(start(1, "10.0.0.50", 3, 30, 0), 0);
+    assert_true(run_for(&fx->loop, is_announced_thrice, NULL, NETNS_DEADLINE_MS) >= 0);
 }
 
 /* Only the VIPs whose burst exceeds the budget get a follow-up, and these go at the budget's rate. */
@@ -608,7 +646,9 @@ int main(int argc, char **argv)
         T(test_many),
         T(test_turns),
         T(test_limit),
+        T(test_a_waiting_announcement_asks_the_gate_at_its_turn),
         T(test_many_vips_under_a_limit_are_repeated_before_their_users_are_asked),
+        T(test_many_users_under_a_limit_do_not_hold_up_the_burst),
         T(test_follow_ups),
         T(test_repeats_give_way),
     };

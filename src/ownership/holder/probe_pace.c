@@ -1,0 +1,20 @@
+/* Decides whether probes wait for the ARP budget. See probe_pace.h. */
+
+#include "ownership/holder/probe_pace.h"
+
+#include "table/arp_limit.h"
+
+#define PACED_PROBES_FORMAT 10 /* A leader allows for the wait. */
+
+void core_enable_probe_pace(struct core *core)
+{
+    core->probes.is_paced = true;
+}
+
+bool probe_pace_applies(const struct core *core)
+{
+    const struct table *table = core->table;
+
+    return core->probes.is_paced && table->format >= PACED_PROBES_FORMAT && table->n_vips > 1 &&
+           arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips);
+}

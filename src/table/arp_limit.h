@@ -1,0 +1,20 @@
+#ifndef VIPD_TABLE_ARP_LIMIT_H
+#define VIPD_TABLE_ARP_LIMIT_H
+
+/* Says in which clusters frames of ARP and neighbour discovery wait for their turn
+ * (docs/design/addresses.md, "The budget"). */
+
+#include "base/base.h"
+
+/* Without `announce.rate`, a cluster with more VIPs than this puts speed before a switch's limit. */
+#define ARP_LIMIT_VIPS_MAX 8
+/* The frames of a failover of so few VIPs fit into one second, even with both forms of ARP. */
+#define ARP_LIMIT_FEW_VIPS 4
+
+/* `rate` is the setting `announce.rate`, and `n_vips` is the number of VIPs in the cluster. */
+static inline bool arp_limit_applies(uint32_t rate, uint32_t n_vips)
+{
+    return rate > 0 || (n_vips > 0 && n_vips <= ARP_LIMIT_VIPS_MAX);
+}
+
+#endif
