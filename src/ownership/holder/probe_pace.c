@@ -3,8 +3,7 @@
 #include "ownership/holder/probe_pace.h"
 
 #include "table/arp_limit.h"
-
-#define PACED_PROBES_FORMAT 10 /* A leader allows for the wait. */
+#include "table/format.h"
 
 void core_enable_probe_pace(struct core *core)
 {
