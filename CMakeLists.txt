@@ -1,7 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # All that is missing is said at once, before anything is built.
-set(prepare "On Debian 12 and 13 this installs what building needs:\n\n    sudo ${CMAKE_CURRENT_SOURCE_DIR}/tests/install build\n")
+set(prepare "On Debian 12 and 13 this installs what building needs besides GCC 16 and CMake 4.4:\n\n    sudo ${CMAKE_CURRENT_SOURCE_DIR}/tests/install build\n")
 find_program(VIPD_CC NAMES ${CMAKE_C_COMPILER} $ENV{CC} cc gcc clang)
 find_program(VIPD_NINJA NAMES ${CMAKE_MAKE_PROGRAM} ninja)
 if(NOT VIPD_CC AND NOT CMAKE_TOOLCHAIN_FILE)
@@ -11,7 +11,13 @@ elseif(CMAKE_GENERATOR MATCHES Ninja AND NOT VIPD_NINJA)
 endif()
 project(vipd VERSION 0.10.0 LANGUAGES C)
 
-set(CMAKE_C_STANDARD 11)
+# Clang builds the fuzzers, the coverage and the programs for other processors.
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS oldest_${CMAKE_C_COMPILER_ID})
+  message(FATAL_ERROR "vipd needs GCC ${oldest_GNU} or Clang ${oldest_Clang}, but ${CMAKE_C_COMPILER} is version ${CMAKE_C_COMPILER_VERSION}.")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -42,14 +48,10 @@ foreach(library UV=libuv RAFT=raft>=0.22.1 SQLITE=sqlite3 YAML=yaml-0.1 EXPAT=ex
   endif()
 endforeach()
 # msgpack-c 6 (Debian 13) has another name for its package and its library than 4 (Debian 12).
-find_package(msgpack-c CONFIG QUIET)
-if(TARGET msgpack-c)
-  set(MSGPACK msgpack-c)
-else()
-  find_package(msgpack CONFIG QUIET)
-  set(MSGPACK msgpackc)
+if(PKG_CONFIG_FOUND)
+  pkg_search_module(MSGPACK QUIET IMPORTED_TARGET msgpack-c msgpack)
 endif()
-if(NOT TARGET ${MSGPACK})
+if(NOT MSGPACK_FOUND)
   list(APPEND missing msgpack-c)
 endif()
 # For the programs that run in the kernel (src/io/bpf.cmake).
@@ -84,6 +86,10 @@ target_compile_definitions(vipd_options INTERFACE _GNU_SOURCE VIPD_VERSION="${VI
   VIPD_PRETEND_FORMAT=$<BOOL:$<TARGET_PROPERTY:VIPD_NEXT>>)
 target_compile_options(vipd_options INTERFACE -Wall -Wextra -Wshadow -Wconversion -Wswitch-enum -Wvla
   -Wmissing-prototypes -Wno-unused-parameter -Werror=implicit-function-declaration -Werror=unused-result)
+# Structs are compared and sent as bytes, so an initialiser must also clear their padding and the rest of their unions.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
+# A program must not depend on a library that it does not use. Only some builds of GCC have this default.
+target_link_options(vipd_options INTERFACE -Wl,--as-needed)
 if(VIPD_SANITIZE)
   target_compile_options(vipd_options INTERFACE -fsanitize=address,undefined -fno-omit-frame-pointer
     -fno-sanitize-recover=undefined)
@@ -121,7 +127,7 @@ layer(base USES PkgConfig::SYSTEMD)
 layer(table USES base)
 layer(placement USES table)
 layer(ownership USES placement)
-layer(wire USES ownership ${MSGPACK})
+layer(wire USES ownership PkgConfig::MSGPACK)
 layer(client USES wire)
 layer(yaml_stream USES base PkgConfig::YAML)
 layer(import USES table yaml_stream PkgConfig::EXPAT)
@@ -182,16 +188,7 @@ add_executable(vipd-units src/units/main.c)
 target_link_libraries(vipd-units PRIVATE units)
 add_dependencies(vipd vipd-units)
 
-# `vipctl init` writes the documented file.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS docs/vipd.yaml.example)
-file(READ docs/vipd.yaml.example VIPD_YAML)
-string(REPLACE "\\" "\\\\" VIPD_YAML "${VIPD_YAML}")
-string(REPLACE "\"" "\\\"" VIPD_YAML "${VIPD_YAML}")
-string(REPLACE "\n" "\\n\"\n    \"" VIPD_YAML "${VIPD_YAML}")
-file(CONFIGURE OUTPUT generated/vipd_yaml.h CONTENT "static const char VIPD_YAML[] =\n    \"@VIPD_YAML@\";\n" @ONLY)
-
 layer(cli USES client import PkgConfig::SMARTCOLS)
-target_include_directories(cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 add_executable(vipctl src/cli/main.c)
 target_link_libraries(vipctl PRIVATE cli)
 include(src/web/page.cmake)

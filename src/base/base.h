@@ -67,7 +67,7 @@ static inline bool streq(const char *a, const char *b)
  * evaluated in every iteration. FOR_ALL() does that for the whole array. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `item` is a declarator. */
 #define FOR_FIRST(item, array, n)                                                                            \
-    for (__typeof__((array)[0]) *item = (array); item - (array) < (ptrdiff_t)(n); item++)
+    for (typeof((array)[0]) *item = (array); item - (array) < (ptrdiff_t)(n); item++)
 /* NOLINTEND(bugprone-macro-parentheses) */
 #define FOR_ALL(item, array) FOR_FIRST(item, array, LENGTH(array))
 

@@ -21,7 +21,7 @@ static const char *start_hint(const char *path)
                : "start vipd (systemctl status vipd), or name another socket with -s";
 }
 
-static int unreachable(struct cli *cli, int error)
+static int complain_of_connection(struct cli *cli, int error)
 {
     const char *path = cli->socket != NULL ? cli->socket : VIPD_SOCKET_DEFAULT;
 
@@ -109,7 +109,7 @@ static int judge(struct cli *cli, struct vipd_reply *reply, struct vipd_reply **
 static int take(struct cli *cli, int r, struct vipd_reply *reply, struct vipd_reply **ret)
 {
     if (r < 0) {
-        return unreachable(cli, r);
+        return complain_of_connection(cli, r);
     }
     cli->local |= vipd_reply_local(reply);
     return judge(cli, reply, ret);
@@ -160,7 +160,7 @@ int cli_events(struct cli *cli, const struct vipd_args *args, struct vipd_positi
 int cli_failed(struct cli *cli, int error, struct vipd_reply *reply)
 {
     if (error < 0) {
-        return unreachable(cli, error);
+        return complain_of_connection(cli, error);
     }
     return judge(cli, reply, &reply);
 }
@@ -175,7 +175,7 @@ int cli_try(struct cli *cli, const char *op, struct vipd_reply **ret)
         return 0;
     }
     if (r < 0) {
-        return unreachable(cli, r);
+        return complain_of_connection(cli, r);
     }
     return judge(cli, reply, ret);
 }

@@ -9,7 +9,7 @@ list(APPEND libvipd_sources src/wire/control.c src/wire/value.c src/wire/value_b
 set_target_properties(table base PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
 set(libvipd_archives $<TARGET_FILE:table> $<TARGET_FILE:base>)
 add_library(libvipd_objects OBJECT ${libvipd_sources})
-target_link_libraries(libvipd_objects PRIVATE vipd_options ${MSGPACK})
+target_link_libraries(libvipd_objects PRIVATE vipd_options PkgConfig::MSGPACK)
 set_target_properties(libvipd_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 add_library(libvipd SHARED $<TARGET_OBJECTS:libvipd_objects>)
 add_dependencies(libvipd table base)

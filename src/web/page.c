@@ -5,8 +5,11 @@
 #include "page_html.h"
 #include "web/page.h"
 
-const char page_html[] = PAGE_HTML;
-const size_t page_html_len = sizeof page_html - 1;
+static const unsigned char PAGE_BYTES[] = {
+#embed PAGE_HTML_FILE
+    , '\0'};
+const char *const page_html = (const char *)PAGE_BYTES;
+const size_t page_html_len = sizeof PAGE_BYTES - 1;
 
 #define SHA256_SIZE 32
 #define SHA256_BASE64_SIZE BASE64_ENCODED_SIZE(SHA256_SIZE)

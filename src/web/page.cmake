@@ -1,4 +1,4 @@
-# Generates page_html.h: page/page.html as a C string, with the style sheet and the scripts inlined. The header also has their
+# Generates page.html, which is page/page.html with the style sheet and the scripts inlined. page_html.h has its path and their
 # SHA-256 hashes, with which the Content-Security-Policy permits only this style sheet and this script.
 set(page_files page/page.html page/page.css page/text.js page/live.js page/overview.js page/vips.js page/events.js page/detail.js page/start.js)
 set(page_script "\n")
@@ -18,11 +18,8 @@ string(SHA256 page_script_hash "${page_script}")
 string(REPLACE "{{style}}" "${page_style}" PAGE "${PAGE}")
 string(REPLACE "{{script}}" "${page_script}" PAGE "${PAGE}")
 string(SHA256 page_hash "${PAGE}")
-string(REPLACE "\\" "\\\\" PAGE "${PAGE}")
-string(REPLACE "\"" "\\\"" PAGE "${PAGE}")
-string(REPLACE "\n" "\\n\" \\\n    \"" PAGE "${PAGE}")
-file(CONFIGURE OUTPUT generated/page_html.h CONTENT "#define PAGE_HTML \\
-    \"@PAGE@\"
+file(CONFIGURE OUTPUT generated/page.html CONTENT "@PAGE@" @ONLY)
+file(CONFIGURE OUTPUT generated/page_html.h CONTENT "#define PAGE_HTML_FILE \"${CMAKE_CURRENT_BINARY_DIR}/generated/page.html\"
 #define PAGE_SHA256 \"@page_hash@\"
 #define PAGE_STYLE_SHA256 \"@page_style_hash@\"
 #define PAGE_SCRIPT_SHA256 \"@page_script_hash@\"

@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-extern const char page_html[];
+extern const char *const page_html;
 extern const size_t page_html_len;
 
 /* Returns the page's Content-Security-Policy, as a static string. The policy permits only the inlined style

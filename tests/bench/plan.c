@@ -40,7 +40,7 @@ static int compare(const void *a, const void *b)
 
 static double ask_ms(void)
 {
-    volatile unsigned n = 0;
+    [[maybe_unused]] volatile unsigned n = 0;
     double begun = now_ms();
     for (int slot = 0; slot < table.vips_end; slot++) {
         for (int node = 0; node < n_nodes; node++) {

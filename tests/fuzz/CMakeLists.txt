@@ -29,7 +29,7 @@ if(VIPD_LIBFUZZER)
   target_compile_options(fuzz_product PUBLIC -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,${sanitizers}
     -fno-sanitize-recover=undefined)
   target_link_options(fuzz_product INTERFACE -fsanitize=fuzzer-no-link,${sanitizers})
-  target_link_libraries(fuzz_product PUBLIC crypt ${MSGPACK} PkgConfig::RAFT PkgConfig::YAML PkgConfig::EXPAT PkgConfig::ZLIB PkgConfig::OPENSSL PkgConfig::NL)
+  target_link_libraries(fuzz_product PUBLIC crypt PkgConfig::MSGPACK PkgConfig::RAFT PkgConfig::YAML PkgConfig::EXPAT PkgConfig::ZLIB PkgConfig::OPENSSL PkgConfig::NL)
 endif()
 
 file(GLOB names CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} target_*.c)

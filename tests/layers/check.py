@@ -298,7 +298,7 @@ def state_problems(top):
             copy = pathlib.Path(overlay, "ownership", header.name)
             copy.parent.mkdir()
             copy.write_text(make_foreign_members_const(header.read_text(), folder))
-            command = ["cc", "-fsyntax-only", "-std=gnu11", "-Werror", "-D_GNU_SOURCE", "-DVIPD_PRETEND_FORMAT=0", f"-I{overlay}", "-Isrc"]
+            command = ["cc", "-fsyntax-only", "-std=gnu23", "-Werror", "-D_GNU_SOURCE", "-DVIPD_PRETEND_FORMAT=0", f"-I{overlay}", "-Isrc"]
             result = subprocess.run([*command, *files], cwd=top, capture_output=True, text=True)
         if result.returncode != 0:
             yield f"src/ownership/{folder} may write only its own state, but does not compile if the rest is const:\n{result.stderr}"

@@ -20,7 +20,7 @@ function(simulator name)
     SESSIONS_MAX=256 SESSIONS_HASH=512 SESSIONS_ANSWERS_BYTES=4096 RELEASE_EXCEPTIONS_MAX=4)
   target_compile_options(${name} PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/rules.h -Wall -Wextra -Wshadow
     -Wconversion -Wswitch-enum -Wvla -Wmissing-prototypes -Wno-unused-parameter -Werror=unused-result ${ARGN})
-  target_link_libraries(${name} PRIVATE PkgConfig::RAFT ${MSGPACK})
+  target_link_libraries(${name} PRIVATE PkgConfig::RAFT PkgConfig::MSGPACK)
   # release_0_9.c adds the long leases of vipd 0.9 to these functions.
   foreach(wrapped voter_answer_heartbeat lease_answer long_lease_update pair_get_continued_lease_end long_lease_propose_next_phase)
     target_link_options(${name} PRIVATE LINKER:--wrap=${wrapped})

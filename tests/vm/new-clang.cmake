@@ -3,7 +3,7 @@
 if(NOT VIPD_UNIT_TESTS)
   return()
 endif()
-find_program(VIPD_NEW_CLANG NAMES clang-23 clang-22 clang-21 clang-20)
+find_program(VIPD_NEW_CLANG NAMES clang-22)
 if(NOT VIPD_NEW_CLANG)
   return()
 endif()

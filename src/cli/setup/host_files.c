@@ -17,9 +17,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "vipd_yaml.h" /* The build generates this header, which defines the template VIPD_YAML. */
-
 #define SERVICE_USER "vipd"
+
+/* The documented node configuration file is the template. */
+static const unsigned char TEMPLATE_BYTES[] = {
+#embed "../../../docs/vipd.yaml.example"
+    , '\0'};
+#define VIPD_YAML ((const char *)TEMPLATE_BYTES)
 
 /* A top-level key of the configuration template, and the value that replaces the example value. */
 struct template_value

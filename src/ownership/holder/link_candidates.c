@@ -150,7 +150,7 @@ unsigned link_get_handicap(const struct core *core, const struct vip *vip)
     case LINK_DRAINED_AND_FAILING:
         return HANDICAP_TURNS + 4;
     }
-    __builtin_unreachable();
+    unreachable();
 }
 
 bool link_yields_to_prober(const struct core *core, const struct vip *vip, int member)

@@ -120,7 +120,7 @@ void link_reports_step(struct core *core, time_ns now, struct actions *actions)
 
 static bool do_all_slots_fit(const struct core *core)
 {
-    for (unsigned word = SLOT_SET_WORDS; word < core->words; word++) {
+    for (unsigned word = SLOT_SET_WORDS; word < MIN(core->words, BIT_WORDS); word++) {
         if (core->link.governed[word] != 0) {
             return false;
         }

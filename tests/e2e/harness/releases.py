@@ -18,6 +18,8 @@ LAST_RELEASE = RELEASE_0_9
 RELEASES_IN_CI = (LAST_RELEASE,)  # A test that needs another has the marker `release`.
 BUILD_S = 1200  # A test may wait this long for the build, which has to share the processors with other tests.
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
+C_FLAGS = "-O0 -w -fzero-init-padding-bits=all"
+C_MSGPACK_FIRST = "-DCMAKE_FIND_PACKAGE_SORT_DIRECTION=ASC"  # Otherwise a release finds the C++ package of the same name.
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
 
 
@@ -36,7 +38,7 @@ def build_programs(commit, *names):
             step = functools.partial(run, cwd=folder, timeout=None)  # At low priority, the build may get no processor for long.
             step(*GIT, "archive", "-o", f"{folder}/source.tar", commit)
             step("tar", "-xf", "source.tar")
-            step("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0 -w")
+            step("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Debug", f"-DCMAKE_C_FLAGS_DEBUG={C_FLAGS}", C_MSGPACK_FIRST)
             step("ninja", "-C", "build", "-j2", *missing)
             for name in missing:
                 os.replace(f"{folder}/build/{name}", programs / name)

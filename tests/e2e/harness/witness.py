@@ -69,7 +69,7 @@ def compiled(folder, source=SOURCE, more_flags=()):
     if not program.exists() or program.stat().st_mtime < source.stat().st_mtime:
         handle, fresh = tempfile.mkstemp(dir=folder)
         os.close(handle)
-        flags = ["-std=gnu11", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Wshadow", "-Werror"]
+        flags = ["-std=gnu23", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Wshadow", "-Werror"]
         subprocess.run(["cc", *flags, *more_flags, "-o", fresh, source], check=True)
         os.chmod(fresh, 0o755)
         os.replace(fresh, program)

@@ -26,7 +26,7 @@ def test_untested_libraft_version_needs_an_explicit_option(tmp_path):
     """The error for an untested version of libraft names the version and the option that accepts it anyway."""
     project = tmp_path / "CMakeLists.txt"
     project.write_text(
-        "cmake_minimum_required(VERSION 3.20)\nproject(t NONE)\nfind_package(PkgConfig REQUIRED)\n"
+        "cmake_minimum_required(VERSION 4.4)\nproject(t NONE)\nfind_package(PkgConfig REQUIRED)\n"
         "pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22.1)\n"
         f"include({TOP}/src/io/raft/libraft.cmake)\n"
     )
