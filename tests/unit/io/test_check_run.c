@@ -575,7 +575,7 @@ static void begin_hogs(void)
         if (hogs[i] == 0) {
             (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
             (void)!nice(-5);
-            for (volatile unsigned n = 0;; n++) {
+            for ([[maybe_unused]] volatile unsigned n = 0;; n++) {
             }
         }
     }

@@ -138,7 +138,8 @@ static enum verdict get_verdict(const struct core *core, const struct vip *vip)
     }
     if (!link_can_serve_vip(core, vip, true)) {
         assert_false(link_can_serve_vip(core, vip, false));
-        return link_may_hold_vip(core, vip, true) ? LAST_RESORT : UNFIT;
+        return link_is_up_for_vip(core, vip) && link_passes_excluding_checks(core, vip, true) ? LAST_RESORT
+                                                                                              : UNFIT;
     }
     if (link_get_fitness(core->table, vip, core->slot, true) == LINK_DRAINED) {
         return SERVES_DRAINED;
