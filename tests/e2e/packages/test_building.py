@@ -39,6 +39,6 @@ def test_untested_libraft_version_needs_an_explicit_option(tmp_path):
         (tmp_path / "raft.pc").write_text(f"Name: raft\nDescription: raft\nVersion: {version}\nLibs:\nCflags:\n")
         done = subprocess.run(
             ["cmake", "-S", tmp_path, "-B", tmp_path / f"{version}-{option}", f"-DVIPD_ANY_LIBRAFT={option}"],
-            env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "PKG_CONFIG_LIBDIR": str(tmp_path)}, capture_output=True, text=True)
+            env={"PATH": "/usr/local/bin:/usr/bin:/bin", "PKG_CONFIG_LIBDIR": str(tmp_path)}, capture_output=True, text=True)
         said = " ".join((done.stdout + done.stderr).split())
         assert (done.returncode == 0) == (not words) and all(word in said for word in words), done

@@ -308,6 +308,7 @@ static void test_a_node_yields_only_to_a_better_one(void **state)
 
         arrange_node(bed, &row->situation);
         arrange_vip(bed->table, vip, &row->situation);
+        bit_put(bed->core->link_reports.unfit, 0, !link_can_serve_vip(bed->core, vip, false));
         bool yields = link_yields_to_prober(bed->core, vip, NODE_C);
         bed_close(bed);
         if (yields != row->yields) {
