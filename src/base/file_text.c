@@ -97,6 +97,7 @@ char *file_read_as_utf8(const char *path, size_t max_size, bool *ret_unchanged, 
     if (ret_unchanged != NULL) {
         *ret_unchanged = text.bytes == content;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see the cleanup attribute. */
     char *copy = strndup(text.bytes, text.size);
     if (copy == NULL) {
         *ret_error = -ENOMEM;

@@ -98,6 +98,7 @@ static unsigned compute_remapped_percent_for_family(const struct service *before
         return 100;
     }
     for (int i = 0; i < SLOTS_N; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.uninitialized.ArraySubscript): backends fill all slots. */
         const struct endpoint *from = &old.backends[old.slots[i]].at;
         const struct endpoint *to = &new.backends[new.slots[i]].at;
 

@@ -162,6 +162,7 @@ static bool write_copy(struct included_files *files, const char *path, FILE *cop
         }
         fputs(rest, copy);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see the cleanup attribute. */
     bool is_complete = feof(original) && !ferror(copy);
     fclose(original);
     return is_complete;
@@ -183,6 +184,7 @@ static int replace_copy(struct included_files *files, unsigned index)
         return -errno;
     }
     (void)fd_take_ownership(&fd); /* fclose() closes the descriptor. */
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see the cleanup attribute. */
     bool is_complete = write_copy(files, files->paths[index], copy);
     if (fclose(copy) != 0) {
         return -errno;

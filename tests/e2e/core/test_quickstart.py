@@ -89,7 +89,7 @@ def checkout():
 
 
 def start_in(checkout, *args, **more):
-    return Tour("quickstart", *args, build=True, examples=checkout / "cluster-examples", PATH=f"{checkout}/tests:/usr/local/bin:/usr/bin:/bin", **more)
+    return Tour("quickstart", *args, build=True, examples=checkout / "cluster-examples", PATH=f"{checkout}/tests:/usr/bin:/bin", **more)
 
 
 def test_a_user_runs_enters_and_removes_it_without_root(checkout):

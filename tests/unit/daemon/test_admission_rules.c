@@ -193,7 +193,8 @@ static void test_unlisted_member_is_admitted_only_while_table_may_be_stale(void 
     assert_true(decide_whether_to_admit_peer(f).is_admitted);
     assert_true(decide_whether_to_admit_peer(f).is_unlisted_member);
 
-    f->peer.expected = &(struct addr){.family = 4, .bytes = {10, 0, 0, 4}};
+    static const struct addr EXPECTED = {.family = 4, .bytes = {10, 0, 0, 4}};
+    f->peer.expected = &EXPECTED;
     assert_peer_is_refused(f, "from its address 10.0.0.4", EXCLUSION_NONE);
 }
 

@@ -51,6 +51,7 @@ static int remove_member(void **state)
     storage_close(bed->modules.storage);
     DIR *files = opendir(bed->config.data);
     assert_non_null(files);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): a failed assertion does not return. */
     for (const struct dirent *file = readdir(files); file; file = readdir(files)) {
         (void)unlinkat(dirfd(files), file->d_name, 0); /* This fails for "." and "..". */
     }
