@@ -88,8 +88,8 @@ target_compile_options(vipd_options INTERFACE -Wall -Wextra -Wshadow -Wconversio
   -Wmissing-prototypes -Wno-unused-parameter -Werror=implicit-function-declaration -Werror=unused-result)
 # Structs are compared and sent as bytes, so an initialiser must also clear their padding and the rest of their unions.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
-# A program must not depend on a library that it does not use. Only some builds of GCC have this default.
-target_link_options(vipd_options INTERFACE -Wl,--as-needed)
+# The packages need a build id, and no dependency on an unused library. Only some builds of GCC have these defaults.
+add_link_options(-Wl,--as-needed,--build-id)
 if(VIPD_SANITIZE)
   target_compile_options(vipd_options INTERFACE -fsanitize=address,undefined -fno-omit-frame-pointer
     -fno-sanitize-recover=undefined)
