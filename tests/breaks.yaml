@@ -11,3 +11,5 @@
   changelog: The cause `gateway-unsuitable`
 - pattern: 'no program has earlier-default'
   changelog: no longer suggests newer defaults
+- pattern: 'all_failed was "(keep|use)", is "(release|refuse)"'
+  changelog: 'Every role check gets `all-failed: release`'

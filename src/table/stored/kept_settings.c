@@ -8,5 +8,6 @@
 void kept_settings_copy_unknown(struct settings *to, const struct settings *from)
 {
     to->range = from->range;
+    to->arbiter[0] = '\0'; /* That release had none, which is a choice here. */
     defaults_copy_missing(to, from, FORMAT_FIRST);
 }

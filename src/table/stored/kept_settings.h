@@ -7,7 +7,7 @@
 #include "table/table.h"
 
 /* Copies the settings that an earlier release did not know, and whose default has changed. A rollback to a
- * document of that release keeps their values, as the upgrade did. */
+ * document of that release keeps their values, as the upgrade did. It has no arbiter unless it names one. */
 void kept_settings_copy_unknown(struct settings *to, const struct settings *from);
 
 #endif
