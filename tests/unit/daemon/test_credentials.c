@@ -148,24 +148,18 @@ static void test_removal_invalidates_all_invitations(void **state)
     struct table *table = &bed->table;
     struct invitation invitation = {.until_s = 5000};
 
-    for (table->format = 2; table->format <= 3; table->format++) {
-        assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
-        assert_true(credentials_verify_invitation(credentials, &invitation));
-        table->nodes[4] = (struct node){.used = true, .id = table->next_id++};
-        assert_true(credentials_verify_invitation(credentials, &invitation));
+    assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
+    assert_true(credentials_verify_invitation(credentials, &invitation));
+    table->nodes[4] = (struct node){.used = true, .id = table->next_id++};
+    assert_true(credentials_verify_invitation(credentials, &invitation));
 
-        /*
-         * In table format 2, an invitation's signature does not cover the removals of members, so the
-         * invitation stays valid.
-         */
-        table->nodes[4].removing = true;
-        assert_int_equal(credentials_verify_invitation(credentials, &invitation), table->format < 3);
+    table->nodes[4].removing = true;
+    assert_false(credentials_verify_invitation(credentials, &invitation));
 
-        /* An invitation that was signed during the removal stays valid after the removal is complete. */
-        assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
-        table->nodes[4].used = false;
-        assert_true(credentials_verify_invitation(credentials, &invitation));
-    }
+    /* An invitation that was signed during the removal stays valid after the removal is complete. */
+    assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
+    table->nodes[4].used = false;
+    assert_true(credentials_verify_invitation(credentials, &invitation));
 }
 
 static void test_forwarded_request_gets_no_invitation(void **state)

@@ -24,8 +24,9 @@ static void set_up_link_local_host(void)
        "link set v1 addrgenmode none &&"
        " ip link set v0 up && ip link set v1 up && ip addr add fe80::a/64 dev v0 nodad && ip addr add "
        "fe80::b/64 dev v1 nodad &&"
-       " ip addr add fd00::50/128 dev v0 nodad noprefixroute valid_lft 600 preferred_lft 0 && ip -6 route "
-       "add fd00::/64 dev v0 proto 118");
+       " ip addr add fd00::50/128 dev v0 nodad noprefixroute valid_lft 600 preferred_lft 0 metric 0x76000000 "
+       "&&"
+       " ip -6 route add fd00::/64 dev v0 proto 118");
 }
 
 static void assert_route_lookup_contains(const char *destination, const char *expected)
