@@ -36,6 +36,7 @@ static void test_node_is_caught_up_at_end_of_startup_log(void **state)
     (void)state;
 
     table->cluster_id = 1;
+    table->format = FORMAT_LAST;
     assert_false(replica_has_just_caught_up(&replica, table));
     replica_start(&replica, &disk, &(struct timing){0});
     assert_false(replica_has_just_caught_up(&replica, table));
@@ -43,6 +44,9 @@ static void test_node_is_caught_up_at_end_of_startup_log(void **state)
                                  12); /* Entries written since the start do not raise the target. */
     assert_false(replica_has_just_caught_up(&replica, table));
     replica_record_disk_progress(&replica, 3, 8);
+    table->format = FORMAT_FIRST_PEER - 1; /* The leader has yet to switch the stored format. */
+    assert_false(replica_has_just_caught_up(&replica, table));
+    table->format = FORMAT_FIRST_PEER;
     assert_true(replica_has_just_caught_up(&replica, table));
     table->cluster_id = 0; /* The cluster has not been bootstrapped. */
     assert_false(replica_has_just_caught_up(&replica, table));
