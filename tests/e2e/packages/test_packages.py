@@ -94,7 +94,8 @@ def test_packages_depend_on_nothing_else(packages):
     requires = {re.match(r"[^(.]+", line)[0] for line in run("rpm", "-qp", "--requires", rpm).stdout.splitlines()}
     libraries = {"libc", "libm", "libssl", "libcrypto", "libsystemd", "libsmartcols", "libcurl", "libgnutls"}
     requires.discard("config")  # A package with a configuration file provides config(vipd) itself.
-    assert {name for name in requires if not name.startswith("ld-linux")} == libraries | {"systemd", "/bin/sh", "rpmlib", "rtld"}
+    requires.discard("rtld")  # This depends on the linker's default style of hash tables.
+    assert {name for name in requires if not name.startswith("ld-linux")} == libraries | {"systemd", "/bin/sh", "rpmlib"}
 
 
 @portable
