@@ -28,6 +28,7 @@
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
+#define HOLDER_PROOF_FORMAT 10 /* A holder does not answer a probe that is sent to its MAC address, or one with a sender. */
 #define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */

@@ -227,13 +227,18 @@ bool arp_nd_probes(const struct arp_nd *message, struct addr *ret)
     return true;
 }
 
-bool arp_nd_is_ordinary_reply(const struct arp_nd *message)
+bool arp_nd_is_reply(const struct arp_nd *message)
 {
     if (message->kind == ARP_ND_ARP_REPLY) {
         /* A gratuitous reply has the announced address in both places. */
-        return message->target.family != 0 && !addr_equal(&message->target, &message->sender);
+        return !addr_equal(&message->target, &message->sender);
     }
     return message->kind == ARP_ND_ADVERTISEMENT && message->solicited;
+}
+
+bool arp_nd_is_ordinary_reply(const struct arp_nd *message)
+{
+    return arp_nd_is_reply(message) && message->target.family != 0;
 }
 
 size_t arp_nd_build_arp(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *addr,

@@ -49,6 +49,9 @@ bool arp_nd_claim(const struct arp_nd *message, struct addr *ret);
  * a solicitation of duplicate address detection (RFC 4862 5.4), or a marked request. */
 bool arp_nd_probes(const struct arp_nd *message, struct addr *ret);
 
+/* Returns whether the frame is the reply to a request, and no announcement. */
+bool arp_nd_is_reply(const struct arp_nd *message);
+
 /* Returns whether the frame is the reply to a request that had a sender's address. */
 bool arp_nd_is_ordinary_reply(const struct arp_nd *message);
 

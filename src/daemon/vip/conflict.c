@@ -12,12 +12,14 @@
 #include <string.h>
 
 #include "base/fnv.h"
+#include "daemon/vip/holder_proof.h"
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
 #include "table/link_gateway.h"
+#include "table/stateless.h"
 #include "table/vmac.h"
 #include "table/zone.h"
 
@@ -45,6 +47,7 @@ struct conflict_detector
     void *ud;
     struct watch *watch;
     struct probe *probe;
+    struct holder_proof *proof; /* NULL until it is first needed */
     struct use
     {
         struct addr vip;
@@ -164,6 +167,18 @@ static struct probe_sources choose_sources(const struct conflict_detector *detec
     return sources;
 }
 
+/* A probe of one frame is for a member, which answers every sender of its subnet. */
+static struct addr choose_source_for_member(const struct conflict_detector *detector, const struct link *link, const struct addr *vip)
+{
+    const struct probe_sources sources = choose_sources(detector, link, vip);
+    struct addr own;
+
+    if (detector->context->table->format >= HOLDER_PROOF_FORMAT && (vip->family == 6 || link_address_beside(link, vip, &own))) {
+        return sources.others;
+    }
+    return sources.first;
+}
+
 void conflict_update_arp_limit(const struct conflict_detector *detector)
 {
     const struct context *context = detector->context;
@@ -177,7 +192,10 @@ void conflict_start_probe(struct conflict_detector *detector, const struct actio
     const struct link *link = core_link_for(detector->context->core, action->probe.vip);
     const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
     if (link && detector->probe) {
-        const struct probe_sources from = choose_sources(detector, link, vip);
+        struct probe_sources from = choose_sources(detector, link, vip);
+        if (action->probe.n_frames == 1) {
+            from.first = choose_source_for_member(detector, link, vip);
+        }
         conflict_update_arp_limit(detector);
         probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, action->probe.n_frames, action->probe.interval_ms,
                     action->probe.can_wait);
@@ -325,6 +343,53 @@ static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
     }
 }
 
+static void ask_daemon(void *ud, int vip, const uint8_t mac[MAC_SIZE])
+{
+    struct conflict_detector *detector = ud;
+    const struct link *link = core_link_for(detector->context->core, vip);
+    const struct addr *addr = context_vip_addr(detector->context, vip);
+
+    if (link != NULL) {
+        const struct addr from = choose_source_for_member(detector, link, addr);
+        probe_host(detector->probe, (uint16_t)vip, link->name, addr, &from, mac);
+    }
+}
+
+static void on_holder_proven(void *ud, const struct addr *vip, const uint8_t mac[MAC_SIZE])
+{
+    tell_claim(ud, vip, mac, false, false, false);
+}
+
+/* Returns whether a member's claim must wait for the proof that this member serves the stateless VIP. Where a claim forbids this node
+ * to take an address as its owner, it counts at once. A virtual MAC address does not show which member to ask. */
+static bool awaits_proof(struct conflict_detector *detector, int vip, const struct arp_nd *claim)
+{
+    static const struct holder_proof_ops OPS = {.ask_daemon = ask_daemon, .proven = on_holder_proven};
+    const struct context *context = detector->context;
+
+    if (context->table->format < HOLDER_PROOF_FORMAT || context->table->vips[vip].settings.vmac != 0 || !core_watches_link(context->core, vip) ||
+        core_probing(context->core, vip)) {
+        return false;
+    }
+    if (detector->proof == NULL) {
+        detector->proof = holder_proof_open(context, &OPS, detector);
+    }
+    if (!arp_nd_is_reply(claim)) {
+        holder_proof_record_announcement(detector->proof, claim->mac);
+        return false;
+    }
+    return !holder_proof_handle_reply(detector->proof, vip, claim->mac);
+}
+
+/* Returns whether the frame is one of ask_daemon(). */
+static bool is_question_to_daemon(const struct conflict_detector *detector, int vip, const struct arp_nd *message)
+{
+    const struct table *table = detector->context->table;
+    bool is_unicast = (message->to[0] & 1) == 0;
+
+    return message->is_marked && is_unicast && stateless_applies_to_vip(table, &table->vips[vip]);
+}
+
 static void on_foreign(void *ud, const struct addr *claimed, const struct arp_nd *message, const char *dev, bool probes)
 {
     struct conflict_detector *detector = ud;
@@ -363,10 +428,16 @@ static void on_foreign(void *ud, const struct addr *claimed, const struct arp_nd
             return;
         }
     }
+    if (!is_stranger && !probes && awaits_proof(detector, vip, message)) {
+        return;
+    }
     bool is_held_back = !probes && core_asks_link(detector->context->core, vip) && !is_here && is_stranger && waits(detector, vip, message);
     bitset_assign(detector->judged.waiting, vip, is_held_back);
     if (!is_held_back) {
         tell_claim(detector, addr, mac, probes, false, message->is_last_resort);
+    }
+    if (!is_stranger && is_here && is_question_to_daemon(detector, vip, message)) {
+        detector->ops->holder_asked(detector->ud, vip, mac);
     }
 }
 
@@ -498,4 +569,5 @@ void conflict_close(struct conflict_detector *detector)
 {
     watch_close(detector->watch);
     probe_close(detector->probe);
+    holder_proof_close(detector->proof);
 }

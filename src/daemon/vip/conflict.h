@@ -15,6 +15,8 @@ struct conflict_ops
 {
     /* Another host has claimed the address of a VIP that this node neither owns nor has. */
     void (*vip_claimed)(void *ud, int vip, const uint8_t mac[MAC_SIZE]);
+    /* A member asks whether this node serves a stateless VIP whose address it has. */
+    void (*holder_asked)(void *ud, int vip, const uint8_t mac[MAC_SIZE]);
     /* A packet has shown the MAC address of an address that is no VIP. */
     void (*neighbour_seen)(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
     /* An ARP or ND message has arrived. With `arbiter=gateway`, that includes all of the other node's. */

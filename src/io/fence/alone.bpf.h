@@ -31,7 +31,7 @@ static __always_inline bool is_arp_probe_of_successor(struct __sk_buff *skb, str
 static __always_inline void alone_watch_arp(struct __sk_buff *skb, struct work *work, __u32 offset,
                                             __be32 sender, __be32 target)
 {
-    if (sender == target || (sender == 0 && is_arp_probe_of_successor(skb, work, offset))) {
+    if (sender == target || is_arp_probe_of_successor(skb, work, offset)) {
         end_alone_deadline_for(vip4(work, target));
     }
 }

@@ -71,7 +71,8 @@ static void append(struct probe *probe, uint16_t key)
     probe->items[key].queued = true;
 }
 
-static bool send_question(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from, enum mark mark)
+static bool send_question(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from, enum mark mark,
+                          const uint8_t *receiver)
 {
     struct device_address device;
     uint8_t frame[ARP_ND_FRAME_MAX];
@@ -85,6 +86,9 @@ static bool send_question(const struct probe *probe, const char *dev, const stru
     size_t size = arp_nd_build_question(frame, device.mac, from, addr);
     if (mark != MARK_NONE) {
         arp_nd_mark_probe(frame, mark == MARK_LAST_RESORT);
+    }
+    if (receiver != NULL) {
+        memcpy(frame, receiver, ARP_ND_MAC_SIZE);
     }
     (void)arp_budget_charge(probe->budget, uv_now(probe->handles.loop));
     return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
@@ -109,7 +113,7 @@ static void go_on(struct probe *probe, uint16_t key)
     } else if (item->left > 0) {
         item->left--;
         enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
-        if (send_question(probe, item->dev, &item->addr, &item->from.first, mark)) {
+        if (send_question(probe, item->dev, &item->addr, &item->from.first, mark, NULL)) {
             item->sent = true;
         }
         item->from.first = item->from.others;
@@ -208,7 +212,14 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
 
 bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from)
 {
-    return send_question(probe, dev, addr, from, MARK_NONE);
+    return send_question(probe, dev, addr, from, MARK_NONE, NULL);
+}
+
+void probe_host(const struct probe *probe, uint16_t key, const char *dev, const struct addr *addr, const struct addr *from, const uint8_t mac[6])
+{
+    enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
+
+    (void)send_question(probe, dev, addr, from, mark, mac); /* The caller asks again if no answer comes. */
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud)

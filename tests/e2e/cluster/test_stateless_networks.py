@@ -1,18 +1,19 @@
-"""Tests what a client gets from a stateless VIP behind host firewalls, and on a router that has lost a link."""
+"""Tests what a client gets from a stateless VIP behind host firewalls, virtual switches and port filters, and on a router that has lost a link."""
 
 import socket
 
 import pytest
 
 import kernel
+from arp_cache import arp_cache
 from cluster import PATIENCE_S, Cluster, ip, run
 from gateways import add_default_routes
 from other_hosts import MAC, Rogue
 from pairs import Pair
 from restarts import client_can_ping
 from rogue import ETH_P_ARP, arp
-from stories import restore_power
-from waits import eventually, stays
+from stories import cut_power, restore_power
+from waits import after, eventually, stays
 
 VIP = "10.77.1.1"
 
@@ -58,6 +59,29 @@ def test_a_vip_stays_if_the_gateway_is_silent_for_both_nodes_of_a_parted_pair():
         stays(lambda: client_can_ping(pair, VIP))
 
 
+@pytest.mark.parametrize("n_nodes", [2, 3])
+def test_a_vip_fails_over_although_the_switch_answers_for_its_dead_owner(n_nodes):
+    with Cluster(n_nodes, profile=None) as cluster, arp_cache(cluster):
+        a = cluster.start().wait_formed()["a"]
+        cluster.add_vip(f"{VIP}/16", "--stateless", "yes", "--prefer", "a")
+        cluster.move(VIP, a)
+        eventually(lambda: cluster.vip(VIP).get("reached"))
+        cut_power([a])
+        eventually(lambda: client_can_ping(cluster, VIP))
+
+
+@pytest.mark.parametrize("everything", [False, True], ids=["heartbeats", "all-packets"])
+def test_a_parted_pair_behind_port_filters_keeps_one_holder(everything):
+    with Pair() as pair:
+        a, b = pair.form()
+        add_vip_on(pair, a)
+        rule = "arp saddr ip 0.0.0.0 drop"
+        load_rules(pair.bridge, f"table bridge ports {{ chain passing {{ type filter hook prerouting priority 0; {rule}; }}; }}")
+        pair.isolate("a", everything=everything)
+        eventually(lambda: "link-take" in a.log_text())
+        stays(lambda: "link-take" not in b.log_text() and client_can_ping(pair, VIP), until=after(4))
+
+
 def test_a_lone_router_serves_its_lan_while_its_wan_has_no_carrier():
     with Pair(separate=True) as pair:
         for node in pair:
@@ -85,9 +109,8 @@ def open_arp_socket():
 
 
 def wait_for_probe(link):
-    """Returns at the next ARP probe, which is a request without a sender."""
-    sender_address = slice(28, 32)
-    while link.recv(64)[sender_address] != bytes(4):
+    """Returns at the next ARP request that has a node's mark in its padding."""
+    while link.recv(64)[42:45] != b"vip":
         pass
 
 
