@@ -282,6 +282,9 @@ void api_no_quorum(const struct api_view *view, struct control_reply *ret);
 /* If the refusal that api_no_quorum() has made is due to unreachable nodes, this function rewords it to name them. */
 void api_name_missing_nodes(const struct api_view *view, struct value_arena *arena, struct control_reply *refusal);
 
+/* Makes the refusal of a node whose table, that of `view`, waits for the switch from an older data format. */
+void api_refuse_before_format_switch(const struct api_view *view, struct value_arena *arena, struct control_reply *ret);
+
 /* What applying the command would say, and what would follow, in `arena`. */
 struct api_effects api_trial(const struct api_view *view, const struct command *command, struct value_arena *arena, struct outcome *ret);
 

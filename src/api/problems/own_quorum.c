@@ -428,3 +428,16 @@ void api_name_missing_nodes(const struct api_view *view, struct value_arena *are
         refusal->hint = api_format(&call, "%s %s", remedy.advice, remedy.command);
     }
 }
+
+void api_refuse_before_format_switch(const struct api_view *view, struct value_arena *arena,
+                                     struct control_reply *ret)
+{
+    const struct api_call call = API_INTERNAL_CALL(view, arena);
+    const char *voters = api_join_node_names(&call, view->table->voters, LISTED_SILENT_NODES_MAX);
+
+    api_refuse(arena, ret, ERROR_NO_QUORUM, "upgrade and start the voters (docs/operate/upgrading.md)",
+               "this node's data is from an earlier vipd, and is opened only when a majority of the voters "
+               "(%s) runs vipd " VIPD_VERSION,
+               voters);
+    ret->retry = true;
+}

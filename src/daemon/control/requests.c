@@ -104,10 +104,22 @@ static void receive_report(struct requests *r, struct call *call)
     call->state = CALL_DONE;
 }
 
+static void refuse_before_format_switch(struct requests *r, struct call *call)
+{
+    struct api_view view = view_make(r->deps.view, false);
+    struct control_reply reply;
+    CALL_ARENA(arena);
+
+    view.table = fsm_get_stored_table(r->deps.fsm);
+    api_refuse_before_format_switch(&view, &arena, &reply);
+    call_finish(call, &reply);
+}
+
 static void dispatch(struct requests *r, struct call *call)
 {
     call->crowded = false;
     if (fsm_awaits_format_switch(r->deps.fsm)) {
+        refuse_before_format_switch(r, call);
         return;
     }
     if (call->from && call_wait_for_connection(call, call->from)) {
@@ -153,11 +165,6 @@ static void give_up(struct requests *r, struct call *call, uint64_t now)
 
         reply.retry = true;
         call_finish(call, &reply);
-        return;
-    }
-    if (fsm_awaits_format_switch(r->deps.fsm)) {
-        call_refuse(call, ERROR_NO_QUORUM, "upgrade and start the other nodes (docs/operate/upgrading.md)",
-                    "this node's data is from an earlier vipd, and is opened only when a majority of the voters runs vipd " VIPD_VERSION);
         return;
     }
     switch (call->kind) {

@@ -43,7 +43,8 @@ def test_older_data_waits_for_a_majority_but_not_for_every_node():
         a, b, c = cluster
         last_entry = column(a, "SELECT max(idx) FROM log")
         a.start()
-        assert a.vipctl("vip", "list", "--timeout", "1s", code=NO_QUORUM)["cause"] == "no-quorum"
+        for command in (["vip", "list"], ["vip", "add", "10.77.9.99"]):
+            assert "the voters (a, b and c)" in a.vipctl(*command, "--timeout", "1s", code=NO_QUORUM)["error"]
         assert column(a, "SELECT max(idx) FROM log") == last_entry
 
         b.start()
