@@ -1,4 +1,4 @@
-"""Tests what a client gets from a stateless VIP behind host firewalls, virtual switches and port filters, and on a router that has lost a link."""
+"""Tests what a client gets from a stateless VIP behind firewalls, virtual switches and port filters, and on a router without a link."""
 
 import socket
 
