@@ -182,7 +182,6 @@
 #define FIRST_PROBE_FORMAT 6 /* A new VIP is taken once another host stops replying. */
 #define HTTPS_FORMAT 6 /* A check has neither HTTPS nor {address}. */
 #define MORE_LINKS_FORMAT 6 /* A node reports at most LINKS_MAX_FORMAT_5 interfaces, and not whether it has more. */
-#define NEIGHBOR_DETAILS_FORMAT 6 /* A BGP session is reported without struct neighbor_details. */
 #define PAIR_FORMAT 6 /* A pair has no terms, and so no takeover. */
 #define PROVIDER_FORMAT 6 /* A VIP has no `provider_node`, and no state after PROVIDER_ATTACHING. */
 #define STALE_ROUTES_FORMAT 6 /* The table does not record which fenced nodes may still announce a VIP. */

@@ -78,7 +78,7 @@ enum neighbor_fault
 #define NEIGHBOR_FAULTS_N 6
 ASSERT_ENUM_COUNT(neighbor_fault, NEIGHBOR_FAULTS_N);
 
-/* What a node reports about a BGP session from NEIGHBOR_DETAILS_FORMAT on. In earlier formats all is zero. */
+/* What a node reports about a BGP session. Before format 6, all is zero. */
 struct neighbor_details
 {
     int64_t since_ms;       /* the Unix time at which the session went up or down */

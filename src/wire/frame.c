@@ -11,22 +11,16 @@ static const uint8_t MAGIC[4] = {'V', 'I', 'P', 'D'};
 #define KIB ((size_t)1 << 10)
 #define MIB ((size_t)1 << 20)
 
-struct channel_row
-{
-    const char *text;
-    size_t max;
-};
-
-static const struct channel_row CHANNELS[] = {
-    [CHANNEL_HELLO] = {"hello", 4 * KIB},
+static const size_t CHANNEL_MAX[] = {
+    [CHANNEL_HELLO] = 4 * KIB,
     /* a snapshot of a full table, or a batch of entries, in one message; and what describes it */
-    [CHANNEL_RAFT] = {"raft", 64 * MIB + 64 * KIB},
-    [CHANNEL_FORWARD] = {"forward", 10 * MIB},
-    [CHANNEL_FORWARD_REPLY] = {"forward-reply", 16 * MIB},
-    [CHANNEL_REPORT] = {"report", MIB},
-    [CHANNEL_PING] = {"ping", 64},
+    [CHANNEL_RAFT] = 64 * MIB + 64 * KIB,
+    [CHANNEL_FORWARD] = 10 * MIB,
+    [CHANNEL_FORWARD_REPLY] = 16 * MIB,
+    [CHANNEL_REPORT] = MIB,
+    [CHANNEL_PING] = 64,
 };
-_Static_assert(LENGTH(CHANNELS) == CHANNELS_N, "each channel has a row");
+_Static_assert(LENGTH(CHANNEL_MAX) == CHANNELS_N, "each channel has a limit");
 
 static bool is_channel(unsigned number)
 {
@@ -35,12 +29,7 @@ static bool is_channel(unsigned number)
 
 size_t channel_max(enum channel channel)
 {
-    return is_channel(channel) ? CHANNELS[channel].max : 0;
-}
-
-const char *channel_text(enum channel channel)
-{
-    return is_channel(channel) ? CHANNELS[channel].text : "unknown";
+    return is_channel(channel) ? CHANNEL_MAX[channel] : 0;
 }
 
 void frame_header(enum channel channel, size_t len, uint8_t ret[FRAME_HEADER])

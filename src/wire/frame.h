@@ -30,7 +30,6 @@ enum channel
 
 /* The most bytes that a payload of the channel may have; 0 for what is not a channel. */
 size_t channel_max(enum channel channel);
-const char *channel_text(enum channel channel); /* "hello", ...; never NULL */
 
 /* Writes the header of a payload of len bytes; len <= channel_max(channel). */
 void frame_header(enum channel channel, size_t len, uint8_t ret[FRAME_HEADER]);

@@ -57,7 +57,6 @@ static void run_all_netlink_parsers(const struct nlmsghdr *message)
     struct parsed_route route;
     struct parsed_rule rule;
     struct parsed_neighbour neighbour;
-    struct parsed_fdb_entry fdb_entry;
     struct parsed_tc tc;
     struct parsed_tuple original;
     struct parsed_tuple reply;
@@ -78,9 +77,6 @@ static void run_all_netlink_parsers(const struct nlmsghdr *message)
     }
     if (nlparse_neighbour(message, &neighbour)) {
         FUZZ_CHECK(neighbour.addr.family != 0);
-    }
-    if (nlparse_fdb_entry(message, &fdb_entry)) {
-        FUZZ_CHECK(fdb_entry.header.ndm_family == AF_BRIDGE);
     }
     if (nlparse_tc(message, &tc)) {
         FUZZ_CHECK(strlen(tc.kind) + strlen(tc.bpf_name) < message->nlmsg_len);

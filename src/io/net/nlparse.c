@@ -441,30 +441,6 @@ bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *
     return true;
 }
 
-bool nlparse_fdb_entry(const struct nlmsghdr *message, struct parsed_fdb_entry *ret)
-{
-    static const struct nla_policy POLICY[] = {
-        [NDA_MASTER] = {.type = NLA_U32},
-    };
-    struct nlattr *attrs[LENGTH(POLICY)];
-    struct parsed_fdb_entry entry = {0};
-
-    if (message->nlmsg_type != RTM_NEWNEIGH) {
-        return false;
-    }
-    if (!parse_header_and_attributes(message, &entry.header, sizeof entry.header, POLICY, attrs,
-                                     LENGTH(attrs))) {
-        return false;
-    }
-    if (entry.header.ndm_family != AF_BRIDGE) {
-        return false;
-    }
-    get_mac_attribute(attrs[NDA_LLADDR], entry.mac);
-    entry.bridge_ifindex = (int)get_u32_attribute(attrs[NDA_MASTER], 0);
-    *ret = entry;
-    return true;
-}
-
 /* ------------------------------------------------------------------ traffic control */
 
 bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret)

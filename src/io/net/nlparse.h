@@ -118,17 +118,6 @@ struct parsed_neighbour
 /* Parses RTM_NEWNEIGH of IPv4 or IPv6. */
 NODISCARD bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *ret);
 
-/* An entry of a bridge's forwarding database, or of an interface's own list of MAC addresses. */
-struct parsed_fdb_entry
-{
-    struct ndmsg header; /* The interface is the bridge's port. */
-    uint8_t mac[6];
-    int bridge_ifindex; /* 0 for an entry of the interface itself */
-};
-
-/* Parses RTM_NEWNEIGH of AF_BRIDGE. */
-NODISCARD bool nlparse_fdb_entry(const struct nlmsghdr *message, struct parsed_fdb_entry *ret);
-
 struct parsed_tc
 {
     struct tcmsg header;

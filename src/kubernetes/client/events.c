@@ -96,8 +96,3 @@ void events_end_pass(struct events *events)
         }
     }
 }
-
-void events_clear(struct events *events)
-{
-    map_clear(&events->warnings, free);
-}

@@ -26,6 +26,4 @@ bool events_post_warning(struct events *events, const struct object *object, con
 /* Forgets the Warnings that have not been repeated for some passes, so that their return is reported. */
 void events_end_pass(struct events *events);
 
-void events_clear(struct events *events);
-
 #endif

@@ -106,24 +106,6 @@ bool disk_hangs_alone(const struct core *core, int other, time_ns now)
     return writing(core, core->slot, now) >= dead_after(core, core->slot, now) + test_gap;
 }
 
-bool disk_delays_commits(const struct core *core, time_ns now)
-{
-    int n_late = 0;
-    int n_prompt = 0;
-
-    FOR_BITS(voter, core->table->voters) {
-        if (!core_hears_node(core, voter, now)) {
-            continue;
-        }
-        if (disk_late(core, voter, now)) {
-            n_late++;
-        } else {
-            n_prompt++;
-        }
-    }
-    return n_late > 0 && n_prompt < majority_of(core->table->voters);
-}
-
 uint64_t core_find_blocking_disks(const struct core *core, time_ns now)
 {
     uint64_t dead = 0;

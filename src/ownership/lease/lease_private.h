@@ -24,7 +24,6 @@ void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat);
 /* ---------------------------------------------------------------- disk.c */
 
 void disk_note(struct core *core, time_ns writing_since, time_ns now, struct actions *actions);
-bool disk_delays_commits(const struct core *core, time_ns now); /* Every quorum has a voter whose disk is late. */
 bool disk_late(const struct core *core, int node, time_ns now); /* it leads nobody and is given nothing */
 /* Returns whether the node's disk is so much better than the leader's that an election is worth its syncs. */
 bool disk_good(const struct core *core, int node, int leader, time_ns now);

@@ -160,7 +160,6 @@ static void each_channel_has_its_limit(void **state)
         struct frame frame;
         size_t taken, max = channel_max(channel);
         assert_true(max > 0);
-        assert_string_not_equal(channel_text(channel), "unknown");
 
         frame_header(channel, max, bytes);
         frame_decoder_init(&decoder, CHANNEL_ALL);
@@ -177,7 +176,6 @@ static void each_channel_has_its_limit(void **state)
     }
     assert_int_equal(channel_max(0), 0);
     assert_int_equal(channel_max(CHANNELS_N), 0);
-    assert_string_equal(channel_text(CHANNELS_N), "unknown");
 }
 
 static void memory_follows_what_arrives(void **state)
