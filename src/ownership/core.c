@@ -131,8 +131,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
             core->hearing[i].id = id;
             core->hearing[i].since = now;
             core->lease.acked[i] = core->long_lease.promised[i] = 0;
-            core->lead.extended_run[i] = 0;
-            memset(&core->lead.flaps[i], 0, sizeof core->lead.flaps[i]);
+            slots_forget_node(core, i);
             core->voter.promised[i] = earlier;
             core->voter.supported[i] = (struct supported){0};
         }

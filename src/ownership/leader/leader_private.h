@@ -171,6 +171,15 @@ void unit_failures_update(struct core *core, int slot, time_ns now);
 /* Returns whether the table should forget those failures. */
 bool unit_failures_have_expired(const struct core *core, int slot, time_ns now);
 
+/* ---------------------------------------------------------------- slots.c */
+
+/* Clears the leader's state about the deleted VIPs that the table still has. */
+void slots_forget_deleted_vips(struct core *core);
+/* Clears its state about all VIPs, because a follower may not see a VIP between its deletion and its purge. */
+void slots_forget_all_vips(struct core *core);
+/* Clears its state about the node that had this slot. */
+void slots_forget_node(struct core *core, int node);
+
 /* ---------------------------------------------------------------- transfer.c */
 
 /* Returns whether the node is another voter that could take the leadership now, and would keep it. */

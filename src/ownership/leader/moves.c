@@ -244,6 +244,7 @@ bool moves_purge(struct core *core, struct actions *actions)
     if (!n) {
         return false;
     }
+    slots_forget_deleted_vips(core);
     struct command *command = leader_command(core, COMMAND_VIP_PURGE);
     command->vip_del.vips = core->lead.moves;
     command->vip_del.n_vips = n;

@@ -101,6 +101,9 @@ static void note_interruption_in_pair(struct core *core, int slot, time_ns now)
 
 void outage_give_up_records(struct core *core)
 {
+    if (core->outage_record.term != 0) {
+        slots_forget_all_vips(core);
+    }
     core->outage_record.term = 0;
     outage_discard_reports(core);
 }
@@ -116,10 +119,6 @@ static void inherit_record(struct core *core, int slot)
                                   .down_ms = core->wall_ms};
     if (outage->unheld_ms != 0) {
         begin_outage_by(outage, outage->unheld_ms);
-    }
-    core->outage_record.served_ms[slot] = 0;
-    if (core->outage_record.ended[slot].n != 0) { /* A needless write would make the page resident. */
-        core->outage_record.ended[slot].n = 0;
     }
     bit_put(core->outage_record.had, (unsigned)slot, outage->unheld_ms != 0 || vip_had_holder(vip));
 }
