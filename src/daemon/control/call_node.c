@@ -11,7 +11,11 @@ struct call_node
 {
     const struct context *context;
     struct call_node_deps deps;
-    uint64_t announced_ms[VIPS_MAX]; /* when somebody last asked for it, by VIP slot */
+    struct announcement /* the last one that somebody has asked for, by VIP slot */
+    {
+        uint64_t moved; /* the VIP's last move then, which no later VIP in that slot has */
+        uint64_t at_ms;
+    } announcements[VIPS_MAX];
 };
 
 struct call_node *call_node_new(const struct context *context, const struct call_node_deps *deps)
@@ -152,11 +156,12 @@ void call_node_handle_key(struct call_node *handler, struct call *call)
 
 static void announce(struct call_node *handler, struct call *call, const struct api_view *view, uint16_t vip, struct value_arena *arena, struct control_reply *ret)
 {
-    uint64_t *at_ms = &handler->announced_ms[vip];
-    bool due = call->request.dry_run || !*at_ms || daemon_now_ms() - *at_ms >= ANNOUNCE_AGAIN_MS;
+    struct announcement *last = &handler->announcements[vip];
+    uint64_t moved = handler->context->table->vips[vip].moved;
+    bool due = call->request.dry_run || last->moved != moved || daemon_now_ms() - last->at_ms >= ANNOUNCE_AGAIN_MS;
 
     if (due && !call->request.dry_run) {
-        *at_ms = daemon_now_ms();
+        *last = (struct announcement){.moved = moved, .at_ms = daemon_now_ms()};
         log_write(LOG_ANNOUNCE_ASKED, "vip=%s who=\"uid %u on %s\"", handler->context->table->vips[vip].name, call->uid, call_origin(call));
         addresses_announce(handler->deps.addresses, vip);
     }

@@ -254,3 +254,12 @@ def test_since_says_when_events_are_left_out(cluster):
         cluster["a"].vipctl("vip", "add", f"10.77.2.{i + 1}/16", "--name", f"v{i}", "--disabled")
     assert "--limit 0" in list_events().stderr and "--limit 0" in list_events("-o", "json").stderr
     assert list_events("--limit", "0").stderr == list_events("--vip", "v0").stderr == ""
+
+
+def test_a_new_vip_can_be_announced_just_after_the_one_that_had_its_slot():
+    with Cluster(1, CALM) as cluster:
+        (node,) = cluster.start().wait_formed()
+        for number in range(2):
+            node.vipctl("vip", "add", cluster.vip4(number), "--name", "web", "--no-probe", "--wait")
+            assert node.vipctl("vip", "announce", "web")["changed"]
+            node.vipctl("vip", "del", "web", "--force", "--wait")
