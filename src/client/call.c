@@ -134,7 +134,8 @@ static int call(struct vipd_client *client, const char *op, const struct vipd_ar
         /* A last try that the deadline cuts short would turn a certain refusal into an unknown outcome. */
         asking.retry_ms -= MIN(timeout_ms / 4, LAST_TRY_RESERVE_MS);
     }
-    request.timeout_ms = patient || !only_reads(op) ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
+    bool is_quick = only_reads(op) && strcmp(op, "diff") != 0; /* Documents are parsed one after the other. */
+    request.timeout_ms = patient || !is_quick ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
     r = ask(&asking, &request);
     if (r == 0 && options->wait && !options->dry_run && reply->reply.code == CONTROL_DONE) {
         r = wait_until_real(&asking, timeout_ms, options->timeout_ms == 0);

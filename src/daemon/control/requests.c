@@ -157,14 +157,22 @@ static void dispatch(struct requests *r, struct call *call)
     }
 }
 
+static void refuse_as_overloaded(struct call *call)
+{
+    struct control_reply reply = control_make_error(ERROR_OVERLOADED, "the daemon is busy with other large requests; nothing was changed", "try again");
+
+    reply.retry = true;
+    call_finish(call, &reply);
+}
+
 /* Its time is up, or that for what it waits for. */
 static void give_up(struct requests *r, struct call *call, uint64_t now)
 {
-    if (call->crowded) {
-        struct control_reply reply = control_make_error(ERROR_OVERLOADED, "the daemon is busy with other large requests", "try again");
+    /* An answer from this node's table would wait for the parser, and the call would then be forwarded again. */
+    bool is_forwarded_diff = call->state == CALL_FORWARDED && call_is(call, "diff");
 
-        reply.retry = true;
-        call_finish(call, &reply);
+    if (call->crowded || is_forwarded_diff) {
+        refuse_as_overloaded(call);
         return;
     }
     switch (call->kind) {
@@ -289,10 +297,10 @@ static bool read_request(struct requests *r, struct call *call)
         call_refuse(call, call->arena.starved ? ERROR_OUT_OF_MEMORY : ERROR_INVALID_ARGUMENT, NULL, "%s", why);
     } else if (daemon_now_ms() < call->until_ms) {
         call->soonest_ms = call->latest_ms = daemon_now_ms() + CALL_AGAIN_MS;
-    } else if (call->judged) {
-        call_no_quorum(call); /* it was passed on before */
+    } else if (call->state == CALL_FORWARDED && call->kind != API_READ) {
+        call_no_quorum(call); /* The leader may have made the change. */
     } else {
-        call_refuse(call, ERROR_OVERLOADED, "try again", "the daemon is busy with other large requests; nothing was changed");
+        refuse_as_overloaded(call);
     }
     return call->open && call->state != CALL_DONE;
 }
@@ -381,7 +389,8 @@ static void poll_call(struct requests *r, struct call *call, uint64_t now)
     } else if ((call->state == CALL_WAITS || is_due) && read_request(r, call)) {
         if (call->state == CALL_WAITS) {
             dispatch(r, call);
-            is_due = call->state < CALL_WORKING && now >= call->until_ms;
+            /* A call that was just forwarded has no arguments until the next turn reads them again. */
+            is_due = call->state < CALL_FORWARDED && now >= call->until_ms;
         }
         if (is_due) {
             give_up(r, call, now);
