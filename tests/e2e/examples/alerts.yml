@@ -243,6 +243,18 @@ tests:
         exp_samples: [{labels: '{}', value: 16}]
       - {expr: 'ALERTS{severity="page"}', eval_time: 6m, exp_samples: []}
 
+  - name: during an update of the chart, two pods have the address of one node and report its figures
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_held{cluster="p", instance="a", pod="old", vip="web"}', values: '1x40'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", pod="new", vip="web"}', values: '1x40'}
+      - {series: 'vipd_fences_total{cluster="p", instance="a", pod="old", node="b"}', values: '0x10 2x30'}
+      - {series: 'vipd_fences_total{cluster="p", instance="a", pod="new", node="b"}', values: '0x10 2x30'}
+      - {series: 'vipd_elections_total{cluster="p", instance="a", pod="old"}', values: '0x10 3x30'}
+      - {series: 'vipd_elections_total{cluster="p", instance="a", pod="new"}', values: '0x10 3x30'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname=~"VipHeldTwice|Vipd.*Flaps"}', eval_time: 10m, exp_samples: []}
+
   - name: everything else that may be wrong
     interval: 15s
     input_series:

@@ -130,8 +130,9 @@ groups:
           summary: "Cluster {{ $labels.cluster }} has no leader: no VIP can move"
           action: "vipctl doctor on any node"
 
+      # During an update of the Helm chart, two pods report one node's figures. So the rules that add figures take each instance once.
       - alert: VipHeldTwice
-        expr: sum by (cluster, vip) (vipd_vip_held) > 1
+        expr: sum by (cluster, vip) (max by (cluster, vip, instance) (vipd_vip_held)) > 1
         for: 2m
         labels: {severity: page}
         annotations:
@@ -196,14 +197,14 @@ groups:
           action: "vipctl history --since 10m"
 
       - alert: VipdNodeFlaps
-        expr: sum by (cluster, node) (increase(vipd_fences_total[1h])) > 3
+        expr: sum by (cluster, node) (max by (cluster, node, instance) (increase(vipd_fences_total[1h]))) > 3
         labels: {severity: ticket}
         annotations:
           summary: "Node {{ $labels.node }} was fenced repeatedly within an hour"
           action: "vipctl history --node {{ $labels.node }}; check the node's network, load and disk; vipctl drain {{ $labels.node }} until the fault is fixed"
 
       - alert: VipdLeaderFlaps
-        expr: sum by (cluster) (increase(vipd_elections_total[1h])) > 5
+        expr: sum by (cluster) (max by (cluster, instance) (increase(vipd_elections_total[1h]))) > 5
         labels: {severity: ticket}
         annotations:
           summary: "Cluster {{ $labels.cluster }} changes its leader repeatedly"
