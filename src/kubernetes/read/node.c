@@ -30,7 +30,8 @@ static void read_what_is_known(struct object *object, const json_t *json)
         node->labels[node->n_labels++] = object_digest_label(key, value);
     }
     node->lacks_network = has_condition(json, "NetworkUnavailable");
-    node->is_excluded = json_object_get(labels, EXCLUDING_LABEL) != NULL ||
+    const char *exclusion = json_string_value(json_object_get(labels, EXCLUDING_LABEL));
+    node->is_excluded = (exclusion != NULL && !streq(exclusion, "false")) ||
                         json_is_true(json_object_get(json_object_get(json, "spec"), "unschedulable"));
 }
 

@@ -214,18 +214,20 @@ static inline void set_pods(struct world *world, const char *service, const char
     *MUST_APPEND(world->slices, world->n_slices) = object_read(&KUBE_SLICE, json);
 }
 
-/* Each letter describes the Node a, b or c: plain (-), excluded (x), cordoned (c), without a network (n), or
- * labelled edge=yes (e). */
+/* Each letter describes the Node a, b or c: plain (-), excluded (x), with "false" in that label (f), cordoned
+ * (c), without a network (n), or labelled edge=yes (e). */
 static inline void set_nodes(struct world *world, const char *marks)
 {
     for (size_t i = 0; i < LENGTH(world->nodes); i++) {
+        bool has_exclusion = marks[i] == 'x' || marks[i] == 'f';
         const char *label =
-            marks[i] == 'x' ? "node.kubernetes.io/exclude-from-external-load-balancers" : "edge";
+            has_exclusion ? "node.kubernetes.io/exclude-from-external-load-balancers" : "edge";
+        const char *other_value = marks[i] == 'f' ? "false" : "";
         AUTO_JSON json_t *json = parse_json(
             FORMAT_TEMP("{'metadata': {'uid': 'n', 'resourceVersion': '1', 'name': '%c', 'labels': {'%s': "
                         "'%s'}}, 'spec': {'unschedulable': %s}, "
                         "'status': {'conditions': [{'type': 'NetworkUnavailable', 'status': '%s'}]}}",
-                        (int)('a' + i), label, marks[i] == 'e' ? "yes" : "",
+                        (int)('a' + i), label, marks[i] == 'e' ? "yes" : other_value,
                         marks[i] == 'c' ? "true" : "false", marks[i] == 'n' ? "True" : "False"));
 
         object_free(world->nodes[i]);
