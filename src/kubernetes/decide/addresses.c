@@ -456,6 +456,15 @@ static void commit_assignment(const struct assignment *work)
     }
 }
 
+/* The ServiceLB of k3s leaves the nodes' own addresses in the status, and these cannot become VIPs. */
+static bool may_keep_current_address(const struct assignment *work, int family)
+{
+    if (work->current[family].family == 0 || work->service->asked[family].family != 0) {
+        return true;
+    }
+    return !claims_is_address_of_node(work->planner, &work->current[family]);
+}
+
 /* A Service gets all that it needs, or keeps what it has. */
 static void assign_to_service(struct assignment work)
 {
@@ -477,7 +486,7 @@ static void assign_to_service(struct assignment work)
     }
     for (int family = 0; family < FAMILIES_N; family++) {
         work.current[family] = get_status_address(service, family);
-        if (service->has_family[family]) {
+        if (service->has_family[family] && may_keep_current_address(&work, family)) {
             work.next[family] = work.current[family];
         }
     }

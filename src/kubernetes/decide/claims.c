@@ -47,6 +47,26 @@ void claims_record_cluster(struct planner *planner)
     }
 }
 
+bool claims_is_address_of_node(const struct planner *planner, const struct addr *addr)
+{
+    const struct claim *claim = planner_find_claim(planner, addr);
+
+    if (claim == NULL || claim->vip != NULL) {
+        return false;
+    }
+    FOR_FIRST(member, planner->input->cluster->members, planner->input->cluster->n_members) {
+        if (addr_equal(&member->endpoint.addr, addr)) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < planner->input->n_pods; i++) {
+        if (addr_equal(&planner->input->pods[i]->addresses[family_of(addr)], addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool claims_is_in_subnet_of_member(const struct planner *planner, const struct addr *addr)
 {
     const struct networks *networks = &planner->input->cluster->networks;

@@ -14,6 +14,10 @@ const char *claims_find_other_use(const struct planner *planner, const struct ad
 /* Returns a holder with which `service` cannot share the address, or NULL. */
 const struct kube_service *claims_find_rival(const struct claim *claim, const struct kube_service *service);
 
+/* Returns whether a member or a Node is known by `addr`, which is in a Service's status. An interface's other
+ * addresses do not count, because another load balancer may have put a Service's address there. */
+bool claims_is_address_of_node(const struct planner *planner, const struct addr *addr);
+
 /* Returns whether the subnet of a member's own address contains `addr`. */
 bool claims_is_in_subnet_of_member(const struct planner *planner, const struct addr *addr);
 

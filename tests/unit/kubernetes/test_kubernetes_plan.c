@@ -574,6 +574,9 @@ static void test_what_becomes_of_an_address_in_no_pool(void **state)
         {LAN, "'vipd/addresses': '192.0.2.1'", "192.0.2.1", "192.0.2.1 AddressNotInPool"},
         {"{'lan': {'addresses': ['10.0.1.1']}, 'far': {}}", "", "192.0.2.1", "192.0.2.1 AddressNotInPool"},
         {"{}", "", "192.0.2.1", "192.0.2.1 AddressNotInPool PoolExhausted"},
+        /* The ServiceLB of k3s leaves the nodes' own addresses behind. */
+        {LAN, "", "10.0.0.2", "10.0.1.1"},
+        {"{'lan': {'addresses': ['10.0.0.2', '10.0.1.1']}}", "", "10.0.0.2", "10.0.1.1"},
     };
 
     FOR_ALL(row, ROWS) {
@@ -631,7 +634,7 @@ static void test_an_address_leaves_a_marked_node_if_a_better_one_runs(void **sta
         {"---", "abc", false, 0}, {"-xn", "abc", false, 0}, {"x--", "abc", false, 6},
         {"c-x", "abc", false, 2}, {"nxn", "abc", false, 2}, {"xxn", "abc", false, 0},
         {"nnn", "abc", false, 0}, {"x--", "a", false, 0},   {"x--", "ac", false, 4},
-        {"x-x", "abc", true, 0},
+        {"x-x", "abc", true, 0},  {"f--", "abc", false, 0}, {"xfx", "abc", false, 2},
     };
 
     FOR_ALL(row, ROWS) {
