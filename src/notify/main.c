@@ -30,6 +30,7 @@
 #define RESOLVER_TIMEOUT_S 1
 #define RESPONSE_SIZE 120
 #define MAIL_URL_SIZE 1024
+#define PASSWORD_MECHANISMS "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5;AUTH=DIGEST-MD5;AUTH=NTLM"
 #define SENDER_SIZE 512
 #define FD_PATH_SIZE 32 /* buffer size for "/proc/self/fd/N" */
 
@@ -254,6 +255,8 @@ static struct curl_slist *configure_mail_transfer(CURL *curl, struct transfer *t
 
     configure_smtp_tls(curl, request);
     curl_easy_setopt(curl, CURLOPT_URL, delivery_add_ehlo_name_to_url(request, host_name, url, sizeof url));
+    /* libcurl would otherwise prefer Kerberos, for which the credentials file has no ticket. */
+    curl_easy_setopt(curl, CURLOPT_LOGIN_OPTIONS, PASSWORD_MECHANISMS);
     curl_easy_setopt(curl, CURLOPT_MAIL_FROM, transfer->sender);
     curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, recipients);
     /* One rejected recipient must not prevent delivery to the others. */

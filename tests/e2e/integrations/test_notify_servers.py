@@ -95,6 +95,35 @@ def test_smtp_errors_are_classified_as_temporary_or_permanent(when, answer, stat
     assert done.returncode == status and answer in done.stdout, done
 
 
+@pytest.mark.parametrize("offer", ["GSSAPI LOGIN", "XOAUTH2 OAUTHBEARER LOGIN", "GSSAPI PLAIN"])
+def test_a_password_is_sent_by_a_mechanism_for_passwords(offer, tmp_path):
+    """libcurl prefers Kerberos for a login with a domain, although it has no ticket."""
+    mechanism = offer.split()[-1]
+    replies = []
+    exchange = ["235 welcome", "334 UGFzc3dvcmQ6"] if mechanism == "LOGIN" else ["235 welcome"]
+
+    def authenticate(command, argument):
+        if command == "EHLO":
+            return f"250-here\r\n250 AUTH {offer}"
+        if command == "AUTH" and argument == mechanism:
+            replies.extend(exchange)
+            return "334 "
+        if command == "AUTH":
+            return "535 no ticket or token"
+        if not replies:
+            return None
+        received.append(base64.b64decode(command))
+        return replies.pop()
+
+    received = []
+    file = tmp_path / "netrc"
+    file.write_text("machine 127.0.0.1 login ops@example.com password secret\n")
+    with run_smtp_server(authenticate) as port:
+        headers = f"url smtp://127.0.0.1:{port}\nfrom vipd@example.com\nto ops@example.com\ncredentials {file}\n"
+        done = run_vipd_notify(f"{headers}\nSubject: x\r\n\r\nx\r\n")
+    assert done.returncode == DELIVERED and received[-1].endswith(b"secret"), done
+
+
 def test_deferred_recipients_are_reported_as_a_bit_mask():
     """Only the deferred recipients should get the mail again, and the printed bit mask identifies them."""
 
