@@ -18,6 +18,9 @@
 /* RFC 5322, section 2.1.1, recommends this line length. Servers reject lines of more than 998 bytes. */
 #define MAIL_LINE_COLUMNS_MAX 78
 
+/* RFC 2045, section 6.7, allows this many characters before the "=" of a soft line break. */
+#define QUOTED_LINE_CHARS_MAX 75
+
 /* An RFC 2047 encoded word of this length keeps its header line within the limit of 76 characters. */
 #define ENCODED_WORD_CHARS_MAX 54
 
@@ -116,15 +119,49 @@ static size_t find_line_break(const char *line, size_t len, size_t columns)
     return len;
 }
 
-static void write_wrapped_line(struct buffer *out, const char *line, size_t len)
+static bool is_ascii(const char *text)
+{
+    for (const char *c = text; *c != '\0'; c++) {
+        if ((unsigned char)*c > 0x7f) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Writes one line as quoted-printable text, without its end. */
+static void write_quoted_printable(struct buffer *out, const char *line)
+{
+    size_t column = 0;
+
+    for (const char *c = line; *c != '\0'; c++) {
+        bool is_plain = (*c > ' ' && *c <= '~' && *c != '=') || (*c == ' ' && c[1] != '\0');
+        size_t encoded_len = is_plain ? 1 : strlen("=XX");
+
+        if (column + encoded_len > QUOTED_LINE_CHARS_MAX) {
+            buffer_append(out, "=\r\n");
+            column = 0;
+        }
+        buffer_print(out, is_plain ? "%c" : "=%02X", (unsigned char)*c);
+        column += encoded_len;
+    }
+}
+
+static void write_wrapped_line(struct buffer *out, const char *line, size_t len, bool is_encoded)
 {
     const char *end = line + len;
     const char *indent = "";
 
     do {
         size_t part_len = find_line_break(line, (size_t)(end - line), MAIL_LINE_COLUMNS_MAX - strlen(indent));
+        const char *part = FORMAT_TEMP("%s%.*s", indent, (int)part_len, line);
 
-        buffer_print(out, "%s%.*s\r\n", indent, (int)part_len, line);
+        if (is_encoded) {
+            write_quoted_printable(out, part);
+        } else {
+            buffer_append(out, part);
+        }
+        buffer_append(out, "\r\n");
         line += part_len;
         line += strspn(line, " ");
         indent = CONTINUATION_INDENT;
@@ -134,6 +171,7 @@ static void write_wrapped_line(struct buffer *out, const char *line, size_t len)
 void notice_write_mail(const struct notice *notice, struct buffer *out)
 {
     const char *address = notice->receiver->target;
+    bool is_encoded = !is_ascii(notice->text.bytes); /* A server need not accept 8-bit text. */
 
     buffer_print(out, "To: ");
     while (*address != '\0') {
@@ -150,11 +188,12 @@ void notice_write_mail(const struct notice *notice, struct buffer *out)
     buffer_print(out,
                  "Message-ID: <%s@vipd.invalid>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n",
                  notice->id);
-    buffer_print(out, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n%s\r\n",
+    buffer_print(out, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: %s\r\n%s\r\n",
+                 is_encoded ? "quoted-printable" : "7bit",
                  notice->severity == SEVERITY_CRITICAL && !notice->over ? "Importance: high\r\n" : "");
     for (const char *line = notice->text.bytes; *line != '\0';) {
         size_t len = strcspn(line, "\n");
-        write_wrapped_line(out, line, len);
+        write_wrapped_line(out, line, len, is_encoded);
         line += len;
         if (*line == '\n') {
             line++;

@@ -443,17 +443,17 @@ static void test_mail_body_is_wrapped_at_78_columns(void **state)
     notice->text.used = 0;
     buffer_print(&notice->text, "Now\n\n  ");
     for (int i = 0; i < 200; i++) {
-        buffer_print(&notice->text, "w\u00f6rd-%03d ", i);
+        buffer_print(&notice->text, "word-%03d ", i);
     }
     buffer_print(&notice->text, "\n  ");
     for (int i = 0; i < 1200; i++) {
-        buffer_print(&notice->text, "\u00f6"); /* These characters form one overlong word. */
+        buffer_print(&notice->text, "o"); /* These characters form one overlong word. */
     }
     buffer_print(&notice->text, "\nend\n");
     notice_write_mail(notice, &text);
     body = strstr(bytes, "\r\n\r\n");
     assert_non_null(body);
-    assert_memory_equal(body + 4, "Now\r\n\r\n  w\u00f6rd-000 w", 20);
+    assert_memory_equal(body + 4, "Now\r\n\r\n  word-000 w", 19);
     assert_string_equal(bytes + text.used - 7, "\r\nend\r\n");
     for (const char *line = body + 4; *line != '\0'; line = strstr(line, "\r\n") + 2) {
         unsigned n = 0;
@@ -470,8 +470,40 @@ static void test_mail_body_is_wrapped_at_78_columns(void **state)
     assert_int_equal(words, 200);
     for (int i = 0; i < 200; i++) { /* Wrapping must not split any of the short words. */
         char word[16];
-        snprintf(word, sizeof word, "w\u00f6rd-%03d", i);
+        snprintf(word, sizeof word, "word-%03d", i);
         assert_non_null(strstr(body, word));
+    }
+    free(notice);
+    free(table);
+}
+
+/* A server need not accept 8-bit text. An encoded line has at most 76 characters, and no space at its end. */
+static void test_mail_body_is_encoded_unless_it_is_ascii(void **state)
+{
+    static const char *const cases[][2] = {
+        {"a=b \n", "7bit\r\n\r\na=b \r\n"},
+        {"a=b \n\nb\u00fcro\n", "quoted-printable\r\n\r\na=3Db=20\r\n\r\nb=C3=BCro\r\n"},
+        {"\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac\u20ac",
+         "quoted-printable\r\n\r\n=E2=82=AC=E2=82=AC=E2=82=AC=E2=82=AC=E2=82=AC=E2=82=AC=E2=82=AC=E2=82=AC="
+         "E2="
+         "\r\n=82=AC\r\n"},
+    };
+    static const char HEADER[] = "Content-Transfer-Encoding: ";
+    struct table *table = make_two_node_table();
+    struct receiver receiver = {.name = "ops", .target = "ops@example.com", .severity = SEVERITY_INFO};
+    struct notice *notice = compose_test_notification(table, &receiver);
+
+    assert_non_null(notice);
+    FOR_ALL(row, cases) {
+        char bytes[8192];
+        struct buffer mail = buffer_from_array(bytes, sizeof bytes);
+
+        buffer_truncate(&notice->text, 0);
+        buffer_append(&notice->text, (*row)[0]);
+        notice_write_mail(notice, &mail);
+        const char *header = strstr(bytes, HEADER);
+        assert_non_null(header);
+        assert_string_equal(header + strlen(HEADER), (*row)[1]);
     }
     free(notice);
     free(table);
@@ -752,6 +784,7 @@ int main(void)
         cmocka_unit_test(test_line_breaks_in_names_are_removed_from_notifications),
         cmocka_unit_test(test_new_vip_raises_no_alarm_before_the_first_verdict),
         cmocka_unit_test(test_mail_body_is_wrapped_at_78_columns),
+        cmocka_unit_test(test_mail_body_is_encoded_unless_it_is_ascii),
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
         cmocka_unit_test(test_resolved_alert_is_dated_before_its_event),
         cmocka_unit_test(test_largest_json_message_is_not_truncated),
