@@ -27,3 +27,5 @@
   changelog: If your backup is a plain `vipctl export`, add `--state` or `--secrets`
 - pattern: 'service[ .]add without-allow.*(exit|code) 3'
   changelog: Give every new service `--allow`
+- pattern: 'key rotate --dry-run.*exit 6 instead of 0'
+  changelog: If a script runs `vipctl key rotate` without a new key, expect exit code 6

@@ -159,8 +159,7 @@ static struct vipd_value *ids_of(struct vipd_args *args, const struct vipd_value
     return list;
 }
 
-/* `would_change` is NULL, except in a dry run of `key rotate`. */
-static void show_holders(struct cli *cli, const struct holders *holders, const bool *would_change)
+static void show_holders(struct cli *cli, const struct holders *holders, bool is_dry_run)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *rows = vipd_new_array(args);
@@ -174,8 +173,8 @@ static void show_holders(struct cli *cli, const struct holders *holders, const b
         vipd_put(args, row, "connections", vipd_new_int(args, get_int(answer_of(holder), "connections")));
         vipd_put(args, row, "connections_other_key", vipd_new_int(args, (int64_t)other_of(holder)));
         vipd_put(args, row, "trouble", vipd_new_text(args, holder->trouble[0] != '\0' ? holder->trouble : NULL));
-        if (would_change != NULL) {
-            vipd_put(args, row, "would_change", vipd_new_bool(args, *would_change));
+        if (is_dry_run) {
+            vipd_put(args, row, "would_change", vipd_new_bool(args, true));
         }
         if (cli->local) {
             vipd_put(args, row, "local", vipd_new_bool(args, true));
@@ -195,7 +194,7 @@ int run_key_list(struct cli *cli)
     }
     int err = look(cli, holders);
     if (err == 0) {
-        show_holders(cli, holders, NULL);
+        show_holders(cli, holders, false);
     }
     forget(holders);
     return err;
@@ -228,11 +227,31 @@ static const struct holder *who_lacks(struct holders *holders, const char *key)
     return NULL;
 }
 
+/* Returns the last key of a node's file if that node does not use it yet, or else the last key of `first`. Returns NULL if there is none. */
+static const char *find_appended_key(const struct holders *holders, const struct holder *first)
+{
+    const char *key = NULL;
+
+    FOR_FIRST(holder, holders->node, holders->n) {
+        const char *last = NULL;
+
+        FOR_EACH (id, holder->file) {
+            last = vipd_text(id, "");
+        }
+        if (last != NULL && !streq(last, vipd_text(vipd_first(holder->keys), ""))) {
+            return last;
+        }
+        if (holder == first) {
+            key = last;
+        }
+    }
+    return key;
+}
+
 /* The key that is asked for, else the last one of the files: a new one is appended. 0 or an exit code. */
 static int choose(struct cli *cli, struct holders *holders, char ret[ID_SIZE])
 {
     const struct holder *lacks = NULL, *first = NULL;
-    const char *key = cli->n_args > 0 ? cli->args[0] : NULL;
 
     for (unsigned i = 0; i < holders->n && first == NULL; i++) {
         first = holders->node[i].reached ? &holders->node[i] : NULL;
@@ -240,9 +259,7 @@ static int choose(struct cli *cli, struct holders *holders, char ret[ID_SIZE])
     if (first == NULL) {
         return complain(cli, ERROR_NODE_UNREACHABLE, "run vipctl doctor on this node to find the problem", "no node is reachable");
     }
-    FOR_EACH (id, first->file) {
-        key = cli->n_args > 0 ? key : vipd_text(id, "");
-    }
+    const char *key = cli->n_args > 0 ? cli->args[0] : find_appended_key(holders, first);
     lacks = key == NULL ? first : who_lacks(holders, key);
     if (lacks != NULL) {
         return complain(cli, ERROR_UNSAFE, "give every node the same key-file, or name the key to use", "node %s does not have key %s in its key-file",
@@ -306,11 +323,11 @@ static int change(struct cli *cli, struct holders *holders, const char *key)
     return ask_all(cli, holders, "key.drop", NULL);
 }
 
-static void advise(struct cli *cli, struct holders *holders, const char *key, bool changed)
+static void advise(struct cli *cli, struct holders *holders, const char *key)
 {
     const char *sep = " ";
 
-    say(cli, "\nevery node uses key %s%s\n", key, changed ? " and no other" : ", as before");
+    say(cli, "\nevery node uses key %s and no other\n", key);
     FOR_FIRST(holder, holders->node, holders->n) {
         if (holder->reached && vipd_count(holder->file) > 1) {
             say(cli, "%s%s", *sep == ' ' ? "remove the other key from key-file on " : sep, holder->name);
@@ -336,21 +353,24 @@ static int rotate_cluster_key(struct cli *cli, struct holders *holders)
     if (err != 0) {
         return err;
     }
-    bool changes = !is_done(holders, key);
-    if (changes && !cli->options.dry_run) {
+    if (is_done(holders, key)) {
+        return complain(cli, ERROR_NOT_FOUND, "remove any other key from key-file, append one from vipctl keygen, and copy the file to every node",
+                        "there is no new key: every node already uses key %s and no other", key);
+    }
+    if (!cli->options.dry_run) {
         err = change(cli, holders, key);
         if (err != 0) {
             return err;
         }
     }
-    show_holders(cli, holders, cli->options.dry_run ? &changes : NULL);
+    show_holders(cli, holders, cli->options.dry_run);
     if (is_json(cli)) {
         return 0;
     }
     if (cli->options.dry_run) {
-        say(cli, "\nevery node %s key %s (--dry-run: nothing was changed)\n", changes ? "would use" : "uses", key);
+        say(cli, "\nevery node would use key %s (--dry-run: nothing was changed)\n", key);
     } else {
-        advise(cli, holders, key, changes);
+        advise(cli, holders, key);
     }
     return 0;
 }

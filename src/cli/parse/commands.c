@@ -801,7 +801,8 @@ static const struct command table[] = {
         "command then makes every node accept the new key, switches every node to it, reopens all connections\n"
         "between nodes, and stops accepting the old key. KEY is an id from vipctl key list (default: the last\n"
         "key that is in every node's file). The command is refused (exit code 3) if a node would be cut off,\n"
-        "unless you give --force. If it fails, run it again: it continues where it stopped.",
+        "unless you give --force. If it is interrupted, run it again: it continues where it stopped. Without\n"
+        "a new key, it exits with 6.",
         "  vipctl keygen >> /etc/vipd/cluster.key   # on one node; copy it to the others\n"
         "  vipctl key rotate --dry-run && vipctl key rotate\n"
         "  sed -i 1d /etc/vipd/cluster.key          # afterwards, on every node\n",

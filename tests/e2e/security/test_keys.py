@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from cluster import CALM, FAILED, UNSAFE, USAGE, Cluster, run, wait_until
+from cluster import CALM, FAILED, NOT_FOUND, UNSAFE, USAGE, Cluster, run, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -84,12 +84,12 @@ def test_the_key_is_changed_under_ping(cluster, say):
     cluster["a"].signal(signal.SIGHUP)
     cluster.wait_formed()
     assert [row["keys"] for row in keys(cluster["b"]).values()] == [[new_id]] * 3
-    again = cluster["c"].vipctl_raw("key", "rotate")  # nothing is left to do but this
-    assert again.returncode == 0 and "remove the other key from key-file on a, b, c" in again.stdout, again
+    assert cluster["c"].vipctl("key", "rotate", code=NOT_FOUND)["cause"] == "not-found"
     for node in cluster:
         give(node, new)
         node.signal(signal.SIGHUP)
-    assert "as before" in cluster["c"].vipctl_raw("key", "rotate").stdout
+    for options in ([], ["--dry-run"]):
+        assert cluster["c"].vipctl("key", "rotate", *options, code=NOT_FOUND)["cause"] == "not-found"
     cluster["b"].restart()  # a node that starts has the new one alone
     cluster.wait_formed()
 
@@ -108,8 +108,10 @@ def test_nobody_is_cut_off_by_a_change(cluster):
     """A node without the new key, one that is down, and what is no key: refused before anything changes, with the node's name."""
     old, new = cluster["a"].folder.joinpath("cluster.key").read_text(), new_key()
     used = keys(cluster["a"])["a"]["keys"]
-    give(cluster["a"], old + new)
     give(cluster["b"], old + new)
+    done = cluster["a"].vipctl_raw("key", "rotate")
+    assert done.returncode == UNSAFE and "node a does not have key" in done.stderr, done
+    give(cluster["a"], old + new)
     done = cluster["a"].vipctl_raw("key", "rotate")
     assert done.returncode == UNSAFE and "node c does not have key" in done.stderr, done
     give(cluster["c"], "no key\n")
