@@ -680,6 +680,10 @@ unsigned addresses_execute_actions(struct addresses *addresses, const struct act
     while (n < MIN(n_actions, BATCH_MAX) && actions[n].type == actions[0].type) {
         n++;
     }
+    /* The core repeats its additions at every event, and preparing hundreds in vain would stall the loop. */
+    if (is_addition && requester_has_overdue_request(addresses->context->requester)) {
+        return n;
+    }
     if (!is_addition) {
         n_done = remove_address_batch(addresses, actions, (int)n);
     } else if (!context_is_stopping(addresses->context)) {

@@ -7,6 +7,8 @@ import pathlib
 import re
 import resource
 
+import pytest
+
 from cluster import CALM, DONE, FAILED, USAGE, Cluster, wait_until
 
 VIPS = 16384
@@ -121,3 +123,15 @@ def test_full_cluster_can_be_applied_exported_and_rolled_back(tmp_path):
         done = node.vipctl_raw("apply", "--prune", "-f", write_vips_document("one.yaml", [0]), "--timeout", "60s")
         assert done.returncode == DONE, done.stderr
         assert node.vipctl("rollback", str(revision))["add"] == VIPS - 1
+
+
+@pytest.mark.release
+def test_adding_thousands_of_probed_vips_does_not_stall_the_event_loop(tmp_path):
+    """The kernel is slow with so many addresses, and further probes end while it is busy."""
+    document = tmp_path / "vips.yaml"
+    document.write_text(format_vips(8000).replace("enabled: false", "enabled: true"))
+    with Cluster(3, profile=None) as cluster:
+        cluster.start().wait_formed().leader().vipctl("apply", "-f", document, "--wait")
+        for node in cluster:
+            longest_s = re.search(r"^vipd_loop_work_longest_seconds (\S+)", node.vipctl_raw("metrics").stdout, re.MULTILINE)[1]
+            assert float(longest_s) < 0.25, node.name
