@@ -1,11 +1,14 @@
 #include "document/document_text.h"
 
+#include "base/buffer.h"
 #include "base/utf8.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define ZERO_WIDTH_SPACE 0x200b
 
 /* Where the line (from 0) begins. */
 static const char *line_at(const char *bytes, const char *end, size_t line)
@@ -46,24 +49,48 @@ static bool has_bare_ipv6(const char *bytes, size_t size, size_t line)
     return false;
 }
 
-/* Whether the line, or the one before it, has a blank that is none to YAML: text from a web page or a word processor brings them along. */
-static bool has_odd_blank(const char *bytes, size_t size, size_t line)
+/* Returns whether the text has a space that is none to YAML. Text from a web page or a word processor brings these along. */
+static bool has_special_space(const char *start, const char *end)
 {
-    static const char *const blanks[] = {"\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", "\xe2\x80\x83", "\xe3\x80\x80"};
-    const char *end = line_at(bytes, bytes + size, line + 1);
+    for (const char *c = start; c < end; c++) {
+        char character[sizeof "\u3000"] = "";
+        uint32_t code = 0;
 
-    for (const char *c = line_at(bytes, bytes + size, line > 0 ? line - 1 : 0); c < end; c++) {
-        FOR_ALL(blank, blanks) {
-            size_t len = strlen(*blank);
-            if (len > (size_t)(end - c)) {
-                continue;
-            }
-            if (memcmp(c, *blank, len) == 0) {
-                return true;
-            }
+        memcpy(character, c, MIN(sizeof character - 1, (size_t)(end - c))); /* The text has no NUL at its end. */
+        (void)utf8_decode_char(character, &code);
+        if (utf8_is_non_ascii_space(code) || code == ZERO_WIDTH_SPACE) {
+            return true;
         }
     }
     return false;
+}
+
+static bool is_blank_or_comment(const char *start, const char *end)
+{
+    while (start < end && isspace((unsigned char)*start)) {
+        start++;
+    }
+    return start == end || *start == '#';
+}
+
+/* libyaml may report an error only after the comments and blank lines that follow its cause. Returns the number, from 1, of the line with
+ * a special space that may have caused an error in `line`, which counts from 0. Returns 0 if there is none. */
+static size_t find_line_with_special_space(const char *bytes, size_t size, size_t line)
+{
+    const char *start = bytes;
+    size_t found = 0;
+
+    for (size_t i = 0; i <= line; i++) {
+        const char *end = line_at(start, bytes + size, 1);
+
+        if (!is_blank_or_comment(start, end) && has_special_space(start, end)) {
+            found = i + 1;
+        } else if (!is_blank_or_comment(start, end) && i < line) {
+            found = 0;
+        }
+        start = end;
+    }
+    return found;
 }
 
 /* Whether this line or the one before it begins with the text, blanks aside. */
@@ -99,8 +126,8 @@ static bool is_markdown_fence(const char *bytes, size_t size, size_t line)
     return memcmp(start, "```", 3) == 0;
 }
 
-/* What to do about it. */
-static const char *mend(const char *words, const char *bytes, size_t size, size_t line)
+/* What to do about it. The result may be in `buf`. */
+static const char *mend(const char *words, const char *bytes, size_t size, size_t line, char buf[DOCUMENT_ERROR_SIZE])
 {
     if (strstr(words, "UTF-8") != NULL) {
         return "; save the file as UTF-8";
@@ -108,8 +135,10 @@ static const char *mend(const char *words, const char *bytes, size_t size, size_
     if (has_bare_ipv6(bytes, size, line)) {
         return "; an IPv6 endpoint needs quotes: \"[2001:db8::1]:7400\"";
     }
-    if (has_odd_blank(bytes, size, line)) {
-        return "; this line or the previous one contains a special space, such as a no-break space: replace it with a normal space";
+    size_t spaced_line = find_line_with_special_space(bytes, size, line);
+    if (spaced_line != 0) {
+        return text_format(buf, DOCUMENT_ERROR_SIZE, "; line %zu contains a special space, such as a no-break space: replace it with a normal space",
+                           spaced_line);
     }
     if (is_markdown_fence(bytes, size, line)) {
         return "; remove the lines with ```";
@@ -140,7 +169,9 @@ void document_complaint(const char *words, const char *bytes, size_t size, size_
     if (column < (size_t)(end - at) && at[column] == '\t') {
         snprintf(ret, DOCUMENT_ERROR_SIZE, "found a tab: YAML must be indented with spaces");
     } else {
-        snprintf(ret, DOCUMENT_ERROR_SIZE, "not valid YAML: %s%s", words, mend(words, bytes, size, line));
+        char advice[DOCUMENT_ERROR_SIZE];
+
+        (void)text_format(ret, DOCUMENT_ERROR_SIZE, "not valid YAML: %s%s", words, mend(words, bytes, size, line, advice));
     }
 }
 

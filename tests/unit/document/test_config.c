@@ -56,6 +56,8 @@ static const struct wrong WRONG[] = {
     {CLUSTER "node:a\n" LISTEN, 3, 1, "a key must be followed by a colon and a space"},
     {"timing: {interval:100ms}\n", 1, 10, "'interval:100ms' is not a key: put a space after the colon"},
     {HEAD "peers:\n\xc2\xa0\xc2\xa0" "a: 10.1.0.1:7400\n", 6, 1, "a no-break space"},
+    {"# The name\ncluster:\u00a0prod\n\n# This\u00a0node\nnode: a\n", 5, 1, "line 2 contains a special space"},
+    {CLUSTER "node:\u2009a\r\n\r\n  # The port\r\n" LISTEN, 4, 3, "line 2 contains a special space"},
     {"cluster: prod\xe2\x80\xaf\n", 1, 10, "found a special space (U+202F), such as a no-break space"},
     {"cluster: \xe2\x80\x9cprod\xe2\x80\x9d\n", 1, 10, "found typographic quotation marks around"},
     {"data: /var/lib/vipd\xe2\x80\x8b\n", 1, 7, "an invisible character (U+200B) in '/var/lib/vipd<U+200B>': retype the text"},
