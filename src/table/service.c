@@ -192,21 +192,13 @@ uint32_t service_get_recorded_failures(const struct service *service)
     return failed;
 }
 
-/*
- * Returns whether backend `i` passes its health check. A backend that has no result yet counts as healthy
- * only if it was created together with the service, and this node was already running then (health->fresh).
- * In a service with `refuse` or a role check (table/role.h), such a backend never counts as healthy.
- */
-static bool is_backend_healthy(const struct service *service, const struct service_health *health, int i)
+/* Returns whether new clients must wait for a check, because nothing is known about any of the `candidates`.
+ * A TCP client repeats its SYN, but a datagram would be lost. */
+static bool must_clients_wait(const struct service *service, const struct service_health *health,
+                              uint32_t candidates)
 {
-    if (has_bit(health->passing, i)) {
-        return true;
-    }
-    if (has_bit(health->failing, i)) {
-        return false;
-    }
-    return health->fresh && !service->refuse && !service->check.role &&
-           service->backends[i].added == service->created;
+    return service->protocol != SERVICE_UDP && (candidates & ~health->unproven) == 0 &&
+           (candidates & health->in_first_run) != 0;
 }
 
 /* Returns the bitmap of the backends of one address family that get new flows. */
@@ -217,13 +209,8 @@ static uint32_t select_backends_of_family(const struct service *service, const s
                           service_get_backends_of_family(service, family) &
                           ~role_bar_find_excluded_backends(service, health);
     uint32_t ordinary = candidates & ~service_get_backup_backends(service);
-    uint32_t healthy = 0;
+    uint32_t healthy = candidates & health->passing;
 
-    FOR_BITS(i, candidates) {
-        if (is_backend_healthy(service, health, i)) {
-            healthy |= 1u << i;
-        }
-    }
     /* A UDP backend that sends no replies may still do its work. */
     uint32_t avoided =
         service->protocol != SERVICE_UDP && (healthy & ~health->silent) != 0 ? health->silent : 0;
@@ -242,10 +229,10 @@ static uint32_t select_backends_of_family(const struct service *service, const s
     /* After a node's start, a backup backend may have its first check result before the other backends have
      * theirs. */
     bool awaits_first_results = ordinary != 0 && (ordinary & health->failing) == 0;
-    if (healthy != 0 && !awaits_first_results) {
+    if (healthy != 0 && (!awaits_first_results || (ordinary & ~health->unproven) == 0)) {
         return healthy;
     }
-    if (service->refuse) {
+    if (service->refuse || must_clients_wait(service, health, candidates)) {
         return 0;
     }
     return awaits_first_results ? ordinary : candidates;

@@ -99,11 +99,10 @@ struct service_health
     /* Bit i stands for backends[i]. A backend that is in neither bitmap has no result yet. */
     uint32_t passing, failing;
     uint32_t silent; /* These backends answer no client, although their check may pass. */
-    /*
-     * This is true if this node was running when the service was created. The node then treats the service's
-     * original backends as healthy until their first check result.
-     */
-    bool fresh;
+    /* These backends have no verdict yet, and were added while this node was forwarding the service. Unlike
+     * those that lack a verdict after a restart, they are not known to have worked. */
+    uint32_t unproven;
+    uint32_t in_first_run; /* These are unproven, and the first run of their check has not ended. */
 };
 
 /*
@@ -112,7 +111,8 @@ struct service_health
  * Draining backends get none, nor do those that a role check excludes (table/role_bar.h). Resting ones get
  * them only as a last resort. Within an address family, new flows go to the healthy backends that are not
  * backups, or else to the healthy backups. If no backend is healthy, they go to all backends, or to none if
- * the service has `refuse` set. Unless `ret_all_failed` is NULL, it is set to whether
+ * the service has `refuse` set. A TCP service whose backends are all unproven also selects none while one of
+ * them is in its first run. Unless `ret_all_failed` is NULL, it is set to whether
  * service_all_backends_failed() is true for IPv4 or IPv6.
  */
 uint32_t service_select_backends_for_new_flows(const struct service *service,

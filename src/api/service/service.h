@@ -42,9 +42,7 @@ struct api_service_report
     uint64_t created; /* the log index that created the service, which identifies it */
     uint64_t changed; /* log index of the service's definition when the node last counted connections */
     uint64_t checked; /* log index of the service's definition that the node's health checks use */
-    /* true if the node was running when the service was created; see struct service_health */
-    bool fresh;
-    bool is_standby; /* true if another node forwards the service, so that the verdicts affect no client */
+    bool is_standby;  /* true if another node forwards the service, so that the verdicts affect no client */
     /* true if the node only runs a backend. It lists no backends, and `changed` is the definition that it has
      * set up. */
     bool is_from_backend;

@@ -46,7 +46,7 @@ const struct api_backend_report *api_find_backend_report(const struct api_servic
 struct service_health api_get_service_health(const struct service *service,
                                              const struct api_service_report *report)
 {
-    struct service_health health = {.fresh = report != NULL && report->fresh};
+    struct service_health health = {0};
 
     for (int i = 0; i < service->n_backends; i++) {
         const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
@@ -114,8 +114,8 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
     struct value *rows = value_array(arena);
     char endpoint[ENDPOINT_TEXT_MAX];
 
-    struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju, fresh %d", name,
-                                   report->created, report->changed, report->checked, report->fresh);
+    struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju", name,
+                                   report->created, report->changed, report->checked);
     if (report->is_standby) {
         value_put_bool(arena, args, "standby", true);
     }
@@ -176,7 +176,6 @@ int api_parse_service_report(const struct table *table, const struct control_req
     ret->created = value_get_uint(args, "created", 0);
     ret->changed = value_get_uint(args, "changed", 0);
     ret->checked = value_get_uint(args, "checked", 0);
-    ret->fresh = value_get_bool(args, "fresh", false);
     ret->is_standby = value_get_bool(args, "standby", false);
     ret->is_from_backend = value_get_bool(args, "from_backend", false);
     if (slot == SLOT_NONE || table->services[slot].created != ret->created) {

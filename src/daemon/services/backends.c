@@ -26,7 +26,9 @@ struct checked_backend
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
     bool is_on_admitted_node;  /* as of the last poll */
     bool is_fenced;            /* Its node has been fenced, and no run of the check has passed since. */
-    bool pings_by_tcp;         /* See struct check_job. */
+    bool is_unproven;          /* See struct service_health. */
+    bool has_first_run_ended;
+    bool pings_by_tcp; /* See struct check_job. */
 
     /*
      * The following fields are for a service in direct mode, whose backends must have the service's VIPs
@@ -63,14 +65,10 @@ struct backends
     struct datapath *datapath;
     struct timer wake_timer;
     uint64_t table_changed; /* table->changed as of the last poll */
-    /*
-     * The last applied log index when this node caught up. Only services that are created later get
-     * `is_fresh`.
-     */
-    uint64_t caught_up_index;
-    uint64_t own_gen;    /* this node's generation as of the last poll */
-    unsigned n_links_up; /* its working interfaces as of the last poll */
-    int services_end;    /* one past the highest slot in use; the memory after it stays untouched */
+    uint64_t table_applied; /* table->applied as of the last poll, or 0 before the first one */
+    uint64_t own_gen;       /* this node's generation as of the last poll */
+    unsigned n_links_up;    /* its working interfaces as of the last poll */
+    int services_end;       /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
 };
 
@@ -199,12 +197,17 @@ static void record_check_result(struct checked_backend *backend, enum check_outc
         backend->is_fenced = false;
         request_map_rewrite(backend->backends);
     }
+    if (backend->is_unproven && !backend->has_first_run_ended) {
+        backend->has_first_run_ended = true;
+        request_map_rewrite(backend->backends);
+    }
     if (result.passes_by_silence) {
         result.n_other_refused_ports = count_other_refused_ports(backend);
     }
     if (!backend_health_add_result(health, &get_service(backend)->check, &result)) {
         return;
     }
+    backend->is_unproven = false;
     request_map_rewrite(backend->backends);
     backend->status.verdict_since_ms = daemon_wall_ms();
     log_write(health->damping.verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS,
@@ -420,7 +423,6 @@ static void update_backend(struct checked_backend *backend, const struct service
          * replaced, so its earlier results are discarded.
          */
         health->damping = (struct damping){0};
-        backend->backends->services[backend->service].status.is_fresh = false;
         backend->had_failed = false;
         scheduled_check_stop(backend->schedule);
     }
@@ -458,6 +460,7 @@ static struct checked_backend *create_backend(struct backends *backends, int ser
     backend->status.at = in_table->at;
     backend_silence_excuse(&backend->status.silence, read_now_s() - 1);
     backend->had_failed = in_table->has_failed;
+    backend->is_unproven = backends->table_applied != 0 && in_table->added > backends->table_applied;
     backend->schedule = scheduled_check_new(backends->context->check_scheduler, service, &OPS, backend);
     if (!backend->schedule) {
         free(backend);
@@ -532,9 +535,6 @@ static void update_service_checks(struct backends *backends, int slot, const str
         stop_checking_service(checked);
     }
     if (service) {
-        if (checked->status.created_index == 0 && service->created > backends->caught_up_index) {
-            checked->status.is_fresh = true;
-        }
         checked->status.created_index = service->created;
         checked->status.changed_index = service->changed;
         update_service_backends(backends, slot, service);
@@ -573,7 +573,6 @@ static void forget_unconfirmed_failures(struct backends *backends, int slot, con
         }
         backend->status.health.damping = (struct damping){0};
         backend->had_failed = false;
-        backends->services[slot].status.is_fresh = false;
         scheduled_check_stop(backend->schedule);
         update_check_timer(backend);
         datapath_mark_stale(backends->datapath);
@@ -646,7 +645,11 @@ static void adopt_inherited_passes(struct backends *backends, int slot, const st
 {
     FOR_FIRST(in_table, service->backends, service_count_backends_including_removed(service)) {
         struct checked_backend *backend = find_backend(&backends->services[slot], &in_table->at);
-        if (!backend || !inherits_pass(backends, slot, in_table, backend)) {
+        if (!backend) {
+            continue;
+        }
+        backend->is_unproven = false; /* The previous owner may have had a result. */
+        if (!inherits_pass(backends, slot, in_table, backend)) {
             continue;
         }
         backend->status.health.damping = (struct damping){.verdict = DAMPING_PASSES};
@@ -686,9 +689,6 @@ static void follow_table(struct backends *backends)
 {
     const struct context *context = backends->context;
 
-    if (backends->caught_up_index == 0) {
-        backends->caught_up_index = context->table->applied;
-    }
     backends->table_changed = context->table->changed;
     bool has_returned = has_network_returned(backends);
     for (int slot = 0; slot < MAX(backends->services_end, context->table->services_end); slot++) {
@@ -700,6 +700,7 @@ static void follow_table(struct backends *backends)
         mark_fenced_backends(backends, slot);
     }
     backends->services_end = context->table->services_end;
+    backends->table_applied = context->table->applied;
 }
 
 void backends_poll(struct backends *backends)
@@ -831,7 +832,7 @@ struct service_health backends_get_service_health(const struct backends *backend
 {
     const struct service *in_table = &backends->context->table->services[service];
     const struct checked_service *checked = &backends->services[service];
-    struct service_health health = {.fresh = checked->status.is_fresh};
+    struct service_health health = {0};
 
     for (int i = 0; i < service_count_backends_including_removed(in_table); i++) {
         const struct checked_backend *backend = find_backend(checked, &in_table->backends[i].at);
@@ -844,6 +845,10 @@ struct service_health backends_get_service_health(const struct backends *backend
         if (inherits_pass(backends, service, &in_table->backends[i], backend)) {
             health.passing |= UINT32_C(1) << i;
             continue;
+        }
+        if (backend->is_unproven && !checked->status.is_standby) {
+            health.unproven |= UINT32_C(1) << i;
+            health.in_first_run |= (uint32_t)!backend->has_first_run_ended << i;
         }
         switch (backend->status.health.damping.verdict) {
         case DAMPING_UNKNOWN:

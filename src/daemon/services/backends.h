@@ -36,7 +36,6 @@ struct service_status
     uint64_t created_index; /* 0 if this node does not check the service */
     uint64_t changed_index; /* log index of the service's definition that is being checked */
     uint64_t counted_index; /* log index of the definition in force when the flows were last counted */
-    bool is_fresh;          /* The service was created while this node was running. */
     bool is_standby;        /* Another node forwards the service, or did so last. */
     uint8_t n_backends;
 };

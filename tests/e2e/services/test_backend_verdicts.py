@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import select
 import shutil
 import socket
 
@@ -29,6 +30,41 @@ def connect(cluster):
     connection.auto_open = False
     kernel.inside(cluster.client, connection.connect)
     return contextlib.closing(connection)
+
+
+def try_to_connect(cluster):
+    """Returns the error of a new connection, or None. The client gives up before it repeats its SYN."""
+    try:
+        kernel.inside(cluster.client, lambda: socket.create_connection((VIP, 80), timeout=0.5)).close()
+    except (TimeoutError, ConnectionRefusedError) as error:
+        return type(error)
+    return None
+
+
+def test_a_new_backend_gets_no_client_before_its_first_check():
+    """Both backends accept connections. Only the first one ever answers its check, and the test decides when."""
+    with Cluster(1, profile=CALM) as cluster, contextlib.ExitStack() as stack:
+        node = cluster["a"]
+        host = BackendHost(cluster, stack, "server", ["10.77.0.201/16"])
+
+        def listen(port):
+            server = stack.enter_context(kernel.inside(host.netns, lambda: socket.create_server(("", port))))
+            server.settimeout(PATIENCE_S)
+            return server
+
+        working, hanging = listen(8080), listen(8081)
+        cluster.start().wait_formed()
+        node.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--wait")
+        node.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.201:8081",
+                    "--http", "/", "--every", "1h", "--time", "10m")
+        first_check, _ = (stack.enter_context(server.accept()[0]) for server in (working, hanging))
+        # The host refuses the clients until the load balancer has taken the port.
+        assert eventually(lambda: try_to_connect(cluster), lambda error: error is not ConnectionRefusedError) is TimeoutError
+
+        first_check.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+        for _ in range(30):
+            stack.enter_context(connect(cluster))
+        assert select.select([hanging], [], [], 0)[0] == []
 
 
 def list_lost_services(node):

@@ -28,29 +28,9 @@ static bool parse_as_request(struct service *service, int attribute, const char 
     return key.attribute->type->parse(&reader, &value, service) == 0;
 }
 
-/* Returns a service with `n` backends, which were all added when the service was created. */
-static struct service make_service(uint8_t n)
+static struct service make_service(uint8_t n_backends)
 {
-    struct service service = {.name = "web", .created = 5, .n_backends = n};
-
-    for (int i = 0; i < n; i++) {
-        service.backends[i].added = 5;
-    }
-    return service;
-}
-
-static void test_backends_of_new_service_are_used_before_first_check(void **state)
-{
-    struct service service = make_service(3);
-    bool all_failed = true;
-
-    assert_int_equal(
-        service_select_backends_for_new_flows(&service, &(struct service_health){.fresh = true}, &all_failed),
-        7);
-    assert_false(all_failed);
-    assert_int_equal(service_select_backends_for_new_flows(
-                         &service, &(struct service_health){.fresh = true, .failing = 2}, NULL),
-                     5);
+    return (struct service){.name = "web", .n_backends = n_backends};
 }
 
 static uint32_t select_backends(const struct service *service, uint32_t passing, uint32_t failing)
@@ -92,22 +72,37 @@ static void test_service_with_refuse_option_uses_only_passing_backends(void **st
     service.refuse = true;
     assert_int_equal(select_backends(&service, 1, 2), 1);
     assert_int_equal(select_backends(&service, 0, 3), 0);
-    assert_int_equal(
-        service_select_backends_for_new_flows(&service, &(struct service_health){.fresh = true}, NULL), 0);
+    assert_int_equal(service_select_backends_for_new_flows(&service, &(struct service_health){0}, NULL), 0);
     assert_int_equal(service_select_backends_keeping_flows(&service, &(struct service_health){.failing = 3}),
                      0);
 }
 
-static void test_backend_added_later_waits_for_first_passed_check(void **state)
+static void test_new_backend_waits_for_its_first_check(void **state)
 {
-    struct service service = make_service(3);
+    static const struct
+    {
+        struct service_health health;
+        bool is_udp;
+        bool is_last_a_backup;
+        uint32_t expected;
+    } CASES[] = {
+        {{.unproven = 7, .in_first_run = 7}, .expected = 0},
+        {{.unproven = 7, .in_first_run = 2}, .expected = 0},
+        {{.unproven = 7}, .expected = 7},
+        {{.unproven = 7, .in_first_run = 7}, .is_udp = true, .expected = 7},
+        {{.passing = 2, .unproven = 5, .in_first_run = 5}, .expected = 2},
+        {{.passing = 2, .unproven = 5, .in_first_run = 5}, .is_udp = true, .expected = 2},
+        {{.passing = 4, .unproven = 3, .in_first_run = 1}, .is_last_a_backup = true, .expected = 4},
+        {{.failing = 3, .unproven = 4, .in_first_run = 4}, .expected = 7},
+    };
 
-    service.backends[1].added = 9;
-    assert_int_equal(
-        service_select_backends_for_new_flows(&service, &(struct service_health){.fresh = true}, NULL), 5);
-    assert_int_equal(service_select_backends_for_new_flows(
-                         &service, &(struct service_health){.fresh = true, .passing = 2}, NULL),
-                     7);
+    FOR_ALL(row, CASES) {
+        struct service service = make_service(3);
+
+        service.protocol = row->is_udp ? SERVICE_UDP : SERVICE_TCP;
+        service.backends[2].backup = row->is_last_a_backup;
+        assert_int_equal(service_select_backends_for_new_flows(&service, &row->health, NULL), row->expected);
+    }
 }
 
 static void test_after_restart_all_backends_are_used_until_one_passes_its_check(void **state)
@@ -125,7 +120,7 @@ static void test_after_restart_all_backends_are_used_until_one_passes_its_check(
 static void test_if_all_backends_fail_they_are_all_used_and_the_failure_is_reported(void **state)
 {
     struct service service = make_service(3);
-    struct service_health health = {.failing = 7, .fresh = true};
+    struct service_health health = {.failing = 7};
     bool all_failed = false;
 
     assert_int_equal(service_select_backends_for_new_flows(&service, &health, &all_failed), 7);
@@ -139,7 +134,7 @@ static void test_if_all_backends_fail_they_are_all_used_and_the_failure_is_repor
 static void test_draining_backend_keeps_flows_but_gets_no_new_ones(void **state)
 {
     struct service service = make_service(BACKENDS_MAX);
-    struct service_health health = {.passing = UINT32_MAX, .fresh = true};
+    struct service_health health = {.passing = UINT32_MAX};
 
     service.backends[31].draining = true;
     assert_int_equal(service_select_backends_for_new_flows(&service, &health, NULL), UINT32_MAX >> 1);
@@ -405,11 +400,10 @@ static void test_ipv6_port_without_brackets_is_detected(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_backends_of_new_service_are_used_before_first_check),
         cmocka_unit_test(test_backup_is_used_only_while_all_other_backends_fail),
         cmocka_unit_test(test_only_udp_flows_leave_backup_when_other_backend_passes_again),
         cmocka_unit_test(test_service_with_refuse_option_uses_only_passing_backends),
-        cmocka_unit_test(test_backend_added_later_waits_for_first_passed_check),
+        cmocka_unit_test(test_new_backend_waits_for_its_first_check),
         cmocka_unit_test(test_after_restart_all_backends_are_used_until_one_passes_its_check),
         cmocka_unit_test(test_if_all_backends_fail_they_are_all_used_and_the_failure_is_reported),
         cmocka_unit_test(test_draining_backend_keeps_flows_but_gets_no_new_ones),

@@ -372,7 +372,7 @@ static void test_service_report_survives_encoding_and_parsing(void **state)
 {
     struct table *table = make_table_with_two_vips();
     struct command command = make_service_command("web", 0, "443", "10.0.0.11,10.0.0.12:8443");
-    struct api_service_report sent = {.fresh = true, .n = 2};
+    struct api_service_report sent = {.n = 2};
     struct api_service_report parsed;
     struct value_arena arena;
 
@@ -390,10 +390,10 @@ static void test_service_report_survives_encoding_and_parsing(void **state)
     struct control_request request = {.op = "service.report",
                                       .args = api_encode_service_report(&arena, "web", &sent)};
     assert_int_equal(api_parse_service_report(table, &request, &parsed), 0);
-    assert_true(parsed.fresh && parsed.n == 2 && parsed.changed == sent.changed);
+    assert_true(parsed.n == 2 && parsed.changed == sent.changed);
     struct service_health health = api_get_service_health(&table->services[0], &parsed);
     /* The health bits follow the order of the backends in the table, not their order in the report. */
-    assert_true(health.fresh && health.passing == 1 && health.failing == 2);
+    assert_true(health.passing == 1 && health.failing == 2);
     const struct api_backend_report *second =
         api_find_backend_report(&parsed, &table->services[0].backends[1].at);
     assert_true(second->open == 7 && second->rate == UINT32_MAX && strcmp(second->why, "refused") == 0);
