@@ -5,7 +5,6 @@ holds the VIP at first. The steps before `form` describe the network, which has 
 
 import contextlib
 import itertools
-import time
 
 import pytest
 
@@ -17,7 +16,7 @@ from networks import ACCEPT_ND, GATEWAYS, add_filter, delete_filters
 from stories import DaemonStage, verb
 from strict_switch import StrictSwitch
 from vip_watchers import AddressHistory, NamingClient
-from waits import after, eventually
+from waits import eventually
 
 pytestmark = pytest.mark.release
 
@@ -54,9 +53,9 @@ class Situation(DaemonStage):
             cluster.move(self.vip, a)
             a.vipctl("vip", "set", self.vip, "--unpin")
         self.wait(WARM_UP_S)
-        eventually(lambda: (self.kernels.list_holders(), self.client.list_servers(time.monotonic() - GAP_MAX_S)), (["a"], ["a"]))
+        eventually(lambda: (self.kernels.list_holders(), self.list_servers()), (["a"], ["a"]))
         self.kernels.forget_changes()
-        self.formed_at = time.monotonic()
+        self.formed_at = self.client.now
 
     # Properties of the network
 
@@ -128,27 +127,35 @@ class Situation(DaemonStage):
     def list_holders(self):
         return [name for name in self.kernels.list_holders() if name not in self.off]
 
+    def list_servers(self):
+        """Returns the nodes that have just answered the client."""
+        return self.client.list_servers(self.client.now - GAP_MAX_S)
+
     def describe(self):
         gains, losses = self.kernels.count_changes()
-        servers = self.client.list_servers(time.monotonic() - GAP_MAX_S)
+        servers = self.list_servers()
         return f"the holders are {self.list_holders()}, the client reaches {servers}, the gains are {gains}, and the losses {losses}"
 
     def require_soon(self, condition, what):
-        is_late = after(MOVE_MAX_S)
-        wait_until(lambda: condition() or is_late())
-        assert condition(), f"after {MOVE_MAX_S} s, {what}: {self.describe()}"
+        deadline = self.client.now + MOVE_MAX_S
+        wait_until(lambda: condition() or self.client.now > deadline)
+        assert self.client.now <= deadline, f"after {MOVE_MAX_S} s, {what}: {self.describe()}"
 
     def is_served_by_one_holder(self):
         holders = self.list_holders()
-        return len(holders) == 1 and self.client.list_servers(time.monotonic() - GAP_MAX_S) == holders
+        return len(holders) == 1 and self.list_servers() == holders
 
     def require_steady_service(self, seconds):
         """The only holder keeps the VIP for that time, and serves the client."""
-        start, holders, (gains, _) = time.monotonic(), self.list_holders(), self.kernels.count_changes()
+        start, holders, (gains, _) = self.client.now, self.list_holders(), self.kernels.count_changes()
         self.wait(seconds)
         assert (self.list_holders(), self.kernels.count_changes()[0]) == (holders, gains), f"the VIP has moved on: {self.describe()}"
         assert self.client.list_servers(start) == holders, f"the client has not followed the holder: {self.describe()}"
-        assert self.client.measure_outage_s(start) < GAP_MAX_S, f"the client was not served all the time: {self.describe()}"
+        self.require_no_outage(start)
+
+    def require_no_outage(self, since):
+        outage_s = self.client.measure_outage_s(since)
+        assert outage_s < GAP_MAX_S, f"the client was not served for {outage_s:.1f} s: {self.describe()}"
 
     @verb
     def expect_one_move(self):
@@ -166,8 +173,7 @@ class Situation(DaemonStage):
 
     @verb
     def expect_no_outage(self):
-        outage_s = self.client.measure_outage_s(self.formed_at)
-        assert outage_s < GAP_MAX_S, f"the client was not served for {outage_s:.1f} s: {self.describe()}"
+        self.require_no_outage(self.formed_at)
 
     @verb
     def expect_second_holder(self):

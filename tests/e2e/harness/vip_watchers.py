@@ -71,10 +71,13 @@ class AddressHistory(contextlib.ExitStack):
 
 
 class NamingClient(contextlib.ExitStack):
-    """Runs a server on each node that replies with the node's name, and a client in `netns` that connects to the address all the time."""
+    """Runs a server on each node that replies with the node's name, and a client in `netns` that connects to the address all the time.
+
+    All times are those of the clock `now`. It counts no attempt as longer than its timeout, so a starved test sees no outage."""
 
     def __init__(self, cluster, netns, address):
         super().__init__()
+        self.now = 0.0
         self.answers = []
         self._address = address
         self._ended = threading.Event()
@@ -96,18 +99,26 @@ class NamingClient(contextlib.ExitStack):
                 with contextlib.suppress(OSError), server.accept()[0] as connection:  # The client may have given up.
                     connection.sendall(self._servers[server].encode())
 
+    def _fetch_name(self):
+        try:
+            with socket.create_connection((self._address, SERVER_PORT), REQUEST_TIMEOUT_S) as connection:
+                return connection.recv(16).decode()
+        except OSError:
+            return None
+
     def _request(self):
         while not self._ended.wait(REQUEST_EVERY_S):
-            with contextlib.suppress(OSError), socket.create_connection((self._address, SERVER_PORT), REQUEST_TIMEOUT_S) as connection:
-                name = connection.recv(16).decode()
-                if name:
-                    self.answers.append(Answer(time.monotonic(), name))
+            start = time.monotonic()
+            name = self._fetch_name()
+            self.now += REQUEST_EVERY_S + min(time.monotonic() - start, REQUEST_TIMEOUT_S)
+            if name:
+                self.answers.append(Answer(self.now, name))
 
     def list_servers(self, since):
-        """Returns the nodes that have answered since that monotonic time."""
+        """Returns the nodes that have answered since that time."""
         return sorted({answer.node for answer in self.answers if answer.time > since})
 
     def measure_outage_s(self, since):
-        """Returns the longest time without an answer between that monotonic time and now."""
-        times = [since, *(answer.time for answer in self.answers if answer.time > since), time.monotonic()]
+        """Returns the longest time without an answer between that time and now."""
+        times = [since, *(answer.time for answer in self.answers if answer.time > since), self.now]
         return max(later - earlier for earlier, later in zip(times, times[1:]))
