@@ -17,4 +17,11 @@ static inline bool arp_limit_applies(uint32_t rate, uint32_t n_vips)
     return rate > 0 || (n_vips > 0 && n_vips <= ARP_LIMIT_VIPS_MAX);
 }
 
+/* Returns whether the first announcements of a failover can take so much of one second's frames that the
+ * prober must cause next to none. */
+static inline bool arp_limit_is_tight(uint32_t n_vips)
+{
+    return n_vips > ARP_LIMIT_FEW_VIPS && n_vips <= ARP_LIMIT_VIPS_MAX;
+}
+
 #endif

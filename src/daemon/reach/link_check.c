@@ -3,11 +3,13 @@
 #include <stdlib.h>
 
 #include "daemon/reach/first_probes.h"
+#include "table/arp_limit.h"
 
 #define PROBE_NODES_AFTER_TICKS                                                                              \
     7 /* Other nodes are probed on an interface that has had no reply for this long. */
 
-#define REPLY_KEPT_TICKS 50 /* A reply stays valid for this long after the subnet's last VIP is deleted. */
+#define REPLY_KEPT_TICKS 50   /* A reply stays valid for this long after the subnet's last VIP is deleted. */
+#define TIGHT_SOLICIT_TICKS 3 /* With arp_limit_is_tight(), solicitations are this far apart. */
 
 struct link_state
 {
@@ -18,6 +20,7 @@ struct link_state
     struct addr last_vip; /* the address of `vip` when the interface last had one */
     uint32_t reply_kept_until_tick;
     uint32_t first_vip_tick;
+    uint32_t next_solicit_tick;
 };
 
 struct link_check
@@ -124,6 +127,31 @@ static bool keeps_reply(const struct link_check *check, int link)
            reach_find_probe_interface(check->context->table, self, &state->last_vip) == link;
 }
 
+/* Sends the echo requests and the solicitation that are due on an interface in the subnet of `vip`. */
+static void probe_nodes(struct link_check *check, int link, const struct addr *vip, bool is_answered)
+{
+    struct link_state *state = &check->links[link];
+    uint32_t tick = reach_round_get_current_tick(check->deps.round);
+    bool is_tight = arp_limit_is_tight((uint32_t)check->context->table->n_vips);
+    bool has_come_up = tick == state->since_tick;
+    bool is_due = link >= EAGER_LINKS_MAX || tick % PROBE_TIMEOUT_TICKS == 0;
+    /* Echo requests make the kernels of all nodes resolve each other, and one solicitation is usually enough.
+     */
+    bool awaits_solicitation =
+        is_tight && tick <= MAX(state->since_tick, state->first_vip_tick) + PROBE_TIMEOUT_TICKS;
+
+    if (!awaits_solicitation &&
+        (has_come_up || (is_due && !has_node_replied(check, link, PROBE_NODES_AFTER_TICKS)))) {
+        reach_probes_send_to_nodes(check->deps.probes, link, vip);
+    }
+    /* A reply in the tick in which the interface has come up does not count. */
+    if (is_answered || (is_tight && (has_come_up || tick < state->next_solicit_tick))) {
+        return;
+    }
+    state->next_solicit_tick = tick + TIGHT_SOLICIT_TICKS;
+    solicit_next_node(check, &reach_round_get_own_node(check->deps.round)->links[link], vip);
+}
+
 /*
  * Updates whether hosts reply on one interface, and probes other nodes there if that is due. Returns whether
  * no other node has replied there recently.
@@ -167,13 +195,7 @@ static bool check_replies_on_link(struct link_check *check, int link)
     if (presence != HOST_UNKNOWN) {
         report_link_state(check, in_table->name, presence == HOST_PRESENT, presence == HOST_ABSENT);
     }
-    bool is_due = link >= EAGER_LINKS_MAX || tick % PROBE_TIMEOUT_TICKS == 0;
-    if (has_come_up || (is_due && !has_node_replied(check, link, PROBE_NODES_AFTER_TICKS))) {
-        reach_probes_send_to_nodes(check->deps.probes, link, vip);
-    }
-    if (!reported->answered) {
-        solicit_next_node(check, in_table, vip);
-    }
+    probe_nodes(check, link, vip, reported->answered);
     /* While new VIPs use up the ARP budget, the nodes get the time to reply before other hosts are asked. */
     if (first_probes_await_holder(check->context->table) &&
         tick <= state->first_vip_tick + PROBE_TIMEOUT_TICKS) {

@@ -182,14 +182,19 @@ static void on_snapshot_taken(void *ud)
 
 /* The kernel's requests cannot wait for the ARP budget, and it repeats those for the VIPs of a failed node.
  */
-static void limit_resolutions(struct snapshot_job *job, const struct table *table)
+static void limit_resolutions(struct reach_neighbours *neighbours)
 {
+    const struct table *table = neighbours->context->table;
+    struct snapshot_job *job = &neighbours->job;
+
     job->n_resolved_max = RESOLVE_LIST_MAX;
     job->skipped.n = 0;
     if (!arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips)) {
         return;
     }
-    job->n_resolved_max = job->snapshot.to_resolve.n + LIMITED_NEIGHBOURS_MAX;
+    /* The other nodes get echo requests with the first snapshot. If one replies, no neighbour has to. */
+    bool awaits_nodes = arp_limit_is_tight((uint32_t)table->n_vips) && is_snapshot_stale(neighbours);
+    job->n_resolved_max = job->snapshot.to_resolve.n + (awaits_nodes ? 0 : LIMITED_NEIGHBOURS_MAX);
     FOR_USED_VIPS(slot, vip, table) {
         add_address_to_resolve_list(&job->skipped, &vip->address.addr);
     }
@@ -211,7 +216,7 @@ void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const s
         bitset_assign(snapshot->may_have_gateway, i, i < EAGER_LINKS_MAX || self->links[i].n_hops > 0);
     }
     snapshot->to_resolve = *silent;
-    limit_resolutions(&neighbours->job, context->table);
+    limit_resolutions(neighbours);
     worker_queue(context->workers[WORKER_KERNEL], &neighbours->job.job);
 }
 

@@ -6,6 +6,7 @@
 #include "daemon/reach/first_probes.h"
 #include "daemon/reach/isolation.h"
 #include "daemon/reach/link_check.h"
+#include "daemon/reach/neighbour_upkeep.h"
 #include "daemon/reach/neighbours.h"
 #include "daemon/reach/probes.h"
 #include "daemon/reach/round.h"
@@ -13,6 +14,7 @@
 #include "daemon/timer.h"
 #include "daemon/vip/host.h"
 #include "daemon/vip/member_mac.h"
+#include "table/arp_limit.h"
 
 #define URGENT_PROBES_PER_TICK 48
 #define ROUTINE_PROBES_PER_TICK 4
@@ -38,6 +40,8 @@ _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses
  */
 #define TICK_EARLY_MAX_MS (REACH_TICK_MS / 4)
 #define ARP_LIMIT_REPORT_MS 3600000
+#define TAKING_MAX_TICKS                                                                                     \
+    50 /* A VIP that its owner never takes delays the probes of the others for this long. */
 
 /* The prober's state for the VIP of another node. It is reset when the VIP moves. */
 struct vip_probe_state
@@ -47,6 +51,7 @@ struct vip_probe_state
     bool is_unreachable;   /* The kernel has found no host with the address. */
     bool needs_tcp;        /* The VIP replies only to TCP probes. */
     bool claimed_by_other; /* The last ARP or ND claim came from outside the cluster. */
+    uint32_t expiry_tick;  /* From this tick on, the VIP's neighbour entry is due to be deleted. */
 };
 
 struct prober
@@ -66,6 +71,8 @@ struct prober
     uint64_t arp_loss_ms;                  /* when the last suspicion of such a loss began, or 0 */
     unsigned n_paced_retries;              /* in this tick, of VIPs whose ARP seems to be lost */
     struct first_probes first_probes;
+    uint32_t last_move_tick;
+    struct neighbour_upkeep upkeep;
     struct isolation isolation;
 
     /*
@@ -173,6 +180,30 @@ static bool is_first_probe(const struct vip_probe_state *state)
     return !state->has_replied && state->n_timeouts == 0;
 }
 
+static bool is_arp_limit_tight(const struct prober *prober)
+{
+    return arp_limit_is_tight((uint32_t)prober->context->table->n_vips);
+}
+
+static bool is_vip_moving(const struct prober *prober, int slot)
+{
+    return core_vip_state(prober->context->core, slot, daemon_now(), (char[192]){0}) == VIP_MOVING;
+}
+
+/* Returns whether the node is still taking some of its new VIPs, and needs its frames to probe for them. */
+static bool is_taking_vips(const struct prober *prober, int owner)
+{
+    if (!reach_round_is_tick_recent(prober->round, prober->last_move_tick, TAKING_MAX_TICKS)) {
+        return false;
+    }
+    FOR_USED_VIPS(slot, vip, prober->context->table) {
+        if (vip->owner == owner && is_vip_moving(prober, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool must_first_probe_wait(const struct prober *prober, int slot)
 {
     const struct table *table = prober->context->table;
@@ -186,8 +217,10 @@ static bool must_first_probe_wait(const struct prober *prober, int slot)
                                reach_round_get_current_tick(prober->round))) {
         return true;
     }
-    return first_probes_await_holder(table) &&
-           core_vip_state(prober->context->core, slot, daemon_now(), (char[192]){0}) == VIP_MOVING;
+    if (is_arp_limit_tight(prober) && is_taking_vips(prober, vip->owner)) {
+        return true;
+    }
+    return first_probes_await_holder(table) && is_vip_moving(prober, slot);
 }
 
 /* ---------------------------------------------------------------- Why an address does not reply */
@@ -201,12 +234,24 @@ static void start_subnet_diagnosis(struct prober *prober, const struct addr *sil
 }
 
 /*
- * Queues a probe of the node that owns an unresponsive VIP, at that node's own address. If several VIPs of
- * one owner do not reply, they are chosen in turn.
+ * Returns the slot from which the next VIP of the target's owner is chosen to be resolved again. The VIPs
+ * take turns, but each one that has had its turn costs an ARP request a second. If there is no room for
+ * these, one VIP stands for all while their owner does not reply either.
  */
+static unsigned get_next_in_turn(const struct prober *prober, const struct probe_target *target)
+{
+    unsigned last = (unsigned)prober->last_resolved[target->node][target->addr.family == 6].vip;
+    uint32_t reply_tick =
+        reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node);
+    bool is_owner_silent = reply_tick <= target->sent_tick;
+
+    return is_arp_limit_tight(prober) && is_owner_silent ? last : last + 1;
+}
+
+/* Queues a probe of the node that owns an unresponsive VIP, at that node's own address. */
 static void queue_owner_probe(struct prober *prober, const struct probe_target *target)
 {
-    unsigned next_in_turn = (unsigned)prober->last_resolved[target->node][target->addr.family == 6].vip + 1;
+    unsigned next_in_turn = get_next_in_turn(prober, target);
 
     FOR_FIRST(suspect, prober->suspects, prober->n_suspects) {
         if (suspect->node != target->node || suspect->addr.family != target->addr.family) {
@@ -252,17 +297,21 @@ static void diagnose_unresponsive_vips(struct prober *prober)
                                           reach_round_get_own_node_slot(prober->round), &prober->silent_addr);
     bool is_subnet_suspect = prober->diagnose_until_tick != 0 &&
                              (int32_t)(prober->diagnose_until_tick - tick) >= 0 && link != SLOT_NONE;
-    struct resolve_list silent = {.n = 1, .addrs = {prober->silent_addr}};
+    struct resolve_list silent = {0};
 
     if ((!is_subnet_suspect && prober->n_suspects == 0) ||
         tick - prober->diagnosed_tick < PROBE_TIMEOUT_TICKS) {
         return;
     }
     prober->diagnosed_tick = tick;
+    if (!is_arp_limit_tight(prober)) {
+        silent.addrs[silent.n++] = prober->silent_addr;
+    }
     FOR_FIRST(suspect, prober->suspects, prober->n_suspects) {
         probe_owner_address(prober, suspect);
         prober->last_resolved[suspect->node][suspect->addr.family == 6] = *suspect;
-        if (!addr_equal(&suspect->addr, &prober->silent_addr)) {
+        bool is_listed = silent.n > 0 && addr_equal(&suspect->addr, &silent.addrs[0]);
+        if (!is_listed && find_vip_state(prober, suspect)) {
             silent.addrs[silent.n++] = suspect->addr;
         }
     }
@@ -380,7 +429,12 @@ static void on_echo_answered(void *ud, const struct probe_target *target, bool i
         }
         return;
     }
+    neighbour_upkeep_confirm(prober->context, &target->addr);
     if (state) {
+        if (state->has_replied) {
+            neighbour_upkeep_expire_if_due(&prober->upkeep, prober->context, &target->addr, tick,
+                                           &state->expiry_tick);
+        }
         if (!state->has_replied && state->n_timeouts > 0) {
             record_late_reply(prober, target->node);
         }
@@ -605,6 +659,7 @@ static void handle_vip_move(struct prober *prober, int slot)
     prober->vips[slot] = (struct vip_probe_state){0};
     self_check_forget_vip(prober->self_check, slot);
     if (vip_is_there(vip) && vip->owner != SLOT_NONE && !vip->settings.bgp) {
+        prober->last_move_tick = reach_round_get_current_tick(prober->round);
         first_probes_record_move(&prober->first_probes, first_probes_get_rate(table), vip->owner,
                                  reach_round_get_current_tick(prober->round));
     }
@@ -719,6 +774,7 @@ bool prober_open(struct prober *prober)
 void prober_close(struct prober *prober)
 {
     prober->is_open = false;
+    neighbour_upkeep_close(&prober->upkeep, prober->context);
     reach_neighbours_close(prober->neighbours);
     reach_probes_close(prober->probes);
     reach_round_close(prober->round);

@@ -157,12 +157,13 @@ bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_targ
 static bool advance_to_next_node_in_subnet(struct reach_probes *probes, const struct addr *vip,
                                            struct probe_target *ret)
 {
-    int slot = (int)(probes->next_node++ % NODES_MAX);
+    /* Each node begins with its successor, so that the first node need not reply to all others at once. */
+    unsigned self = (unsigned)reach_round_get_own_node_slot(probes->round);
+    int slot = (int)((self + probes->next_node++) % NODES_MAX);
     const struct node *node = &probes->context->table->nodes[slot];
 
     ret->node = (int8_t)slot;
-    return slot != reach_round_get_own_node_slot(probes->round) && node->used &&
-           node_address_beside(node, vip, &ret->addr);
+    return slot != (int)self && node->used && node_address_beside(node, vip, &ret->addr);
 }
 
 void reach_probes_send_to_nodes(struct reach_probes *probes, int link, const struct addr *vip)

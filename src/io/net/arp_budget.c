@@ -14,7 +14,8 @@
 #define SLOT_MS 50
 #define LOOKAHEAD_MS 500 /* A frame that is booked for later counts from this long before its time. */
 
-/* No frame that can wait brings those of the last second above these numbers. */
+/* No frame that can wait brings those of the last second above these numbers. First announcements can wait
+ * only with `announce.rate`. */
 #define FIRST_CEILING_FRAMES 13
 #define CEILING_FRAMES 11
 /* Without `announce.rate`, probes and their VIPs' announcements leave the rest to the kernel's replies. */
@@ -116,17 +117,23 @@ bool arp_budget_is_limited(const struct arp_budget *budget, uint64_t now_ms)
  * one frame for each VIP, which is its first announcement or the kernel's reply to a request. */
 static uint32_t get_share(const struct arp_budget *budget, enum arp_priority priority, uint64_t now_ms)
 {
-    /* Without a rate, no switch is known to have a limit, so no outage lasts longer for the reserve. A high
-     * rate shows that the switch has room for both. */
-    bool yields = budget->rate > 0 ? budget->rate < CEILING_FRAMES : priority != ARP_FIRST;
-
-    if (now_ms < budget->reserved_until_ms && yields) {
+    /* A high rate shows that the switch has room for both the reserve and the other frames. */
+    if (now_ms < budget->reserved_until_ms && budget->rate < CEILING_FRAMES) {
         return RESERVED_SHARE_FRAMES;
     }
     if (priority != ARP_REPEAT || budget->rate > 0) {
         return UINT32_MAX;
     }
     return BASE_FRAMES_PER_S - MIN(budget->n_cluster_vips, ARP_LIMIT_VIPS_MAX);
+}
+
+/* Returns how many first announcements may come at any moment, because they cannot wait. */
+static uint32_t count_possible_firsts(const struct arp_budget *budget)
+{
+    if (budget->rate > 0 || !arp_limit_is_tight(budget->n_cluster_vips)) {
+        return 0;
+    }
+    return budget->n_cluster_vips - MIN(budget->n_cluster_vips, budget->n_announced_vips);
 }
 
 static bool has_room(const struct arp_budget *budget, enum arp_priority priority, uint32_t n_frames,
@@ -136,6 +143,9 @@ static bool has_room(const struct arp_budget *budget, enum arp_priority priority
     uint32_t n_used = usage.n_booked + usage.n_urgent + usage.n_expected;
     uint32_t ceiling = priority == ARP_FIRST ? FIRST_CEILING_FRAMES : CEILING_FRAMES;
 
+    if (priority == ARP_REPEAT) {
+        n_used += count_possible_firsts(budget);
+    }
     /* The slots cover a little more than a second, which must not lower a high rate. */
     ceiling = MAX(ceiling, budget->rate + budget->rate / 10 + PROBE_FRAMES);
     return usage.n_booked + n_frames <= get_share(budget, priority, now_ms) && n_used + n_frames <= ceiling;
@@ -151,11 +161,8 @@ static bool goes_at_once(const struct arp_budget *budget, enum arp_priority prio
     if (priority != ARP_FIRST) {
         return !arp_budget_is_limited(budget, now_ms);
     }
-    if (budget->rate == 0 &&
-        (budget->n_cluster_vips <= ARP_LIMIT_FEW_VIPS || budget->n_cluster_vips > ARP_LIMIT_VIPS_MAX)) {
-        return true;
-    }
-    return now_ms >= budget->lanes[ARP_FIRST].booked_ms + SECOND_MS; /* A single VIP never waits. */
+    /* Even with a rate, a single VIP never waits. */
+    return budget->rate == 0 || now_ms >= budget->lanes[ARP_FIRST].booked_ms + SECOND_MS;
 }
 
 static bool has_turn(const struct arp_budget *budget, enum arp_priority priority, uint64_t now_ms)

@@ -345,8 +345,7 @@ class TwinSite(Cluster):
         roles = ["vip"] if self.plan.gateway == "none" else ["vip", "gateway"]
         vips = {f"{lane.kind}-{role}{f}": self._describe_vip(lane, f, role) for lane in LANES for role in roles for f in FAMILIES}
         group = {"prefer": {"a": 101, "b": 100}}
-        # The default budget for ARP can announce the last of eight VIPs a second after the first, and twins must move together.
-        document = {"settings": {"drain-timeout": "1h", "failback": "auto", "announce": {"rate": 4000}}, "vips": vips}
+        document = {"settings": {"drain-timeout": "1h", "failback": "auto"}, "vips": vips}
         if self.plan.move == "weighted check":
             check = {"tcp": f"127.0.0.1:{CHECK_PORT}", "every": "500ms", "timeout": "500ms", "fall": 6, "rise": 1, "weight": 2}
             document["checks"] = {"wanted": check}

@@ -83,6 +83,18 @@ def test_eight_vips_are_added_survive_a_power_cut_and_fail_over(rate, stateless)
 
 
 @pytest.mark.release
+def test_eight_vips_leave_an_owner_that_is_cut_off():
+    """The owner keeps its carrier and its heartbeats, so the next owner has probed the VIPs in vain for several seconds."""
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        a, b, _ = cluster.start().wait_formed()
+        with StrictSwitch(cluster) as switch:
+            add_vips(a, 0, "no")
+            wait_until_settled(a, switch)
+            a.carry(False)
+            wait_until_settled(b, switch)
+
+
+@pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.parametrize(("rate", "stateless"), [(0, "no"), (5, "no"), (5, "yes")])
 def test_eight_vips_fail_over_beside_the_probes_of_the_gateway(rate, stateless):
