@@ -57,7 +57,10 @@ General {{
     UNIX {{
         Path {node.folder}/conntrackd.sock
     }}
+    # The default buffer overflows while conntrackd waits for a processor, and a lost event is never copied.
+    # conntrackd ignores a size above the maximum.
     NetlinkBufferSize 8388608
+    NetlinkBufferSizeMaxGrowth 8388608
     Filter From Userspace {{
         Protocol Accept {{
             TCP
