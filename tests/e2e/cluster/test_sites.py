@@ -9,14 +9,15 @@ import signal
 import pytest
 
 from cluster import wait_until
+from networks import FIREWALL_HOOKS
 from pairs import ARBITERS
 from seeds import RUN_SEED
-from sites import refusals, returns, single_faults, story
+from sites import firewalls, refusals, returns, single_faults, story
 from sites.batch import select_seeds, summarize
 from sites.comparison import measure_lag_s
 from sites.connections import measure_hang_s
 from sites.excuses import find_causing_stall_ms, find_stall_in_hold_ms
-from sites.plan import FEATURE_CHANCES, NODE_NAMES, ROUTER_WEIGHTS, SERVICE_FEATURE_CHANCES, State
+from sites.plan import FEATURE_CHANCES, NODE_NAMES, ROUTER_WEIGHTS, SERVICE_FEATURE_CHANCES, SWITCH_FEATURE_CHANCES, State
 from sites.rules import Referee
 from sites.run import draw, get_plot, play
 from sites.site import Site
@@ -173,7 +174,7 @@ def test_planted_faults_are_found():
         plant_second_holder(site, db)
         referee.run_step(steps[-1])
     found = {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None}
-    assert found == RULES - {"stateless", "refusal", "bystander", "paging"}
+    assert found == RULES - {"stateless", "refusal", "bystander", "paging", "arp-limit"}
 
 
 @needs_hosts
@@ -261,6 +262,19 @@ def test_keepalived_changes_nothing_else_that_a_seed_draws():
         (plan, steps), (extended_plan, extended_steps) = draw(seed), draw(seed, has_keepalived=True, has_many_vips=True)
         assert str(extended_plan).startswith(f"{plan}\n  front on ")
         assert [str(step) for step in extended_steps if type(step) not in refusals.KINDS] == list(map(str, steps))
+
+
+def test_networks_change_no_other_step_that_a_seed_draws():
+    for seed in range(200):
+        (plan, steps), (extended_plan, extended_steps) = draw(seed, has_keepalived=True), draw(seed, has_keepalived=True, has_networks=True)
+        assert str(extended_plan).startswith(f"{plan}\n  its client is beyond a gateway")
+        assert [str(step) for step in extended_steps if not isinstance(step, firewalls.Firewall)] == list(map(str, steps))
+
+
+def test_seeds_draw_every_network():
+    drawn = [draw(seed, has_keepalived=True, has_networks=True) for seed in range(200)]
+    assert {feature for plan, _ in drawn for feature in plan.switch_features} == set(SWITCH_FEATURE_CHANCES)
+    assert {step.traffic for _, steps in drawn for step in steps if isinstance(step, firewalls.Firewall)} == set(FIREWALL_HOOKS)
 
 
 def list_server_faults(seed):

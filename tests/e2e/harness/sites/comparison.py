@@ -53,7 +53,8 @@ class Comparison:
     def _list_candidates(self):
         if set(self.state.members) - {WITNESS} <= self.drained:
             return []
-        return [name for name in self.state.list_able_nodes(self.vip.follows) if name != self.state.with_killed_server]
+        struck = (self.state.with_killed_server, self.state.behind_firewall)
+        return [name for name in self.state.list_able_nodes(self.vip.follows) if name not in struck]
 
     def _is_undrained(self, name):
         if name not in self.state.running:
@@ -102,7 +103,7 @@ class Comparison:
         print(f"  {worst} down {outages[worst]:.1f} s, keepalived down {self.reference.measure_longest_outage(self.step_start):.1f} s")
         if self.connection_rules:
             breaks_n = sum(n for each in self.site.open_connections.values() for server, n in list(each.breaks.items()) if server)
-            dropped_n = self.site.count_dropped_arp_frames()
+            dropped_n = self.site.switch.count_dropped_arp_frames()
             print(f"  so far, {breaks_n} connections have broken, and the switch has dropped {dropped_n} ARP frames")
 
     def _list_holders(self, vip):
@@ -132,6 +133,9 @@ class Comparison:
         if lag_s > self.lag_max_s:
             late = ", ".join(str(vip) for vip in lags_s if lags_s[vip] > self.lag_max_s)
             violations.append(f"keepalived has served the client for {lag_s:.0f} s in which this VIP has not: {late}")
+        elif self.state.behind_firewall and not all(client.is_served for client in self.clients):
+            # keepalived is no measure here, because a master that only receives nothing keeps its address.
+            violations.append(f"{self.vip} is not served, although only {self.state.behind_firewall} is behind a firewall")
         if lag_s > LAG_MAX_S + self.site.plan.announcing_s:
             self.since = self.clock.now
         if not self.state.are_rooms_split and not self.clock.wait(lambda: not self._find_shared_vips(), LAG_MAX_S):

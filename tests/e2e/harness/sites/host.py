@@ -9,6 +9,7 @@ import signal
 
 import kernel
 from cluster import BIN, DONE, ip, ip_batch, run, wait_until
+from networks import DISTANT_CLIENTS, GATEWAYS
 from sites.plan import DNAT_PORT, ROOMS, WITNESS
 from systemd_hosts import SystemdHost
 
@@ -75,7 +76,10 @@ class Host(SystemdHost):
         shutil.copy(BIN / "vipd-notify", self.path("/opt/vipd/libexec/vipd"))
         self.vips = [] if self.name == WITNESS else plan.all_vips
         self.stateless_vip, self.keepalived_vip = (plan.stateless_vip, plan.keepalived_vip) if self.vips else (None, None)
-        self.gateway, self.has_storage_network = plan.gateway, plan.has_storage_network
+        self.has_storage_network = plan.has_storage_network
+        self.routes = [f"default via {plan.gateway}"]
+        if plan.has_distant_client and plan.routers:  # The routers of the rooms forward nothing.
+            self.routes.append(f"{DISTANT_CLIENTS[4]} via {GATEWAYS[4]}")
         switch = f"room-{self.name}" if plan.routers and self.name in ROOMS else "br0"
         self.links = [("eth0", node.mac(), f"{node.ip4}/16", f"p-{self.name}", switch)]
         if plan.has_cluster_network:
@@ -139,7 +143,7 @@ class Host(SystemdHost):
         for dev, mac, address, port, bridge in self.links:
             ip_batch([f"link add {port} up master {bridge} type veth peer name {dev} address {mac} netns {netns}"], switch)
             ip_batch([f"link set {dev} up", f"addr add {address} dev {dev}"], netns)
-        ip_batch(["link set lo up", f"route add default via {self.gateway}"], netns)
+        ip_batch(["link set lo up", *(f"route add {route}" for route in self.routes)], netns)
         for vip in filter(None, [*self.vips, self.keepalived_vip]):
             if "dnat" in vip.features:
                 self.node.exec("nft", "-f", "-", input=DNAT_RULE.format(vip=vip, port=DNAT_PORT, own=self.node.ip4))

@@ -21,6 +21,7 @@ VRRP_GATEWAY = "10.77.0.249"
 KEEPALIVED_ADDRESS = "10.77.1.100"
 MANY_VIPS_N = 30  # This many VIPs are stateless in a site whose switch limits ARP.
 ANNOUNCE_RATE, ANNOUNCE_RATE_CHANCE = 5, 0.5  # The manual advises that rate for such a switch.
+SWITCH_FEATURE_CHANCES = {"arp-cache": 0.5, "port-filters": 0.5, "port-shutdown": 0.35}
 VRRP_ADVERTS_S = [1, 0.1]
 # The last two kinds reply from their own MAC addresses. With "unicast", the nodes do not even receive the advertisements.
 ROUTER_WEIGHTS = {"virtual-mac": 6, "multicast": 2, "unicast": 2}
@@ -131,6 +132,9 @@ class Plan:
     stateless_vip = keepalived_vip = None  # These are not among `vips`, so that the story and the other rules leave them out.
     further_vips = ()  # A site that has these has a switch that limits ARP.
     announce_rate = 0  # This is the setting `announce.rate`.
+    has_distant_client = False  # The client of the stateless VIPs and of keepalived is beyond a gateway.
+    switch_features = frozenset()  # These are keys of SWITCH_FEATURE_CHANCES.
+    has_fixed_course = False  # Each step of the story relies on what the previous one has left, so no other fault may come between.
     is_whole_before_faults = False  # The story mends each fault before the next one.
 
     def __init__(self, rng):
@@ -157,6 +161,15 @@ class Plan:
             features.add("dnat")
         fields = len(VIP_NAMES), rng.choice("aab"), frozenset(features), follows
         self.stateless_vip, self.keepalived_vip = StatelessVip(*fields), KeepalivedVip(*fields)
+
+    def add_networks(self, rng):
+        """Moves the client beyond a gateway, and draws what the switch does."""
+        features = {feature for feature, chance in SWITCH_FEATURE_CHANCES.items() if rng.random() < chance}
+        if any("service" in vip.features for vip in self.vips):
+            features.discard("port-filters")  # A service forwards packets that have the client's address as their source.
+        if "port-shutdown" in features and self.arbiter == "gateway":
+            self.announce_rate = ANNOUNCE_RATE  # The manual asks for this, to leave room for the arbiter's probes.
+        self.has_distant_client, self.switch_features = True, frozenset(features)
 
     def add_further_vips(self, rng):
         first = self.stateless_vip
@@ -207,6 +220,10 @@ class Plan:
             vips += f"; stateless, beside keepalived; its server breaks with that of {self.stateless_vip.follows}"
         if self.further_vips:
             vips += f"; {len(self.further_vips)} more like it; the switch limits ARP, and announce.rate is {self.announce_rate}"
+        if self.has_distant_client:
+            vips += f"\n  its client is beyond a gateway; switch: {', '.join(sorted(self.switch_features)) or 'plain'}"
+        if "port-shutdown" in self.switch_features:
+            vips += f"; announce.rate is {self.announce_rate}"
         return f"nodes {nodes}{arbiter}; fence {self.fence}{network}{vips}"
 
 
@@ -214,6 +231,7 @@ class SimplePlan(Plan):
     """A site for a short story. Each of a and b is the home of one VIP, which has no hook, unit or service."""
 
     arbiter_weights = None
+    has_fixed_course = True
 
     def _draw_arbiter(self, rng):
         return draw_weighted(rng, self.arbiter_weights)
@@ -265,6 +283,7 @@ class State:
         self.partitioned = set()  # A firewall drops vipd's packets between this node and the others.
         self.broken = set()  # It has (VIP, node) for each server that cannot start.
         self.with_killed_server = None  # The stateless VIP's server is dead on this node until the step ends.
+        self.behind_firewall = None  # The firewall of this host drops IP packets until the step ends.
         self.hanging = None  # The hook or unit of this VIP hangs when a node releases the VIP.
 
     @property

@@ -107,7 +107,7 @@ def count_refusals(site, step):
     server = WebServer()
     (server.port,) = step.vip.client_ports
     end = site.clock.now + step.effect_s
-    with SteadyClient(site.network.client, step.vip.address, server) as client:
+    with SteadyClient(site.stateless_client, step.vip.address, server) as client:
         yield violations
         site.clock.wait(lambda: site.clock.now >= end, math.inf)  # The block ends at once if no other node can serve.
     n_refused = client.count_outcomes().get(REFUSED, 0)

@@ -48,7 +48,10 @@ class TakeOver(PlotStep):
             self.line += f"; boot {node}"
 
     def finish(self, site):
-        assert insist(site, "takeover", *self.names), site.console.run("vipctl", "takeover", *self.names, check=False).stderr
+        words = ["takeover", *self.names]
+        if "arp-cache" in site.plan.switch_features:
+            words.append("--force")  # The switch answers for the hosts that are off, and the refusal advises this option.
+        assert insist(site, *words), site.console.run("vipctl", *words, check=False).stderr
 
     def record(self, state):
         state.switch_off(self.names)

@@ -35,6 +35,11 @@ def find_command(problem):
     return takeover[0] if takeover else problem.get("command", "")
 
 
+def is_false_sign_of_life(plan, refusal):
+    """Returns whether a takeover is refused for a reply of keepalived or of the switch's cache. The refusal then advises --force."""
+    return f"{KEEPALIVED_ADDRESS} responds" in refusal or ("arp-cache" in plan.switch_features and "responds to ARP" in refusal)
+
+
 class Referee:
     """Performs steps, and collects the violations that follow."""
 
@@ -51,6 +56,12 @@ class Referee:
         self.comparison = Comparison(site) if site.plan.keepalived_vip else None
 
     def run_step(self, step):
+        self._perform_and_judge(step)
+        for name in self.site.switch.list_shut_nodes():
+            self._report("arp-limit", None, f"the switch has shut down the port of {name}")
+        self.violations.sort(key=lambda violation: violation.rule != "arp-limit")  # A shut port explains the other violations.
+
+    def _perform_and_judge(self, step):
         site = self.site
         step.prepare(site)
         start = self.clock.now
@@ -151,6 +162,7 @@ class Referee:
         }
         facts = {f"site:{plan.shape}", f"fence:{plan.fence}", f"step:{self.steps[-1].kind}", *more_facts}
         facts.update(fact for fact, is_true in conditions.items() if is_true)
+        facts.update(f"switch:{feature}" for feature in plan.switch_features)
         facts.update(f"after:{step.kind}" for step in self.steps[:-1])
         facts.update(f"problem:{problem['cause']}" for problem in status.get("problems", []))
         if vip is not None:
@@ -244,7 +256,7 @@ class Referee:
             if line.startswith("vipctl takeover") and not self._switch_off(set(line.split()) & set(self.state.running)):
                 continue
             done = self.site.hosts[name].run("sh", "-c", line, check=False)
-            if f"{KEEPALIVED_ADDRESS} responds" in done.stderr:  # A failed host had that address last. The refusal advises this option.
+            if is_false_sign_of_life(self.site.plan, done.stderr):
                 done = self.site.hosts[name].run("sh", "-c", f"{line.partition('#')[0]} --force", check=False)
             print(f"  advice on {name}: {line}: exit code {done.returncode} {done.stderr.strip()}")
             tried[name, line] = done.returncode

@@ -6,7 +6,7 @@ import random
 import time
 import traceback
 
-from sites import long_faults, refusals, returns, single_faults
+from sites import firewalls, long_faults, refusals, returns, single_faults
 from sites.excuses import excuse_lapsed_lease, excuse_late_move, excuse_long_stall, excuse_lost_lease
 from sites.paging import MonitoredSite, PagingReferee
 from sites.plan import Plan, ReturnsPlan, SingleFaultsPlan
@@ -29,15 +29,18 @@ def get_plot(seed):
     return PLOTS_BY_LAST_DIGIT.get(str(seed)[-1], "mixed")
 
 
-def draw(seed, has_keepalived=False, has_many_vips=False):
-    """Returns the plan and the story. keepalived, the stateless VIPs and the faults of their server change nothing else in them."""
+def draw(seed, has_keepalived=False, has_many_vips=False, has_networks=False):
+    """Returns the plan and the story. What an option adds changes nothing else in them."""
     plan_class, draw_steps = PLOTS[get_plot(seed)]
     plan = plan_class(random.Random(f"{seed}/site"))
     story = draw_steps(random.Random(f"{seed}/story"), plan)
     if has_keepalived:
         plan.add_keepalived(random.Random(f"{seed}/keepalived"))
         refusals.add_faults(random.Random(f"{seed}/refusals"), plan, story)
-    if has_many_vips:
+    if has_networks:
+        plan.add_networks(random.Random(f"{seed}/networks"))
+        firewalls.add_faults(random.Random(f"{seed}/firewalls"), plan, story)
+    if has_many_vips and "port-shutdown" not in plan.switch_features:  # The kernel's ARP replies for them would exceed the limit.
         plan.add_further_vips(random.Random(f"{seed}/many"))
     return plan, story
 
@@ -51,16 +54,17 @@ class Options:
     has_keepalived: bool = False
     has_one_vip: bool = False
     has_paging: bool = False
+    has_networks: bool = False
 
     def draw(self, seed):
-        plan, story = draw(seed, self.has_keepalived, self.has_keepalived and not self.has_one_vip)
+        plan, story = draw(seed, self.has_keepalived, self.has_keepalived and not self.has_one_vip, self.has_networks)
         if self.has_paging:
             long_faults.add_fault(random.Random(f"{seed}/paging"), plan, story)
         return plan, story
 
     def list_words(self):
         flags = {"--strict": self.is_strict, "--keepalived": self.has_keepalived, "--one-vip": self.has_one_vip,
-                 "--paging": self.has_paging}  # fmt: skip
+                 "--paging": self.has_paging, "--networks": self.has_networks}  # fmt: skip
         return (["--profile", self.profile] if self.profile else []) + [flag for flag, is_set in flags.items() if is_set]
 
 
@@ -109,6 +113,8 @@ def print_evidence(site):
             print(f"--- status on {host.name}\n{host.run('vipctl', 'status', check=False).stdout}")
     if site.console.process is not None:
         print(f"--- history\n{site.console.run('vipctl', 'history', '--limit', TAIL_LINES, check=False).stdout}")
+    for name in site.switch.list_shut_nodes():
+        print(f"--- the switch has shut down the port of {name}")
     offset_s = time.time() - time.monotonic()
     longest = sorted(site.read_stalls(), key=lambda stall: stall[0] - stall[1])[:TAIL_LINES]
     print("--- longest stalls", *(f"[{end - offset_s:.3f}] {(end - start) * 1000:.0f} ms" for start, end in sorted(longest)), sep="\n")

@@ -1,7 +1,6 @@
 """Builds the site of a Plan with the commands of the manual, and operates it."""
 
 import json
-import re
 import shutil
 import signal
 import sys
@@ -9,13 +8,15 @@ import sys
 import inbox
 from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
+from networks import add_distant_client
 from pairs import ETCD_URL, GATEWAY, PROGRAMS, Pair
 from sites import stall_meter
 from sites.client import Client, Clock, SlowClient
 from sites.connections import OpenConnection
 from sites.host import STORAGE_BRIDGE, Host
-from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State
+from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State, StatelessVip
 from sites.rooms import Rooms
+from sites.switch import Switch
 from stories import Stage, verb
 from witness import spawn
 
@@ -23,15 +24,6 @@ WEBHOOK_PORT, SMTP_PORT = 8080, 8025
 PROBE_PERIOD_MS = 20
 VIPD_UID = 900
 ARBITER_FOLDER = "/mnt/vipd-arbiter"
-# ARP inspection has this limit by default. Replies to the observer do not count, because a real network has no such host.
-ARP_LIMIT = """table bridge inspection {{
-    chain port_{name} {{
-        type filter hook prerouting priority 0;
-        arp daddr ip 10.77.0.199-10.77.0.231 accept
-        iifname "p-{name}" ether type arp limit rate over 15/second burst 15 packets counter drop
-    }}
-}}
-"""
 
 
 class Site(Stage):
@@ -45,6 +37,8 @@ class Site(Stage):
         if plan.has_storage_network:
             ip_batch([f"link add {STORAGE_BRIDGE} up type bridge mcast_snooping 0"], self.network.bridge)
         self.rooms = Rooms(self.network, stack, plan.routers) if plan.routers else None
+        self.switch = Switch(self.network, stack, plan)
+        self.stateless_client = add_distant_client(self.network) if plan.has_distant_client else self.network.client
         self.hosts = {node.name: Host(node, plan) for node in self.network}
         for host in self.hosts.values():
             stack.callback(host.power_off)
@@ -77,39 +71,32 @@ class Site(Stage):
             self._start_client(vip)
         if self.plan.keepalived_vip:
             self._start_client(self.plan.keepalived_vip)
+        if self.plan.announce_rate:
+            first.vipctl("settings", "set", f"announce.rate={self.plan.announce_rate}")
         if self.plan.further_vips:
             self._add_further_vips(first)
         wait_until(self.is_ready, "the new site is healthy, and serves each VIP at its home", every=0.3)
-        if self.plan.further_vips:
-            self._limit_arp()
+        self.switch.start_arp_limit()
         first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
         first.vipctl("notify", "test", "pager")
         wait_until(self.read_notifications, "the test message arrives")
 
     def _start_client(self, vip, kind=Client):
-        self.clients[vip] = kind(self.network.client, vip, self.clock)
+        netns = self.stateless_client if isinstance(vip, StatelessVip) else self.network.client
+        self.clients[vip] = kind(netns, vip, self.clock)
         self.stack.callback(self.clients[vip].close)
 
     def _add_further_vips(self, host):
         first = self.plan.stateless_vip
         check = ["--require", first] if "check" in first.features else []
-        host.vipctl("settings", "set", f"announce.rate={self.plan.announce_rate}")
         for vip in self.plan.further_vips:
             host.vipctl("vip", "add", f"{vip.address}/16", "--name", vip, "--prefer", f"{vip.home}=100", "--stateless", "yes", *check)
             self._start_client(vip, SlowClient)
         for vip in self.plan.stateless_vips:
-            self.open_connections[vip] = OpenConnection(self.network.client, vip, self.clock)
+            self.open_connections[vip] = OpenConnection(self.stateless_client, vip, self.clock)
             self.stack.callback(self.open_connections[vip].close)
         for user in [*self.clients.values(), *self.open_connections.values()]:
             self.stack.callback(user.ended.set)  # All threads begin to end before the first one is awaited.
-
-    def _limit_arp(self):
-        rules = "".join(ARP_LIMIT.format(name=name) for name in self.hosts)
-        run("ip", "netns", "exec", self.network.bridge, "nft", "-f", "-", input=rules)
-
-    def count_dropped_arp_frames(self):
-        rules = run("ip", "netns", "exec", self.network.bridge, "nft", "list", "table", "bridge", "inspection").stdout
-        return sum(map(int, re.findall(r"counter packets (\d+)", rules)))
 
     def list_stateless_holders(self):
         """Returns the nodes that have each stateless VIP, and that the client reaches."""

@@ -10,7 +10,7 @@ KNOWN_FILE = TOP / "tests" / "known-violations.toml"
 FAILOVER_RULES = {"redundancy", "planned-work", "independence", "bystander", "refusal"}
 # A long stall can explain a violation of these rules. Nothing excuses the other rules.
 TIMED_RULES = FAILOVER_RULES | {"status", "notification", "paging", "advice", "recovery", "stateless"}
-RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
+RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host", "arp-limit"}
 # A pair cannot see that such routers are redundant. A fault of a room then breaks the assumption that its status has stated.
 LIMIT_RULES, LIMIT_FACTS = {"one-holder", "redundancy"}, {"routers:unicast", "fault-of-room", "conditional-promise"}
 UNKNOWABLE = "unknowable"  # This fact says that the nodes could not have known what a page or a length gets wrong.
