@@ -71,6 +71,17 @@ static uint64_t find_doubting_nodes(const struct plan *plan, int unit, uint64_t 
     return nodes;
 }
 
+/* Returns the nodes on which one of the checks fails. A weighted check leaves them able to hold the unit. */
+static uint64_t find_failing_nodes(const struct table *table, uint64_t checks)
+{
+    uint64_t nodes = 0;
+
+    FOR_BITS(check, checks) {
+        nodes |= table->checks[check].failing;
+    }
+    return nodes;
+}
+
 /* Returns whether the owner's report is newer than the unit's arrival. An older one may be outdated, because
  * only the next regular run of the check ends it. */
 static bool has_stopped_since_arrival(const struct plan *plan, int unit, int owner)
@@ -104,6 +115,7 @@ static void exclude_for_unit(struct plan *plan, int unit)
         }
         return;
     }
+    better &= ~find_failing_nodes(plan->table, checks & plan->input->stopped[owner].checks);
     if (better != 0 && plan_in(stopped, owner) && has_stopped_since_arrival(plan, unit, owner)) {
         *able = better;
         plan->scratch->aux[unit] |= PLAN_EARLY;

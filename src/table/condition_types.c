@@ -680,7 +680,7 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_CLIENTS_REFUSED] = {
         .code = "clients-refused",
         /** VIEW_MOVE: The VIP moved because its server [had stopped listening](../configure/health.md#restart-a-server),
-         * and a required check confirmed that. */
+         * and a check confirmed that. */
         .in[VIEW_MOVE] = {"the server on {node} stopped listening, as check {detail} confirmed"},
     },
     [CONDITION_DNS_MUTE] = {

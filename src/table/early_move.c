@@ -18,7 +18,7 @@ uint64_t early_move_get_checks(const struct table *table, const struct vip *vip)
     if (table->format < EARLY_MOVE_FORMAT || !early_move_suits_vip(table, vip)) {
         return 0;
     }
-    return table_checks_of(table, vip) & table->required;
+    return table_checks_of(table, vip);
 }
 
 bool early_move_was_last(const struct vip *vip)

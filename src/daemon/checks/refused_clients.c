@@ -48,19 +48,39 @@ static struct fence *get_fence(const struct refused_clients *refused)
     return packet_fence_get_ebpf(refused->fence);
 }
 
-/* Returns whether another node could take the VIP, and has no doubt about the set `steady_checks`. */
-static bool has_successor(const struct refused_clients *refused, const struct vip *vip,
-                          uint64_t steady_checks)
+/* Returns the VIP's checks that do not fail on the node. A weighted check may have failed long ago for
+ * another reason, and then says nothing about the server. */
+static uint64_t find_working_checks(const struct table *table, const struct vip *vip, int node)
+{
+    uint64_t checks = early_move_get_checks(table, vip);
+
+    FOR_BITS(check, checks) {
+        if (has_bit(table->checks[check].failing, node)) {
+            checks &= ~(1ull << check);
+        }
+    }
+    return checks;
+}
+
+/* Returns the checks whose failure would move this node's VIP, because they work on another node that could
+ * take it. That node must have no doubt about the set `steady_checks`. */
+static uint64_t find_decisive_checks(const struct refused_clients *refused, const struct vip *vip,
+                                     uint64_t steady_checks)
 {
     const struct context *context = refused->context;
+    uint64_t own_checks = find_working_checks(context->table, vip, vip->owner);
+    uint64_t checks = 0;
 
+    if (own_checks == 0) {
+        return 0;
+    }
     FOR_BITS(node, refused->peers) {
         if (table_may_own(context->table, node, vip) &&
             (core_get_unsteady_checks(context->core, node, vip) & steady_checks) == 0) {
-            return true;
+            checks |= find_working_checks(context->table, vip, node);
         }
     }
-    return false;
+    return checks & own_checks;
 }
 
 /* ---------------------------------------------------------------- Alerts */
@@ -110,8 +130,8 @@ static void on_alert(void *ud, const struct addr *addr)
     if (!context_owns_vip(refused->context, vip)) {
         return; /* The VIP is on its way, so the client's next SYN reaches the new owner. */
     }
-    uint64_t checks = early_move_get_checks(table, vip);
-    if (!has_successor(refused, vip, checks)) {
+    uint64_t checks = find_decisive_checks(refused, vip, early_move_get_checks(table, vip));
+    if (checks == 0) {
         release_resets(refused, &refused->vips[slot]);
         return;
     }
@@ -186,7 +206,7 @@ static void end_watch(struct refused_clients *refused, struct watched_vip *watch
 static bool should_watch(const struct refused_clients *refused, const struct vip *vip)
 {
     return vip_is_there(vip) && context_owns_vip(refused->context, vip) &&
-           early_move_get_checks(refused->context->table, vip) != 0 && has_successor(refused, vip, 0);
+           find_decisive_checks(refused, vip, 0) != 0;
 }
 
 /* Ends the watch in that slot unless it is still needed. A VIP that has moved away keeps its watch for the
@@ -227,7 +247,7 @@ static void update_watches(void *ud)
             end_outdated_watch(refused, slot);
         }
     }
-    if (refused->context->table->required == 0) {
+    if (refused->context->table->checks_index == 0) {
         return;
     }
     FOR_VIPS(slot, vip, refused->context->table) {
@@ -245,12 +265,12 @@ static void check_early_arrivals(struct refused_clients *refused)
     uint64_t known_index = refused->table_applied;
 
     refused->table_applied = table->applied;
-    if (known_index == 0 || table->required == 0) {
+    if (known_index == 0 || table->checks_index == 0) {
         return;
     }
     FOR_VIPS(slot, vip, table) {
         if (vip->moved > known_index && early_move_was_last(vip) && context_owns_vip(refused->context, vip)) {
-            request_runs(refused, early_move_get_checks(table, vip));
+            request_runs(refused, find_working_checks(table, vip, vip->owner));
         }
     }
 }

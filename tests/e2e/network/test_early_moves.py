@@ -135,6 +135,22 @@ def test_the_first_refused_client_moves_the_vips_of_its_server(proxies, leader):
     assert "the server on a stopped listening, as check server confirmed" in a.vipctl_raw("history", "-o", "json").stdout
 
 
+def test_a_weighted_check_moves_the_vips_too_unless_it_was_failing_already(proxies):
+    a, b = proxies.cluster
+    a.vipctl("check", "set", "server", "--weight", "2")
+    a.vipctl("check", "add", "other", "--tcp", "127.0.0.1:9", "--every", "100ms", "--weight", "2")
+    for vip in VIPS:
+        a.vipctl("vip", "set", vip, "--require", "server,other")
+    eventually(lambda: {row["name"]: row["nodes"] for row in a.rows("check", "list")},
+               {"server": {"a": "passes", "b": "passes"}, "other": {"a": "fails", "b": "fails"}})
+    proxies.move_vips(a)
+    proxies.serve_once(VIP4)
+    with proxies.failing_check(a):
+        assert proxies.connect(VIP4) in HELD_BACK
+        proxies.wait_for_vips_on(b)
+        eventually(lambda: proxies.connect(VIP4), SERVED)
+
+
 def test_a_container_behind_a_port_forward_and_a_udp_server_move_the_vips_too(proxies):
     a, b = proxies.cluster
     for node in proxies.cluster:

@@ -81,6 +81,19 @@ static void a_vip_stays_without_a_better_node(void **state)
     assert_int_equal(plan(), 0);
 }
 
+static void a_weighted_check_moves_a_vip_only_to_a_node_that_does_not_fail_it(void **state)
+{
+    make_cluster(2);
+    table.checks[0].spec.weight = 2;
+    table_index(&table);
+    add_vip(NODE_A);
+    assert_int_equal(plan(), 1);
+    assert_int_equal(moves[0].cause.kind, CONDITION_CLIENTS_REFUSED);
+    table.checks[0].passing = 1u << NODE_A;
+    table.checks[0].failing = 1u << NODE_B;
+    assert_int_equal(plan(), 0);
+}
+
 static void a_vip_returns_to_the_node_that_it_has_left_early_despite_a_doubt(void **state)
 {
     make_cluster(2);
@@ -135,6 +148,7 @@ int main(void)
         cmocka_unit_test(a_group_leaves_together_with_the_cause),
         cmocka_unit_test(other_vips_stay),
         cmocka_unit_test(a_vip_stays_without_a_better_node),
+        cmocka_unit_test(a_weighted_check_moves_a_vip_only_to_a_node_that_does_not_fail_it),
         cmocka_unit_test(a_vip_returns_to_the_node_that_it_has_left_early_despite_a_doubt),
         cmocka_unit_test(an_early_move_displaces_no_vip),
         cmocka_unit_test(nothing_draws_a_vip_to_the_stopped_server),
