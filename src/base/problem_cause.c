@@ -123,6 +123,8 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_VIP_PARTLY_REACHABLE] = {"vip-partly-reachable", "reached", WARNING(30)},
     /** No other host answers a node on one of its interfaces. */
     [PROBLEM_LINK_ISOLATED] = {"link-isolated", "reached", WARNING(30)},
+    /** A node's interface for VIPs keeps going down. */
+    [PROBLEM_LINK_FLAPPING] = {"link-flapping", "reached", WARNING(30)},
     /** The kernel or the attach program of a VIP's owner refuses the address. Only notifications have this
      * cause; `vipctl status` reports `vip-unheld`. */
     [PROBLEM_ADDRESS_REFUSED] = {"address-refused", UNLISTED, NAMED(SEVERITY_WARNING, "VipdAddressRefused",

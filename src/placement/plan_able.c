@@ -21,6 +21,7 @@
 struct places
 {
     uint64_t up, inside, answered, alone;
+    uint64_t flapping; /* The interface is up, but keeps going down. */
 };
 
 struct answer_of
@@ -130,6 +131,7 @@ static struct places with_link(const struct plan *plan, const struct vip *vip)
             places.inside |= (uint64_t)link_carries(link, &vip->address.addr) << node;
             places.answered |= (uint64_t)(link->answered || is_answered_in(&plan->table->nodes[node], &vip->address.addr)) << node;
             places.alone |= (uint64_t)(link->alone_ms != 0) << node;
+            places.flapping |= (uint64_t)link->is_flapping << node;
         }
     }
     return places;
@@ -176,13 +178,28 @@ static uint64_t unblocked(const struct plan *plan, const struct vip *vip, uint64
     return others != 0 ? others : nodes;
 }
 
+/* Removes the nodes whose interface keeps going down, unless no other is left. */
+static uint64_t steady(uint64_t nodes, struct places places)
+{
+    return (nodes & ~places.flapping) != 0 ? nodes & ~places.flapping : nodes;
+}
+
 /* Of a named interface that has lost its address in the VIP's network nobody would be answered: it will do where all are like that. */
 static uint64_t able(const struct plan *plan, const struct vip *vip, struct places places)
 {
     uint64_t nodes = table_passing(plan->table, vip, vip->settings.nodes == 0 ? places.up : places.up & vip->settings.nodes);
 
     nodes = unblocked(plan, vip, reachable(vip, nodes, places));
-    return forwarding(plan, vip, (nodes & places.inside) != 0 ? nodes & places.inside : nodes);
+    nodes = forwarding(plan, vip, (nodes & places.inside) != 0 ? nodes & places.inside : nodes);
+    return steady(nodes, places);
+}
+
+bool plan_avoids_flapping_link(const struct plan *plan, int vip, int node)
+{
+    const struct vip *at = &plan->table->vips[vip];
+    const struct link *link = table_link_for(plan->table, node, at);
+
+    return link != NULL && link->is_flapping && !plan_in(able(plan, at, with_link(plan, at)), node);
 }
 
 bool plan_cannot_serve(const struct plan *plan, int vip, int node)

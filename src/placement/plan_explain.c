@@ -41,6 +41,9 @@ enum condition_kind plan_find_condition(const struct plan *plan, int slot, int n
     if (plan_in(vip->unreached, node)) {
         return CONDITION_VIP_UNREACHABLE;
     }
+    if (plan_avoids_flapping_link(plan, slot, node)) {
+        return CONDITION_LINK_FLAPPING;
+    }
     return plan_heard(plan, slot, node);
 }
 

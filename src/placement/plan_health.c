@@ -58,7 +58,8 @@ bool plan_fails(const struct plan *plan, int unit, int node)
         const struct vip *at = &plan->table->vips[vip];
 
         if ((plan_in(vip_fails_at(at), node) && !plan_in(plan->scratch->able[unit], node)) ||
-            track_find_down_interface(plan->table, at, node, true, name) || plan_cannot_serve(plan, vip, node)) {
+            track_find_down_interface(plan->table, at, node, true, name) || plan_cannot_serve(plan, vip, node) ||
+            plan_avoids_flapping_link(plan, vip, node)) {
             return true;
         }
     }

@@ -92,6 +92,8 @@ void plan_able(struct plan *plan); /* fills able[] of every active VIP */
 bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms);
 /* Returns whether the VIP has a service that the node cannot forward, and another node that can is able to hold it. */
 bool plan_cannot_serve(const struct plan *plan, int vip, int node);
+/* Returns whether the node's interface for the VIP keeps going down, and a better node is able to hold the VIP. */
+bool plan_avoids_flapping_link(const struct plan *plan, int vip, int node);
 /* The VIP names its interface, and that is better on other nodes. */
 bool plan_outside(const struct plan *plan, int vip, int node);
 /* CONDITION_NONE, or that nobody in its subnet answers the node, while others are answered. */

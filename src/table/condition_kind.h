@@ -128,8 +128,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_CLIENTS_REFUSED,  /* A VIP's server has refused a client, and then failed a run of a check. */
     CONDITION_DNS_MUTE,         /* A name server answers at its node's own address, but not at the VIP. */
     CONDITION_ROLE_BARRED,      /* A node may be a stale primary (table/role_bar.h). */
+    CONDITION_LINK_FLAPPING,    /* A node's interface for a VIP goes down again and again. */
 };
-#define CONDITION_KINDS_N 93
+#define CONDITION_KINDS_N 94
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -696,6 +696,13 @@ const struct condition_type CONDITION_TYPES[] = {
          * [stale primary](../recipes/databases.md#when-a-former-primary-returns). */
         .in[VIEW_PLACEMENT] = {"barred, because it may be a stale primary"},
     },
+    [CONDITION_LINK_FLAPPING] = {
+        .code = "link-flapping",
+        /** VIEW_PLACEMENT: The node's interface for the address [keeps going down](../configure/vips.md#an-interface-keeps-going-down). */
+        .in[VIEW_PLACEMENT] = {"its interface keeps going down"},
+        /** VIEW_MOVE: The VIP moved because its interface kept going down. */
+        .in[VIEW_MOVE] = {"the interface on {node} kept going down"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

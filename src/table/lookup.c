@@ -485,6 +485,9 @@ bool links_equal(const struct link *a, unsigned n_a, const struct link *b, unsig
             memcmp(a[i].mac, b[i].mac, MAC_SIZE) != 0 || (has_third && (a[i].answered != b[i].answered || a[i].alone_ms != b[i].alone_ms || a[i].bgp != b[i].bgp || a[i].out != b[i].out || !hops_equal(&a[i], &b[i])))) {
             return false;
         }
+        if (a[i].is_flapping != b[i].is_flapping) {
+            return false;
+        }
         for (int k = 0; k < a[i].n_prefixes; k++) {
             if (a[i].prefixes[k].len != b[i].prefixes[k].len || !addr_equal(&a[i].prefixes[k].addr, &b[i].prefixes[k].addr)) {
                 return false;

@@ -37,7 +37,8 @@ static FIELDS(LINK,
     BOOL(link, answered),
     INT_FROM(link, alone_ms, 0, INT64_MAX),
     UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6),
-    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6));
+    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6),
+    BOOL(link, is_flapping, .since = 10));
 
 static void pack_links(struct packer *packer, const void *from)
 {

@@ -150,7 +150,8 @@ static FIELDS(LINK_FIELDS,
     BOOL(link, answered, .since = 3),
     INT_FROM(link, alone_ms, 0, INT64_MAX, .since = 3),
     UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6, .since = 3),
-    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6, .since = 3));
+    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6, .since = 3),
+    BOOL(link, is_flapping, .since = 10));
 
 FIELDS(LINK_ITEM_FIELDS, ITEM_STRUCT(LINK_FIELDS));
 

@@ -191,6 +191,40 @@ static void diagnose_interfaces_without_replies(const struct api_call *call)
     }
 }
 
+static bool is_link_for_vips(const struct table *table, int node, const struct link *link)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (table_link_for(table, node, vip) == link) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds a problem for each interface that keeps going down, if a VIP would use it. */
+static void diagnose_flapping_interfaces(const struct api_call *call)
+{
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (node->status != NODE_ADMITTED || node->witness) {
+            continue;
+        }
+        FOR_FIRST(link, node->links, node->n_links) {
+            if (!link->is_flapping || !is_link_for_vips(call->table, slot, link)) {
+                continue;
+            }
+            api_add_finding(call,
+                            api_format(call, "interface %s of %s keeps going down, so VIPs avoid it",
+                                       link->name, node->name),
+                            &(struct finding){
+                                .cause = PROBLEM_LINK_FLAPPING,
+                                .node = node->name,
+                                .advice = "check the cable and the switch port; see "
+                                          "docs/configure/vips.md#an-interface-keeps-going-down",
+                            });
+        }
+    }
+}
+
 const char *api_describe_dead_link(const struct api_call *call, int node, const struct link *link)
 {
     return api_format(call, "node %s is unreachable on %s%s, so it gets no VIPs on that interface",
@@ -277,6 +311,7 @@ void api_add_reachability_findings(const struct api_call *call)
      * VIPs.
      */
     diagnose_interfaces_without_replies(call);
+    diagnose_flapping_interfaces(call);
 
     FOR_PROBLEMS(problem, &call->findings->objects)
     {

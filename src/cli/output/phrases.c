@@ -21,6 +21,7 @@ static const struct phrase MOVE_FAULTS[] = {
     {"clients-refused", "server stopped"},
     {"role-lost", "role lost"},
     {"interface-failed", "interface failed"},
+    {"link-flapping", "interface flapping"},
     {"bgp-session-lost", "BGP session lost"},
     {"unit-failed", "unit failed"},
     {"address-refused", "address refused"},

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "daemon/timer.h"
+#include "daemon/vip/link_flaps.h"
 #include "io/net/interfaces.h"
+#include "placement/plan.h"
 #include "table/track.h"
 
 #define LOST_SUBNET_GRACE_MS 5000
@@ -29,6 +31,7 @@ struct links
     uint64_t cluster_link_down_ms;
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
+    struct link_flaps flaps;
 };
 
 /* Returns the interface with that name in this node's previous health report, or NULL. */
@@ -365,6 +368,32 @@ static void apply_fence_and_probe_state(struct links *links, struct link *link)
     }
 }
 
+/* Counts the interfaces' drops since the previous report, and marks the flapping ones. Returns the
+ * milliseconds until that must be repeated, or NO_DELAY. */
+static uint64_t mark_flapping_links(struct links *links, struct report *report)
+{
+    const struct table *table = links->context->table;
+    const struct backoff rule = plan_hold_down(table);
+    uint64_t now_ms = daemon_now_ms();
+    uint64_t delay_ms = NO_DELAY;
+
+    if (table->format < FLAPPING_LINKS_FORMAT) {
+        return NO_DELAY;
+    }
+    FOR_FIRST(link, report->links, report->n_links) {
+        const struct link *previous = find_previous_link(links, link->name);
+        if (previous && previous->up && !link->up) {
+            link_flaps_count_drop(&links->flaps, rule, link->name, now_ms);
+        }
+        uint64_t hold_down_ms = link_flaps_get_hold_down_ms(&links->flaps, rule, link->name, now_ms);
+        link->is_flapping = hold_down_ms > 0;
+        if (link->is_flapping) {
+            delay_ms = MIN(delay_ms, hold_down_ms);
+        }
+    }
+    return delay_ms;
+}
+
 static bool is_cluster_link_down(const struct context *context, const struct report *report)
 {
     FOR_FIRST(link, report->links, report->n_links) {
@@ -456,8 +485,11 @@ void links_update(struct links *links)
     log_links_gone_down(links, report);
     watch_reported_links(links, report);
     uint64_t order_delay_ms = sort_links_sharing_subnet(links, report);
-    if (MIN(grace_delay_ms, order_delay_ms) != NO_DELAY) {
-        timer_start(&links->update_timer, on_update_timer, MIN(grace_delay_ms, order_delay_ms));
+    uint64_t flap_delay_ms = mark_flapping_links(links, report);
+    uint64_t delay_ms = MIN(grace_delay_ms, order_delay_ms);
+    delay_ms = MIN(delay_ms, flap_delay_ms);
+    if (delay_ms != NO_DELAY) {
+        timer_start(&links->update_timer, on_update_timer, delay_ms);
     }
     bgp_fill_report(links->deps.bgp, report);
     report->n_tracked = list_tracked_links(links->context, report->tracked);

@@ -23,6 +23,7 @@ def cluster():
     with Cluster(3, CALM, separate=True) as made:
         made.start().wait_formed()
         wait_until(lambda: made.any().vipctl("version").get("format", 0) >= 3, "the newest format")
+        made.any().vipctl("settings", "set", "hold-down.after=100")  # The drops of all tests together must not make a link flapping.
         for node in made:
             ip_batch(["link add up0 type veth peer name up1", "link set up1 up", "link set up0 up"], node.netns)
         made.any().vipctl("vip", "add", ADDRESS, "--name", WEB, "--prefer", "a=100", "--wait")

@@ -341,6 +341,25 @@ static void only_where_somebody_answers(void **state)
     assert_int_equal(plan_stranded(&input, moves, 1, stranded), 0);
 }
 
+static void a_flapping_interface_is_the_last_choice(void **state)
+{
+    cluster(2);
+    input.rebalance = false;
+    vip_at(0)->settings.pinned = 0;
+    table.nodes[0].links[0].is_flapping = true;
+    assert_int_equal(plan(), 1);
+    assert_move(0, 0, 1, REASON_HEALTH);
+    assert_int_equal(moves[0].cause.kind, CONDITION_LINK_FLAPPING);
+    table.nodes[1].links[0].is_flapping = true;
+    assert_int_equal(plan(), 0);
+
+    table.nodes[1].links[0].is_flapping = false;
+    table.vips[0].owner = 1;
+    assert_int_equal(plan(), 0);
+    input.excluded = 1u << 1;
+    assert_int_equal(owner_after(plan(), 0), 0);
+}
+
 /* An interface that has just come up: no VIP goes there before somebody has answered the node, while another one can hold it. */
 static void where_it_is_not_known_yet(void **state)
 {
@@ -483,6 +502,7 @@ int main(void)
         cmocka_unit_test(failback_of_its_own),
         cmocka_unit_test(back_where_they_were),
         cmocka_unit_test(only_where_somebody_answers),
+        cmocka_unit_test(a_flapping_interface_is_the_last_choice),
         cmocka_unit_test(where_it_is_not_known_yet),
         cmocka_unit_test(a_drain_waits_for_the_preferred_node),
         cmocka_unit_test(a_drain_does_not_wait_if_clients_would_notice),

@@ -82,7 +82,8 @@ static uint64_t digest_links(uint64_t hash, const struct link *links, unsigned n
 {
     hash = digest_number(hash, n);
     FOR_FIRST(link, links, n) {
-        hash = digest_number(digest_text(hash, link->name), (uint64_t)link->up | (uint64_t)link->no_ipv6 << 1 | (uint64_t)link->bgp << 2 | (uint64_t)link->out << 4);
+        hash = digest_number(digest_text(hash, link->name), (uint64_t)link->up | (uint64_t)link->no_ipv6 << 1 | (uint64_t)link->bgp << 2 | (uint64_t)link->out << 4 |
+                                                            (uint64_t)link->is_flapping << 6);
         hash = digest_bytes(hash, link->mac, sizeof link->mac);
         hash = link->alone_ms == 0 && !link->answered ? hash : digest_number(hash, (uint64_t)link->alone_ms); /* of the third format: never in earlier ones */
         hash = digest_number(hash, link->n_prefixes);

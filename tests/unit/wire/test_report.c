@@ -127,6 +127,7 @@ static void test_largest(void **state)
             report.links[i].prefixes[k] = prefix_of("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/128");
         }
         report.links[i].alone_ms = INT64_MAX;
+        report.links[i].is_flapping = true;
         report.links[i].n_hops = LINK_HOPS_MAX;
         for (int k = 0; k < LINK_HOPS_MAX; k++) {
             report.links[i].hops[k] = report.links[i].prefixes[k].addr;
