@@ -14,7 +14,7 @@ uint32_t first_probes_get_rate(const struct table *table)
     if (table->settings.announce_rate > 0) {
         return table->settings.announce_rate;
     }
-    return arp_limit_is_tight((uint32_t)table->n_vips) ? DEFAULT_FRAMES_PER_S : 0;
+    return first_probes_await_holder(table) ? DEFAULT_FRAMES_PER_S : 0;
 }
 
 bool first_probes_await_holder(const struct table *table)

@@ -190,10 +190,12 @@ static bool is_vip_moving(const struct prober *prober, int slot)
     return core_vip_state(prober->context->core, slot, daemon_now(), (char[192]){0}) == VIP_MOVING;
 }
 
-/* Returns whether the node is still taking some of its new VIPs, and needs its frames to probe for them. */
+/* Returns whether the node is still taking some of its new VIPs, and needs its frames to probe for them. Many
+ * VIPs take too long for their probes to wait for all. */
 static bool is_taking_vips(const struct prober *prober, int owner)
 {
-    if (!reach_round_is_tick_recent(prober->round, prober->last_move_tick, TAKING_MAX_TICKS)) {
+    if (prober->context->table->n_vips > ARP_LIMIT_VIPS_MAX ||
+        !reach_round_is_tick_recent(prober->round, prober->last_move_tick, TAKING_MAX_TICKS)) {
         return false;
     }
     FOR_USED_VIPS(slot, vip, prober->context->table) {
@@ -217,10 +219,8 @@ static bool must_first_probe_wait(const struct prober *prober, int slot)
                                reach_round_get_current_tick(prober->round))) {
         return true;
     }
-    if (is_arp_limit_tight(prober) && is_taking_vips(prober, vip->owner)) {
-        return true;
-    }
-    return first_probes_await_holder(table) && is_vip_moving(prober, slot);
+    return first_probes_await_holder(table) &&
+           (is_vip_moving(prober, slot) || is_taking_vips(prober, vip->owner));
 }
 
 /* ---------------------------------------------------------------- Why an address does not reply */

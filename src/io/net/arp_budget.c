@@ -14,14 +14,15 @@
 #define SLOT_MS 50
 #define LOOKAHEAD_MS 500 /* A frame that is booked for later counts from this long before its time. */
 
-/* No frame that can wait brings those of the last second above these numbers. First announcements can wait
- * only with `announce.rate`. */
+/* No frame that can wait brings those of the last second above these numbers. */
 #define FIRST_CEILING_FRAMES 13
 #define CEILING_FRAMES 11
 /* Without `announce.rate`, probes and their VIPs' announcements leave the rest to the kernel's replies. */
 #define PROBING_FRAMES_PER_S 8
 #define PROBE_FRAMES 3
 #define KERNEL_FRAMES 5
+#define SPARE_REPLIES_MIN 2
+#define SPARE_REPLIES_MAX 4
 #define RESERVED_SHARE_FRAMES 4 /* The probes of a pair's gateway need another ten. */
 
 /* Urgent frames may never end, so a frame goes anyway when it has waited this long. */
@@ -50,9 +51,9 @@ static struct arp_slot *get_slot(struct arp_budget *budget, uint64_t at_ms)
     return slot;
 }
 
-static struct usage get_usage(const struct arp_budget *budget, uint64_t now_ms)
+static struct usage get_usage(const struct arp_budget *budget, uint64_t now_ms, uint64_t span_ms)
 {
-    uint64_t first = (now_ms - MIN(now_ms, SECOND_MS)) / SLOT_MS;
+    uint64_t first = (now_ms - MIN(now_ms, span_ms)) / SLOT_MS;
     uint32_t n_charged = 0;
     uint32_t n_booked_until_now = 0;
     struct usage usage = {0};
@@ -117,8 +118,11 @@ bool arp_budget_is_limited(const struct arp_budget *budget, uint64_t now_ms)
  * one frame for each VIP, which is its first announcement or the kernel's reply to a request. */
 static uint32_t get_share(const struct arp_budget *budget, enum arp_priority priority, uint64_t now_ms)
 {
-    /* A high rate shows that the switch has room for both the reserve and the other frames. */
-    if (now_ms < budget->reserved_until_ms && budget->rate < CEILING_FRAMES) {
+    /* Without a rate, no switch is known to have a limit, so no outage lasts longer for the reserve. A high
+     * rate shows that the switch has room for both. */
+    bool yields = budget->rate > 0 ? budget->rate < CEILING_FRAMES : priority != ARP_FIRST;
+
+    if (now_ms < budget->reserved_until_ms && yields) {
         return RESERVED_SHARE_FRAMES;
     }
     if (priority != ARP_REPEAT || budget->rate > 0) {
@@ -127,25 +131,27 @@ static uint32_t get_share(const struct arp_budget *budget, enum arp_priority pri
     return BASE_FRAMES_PER_S - MIN(budget->n_cluster_vips, ARP_LIMIT_VIPS_MAX);
 }
 
-/* Returns how many first announcements may come at any moment, because they cannot wait. */
-static uint32_t count_possible_firsts(const struct arp_budget *budget)
+/* Returns the room that repeats leave without `announce.rate`. It is for the kernel's replies to probers, or
+ * for the first announcements of other nodes' VIPs, which may come at any moment. */
+static uint32_t count_spare_frames(const struct arp_budget *budget)
 {
-    if (budget->rate > 0 || !arp_limit_is_tight(budget->n_cluster_vips)) {
-        return 0;
-    }
-    return budget->n_cluster_vips - MIN(budget->n_cluster_vips, budget->n_announced_vips);
+    uint32_t n_vips = budget->n_cluster_vips;
+    uint32_t n_replies = MAX(MIN(n_vips, SPARE_REPLIES_MAX), SPARE_REPLIES_MIN);
+
+    return MAX(n_vips - MIN(n_vips, budget->n_announced_vips), n_replies);
 }
 
 static bool has_room(const struct arp_budget *budget, enum arp_priority priority, uint32_t n_frames,
                      uint64_t now_ms)
 {
-    const struct usage usage = get_usage(budget, now_ms);
-    uint32_t n_used = usage.n_booked + usage.n_urgent + usage.n_expected;
+    bool is_default_repeat =
+        priority == ARP_REPEAT && arp_limit_applies(0, budget->n_cluster_vips) && budget->rate == 0;
+    /* Frames are counted by the loop's clock, which lags while the addresses of a move are being added. */
+    const struct usage usage = get_usage(budget, now_ms, is_default_repeat ? SECOND_MS + SLOT_MS : SECOND_MS);
+    uint32_t n_spare = is_default_repeat ? count_spare_frames(budget) : 0;
+    uint32_t n_used = usage.n_booked + usage.n_urgent + MAX(usage.n_expected, n_spare);
     uint32_t ceiling = priority == ARP_FIRST ? FIRST_CEILING_FRAMES : CEILING_FRAMES;
 
-    if (priority == ARP_REPEAT) {
-        n_used += count_possible_firsts(budget);
-    }
     /* The slots cover a little more than a second, which must not lower a high rate. */
     ceiling = MAX(ceiling, budget->rate + budget->rate / 10 + PROBE_FRAMES);
     return usage.n_booked + n_frames <= get_share(budget, priority, now_ms) && n_used + n_frames <= ceiling;
@@ -161,8 +167,12 @@ static bool goes_at_once(const struct arp_budget *budget, enum arp_priority prio
     if (priority != ARP_FIRST) {
         return !arp_budget_is_limited(budget, now_ms);
     }
-    /* Even with a rate, a single VIP never waits. */
-    return budget->rate == 0 || now_ms >= budget->lanes[ARP_FIRST].booked_ms + SECOND_MS;
+    /* The probes of a pair's gateway cannot wait, and leave no room for five or more first announcements. */
+    bool is_crowded_out = now_ms < budget->reserved_until_ms && arp_limit_is_tight(budget->n_cluster_vips);
+    if (budget->rate == 0 && !is_crowded_out) {
+        return true;
+    }
+    return now_ms >= budget->lanes[ARP_FIRST].booked_ms + SECOND_MS; /* A single VIP never waits. */
 }
 
 static bool has_turn(const struct arp_budget *budget, enum arp_priority priority, uint64_t now_ms)

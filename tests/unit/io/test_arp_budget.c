@@ -82,9 +82,9 @@ static void test_how_many_frames_go_at_once(void **state)
         enum arp_priority priority;
         int n_expected;
     } CASES[] = {
-        {0, 8, 20, false, ARP_FIRST, ALL},  {0, 8, 20, true, ARP_FIRST, ALL}, {0, 8, 2, false, ARP_REPEAT, 1},
+        {0, 8, 20, false, ARP_FIRST, ALL},  {0, 8, 10, true, ARP_FIRST, 3},   {0, 8, 2, false, ARP_REPEAT, 1},
         {0, 4, 20, false, ARP_FIRST, ALL},  {0, 9, 20, true, ARP_FIRST, ALL}, {5, 1, 20, true, ARP_FIRST, 1},
-        {0, 8, 8, false, ARP_PROBE, 1},     {0, 8, 9, false, ARP_PROBE, 0},   {0, 1, 3, false, ARP_REPEAT, 8},
+        {0, 8, 8, false, ARP_PROBE, 1},     {0, 8, 9, false, ARP_PROBE, 0},   {0, 1, 3, false, ARP_REPEAT, 6},
         {0, 8, 0, false, ARP_REPEAT, 3},    {0, 1, 0, true, ARP_REPEAT, 4},   {0, 9, 0, true, ARP_REPEAT, 4},
         {0, 9, 20, false, ARP_REPEAT, ALL}, {5, 9, 11, false, ARP_REPEAT, 0},
     };
