@@ -5,4 +5,7 @@
  * programs. The fence of one version may see the daemon of another, so the value must not change. */
 #define ANNOUNCEMENT_MARK 0x76610000
 
+/* The daemon's referrals (daemon/vip/referrals.h) have this SO_MARK, which must not change either. */
+#define REFERRAL_MARK 0x76610001
+
 #endif

@@ -167,6 +167,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         addresses_announce(modules->addresses, action->vip);
         tickles_schedule_acks(modules->tickles);
         move_cleanup_record_arrival(modules->move_cleanup, action->vip);
+        referrals_record_arrival(modules->referrals, action->vip);
         break;
     case ACT_SILENCE:
         addresses_stop_announcing(modules->addresses, action->vip);
@@ -545,6 +546,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         host_survey_poll(modules->host_survey, modules_get_surveyed_table(modules));
         keeper_poll(modules->keeper);
         move_cleanup_poll(modules->move_cleanup);
+        referrals_poll(modules->referrals);
         update_kept_count(dispatcher);
         health_poll(modules->health);
         refused_clients_poll(modules->refused_clients);

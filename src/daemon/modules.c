@@ -378,6 +378,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
         presence_handle_message(modules->presence, message, dev);
         gateway_trial_handle_message(modules->gateway_trial, message, dev);
     }
+    referrals_handle_message(modules->referrals, message, dev);
     host_survey_handle_message(modules->host_survey, table, message);
     holder_survey_handle_message(modules->holder_survey, table, message);
 }
@@ -719,6 +720,7 @@ void modules_create(struct modules *modules, const struct context *context, cons
     create_cluster_modules(modules);
     create_vip_modules(modules);
     modules->prober = prober_new(context, modules->own_report, modules->conflict);
+    modules->referrals = referrals_new(context, modules->conflict);
     modules->host_survey = host_survey_new(context, modules->conflict);
     create_pair_modules(modules);
     create_service_modules(modules);
@@ -751,6 +753,7 @@ void modules_free(struct modules *modules)
     gateway_group_free(modules->gateway_group);
     presence_free(modules->presence);
     host_survey_free(modules->host_survey);
+    referrals_free(modules->referrals);
     prober_free(modules->prober);
     refused_clients_free(modules->refused_clients);
     health_free(modules->health);

@@ -55,6 +55,7 @@
 #include "daemon/connections/keeper.h"
 #include "daemon/connections/move_cleanup.h"
 #include "daemon/connections/resets.h"
+#include "daemon/vip/referrals.h"
 #include "daemon/vip/routes.h"
 #include "daemon/programs/units.h"
 
@@ -114,6 +115,7 @@ struct modules
     struct units *units;
     struct resets *resets;
     struct move_cleanup *move_cleanup;
+    struct referrals *referrals;
     struct health_checks *health;
     struct refused_clients *refused_clients;
     struct prober *prober;

@@ -9,6 +9,8 @@
  *         defend an address), and packets to a VIP, while this kernel has the address
  *   out   ARP of any kind whose sender is a VIP, neighbour advertisements of a VIP, and packets from a VIP, but for what came in as such
  *
+ * The daemon's referrals name another node's MAC address for a VIP (daemon/vip/referrals.h). They pass only while the lease runs.
+ *
  * A stateless VIP that the host holds by the link's decision has a deadline of its own, and passes until then (rule S2).
  * One that no other node could take over has a much later deadline (alone.bpf.h).
  *
@@ -41,6 +43,7 @@
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
+#include "base/announcement_mark.h"
 #include "io/fence/map.h"
 #include "io/fence/kept_map.h"
 #include "io/fence/ports_map.h"
@@ -574,6 +577,12 @@ static __always_inline bool is_tag(__be16 proto)
 #include "io/fence/ports.bpf.h"
 #include "io/fence/watched.bpf.h"
 
+static __always_inline bool is_referral(const struct __sk_buff *skb)
+{
+    __asm__ volatile("" : "+r"(skb)); /* Otherwise clang may keep a pointer to the field. */
+    return skb->mark == REFERRAL_MARK;
+}
+
 /* The type is taken from the frame and not from skb->protocol, which whoever sends through a packet socket sets as he
  * likes. */
 static __always_inline int ethernet(struct __sk_buff *skb, enum direction direction)
@@ -586,6 +595,9 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
         return TC_ACT_SHOT;
     }
     bool has_lease = leased();
+    if (direction == OUT && is_referral(skb)) {
+        return has_lease ? TC_ACT_UNSPEC : drop(FENCE_DROP_ARP_OUT);
+    }
     if (kept_is_in_use()) {
         int action = direction == IN ? kept_filter_incoming(skb, has_lease) : kept_filter_outgoing(skb, has_lease);
         if (action != KEPT_NOT_HANDLED) {

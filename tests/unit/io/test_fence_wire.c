@@ -17,6 +17,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include "base/announcement_mark.h"
 #include "fence_bed.h"
 #include "fence_frame.h"
 #include "fence_witness.h"
@@ -543,6 +544,29 @@ static void a_tag_in_the_metadata_hides_nothing_on_the_way_out(void **state)
     (void)close(out);
 }
 
+static void a_referral_leaves_only_under_a_lease(void **state)
+{
+    char text[INET_ADDRSTRLEN];
+    const int mark = REFERRAL_MARK;
+
+    assert_done(open_attached(&fence));
+    int in = client_socket();
+    int plain = packet_socket("node0", ETH_P_ALL);
+    int marked = packet_socket("node0", ETH_P_ALL);
+    assert_int_equal(setsockopt(marked, SOL_SOCKET, SO_MARK, &mark, sizeof mark), 0);
+
+    fence_set_lease(fence, UINT64_MAX);
+    send_from_node(marked, (struct frame_spec)SPEC(FRAME_ARP_REQUEST, MOVED4, CLIENT4, .n_tags = 1));
+    assert_string_equal(next_tagged_arp(in, 1, text), MOVED4);
+    fence_set_lease(fence, 0);
+    send_from_node(marked, (struct frame_spec)SPEC(FRAME_ARP_REQUEST, MOVED4, CLIENT4, .n_tags = 1));
+    send_from_node(plain, (struct frame_spec)SPEC(FRAME_ARP_REQUEST, NODE4, CLIENT4, .n_tags = 1));
+    assert_string_equal(next_tagged_arp(in, 1, text), NODE4);
+    (void)close(in);
+    (void)close(plain);
+    (void)close(marked);
+}
+
 /* Another's filter that accepts everything, and ends the search with that, must not open the gate. */
 static void anothers_filter_does_not_open_the_gate(void **state)
 {
@@ -579,6 +603,7 @@ int main(void)
         WIRE_TEST(others_announcements_come_in_and_requests_do_not),
         WIRE_TEST(announcements_do_not_leave_tagged_or_not),
         WIRE_TEST(a_tag_in_the_metadata_hides_nothing_on_the_way_out),
+        WIRE_TEST(a_referral_leaves_only_under_a_lease),
         WIRE_TEST(anothers_filter_does_not_open_the_gate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
