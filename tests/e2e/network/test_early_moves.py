@@ -16,6 +16,7 @@ from service_probes import read_metric
 from waits import eventually, stays
 
 HEALTH_PORT = 8404
+REPETITION_S = 5  # vipd repeats a failed extra run of a check for this long.
 EXCLUSIVE_VIP = "10.77.1.2"
 TOTAL_RETRANSMISSIONS = struct.Struct("100xI")  # This is the member tcpi_total_retrans of struct tcp_info.
 SERVED, SERVED_LATE, REFUSED_AT_ONCE, REFUSED_LATE = "served", "served late", "refused at once", "refused late"
@@ -97,6 +98,8 @@ class Proxies:
         self.health[node].close()
         yield
         self.health[node] = self.listen(node.netns, HEALTH_PORT)
+        # A failed extra run is repeated until one passes. A repetition must not find the port closed for the next case.
+        select.select([self.health[node]], [], [], REPETITION_S)
 
     def wait_for_vips_on(self, node):
         eventually(lambda: [node.has(vip) for vip in VIPS], all, f"{node.name} has the VIPs")
