@@ -25,6 +25,7 @@ UPSTREAM = "10.99.9.9"  # The check passes on the nodes that have this address.
 WARM_UP_S = 2  # In this time, the nodes probe the holder and their gateway, and agree on their leases.
 MOVE_MAX_S = 5
 STEADY_S = 3  # This outlasts a lease, several bids, and the turn of the last candidate.
+RETURN_S = 1  # After two holders, the VIP may return to the node that it prefers within this time.
 GAP_MAX_S = 0.5  # A client that is served may wait this long on a busy machine.
 
 
@@ -182,7 +183,7 @@ class Situation(DaemonStage):
     @verb
     def expect_one_holder(self):
         self.require_soon(self.is_served_by_one_holder, "no node serves alone")
-        self.wait(1)  # The VIP may still return to the node that it prefers.
+        self.wait(RETURN_S)
         self.require_soon(self.is_served_by_one_holder, "no node serves alone")
         self.require_steady_service(STEADY_S)
 
