@@ -6,8 +6,8 @@
 #include "table/stateless.h"
 
 #define UNANSWERED_MAX 3
-#define INTERVAL_TICKS 50 /* With a quorum, the requests only show whether a gateway replies at all. */
-#define INTERVAL_WITHOUT_QUORUM_TICKS 5
+#define INTERVAL_TICKS 50 /* In a whole cluster, the requests only show whether a gateway replies at all. */
+#define PARTED_INTERVAL_TICKS 5
 #define PINGED_GATEWAYS_MAX 4
 
 static void send_echoes(struct isolation *isolation, const struct context *context,
@@ -41,20 +41,31 @@ static bool are_gateways_silent(const struct isolation *isolation)
 
 static uint32_t get_interval_ticks(const struct isolation *isolation)
 {
-    if (!isolation->lacks_quorum || !isolation->has_replied) {
+    if (!isolation->is_parted || !isolation->has_replied) {
         return INTERVAL_TICKS;
     }
     bool is_in_doubt = isolation->n_unanswered > 0 && !are_gateways_silent(isolation);
-    return is_in_doubt ? 1 : INTERVAL_WITHOUT_QUORUM_TICKS;
+    return is_in_doubt ? 1 : PARTED_INTERVAL_TICKS;
+}
+
+/* Both sides of a partition must know whether their gateway is silent, also the one with the quorum. */
+static bool is_cluster_parted(const struct context *context)
+{
+    FOR_EACH_NODE(slot, node, context->table) {
+        if (node->status != NODE_ADMITTED) {
+            return true;
+        }
+    }
+    return !core_has_quorum(context->core, daemon_now());
 }
 
 void isolation_poll(struct isolation *isolation, const struct context *context,
                     const struct reach_round *round)
 {
-    bool lacks_quorum = !core_has_quorum(context->core, daemon_now());
+    bool is_parted = is_cluster_parted(context);
 
-    if (lacks_quorum != isolation->lacks_quorum) {
-        isolation->lacks_quorum = lacks_quorum;
+    if (is_parted != isolation->is_parted) {
+        isolation->is_parted = is_parted;
         isolation->sent_tick = 0;
         isolation->n_unanswered = 0;
     }
@@ -69,7 +80,7 @@ void isolation_poll(struct isolation *isolation, const struct context *context,
         !reach_round_is_tick_recent(round, isolation->sent_tick, get_interval_ticks(isolation) - 1)) {
         send_echoes(isolation, context, round);
     }
-    if (are_gateways_silent(isolation) && !lacks_quorum) {
+    if (are_gateways_silent(isolation) && !is_parted) {
         isolation->has_replied = false; /* Their silence says nothing about this node. */
     }
     bool is_isolated = isolation->has_replied && are_gateways_silent(isolation);

@@ -1,8 +1,9 @@
 #ifndef VIPD_DAEMON_REACH_ISOLATION_H
 #define VIPD_DAEMON_REACH_ISOLATION_H
 
-/* Finds out whether a node without a quorum is also cut off from its clients, as by a firewall that drops
- * everything (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that. */
+/* Finds out whether a node that has lost other nodes is also cut off from its clients, as by a firewall that
+ * drops everything (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that.
+ */
 
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
@@ -14,9 +15,9 @@ struct isolation
     uint64_t token;       /* of the echo requests; 0 before the first one */
     uint32_t sent_tick;   /* when the last ones were sent, or 0 if the next ones are due */
     uint8_t n_unanswered; /* how often they were sent since the last reply */
-    bool has_replied;     /* A gateway replied while the node last had a quorum, or since. */
-    bool lacks_quorum;
-    bool is_needed; /* The table had a stateless VIP at `table_changed`. */
+    bool has_replied;     /* A gateway replied while the cluster was last whole, or since. */
+    bool is_parted;       /* The node has no quorum, or some member is fenced. */
+    bool is_needed;       /* The table had a stateless VIP at `table_changed`. */
     bool is_isolated;
 };
 
