@@ -175,8 +175,11 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
     case ACT_DEFEND:
         addresses_defend_vip(modules->addresses, action->vip);
         break;
-    case ACT_CHALLENGE:
-        addresses_challenge_host(modules->addresses, action->challenge.vip, action->challenge.mac);
+    case ACT_BEACON:
+        conflict_send_beacon(modules->conflict, action->beacon.vip, &action->beacon.content);
+        break;
+    case ACT_ECHO:
+        conflict_send_echo(modules->conflict, action->vip);
         break;
     case ACT_HOOK:
         run_hook(modules, action);

@@ -354,13 +354,6 @@ static void on_vip_claimed(void *ud, int vip, const uint8_t mac[MAC_SIZE])
     presence_handle_vip_claim(modules->presence, modules->vip_context->table, vip, mac);
 }
 
-static void on_holder_asked(void *ud, int vip, const uint8_t mac[MAC_SIZE])
-{
-    struct modules *modules = ud;
-
-    addresses_challenge_host(modules->addresses, (uint16_t)vip, mac);
-}
-
 static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE])
 {
     struct modules *modules = ud;
@@ -477,7 +470,6 @@ static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_
 
 static const struct conflict_ops CONFLICT_OPS = {
     .vip_claimed = on_vip_claimed,
-    .holder_asked = on_holder_asked,
     .neighbour_seen = on_neighbour_seen,
     .message_seen = on_arp_nd_message,
 };

@@ -35,7 +35,8 @@ enum action_type
     ACT_LOG,           /* tell people */
     ACT_LINK_DEADLINE, /* let the kernel pass the VIPs of core_holds_by_link(), and no others, until link.deadline */
     ACT_SUCCESSORS, /* the result of core_outlasts_hang() has changed for some VIP */
-    ACT_CHALLENGE,     /* announce a held VIP once, and only to the host `challenge.mac` */
+    ACT_BEACON,        /* send `beacon.content` in a request for the VIP `beacon.vip` */
+    ACT_ECHO,          /* send an echo request to a stateless VIP; report a reply as EV_ECHO */
     ACT_EXIT,          /* orderly shutdown is complete */
 };
 
@@ -72,14 +73,13 @@ struct action
             uint16_t vip;
             uint64_t moved;
             uint32_t interval_ms; /* between the frames, and after the last one: then nobody answered */
-            uint8_t n_frames;
             bool can_wait; /* for the ARP budget, before the first frame */
         } probe;
         struct
         {
             uint16_t vip;
-            uint8_t mac[MAC_SIZE];
-        } challenge;
+            struct beacon content;
+        } beacon;
         struct
         {
             uint16_t vip;

@@ -1,11 +1,12 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
-#include "ownership/holder/early_failover.h"
-#include "ownership/holder/link_decision.h"
 #include "ownership/holder/link_watcher.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
+#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/link_requests.h"
+#include "ownership/holder/stateless/link_sightings.h"
 #include "ownership/holder/successor.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
@@ -257,7 +258,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_ANSWER:
         lease_answer(core, event->answer, event->now);
-        early_failover_record_answer(core, event->answer);
         roll_call_record_answer(core, event->answer);
         resignation_record_answer(core, event->answer);
         return;
@@ -301,6 +301,12 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_PROBE:
         link_watcher_handle_result(core, event, actions);
+        return;
+    case EV_BEACON:
+        link_sightings_record_beacon(core, event);
+        return;
+    case EV_ECHO:
+        link_requests_record_echo(core, event);
         return;
     case EV_HEALTH:
         health_result(core, event, actions);

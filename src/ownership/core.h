@@ -279,8 +279,6 @@ uint32_t core_get_early_failover_ms(const struct core *core, int node);
 time_ns core_get_second_holder_time(const struct core *core);
 /* Returns whether the claims of other hosts for the VIP matter, even if this node neither owns nor has it. */
 bool core_watches_link(const struct core *core, int vip);
-/* Returns whether any running round of probes asks for the VIP. */
-bool core_asks_link(const struct core *core, int vip);
 /* Whether it leaves this node as planned, and its address still answers here: nobody takes it before that is gone. */
 bool core_still_has(const struct core *core, int vip, time_ns now);
 

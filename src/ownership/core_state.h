@@ -7,6 +7,7 @@
 #include "ownership/core.h"
 #include "ownership/lease/unit_starts.h"
 #include "placement/plan.h"
+#include "table/last_resort.h"
 #include "table/stateless.h"
 #include "table/timing.h"
 
@@ -128,95 +129,103 @@ struct dry_run
     bool is_running;
 };
 
-/* The stages of a stateless VIP that the cluster does not attend to, in their order (link_decision.c). */
+/* The stages of a stateless VIP on this node (stateless/link_rule.c). */
 enum link_stage
 {
     LINK_IDLE,     /* The cluster attends to the VIP, or this node is no candidate. */
-    LINK_SILENT,   /* The owner is silent, but the cluster may yet replace it. */
-    LINK_UNFIT,    /* A check or an interface fails on this node. */
-    LINK_WATCHING, /* Another host answers for the VIP, and is probed regularly. */
-    LINK_WAITING,  /* Better nodes get the chance to take the VIP. */
-    LINK_PROBING,  /* The last probe is running. */
-    LINK_FREE,     /* Nobody has answered, and the VIP waits for the rest of its group. */
+    LINK_GRACE,    /* The owner is silent, but the leader may yet replace it. */
+    LINK_EXCLUDED, /* The interface is down, or a check with `all-failed: release` fails. */
+    LINK_WATCHING, /* This node leaves the VIP to another host. */
+    LINK_SEEKING,  /* This node asks for the holder, and waits for its turn. */
     LINK_HOLDING,
 };
 
-/* A host on the link. */
-struct link_host
+/* What decides between two nodes that want a stateless VIP, the most important first. */
+struct link_rank
 {
-    uint8_t node;          /* one more than the slot of a member, or 0 */
-    uint8_t mac[MAC_SIZE]; /* of a host that is not recognised as a member, or zero */
+    enum link_fitness fitness;
+    bool is_leased;
+    uint64_t applied; /* the log index of the node's table */
+    uint32_t order;   /* from link_scope_get_order() */
 };
 
-/* What this node knows about the holder of a stateless VIP (link_stages.c). */
+/* A frame that has shown a member to hold a stateless VIP. */
+struct link_sighting
+{
+    int node;
+    struct link_rank rank;
+    time_ns at; /* 0 if there is none */
+};
+
+/* A host outside the cluster that has claimed a stateless VIP. */
+struct link_stranger
+{
+    bool is_present;
+    bool is_confirmed;    /* It has also answered a beacon. */
+    uint8_t n_unanswered; /* the beacons for the VIP since its last claim */
+    uint8_t mac[MAC_SIZE];
+};
+
+/* What this node knows about a stateless VIP. A time is 0 if its event has not occurred. */
 struct link_watch
 {
     struct addr addr; /* the address that the other members are about, because slots are reused */
-    uint8_t holder;   /* one more than the slot of the member that is known to hold the VIP, or 0 */
-    struct link_host presumed; /* the host whose probes stand for this VIP */
-    bool is_confirmed;         /* That host has claimed this very VIP. */
-    bool needs_check;          /* The held VIP is probed at `due`, because another host has claimed it. */
-    uint8_t n_misses;          /* how far it is proven that the holder has given up only this VIP */
-    uint8_t n_reclaims;        /* the claims that a leased owner has answered before `announce_at` */
     enum link_stage stage;
-    uint64_t found_on; /* the nodes on which this node has found the VIP as their clients do */
+    time_ns since; /* the start of the stage; in LINK_HOLDING, the last time at which the VIP was unattended */
+
+    int holder; /* the member that was last known to hold the VIP, or SLOT_NONE */
+    enum link_fitness holder_fitness;
     time_ns holder_since;
-    time_ns due; /* the end of SILENT and WAITING, the start of PROBING and FREE, or else the next probe */
-    time_ns attended_at; /* since when a held VIP has had a leased owner, or 0 */
-    time_ns defended_at; /* when the VIP was last defended against another host, or 0 */
-    time_ns announce_at; /* when the VIP is announced again after a conflict, or 0 */
+    struct link_sighting sighting;
+    struct link_stranger stranger;
+    time_ns claimed_at; /* when another host last announced the VIP */
+
+    time_ns asked_at;     /* the first bid in this stage */
+    time_ns targeted_at;  /* the last beacon that had the VIP as its target */
+    time_ns contested_at; /* since when this node has known that it is not the only holder */
+    time_ns defended_at;  /* when it announced the VIP for that reason */
 };
 
-/* What a round of probes asks. A later purpose takes precedence over an earlier one. */
+/* The beacons of one link (stateless/link_requests.c). */
+struct link_sender
+{
+    time_ns sent_at;
+    time_ns bid_at; /* the last beacon that was a bid */
+    bool is_asked;  /* A member's bid waits for its answer. */
+    /* The running scan collects the following members. */
+    bool is_bid_due;
+    bool is_answer_due;
+    bool has_target;
+    uint16_t target;
+};
+
+/* The echo requests for the VIPs of one holder (stateless/link_requests.c). */
+struct link_prober
+{
+    bool is_wanted; /* by the running scan */
+    bool is_running;
+    uint16_t sample; /* the slot of the VIP that gets the requests */
+    uint8_t n_unanswered;
+    time_ns next_at;
+    time_ns silent_at;     /* when a whole round had had no reply, or 0 */
+    time_ns answers_until; /* Until then, the holder counts as serving although it is not heard. */
+};
+
+/* What a round of probes of a VIP's owner asks. */
 enum round_purpose
 {
     ROUND_NONE,
-    /* The rules for stateless VIPs ask these. */
-    ROUND_OWN,   /* Does another host have a VIP that this node holds? */
-    ROUND_WATCH, /* Does a holder that is not heard still answer? */
-    ROUND_CHECK, /* Has another host given up a VIP that it has claimed? */
-    ROUND_TURN,  /* Are the VIPs free that this node is about to take? */
-    ROUND_EARLY, /* Has an owner failed whose heartbeats are missing? */
-    /* A VIP's owner asks these. */
     ROUND_CONFLICT, /* Does a host outside the cluster have the address (N6)? */
     ROUND_RIVAL,    /* Does another branch serve the VIP (N8)? */
     ROUND_NOTICE,   /* The probes show a rival that this node is taking the VIP (N8). */
 };
 
-#define ROUNDS_MAX 32 /* for stateless VIPs */
-
-/* A series of probes for one VIP, or for some stateless VIPs of one holder (link_probes.c). */
-struct probe_round
-{
-    enum round_purpose purpose;
-    int owner;                  /* with ROUND_EARLY, the node that is probed */
-    uint16_t samples[PROBES_N]; /* the VIP slots, which take turns */
-    uint8_t n_samples;
-    uint8_t n_sent;
-    bool has_failed;  /* A frame could not be sent. */
-    bool is_extended; /* The wait for an answer has been extended, because the event loop was late. */
-    time_ns started_at;
-    time_ns due; /* when the next frame is sent, or when the round counts as unanswered */
-};
-
-/* What this node has asked and heard on the link about one VIP. Only link_probes.c writes it. */
+/* What a VIP's owner has asked on the link. Only link_probes.c writes it. */
 struct link_record
 {
-    struct probe_round round; /* the running round whose first sample is this VIP, or else ROUND_NONE */
-    time_ns probe_at;         /* when the owner's next round is due. A running one then counts as lost. */
-    time_ns unanswered_at;    /* when the owner's probes last found the address free, or 0 */
-    time_ns claimed_at;       /* when another host last claimed the stateless VIP, or 0 */
-};
-
-/* The probes of one owner whose heartbeats are missing (early_failover.c). */
-struct early_watch
-{
-    unsigned n_rounds;    /* those that are running */
-    bool has_answer;      /* Some host has answered one of those that were started together. */
-    bool lacks_answer;    /* The owner has not answered one of them. */
-    unsigned n_misses;    /* the times in a row that this has happened to an owner without a lease */
-    time_ns next_at;      /* the earliest time for the next ones */
-    time_ns failed_after; /* the time of the heartbeat after which the probes were unanswered, or 0 */
+    enum round_purpose purpose; /* of the running round */
+    time_ns probe_at;           /* when the next round is due. A running one then counts as lost. */
+    time_ns unanswered_at;      /* when the probes last found the address free, or 0 */
 };
 
 /* What was heard of a VIP where its last move put it (reach.c). */
@@ -521,82 +530,69 @@ struct core
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
     } roll_call;
 
-    struct /* link_decision.c */
+    struct /* stateless/link_scope.c, link_scan.c and link_decision.c */
     {
         uint64_t governed[BIT_WORDS]; /* the VIP slots that the link may decide */
-        uint64_t granted[BIT_WORDS];  /* those in the stage LINK_HOLDING */
-        uint32_t n_governed, n_granted;
-        uint32_t n_active;  /* the number of VIPs that are not in the stage LINK_IDLE */
-        uint64_t holdings;  /* `granted`, as in struct heartbeat */
-        uint64_t nodes;     /* the owners and previous owners of the governed VIPs */
+        uint64_t early[BIT_WORDS];    /* those that may fail over before their owner's lease ends */
+        uint32_t n_governed;
+        unsigned n_pages;        /* of a report about the governed VIPs */
+        uint64_t servers;        /* the nodes that are no witnesses */
+        uint64_t nodes;          /* the owners and previous owners of the governed VIPs */
+        uint64_t early_owners;   /* the owners of `early` */
+        uint64_t covered_owners; /* those that own no other governed VIP */
         bool has_vip_without_owner;
-        uint64_t stand_in_vips;    /* as in struct heartbeat, from the last scan */
-        uint8_t stand_in;          /* likewise */
-        bool has_announcements;    /* Some VIP has an `announce_at`. */
+        uint16_t first_of_group[GROUPS_MAX];
+
+        uint64_t granted[BIT_WORDS]; /* the VIP slots in the stage LINK_HOLDING */
+        uint32_t n_granted;
+        uint32_t n_active;        /* the number of VIPs that are not in the stage LINK_IDLE */
+        uint64_t holdings;        /* `granted`, as in struct heartbeat */
+        uint64_t stand_in_vips;   /* as in struct heartbeat, from the last scan */
+        uint8_t stand_in;         /* likewise */
         bool have_grants_changed; /* The daemon has yet to learn of a change of `granted`. */
         time_ns deadline;         /* the end of the kernel's permission for the granted VIPs, or 0 */
         time_ns leased_since;     /* since when a majority has renewed this node's lease, or 0 */
-        time_ns scan_at;          /* the earliest time for the next scan of the governed VIPs */
-        uint16_t first_of_group[GROUPS_MAX];
+
+        bool has_news;      /* The next scan does not wait for its interval. */
+        time_ns scanned_at;
+        time_ns busy_until; /* Until then, the VIPs are scanned even if all of them are attended. */
         struct link_watch watches[VIPS_MAX];
     } link;
 
-    struct /* link_reports.c */
+    struct /* stateless/link_reports.c */
     {
-        uint64_t unfit[BIT_WORDS]; /* as in struct stateless_report */
-        bool is_unrecorded;        /* likewise */
-        bool is_outdated;          /* These two may have changed. */
-        uint64_t passing, failing; /* the checks that they rest on */
-        time_ns survey_at;         /* the earliest time for their next update */
-        time_ns believed_since[NODES_MAX];
+        uint64_t held[NODES_MAX][BIT_WORDS];  /* the pages of each other node's report, put together */
+        uint64_t unfit[NODES_MAX][BIT_WORDS]; /* likewise, and also for this node */
+        uint64_t heard;                       /* the nodes whose heartbeats have a report, and are not overdue */
+        bool is_unrecorded;                   /* as in struct stateless_report */
+        bool is_outdated;                     /* This node's fitness may have changed. */
+        uint64_t passing, failing;            /* the checks that it rests on */
+        time_ns survey_at;                    /* the earliest time for its next update */
+        time_ns fitness_changed_at;
     } link_reports;
+
+    struct /* stateless/link_requests.c */
+    {
+        struct link_sender senders[LINKS_MAX];     /* by the index in agent.report */
+        struct link_prober probers[NODES_MAX + 1]; /* by the holder's slot; the last one is for unknown holders */
+        uint64_t answering;                        /* the nodes whose `answers_until` has not passed */
+        bool is_busy;                              /* Some prober is running, or some node is answering. */
+    } link_requests;
 
     struct /* link_probes.c */
     {
         struct link_record records[VIPS_MAX];
-        uint16_t rounds[ROUNDS_MAX]; /* the VIP slots whose records have a round for stateless VIPs */
-        unsigned n_rounds;
-        bool is_paced;   /* The caller lets probes wait for the ARP budget (probe_pace.h). */
-        time_ns full_at; /* The probes' share of the ARP budget is unused from this time on. */
+        bool is_paced; /* The caller lets probes wait for the ARP budget (probe_pace.h). */
     } probes;
-
-    struct /* holder_watch.c */
-    {
-        time_ns watch_at, own_at;         /* the earliest times for the next ROUND_WATCH and ROUND_OWN */
-        time_ns probed_at[NODES_MAX + 1]; /* by link_host.node: when its last such round started */
-    } holder_watch;
 
     struct /* second_holders.c */
     {
-        uint64_t holdings[BIT_WORDS]; /* what the other nodes' heartbeats have listed last, together */
-        uint64_t holders;             /* the nodes that have listed any */
-        uint64_t due[BIT_WORDS];      /* the VIPs that have yet to be announced */
+        uint64_t due[BIT_WORDS]; /* the VIPs that have yet to be announced */
         bool has_due;
         time_ns suspected_at; /* when another node was last suspected of holding this node's VIPs, or 0 */
-        time_ns swept_at;     /* when a claim last had all VIPs announced, or 0 */
         time_ns heard_at[NODES_MAX]; /* when each node's last heartbeat arrived, of whatever epoch */
         uint64_t applied;            /* the log index up to which admissions have been handled */
     } second_holders;
-
-    struct /* early_failover.c */
-    {
-        uint64_t vips[BIT_WORDS];      /* the VIP slots that may fail over before their owner's lease ends */
-        uint64_t inherited[BIT_WORDS]; /* those of which this node is the successor */
-        uint64_t owners;               /* the owners of `vips` */
-        uint64_t missing;              /* those that are being probed, or have failed */
-        uint64_t covered_owners;       /* as in struct stateless_report */
-        uint64_t answering_owners;     /* likewise */
-        uint64_t replaceable_owners;   /* the owners whose stateless VIPs all have a successor that is ready */
-        bool is_covered;               /* This node is such an owner. */
-        time_ns survey_at;             /* when the coverage is next updated */
-        struct early_watch of[NODES_MAX];
-    } early;
-
-    struct /* continuation.c */
-    {
-        time_ns supported; /* the last value of lease.supported */
-        bool was_covered;  /* early.is_covered when that value was new */
-    } continuation;
 
     struct /* successor.c */
     {

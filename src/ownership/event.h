@@ -39,6 +39,8 @@ enum event_type
     EV_REQUEST,   /* a client's change (leader only) */
     EV_FOREIGN,   /* another host claimed a VIP that this node has or is to have (N6), answered a probe, or probes for it */
     EV_PROBE,     /* the probe of a VIP is over */
+    EV_BEACON,    /* a beacon has arrived on a VIP's link */
+    EV_ECHO,      /* a stateless VIP has replied to ACT_ECHO */
     EV_HEALTH,    /* a health check of this node has come to a result */
     EV_REACHED,   /* a node that could not be sent to can be now */
     EV_ASKED,     /* what this node found out about VIPs that it asked as a client does */
@@ -183,10 +185,17 @@ struct event
             struct addr addr;
             uint8_t mac[MAC_SIZE]; /* of the other host */
             bool probes; /* it claims nothing yet, it asks for the VIP before it takes it */
-            bool cannot_serve; /* Its probe says that it would take the stateless VIP only as a last resort. */
+            bool is_reply; /* The claim answers a request, and is no announcement. */
             bool of_mac; /* it uses the VIP's virtual MAC address, whatever its own address is */
             bool has_all; /* it answers for addresses that nobody has, too */
         } foreign;
+        struct
+        {
+            struct addr target;
+            uint8_t mac[MAC_SIZE];
+            const struct beacon *content; /* valid during the step only */
+        } beacon;
+        struct addr echo;
         struct
         {
             uint16_t vip;

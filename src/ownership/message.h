@@ -86,6 +86,7 @@ struct kept_count
 };
 
 #define SLOT_SET_BYTES 128
+#define SLOT_SET_SLOTS (8u * SLOT_SET_BYTES)
 
 /* A set of VIP slots of the sender's own table, with one bit for each. Zero bytes at the end are left out. */
 struct slot_set
@@ -94,17 +95,28 @@ struct slot_set
     uint8_t bytes[SLOT_SET_BYTES];
 };
 
-/* What a node says about the stateless VIPs (holder/link_reports.c). */
+/* One page of what a node says about the stateless VIPs (holder/stateless/link_reports.c). */
 struct stateless_report
 {
-    struct slot_set held;    /* the VIPs that it holds, by its lease or by the link's decision */
-    struct slot_set unfit;   /* the VIPs that it cannot serve, with the rest of their groups */
-    uint64_t covered_owners; /* the owners from which it could take over early (holder/early_failover.c) */
-    uint64_t answering_owners; /* those of them that it does not hear, and whose kernels answer its probes */
+    uint8_t page;              /* The sets begin with the slot `page * SLOT_SET_SLOTS`. */
+    struct slot_set held;      /* the VIPs that it holds, by its lease or by the link's decision */
+    struct slot_set unfit;     /* the VIPs that it cannot serve, with the rest of their groups */
+    uint64_t answering_owners; /* the holders that it does not hear, and that answer it on the link */
+    bool is_complete;          /* The node knows its table. Otherwise the report is empty. */
+    bool is_unrecorded;        /* Its table lacks the present state of its interfaces or required checks. */
+    bool is_drained;           /* by its own table */
+    /* Only vipd 0.9 reads these two. Without them, it would request a short lease during an upgrade. */
+    uint64_t covered_owners; /* the owners from which the node could take over early */
     bool is_covered;         /* Each of its stateless VIPs has a successor that could take over early. */
-    bool is_complete;        /* The node knows its table, and all slots fit. Otherwise the report is empty. */
-    bool is_unrecorded;      /* Its table lacks the present state of its interfaces or required checks. */
-    bool is_drained;         /* by its own table */
+};
+
+/* A report in an ARP request or a neighbour solicitation, for nodes that share only the VIPs' link. */
+struct beacon
+{
+    struct stateless_report report;
+    uint64_t applied;
+    bool is_leased;
+    bool is_bid; /* Each holder on the link is to answer with a beacon. */
 };
 
 #define DNS_MUTE_MAX 4 /* A heartbeat has room for this many VIPs in `dns_mute`. */
@@ -215,7 +227,7 @@ struct answer
     uint32_t silence_ms; /* how late one of the receiver's last heartbeats came, or 0 (delay.c). */
     bool is_returning;   /* as in struct heartbeat. */
     uint64_t resigned_number; /* the pair's terms under which the voter has resigned (P6), or 0. */
-    bool is_covered; /* each stateless VIP of the receiver has a successor that could take over early. */
+    bool is_covered; /* Only vipd 0.9 reads this: each stateless VIP of the receiver may fail over early. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

@@ -1,5 +1,5 @@
 /* Leaves a stateless VIP with an owner that is not heard but still serves it
- * (docs/design/stateless.md#an-owner-that-is-not-heard). */
+ * (docs/design/stateless.md#the-table-follows). */
 
 #include "placement/plan_private.h"
 #include "table/last_resort.h"

@@ -23,14 +23,15 @@
 /* This format adds:
  * - Nothing is stored for the retired settings (retired_values.h), or for long leases (leases.md).
  * - The value `auto` of the setting `arbiter` becomes `unset` (pairs.md).
+ * - Beacons, and the page of a report about stateless VIPs (stateless.md).
  * - The bars on stale primaries (health-checks.md), in checks, backends, `COMMAND_ALARM` and `COMMAND_SERVICE_DRAIN`.
  *   Stored role checks get `all-failed: release`, and their services `all-failed: refuse`.
  * - A node reports its flapping interfaces (placement.md), and a move can have the cause `link-flapping`.
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
+#define BEACON_FORMAT 10 /* A holder sends no beacons, and a report about stateless VIPs has only one page. */
 #define FLAPPING_LINKS_FORMAT 10 /* No interface counts as flapping. */
-#define HOLDER_PROOF_FORMAT 10 /* A holder does not answer a probe that is sent to its MAC address, or one with a sender. */
 #define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */

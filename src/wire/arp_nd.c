@@ -1,5 +1,6 @@
 #include "wire/arp_nd.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #define ETHERTYPE_8021AD 0x88a8u
 
 #define ARP_SIZE 28u /* of IPv4 over Ethernet */
+#define ARP_MARK_SIZE 4u
 #define ARP_REQUEST 1u
 #define ARP_REPLY 2u
 
@@ -27,6 +29,8 @@
 #define ND_ADVERTISEMENT 136u
 #define ND_OPTION_SOURCE 1u
 #define ND_OPTION_TARGET 2u
+#define ND_OPTION_PAYLOAD 253u /* RFC 4727 reserves this type for experiments. */
+#define ND_OPTION_HEADER 2u
 #define ND_OPTION_UNIT 8u
 #define ND_ROUTER 0x80u
 #define ND_SOLICITED 0x40u
@@ -81,10 +85,13 @@ static int parse_arp(const uint8_t *arp, size_t size, struct arp_nd *message)
     memcpy(message->mac, arp + 8, ARP_ND_MAC_SIZE);
     message->sender = address_of(4, arp + 14);
     message->target = address_of(4, arp + 24);
-    if (operation == ARP_REQUEST && size >= ARP_SIZE + 4) {
+    if (operation == ARP_REQUEST && size >= ARP_SIZE + ARP_MARK_SIZE) {
         uint32_t mark = get32(arp + ARP_SIZE);
-        message->is_last_resort = mark == PROBE_MARK_PADDING_OF_LAST_RESORT;
-        message->is_marked = message->is_last_resort || mark == PROBE_MARK_PADDING;
+        message->is_marked = mark == PROBE_MARK_PADDING || mark == PROBE_MARK_PADDING_OF_LAST_RESORT;
+    }
+    if (message->is_marked) {
+        message->payload = arp + ARP_SIZE + ARP_MARK_SIZE;
+        message->payload_size = size - ARP_SIZE - ARP_MARK_SIZE;
     }
     return 0;
 }
@@ -106,6 +113,10 @@ static int parse_options(const uint8_t *options, size_t size, unsigned wanted, s
         if (options[0] == wanted && options[1] == 1 && !found) {
             memcpy(message->mac, options + 2, ARP_ND_MAC_SIZE);
             found = true;
+        }
+        if (options[0] == ND_OPTION_PAYLOAD) {
+            message->payload = options + ND_OPTION_HEADER;
+            message->payload_size = (size_t)options[1] * ND_OPTION_UNIT - ND_OPTION_HEADER;
         }
         size -= (size_t)options[1] * ND_OPTION_UNIT;
         options += (size_t)options[1] * ND_OPTION_UNIT;
@@ -141,8 +152,7 @@ static int parse_nd_body(const uint8_t *ip, const uint8_t *nd, size_t size, stru
         bool duplicate_detection = message->sender.family == 0;
         bool to_group = memcmp(destination, solicited_node, sizeof(solicited_node)) == 0;
         uint32_t mark = get32(ip) & PROBE_MARK_LABEL_MASK;
-        message->is_last_resort = mark == PROBE_MARK_LABEL_OF_LAST_RESORT;
-        message->is_marked = message->is_last_resort || mark == PROBE_MARK_LABEL;
+        message->is_marked = mark == PROBE_MARK_LABEL || mark == PROBE_MARK_LABEL_OF_LAST_RESORT;
         return duplicate_detection && (option || !to_group) ? -EBADMSG : 0;
     }
     message->router = (nd[4] & ND_ROUTER) != 0;
@@ -329,4 +339,33 @@ void arp_nd_mark_probe(uint8_t frame[ARP_ND_FRAME_MAX], bool is_last_resort)
     uint32_t mark = is_last_resort ? PROBE_MARK_PADDING_OF_LAST_RESORT : PROBE_MARK_PADDING;
     put16(frame + ETH_HEADER + ARP_SIZE, mark >> 16);
     put16(frame + ETH_HEADER + ARP_SIZE + 2, mark & UINT16_MAX);
+}
+
+size_t arp_nd_attach_payload(uint8_t frame[ARP_ND_LONG_FRAME_MAX], size_t frame_size, const uint8_t *payload, size_t size)
+{
+    assert(size <= ARP_ND_PAYLOAD_MAX);
+    if (get16(frame + 12) == ETHERTYPE_ARP) {
+        size_t offset = ETH_HEADER + ARP_SIZE + ARP_MARK_SIZE;
+        memcpy(frame + offset, payload, size);
+        return MAX(frame_size, offset + size);
+    }
+    uint8_t *ip = frame + ETH_HEADER;
+    uint8_t *nd = ip + IPV6_HEADER;
+    uint8_t *option = frame + frame_size;
+    size_t n_units = (ND_OPTION_HEADER + size + ND_OPTION_UNIT - 1) / ND_OPTION_UNIT;
+    size_t nd_size = (size_t)(option - nd) + n_units * ND_OPTION_UNIT;
+
+    memset(option, 0, n_units * ND_OPTION_UNIT);
+    option[0] = ND_OPTION_PAYLOAD;
+    option[1] = (uint8_t)n_units;
+    memcpy(option + ND_OPTION_HEADER, payload, size);
+    /* Only the holder has joined the target's group. RFC 4861 requires that group if there is no sender. */
+    if (memcmp(ip + 8, unspecified, sizeof unspecified) != 0) {
+        memcpy(frame + 2, all_nodes + 12, 4);
+        memcpy(ip + 24, all_nodes, sizeof all_nodes);
+    }
+    put16(ip + 4, (unsigned)nd_size);
+    put16(nd + 2, 0);
+    put16(nd + 2, checksum_with_addresses(ip + 8, ip + 24, IPV6_NEXT_ICMP, nd, nd_size));
+    return ETH_HEADER + IPV6_HEADER + nd_size;
 }

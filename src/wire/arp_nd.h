@@ -9,6 +9,9 @@
 #define ARP_ND_MAC_SIZE 6
 #define ARP_ND_FRAME_MAX 86 /* bytes of the longest frame built here: Ethernet, IPv6, NA, one option */
 
+#define ARP_ND_PAYLOAD_MAX 320
+#define ARP_ND_LONG_FRAME_MAX (ARP_ND_FRAME_MAX + ARP_ND_PAYLOAD_MAX + 16)
+
 enum arp_nd_kind
 {
     ARP_ND_ARP_REQUEST = 1,
@@ -29,7 +32,8 @@ struct arp_nd
     struct addr target; /* ARP target protocol address, ND target */
     bool router, solicited, override; /* of an NA */
     bool is_marked;      /* It is a request that arp_nd_mark_probe() has marked, and so a probe even if it has a sender. */
-    bool is_last_resort; /* It is a probe that arp_nd_mark_probe() has marked in that way. */
+    const uint8_t *payload; /* that of arp_nd_attach_payload() with its padding, inside the parsed frame; or NULL */
+    size_t payload_size;
 };
 
 /* Positive outcome of arp_nd_parse: a frame of another kind. */
@@ -67,6 +71,10 @@ size_t arp_nd_build_question(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[AR
 /* Marks a frame of arp_nd_build_question() as a node's probe of a VIP (base/probe_mark.h). `is_last_resort` says that the node cannot serve the VIP,
  * and would take it only if no other node does. */
 void arp_nd_mark_probe(uint8_t frame[ARP_ND_FRAME_MAX], bool is_last_resort);
+
+/* Appends bytes to a marked frame of `frame_size` bytes, where other hosts ignore them, and returns the new size. A solicitation that has
+ * a sender then goes to all nodes. */
+size_t arp_nd_attach_payload(uint8_t frame[ARP_ND_LONG_FRAME_MAX], size_t frame_size, const uint8_t *payload, size_t size);
 
 /* Unsolicited neighbour advertisement to all nodes (RFC 4861 7.2.6): override set, target link-layer option, sent from
  * the address itself. addr must be IPv6. router: whether the host forwards IPv6 on that link (a host that says no would

@@ -59,11 +59,12 @@ static FIELDS(STATELESS_REPORT,
     BOOL(stateless_report, is_complete),
     BOOL(stateless_report, is_unrecorded),
     BOOL(stateless_report, is_drained),
-    BOOL(stateless_report, is_covered),
+    BOOL(stateless_report, is_covered, .until = 9),
     BYTES(stateless_report, held.bytes, held.n_bytes),
     BYTES(stateless_report, unfit.bytes, unfit.n_bytes),
-    UINT(stateless_report, covered_owners),
-    UINT(stateless_report, answering_owners));
+    UINT(stateless_report, covered_owners, .until = 9),
+    UINT(stateless_report, answering_owners),
+    UINT_UPTO(stateless_report, page, (VIPS_MAX - 1) / SLOT_SET_SLOTS, .since = BEACON_FORMAT));
 
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),
@@ -148,6 +149,40 @@ size_t heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint
     return finish(&packer);
 }
 
+/* ------------------------------------------------------------------ beacon */
+
+static FIELDS(BEACON,
+    BOOL(beacon, is_bid),
+    BOOL(beacon, is_leased),
+    UINT(beacon, applied),
+    BOOL(beacon, report.is_drained),
+    UINT_UPTO(beacon, report.page, (VIPS_MAX - 1) / SLOT_SET_SLOTS),
+    BYTES(beacon, report.held.bytes, report.held.n_bytes),
+    BYTES(beacon, report.unfit.bytes, report.unfit.n_bytes));
+
+size_t beacon_encode(const struct beacon *beacon, uint8_t ret[BEACON_BYTES_MAX])
+{
+    struct packer packer;
+
+    packer_init(&packer, ret, BEACON_BYTES_MAX);
+    pack_struct(&packer, BEACON, beacon);
+    return finish(&packer) - HEAD;
+}
+
+int beacon_decode(const void *bytes, size_t len, struct beacon *ret)
+{
+    struct unpacker unpacker;
+    struct beacon beacon = {0};
+
+    unpacker_init(&unpacker, bytes, len);
+    unpack_struct(&unpacker, BEACON, &beacon);
+    if (unpacker.failed) {
+        return -EBADMSG;
+    }
+    *ret = beacon;
+    return 0;
+}
+
 /* ------------------------------------------------------------------ answer */
 
 /* A report by its place in the order of this answer, which begins elsewhere with each seq. (The sum of seq and place
@@ -187,7 +222,7 @@ static FIELDS(ANSWER_HEAD,
     UINT(answer, silence_ms),
     BOOL(answer, is_returning),
     UINT(answer, resigned_number),
-    BOOL(answer, is_covered));
+    BOOL(answer, is_covered, .until = 9));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

@@ -45,4 +45,12 @@ size_t answer_encode(const struct answer *answer, uint32_t format, uint64_t clus
  * unless 0 is returned. */
 NODISCARD int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, struct datagram_message *ret);
 
+#define BEACON_BYTES_MAX (2 * SLOT_SET_BYTES + 24)
+
+/* Encodes a beacon for arp_nd_attach_payload(), and returns its length. */
+size_t beacon_encode(const struct beacon *beacon, uint8_t ret[BEACON_BYTES_MAX]);
+
+/* Decodes a beacon, and ignores the padding that follows it. Returns 0 or -EBADMSG. */
+NODISCARD int beacon_decode(const void *bytes, size_t len, struct beacon *ret);
+
 #endif

@@ -8,6 +8,7 @@
 #include "base/unit_message.h"
 #include "seeds.h"
 #include "wire/arp_nd.h"
+#include "wire/heartbeat.h"
 #include "wire/control.h"
 
 #define ARENA ((size_t)1 << 16)
@@ -113,6 +114,18 @@ static size_t tagged(uint8_t *frame, size_t len)
     return len + 4;
 }
 
+static void seed_beacon(const char *name, const struct addr *addr)
+{
+    static const uint8_t SENDER[ARP_ND_MAC_SIZE] = {2, 0, 0, 0, 0, 1};
+    const struct beacon beacon = {.is_bid = true, .applied = 300, .report.held = {.n_bytes = 2, .bytes = {1, 4}}};
+    uint8_t frame[ARP_ND_LONG_FRAME_MAX];
+    uint8_t bytes[BEACON_BYTES_MAX];
+    size_t len = arp_nd_build_question(frame, SENDER, addr, addr);
+
+    arp_nd_mark_probe(frame, false);
+    seed("arp_nd", name, frame, arp_nd_attach_payload(frame, len, bytes, beacon_encode(&beacon, bytes)));
+}
+
 static void arp_nd(void)
 {
     static const uint8_t MAC[ARP_ND_MAC_SIZE] = {2, 0, 0, 0, 0, 1};
@@ -120,6 +133,8 @@ static void arp_nd(void)
     uint8_t frame[ARP_ND_FRAME_MAX + 8];
     size_t len = arp_nd_build_arp(frame, MAC, &v4, false);
 
+    seed_beacon("arp-beacon", &v4);
+    seed_beacon("ns-beacon", &v6);
     seed("arp_nd", "arp-request", frame, len);
     memset(frame + 28, 0, 4); /* no sender: a probe */
     seed("arp_nd", "arp-probe", frame, len);

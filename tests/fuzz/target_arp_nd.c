@@ -7,6 +7,7 @@
 
 #include "fuzz.h"
 #include "wire/arp_nd.h"
+#include "wire/heartbeat.h"
 
 #define ETHERNET 14u
 #define IPV6 40u
@@ -70,6 +71,18 @@ static void announce(const struct addr *addr, const uint8_t *mac, bool flag)
     FUZZ_CHECK(addr->family == 4 || (read.router == flag && read.override && !read.solicited));
 }
 
+static void check_beacon(const struct arp_nd *read, const uint8_t *frame_end)
+{
+    uint8_t bytes[BEACON_BYTES_MAX];
+    struct beacon beacon;
+
+    FUZZ_CHECK(read->payload + read->payload_size <= frame_end);
+    if (beacon_decode(read->payload, read->payload_size, &beacon) == 0) {
+        FUZZ_CHECK(beacon.report.page * SLOT_SET_SLOTS < VIPS_MAX);
+        FUZZ_CHECK(beacon_encode(&beacon, bytes) <= read->payload_size);
+    }
+}
+
 static void check(const uint8_t *frame, size_t size)
 {
     struct arp_nd read;
@@ -85,6 +98,9 @@ static void check(const uint8_t *frame, size_t size)
     FUZZ_CHECK(read.vlan <= 0x0fff);
     FUZZ_CHECK(read.sender.family == 0 || read.sender.family == (arp ? 4 : 6));
     FUZZ_CHECK(!arp_nd_probes(&read, &claimed) || !arp_nd_claim(&read, &claimed) || !arp);
+    if (read.payload != NULL) {
+        check_beacon(&read, frame + size);
+    }
     if (arp_nd_claim(&read, &claimed) && addr_is_unicast(&claimed)) {
         announce(&claimed, read.mac, read.router);
     }

@@ -73,6 +73,7 @@ FOLDER_ORDER = {
 SUBFOLDERS = FOLDER_ORDER | {
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections",
                "uptime"),
+    "ownership": (*FOLDER_ORDER["ownership"], "holder/stateless"),
     "table": ("apply", "attribute", "stored"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),
@@ -291,7 +292,7 @@ def state_problems(top):
     """The compiler finds the writes, including those through a pointer or by memset()."""
     header = top / "src/ownership/core_state.h"
     for folder in FOLDER_ORDER["ownership"]:
-        files = sorted(path.relative_to(top) for path in (top / "src/ownership" / folder).glob("*.c"))
+        files = sorted(path.relative_to(top) for path in (top / "src/ownership" / folder).rglob("*.c"))
         if not files:
             continue
         with tempfile.TemporaryDirectory() as overlay:

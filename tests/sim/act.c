@@ -288,8 +288,11 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
     case ACT_SILENCE:
         node->announcing[action->vip].on = false;
         break;
-    case ACT_CHALLENGE:
-        foreign_challenge(node, action);
+    case ACT_BEACON:
+        foreign_send_beacon(node, action);
+        break;
+    case ACT_ECHO:
+        foreign_send_echo(node, action->vip);
         break;
     case ACT_DEFEND:
         act_defend(node, action->vip);

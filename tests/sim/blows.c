@@ -46,6 +46,22 @@ static void cut_off_room(int host)
     world.apart = world.off_link = 1u << host;
 }
 
+static void close_firewall(int host)
+{
+    cut_heartbeat_cable(host);
+    world.nodes[host].has_closed_firewall = true;
+}
+
+static void cache_arp(int host)
+{
+    segment_cache_arp();
+}
+
+static void drop_pings(int host)
+{
+    segment_drop_pings();
+}
+
 static int choose_other_host(int host)
 {
     return (host + 1 + (int)chance_below(&world.client, (uint64_t)world.n - 1)) % world.n;
@@ -111,10 +127,12 @@ static void drain_other_nodes(int host)
 void blows_repair_all(void)
 {
     world.apart = world.off_link = 0;
+    segment_repair();
     memset(world.cut, 0, sizeof world.cut);
     memset(world.cut_raft, 0, sizeof world.cut_raft);
     FOR_FIRST(node, world.nodes, world.n) {
         node->has_failed_server = false;
+        node->has_closed_firewall = false;
         node->should_drain = false;
         node->stalled_until = 0;
         if (node->alive) {
@@ -139,6 +157,9 @@ const struct blow BLOWS[] = {
     {"cable", VICTIM_HOLDER, cut_heartbeat_cable, HARM_TAKEOVER, HARM_NONE, NULL, false},
     {"idle-cable", VICTIM_IDLE, cut_heartbeat_cable, HARM_NONE, HARM_NONE, NULL, false},
     {"room", VICTIM_ANY, cut_off_room, HARM_TAKEOVER, HARM_TAKEOVER, NULL, false},
+    {"firewall", VICTIM_HOLDER, close_firewall, HARM_TAKEOVER, HARM_TAKEOVER, NULL, false},
+    {"cache-then-power", VICTIM_HOLDER, cut_power, HARM_TAKEOVER, HARM_FAILOVER, cache_arp, false},
+    {"cable-no-pings", VICTIM_HOLDER, cut_heartbeat_cable, HARM_TAKEOVER, HARM_NONE, drop_pings, false},
     {"server", VICTIM_HOLDER, fail_server, HARM_TAKEOVER, HARM_TAKEOVER, NULL, true},
     {"server-deaf", VICTIM_HOLDER, fail_server, HARM_TAKEOVER, HARM_TAKEOVER, cut_messages_to_host, true},
     {"server-firewall", VICTIM_HOLDER, fail_server_behind_firewall, HARM_TAKEOVER, HARM_TAKEOVER, NULL, true},

@@ -5,7 +5,7 @@
 
 #include "sim.h"
 
-#define BLOWS_N 15
+#define BLOWS_N 18
 
 enum victim
 {

@@ -21,6 +21,7 @@
 #define ANNOUNCE_RATE 5 /* The manual advises this for a switch that limits ARP. */
 #define CHECK_INTERVAL_NS (200 * MS)
 #define CHECK_FALL 2
+#define GATEWAY_MISSES_MAX 3 /* as in daemon/reach/isolation.c */
 
 enum phase
 {
@@ -45,6 +46,7 @@ static struct clients_state
     bool has_exclusive_vip;
     int first_owner; /* the host that gets all VIPs, or SLOT_NONE if the leader spreads them */
     uint64_t check_at;
+    unsigned n_gateway_misses[SIM_NODES];
 
     int round, victim;
     const struct blow *blow;
@@ -194,10 +196,27 @@ static bool is_running(const struct sim_node *node)
     return node->alive && node->phase == STARTED && world.now >= node->stalled_until;
 }
 
+/* A node without a quorum pings its gateway, which only the node's own firewall silences. */
+static void ping_gateway(struct sim_node *node)
+{
+    unsigned *n_misses = &state.n_gateway_misses[node->slot];
+    bool was_isolated = *n_misses > GATEWAY_MISSES_MAX;
+    bool is_missed = node->has_closed_firewall && !core_has_quorum(node->core, clock_own(node));
+
+    *n_misses = is_missed ? *n_misses + 1 : 0;
+    if (was_isolated != (*n_misses > GATEWAY_MISSES_MAX)) {
+        node_event(node, &(struct event){.type = EV_ISOLATION, .is_isolated = !was_isolated});
+        node_wake(node, world.now);
+    }
+}
+
 static void run_checks(void)
 {
     state.check_at = world.now + CHECK_INTERVAL_NS;
     FOR_FIRST(node, world.nodes, world.n) {
+        if (is_running(node)) {
+            ping_gateway(node);
+        }
         if (is_running(node) && core_runs_check(node->core, 0)) {
             struct event event = {.type = EV_HEALTH,
                                   .health = {.changed = stateless_get_vip_table(node)->checks[0].changed,
@@ -229,7 +248,7 @@ static bool could_be_served(int client)
 {
     FOR_FIRST(node, world.nodes, world.n) {
         if (is_running(node) && !node->founder_witness && !node->has_failed_server &&
-            segment_connects(client, node->slot)) {
+            !node->has_closed_firewall && segment_connects(client, node->slot)) {
             return true;
         }
     }

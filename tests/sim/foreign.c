@@ -62,7 +62,7 @@ void foreign_probe(struct sim_node *node, const struct action *action)
         node_event(node, &event);
         return;
     }
-    *probing = (struct probing){.on = true, .left = action->probe.n_frames, .at = clock_own(node), .moved = action->probe.moved,
+    *probing = (struct probing){.on = true, .left = PROBES_N, .at = clock_own(node), .moved = action->probe.moved,
                                 .interval = action->probe.interval_ms * MS,
                                 .address = address_index(&stateless_get_vip_table(node)->vips[action->probe.vip].address.addr)};
 }
@@ -82,24 +82,37 @@ static void ask_other_nodes(const struct sim_node *node, int address)
     }
 }
 
-/* Only the challenged host receives this claim, so no client learns from it. */
-void foreign_challenge(const struct sim_node *node, const struct action *action)
+void foreign_send_beacon(const struct sim_node *node, const struct action *action)
 {
-    int address = address_index(&stateless_get_vip_table(node)->vips[action->challenge.vip].address.addr);
+    int address = address_index(&stateless_get_vip_table(node)->vips[action->beacon.vip].address.addr);
 
+    if (node->kernel.link_up && is_there(address)) {
+        net_claim(STRANGER, node->slot, address);
+    }
     for (int host = 0; host < world.n; host++) {
-        uint8_t mac[MAC_SIZE];
+        if (host != node->slot && net_is_link_open(node->slot, host)) {
+            net_beacon(node->slot, host, address, &action->beacon.content);
+        }
+    }
+}
 
-        foreign_mac(host, address, mac);
-        if (memcmp(mac, action->challenge.mac, MAC_SIZE) == 0 && kernel_holds(node, address) && net_is_link_open(node->slot, host)) {
-            net_claim(node->slot, host, address);
+void foreign_send_echo(const struct sim_node *node, int vip)
+{
+    int address = address_index(&stateless_get_vip_table(node)->vips[vip].address.addr);
+
+    if (node->has_closed_firewall || (world.clients && !segment_passes_pings())) {
+        return;
+    }
+    FOR_FIRST(other, world.nodes, world.n) {
+        if (other != node && !other->has_closed_firewall && net_is_link_open(node->slot, other->slot) && kernel_holds(other, address)) {
+            net_echo_reply(node->slot, address);
         }
     }
 }
 
 bool foreign_is_probe_wanted(const struct sim_node *node, int vip)
 {
-    return core_asks_link(node->core, vip);
+    return core_probing(node->core, vip);
 }
 
 void foreign_end_probe(struct sim_node *node, int vip, uint64_t moved, bool failed)
@@ -148,19 +161,21 @@ bool foreign_probe_due(struct sim_node *node, uint64_t own)
 
 /* ------------------------------------------------------------------ what a node hears (io/net/watch.c, daemon/vip/conflict.c) */
 
-/* The simulated frames have no content, so the mark is derived from the sender's state when the frame arrives. */
-static bool does_probe_as_last_resort(int host, const struct addr *addr)
+void foreign_receive_beacon(struct sim_node *node, const struct input *input)
 {
-    if (host < 0 || !world.nodes[host].alive) {
-        return false;
-    }
-    const struct sim_node *sender = &world.nodes[host];
-    return core_probes_as_last_resort(sender->core, table_vip_by_addr(stateless_get_vip_table(sender), addr));
+    struct event event = {.type = EV_BEACON, .beacon = {.target = address_of(input->address), .content = &node->beacon}};
+
+    memcpy(&node->beacon, input->data, sizeof node->beacon);
+    foreign_mac(input->from, input->address, event.beacon.mac);
+    node_event(node, &event);
 }
 
-void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
+void foreign_heard(struct sim_node *node, const struct input *input)
 {
-    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = address_of(address), .probes = is_probe}};
+    int from = input->from;
+    int address = input->address;
+    bool is_probe = input->kind == INPUT_PROBE;
+    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = address_of(address), .probes = is_probe, .is_reply = input->status != 0}};
     const struct table *table = stateless_get_vip_table(node);
     int vip = table_vip_by_addr(table, &event.foreign.addr);
 
@@ -171,7 +186,6 @@ void foreign_heard(struct sim_node *node, int from, int address, bool is_probe)
         !core_watches_link(node->core, vip)) {
         return;
     }
-    event.foreign.cannot_serve = is_probe && does_probe_as_last_resort(from, &event.foreign.addr);
     foreign_mac(from, address, event.foreign.mac);
     node_event(node, &event);
 }

@@ -72,7 +72,7 @@ static uint64_t delay(int from, int to, enum input_kind kind)
     return ns;
 }
 
-static void post(int from, int to, enum input_kind kind, const void *data, size_t len, uint64_t after_ns, int address)
+static struct input *post(int from, int to, enum input_kind kind, const void *data, size_t len, uint64_t after_ns, int address)
 {
     struct timer *timer = world_at(world.now + after_ns, TIMER_MESSAGE, to);
 
@@ -89,6 +89,7 @@ static void post(int from, int to, enum input_kind kind, const void *data, size_
         }
         memcpy(timer->input.data, data, len);
     }
+    return &timer->input;
 }
 
 /* How much later a message comes again: soon, or when its sender has started anew long ago. */
@@ -253,6 +254,20 @@ void net_probe(int from, int to, int address)
 void net_claim(int from, int to, int address)
 {
     if (world.calm || !chance_permille(&world.net, world.loss)) {
-        post(from, to, INPUT_ARP, NULL, 0, delay(to, to, INPUT_ARP), address);
+        post(from, to, INPUT_ARP, NULL, 0, delay(to, to, INPUT_ARP), address)->status = 1;
+    }
+}
+
+void net_beacon(int from, int to, int address, const struct beacon *beacon)
+{
+    if (world.calm || !chance_permille(&world.net, world.loss)) {
+        post(from, to, INPUT_BEACON, beacon, sizeof *beacon, delay(to, to, INPUT_ARP), address);
+    }
+}
+
+void net_echo_reply(int to, int address)
+{
+    if (world.calm || !chance_permille(&world.net, world.loss)) {
+        post(to, to, INPUT_ECHO, NULL, 0, delay(to, to, INPUT_ARP), address);
     }
 }

@@ -193,7 +193,7 @@ void node_input(struct sim_node *node, struct input *input)
 {
     bool net = input->kind == INPUT_DATAGRAM || input->kind == INPUT_FRAME || input->kind == INPUT_ARP ||
                input->kind == INPUT_REPORT || input->kind == INPUT_HELLO || input->kind == INPUT_PROBE ||
-               input->kind == INPUT_READ;
+               input->kind == INPUT_READ || input->kind == INPUT_BEACON || input->kind == INPUT_ECHO;
 
     if (!node->alive || (net && node->inbox_n >= INBOX_NET_MAX)) {
         world.stats->messages.overflowed += node->alive;
@@ -337,7 +337,13 @@ static void on_input(struct sim_node *node)
         break;
     case INPUT_ARP:
     case INPUT_PROBE:
-        foreign_heard(node, input.from, input.address, input.kind == INPUT_PROBE);
+        foreign_heard(node, &input);
+        break;
+    case INPUT_BEACON:
+        foreign_receive_beacon(node, &input);
+        break;
+    case INPUT_ECHO:
+        node_event(node, &(struct event){.type = EV_ECHO, .echo = address_of(input.address)});
         break;
     case INPUT_HELLO:
         hello_receive(node, &input);

@@ -26,6 +26,8 @@ struct cache_entry
 static struct
 {
     bool is_limited;
+    bool caches_arp;
+    bool drops_pings;
     struct port ports[SIM_NODES];
     struct cache_entry caches[CLIENTS_N][ADDRS_MAX];
 } segment;
@@ -43,6 +45,27 @@ void segment_open(void)
 void segment_limit_arp(void)
 {
     segment.is_limited = true;
+}
+
+void segment_cache_arp(void)
+{
+    segment.caches_arp = true;
+}
+
+void segment_drop_pings(void)
+{
+    segment.drops_pings = true;
+}
+
+void segment_repair(void)
+{
+    segment.caches_arp = false;
+    segment.drops_pings = false;
+}
+
+bool segment_passes_pings(void)
+{
+    return !segment.drops_pings;
 }
 
 bool segment_connects(int client, int host)
@@ -110,18 +133,27 @@ void segment_send_announcement(int host, int address)
     }
 }
 
-void segment_send_probe(int host, int address)
+void segment_send_probe(int host, int address, const struct beacon *beacon)
 {
-    world_say(host, "probes v%d", address);
+    int cached = segment.caches[0][address].host; /* The switch has seen what the first client has. */
+
+    world_say(host, "%s v%d", beacon != NULL ? "sends a beacon for" : "probes", address);
     count_daemon_frame(host);
     if (!passes_port(host, address)) {
         return;
+    }
+    if (segment.caches_arp && cached != SLOT_NONE && cached != host) {
+        net_claim(cached, host, address);
     }
     for (int other = 0; other < world.n; other++) {
         if (other == host || !net_is_link_open(host, other)) {
             continue;
         }
-        net_probe(host, other, address);
+        if (beacon != NULL) {
+            net_beacon(host, other, address, beacon);
+        } else {
+            net_probe(host, other, address);
+        }
         if (kernel_holds(&world.nodes[other], address) && passes_port(other, address)) {
             net_claim(other, host, address);
         }
@@ -157,7 +189,7 @@ int segment_send_to_vip(int client, int address)
     if (world.now >= entry->request_at) {
         resolve_address(client, address);
     }
-    if (!is_answered_by(client, address, entry->host)) {
+    if (!is_answered_by(client, address, entry->host) || world.nodes[entry->host].has_closed_firewall) {
         return SLOT_NONE;
     }
     entry->request_at = world.now + CACHE_LIFETIME_NS; /* The answer confirms the entry, as in TCP. */

@@ -14,6 +14,7 @@
 #include "io/process/pages.h"
 #include "sim.h"
 #include "wire/arp_nd.h"
+#include "wire/heartbeat.h"
 
 #define DEV "eth0"
 #define TIMERS_MAX 4
@@ -152,7 +153,11 @@ int device_send_frame(int fd, const struct device_address *device, const uint8_t
     } else if (arp_nd_claim(&message, &addr)) {
         kernel_sent(&world.nodes[fd], address_index(&addr));
     } else if (arp_nd_probes(&message, &addr)) {
-        segment_send_probe(fd, address_index(&addr));
+        struct beacon beacon;
+        bool has_beacon =
+            message.payload != NULL && beacon_decode(message.payload, message.payload_size, &beacon) == 0;
+
+        segment_send_probe(fd, address_index(&addr), has_beacon ? &beacon : NULL);
     }
     return 0;
 }
@@ -263,8 +268,13 @@ bool sender_execute(struct sim_node *node, const struct action *action)
         announce_stop(sender->announce, action->vip);
     } else if (action->type == ACT_PROBE) {
         probe_start(sender->probe, action->probe.vip, action->probe.moved, DEV,
-                    get_vip_address(node, action->probe.vip), &(struct probe_sources){0},
-                    action->probe.n_frames, action->probe.interval_ms, action->probe.can_wait);
+                    get_vip_address(node, action->probe.vip), &(struct probe_sources){0}, PROBES_N,
+                    action->probe.interval_ms, action->probe.can_wait);
+    } else if (action->type == ACT_BEACON) {
+        uint8_t bytes[BEACON_BYTES_MAX];
+
+        probe_with_payload(sender->probe, action->beacon.vip, DEV, get_vip_address(node, action->beacon.vip),
+                           &UNSPECIFIED, bytes, beacon_encode(&action->beacon.content, bytes));
     } else {
         return false;
     }

@@ -212,8 +212,10 @@ enum input_kind
     INPUT_WRITTEN, /* a disk job is done */
     INPUT_ADDRESS, /* netlink tells of an address */
     INPUT_LINKS,
-    INPUT_ARP,     /* somebody announced an address */
+    INPUT_ARP,     /* somebody announced an address; with `status`, in reply to a request */
     INPUT_PROBE,   /* another node probes an address */
+    INPUT_BEACON,
+    INPUT_ECHO,    /* an address has replied to an echo request */
     INPUT_HELLO,
     INPUT_REQUEST, /* a client */
     INPUT_READ,    /* one that reads; `request`: the index that it knows of, after `status` takeovers */
@@ -331,6 +333,8 @@ struct sim_node
 
     bool disk_fails;
     bool has_failed_server, should_drain; /* with --clients */
+    bool has_closed_firewall;             /* likewise: the host drops all IP packets, but not ARP */
+    struct beacon beacon;                 /* of the last EV_BEACON */
     bool fence_refused;     /* with --survival */
     uint16_t disk_error;    /* with --survival: the errno of its test writes */
     uint64_t disk_ns;       /* of a write, at most */
@@ -578,6 +582,8 @@ void net_claim(int from, int to, int address); /* to one node alone */
 bool net_is_link_open(int host, int other); /* Returns whether ARP passes in both directions. */
 bool net_carries_frames(int host, int other); /* in both directions */
 void net_probe(int from, int to, int address);
+void net_beacon(int from, int to, int address, const struct beacon *beacon);
+void net_echo_reply(int to, int address);
 void net_cut(int from, int to, unsigned channels, bool on);
 void net_open(void);
 void net_started(int to);  /* what was sent to it so far was sent to an earlier run; some of it arrives only now */
@@ -635,7 +641,13 @@ void segment_open(void);
 void segment_limit_arp(void);
 bool segment_connects(int client, int host);
 void segment_send_announcement(int host, int address);
-void segment_send_probe(int host, int address);
+/* `beacon` is NULL for a plain probe. */
+void segment_send_probe(int host, int address, const struct beacon *beacon);
+/* Lets the switch answer ARP requests from a cache, or drop echo requests, until segment_repair(). */
+void segment_cache_arp(void);
+void segment_drop_pings(void);
+void segment_repair(void);
+bool segment_passes_pings(void);
 /* Returns the host that answers the client's packet to the address, or SLOT_NONE. */
 int segment_send_to_vip(int client, int address);
 
@@ -859,11 +871,13 @@ void foreign_mac(int who, int address, uint8_t ret[MAC_SIZE]); /* -1: the strang
 void foreign_comes(int address, uint64_t for_ns);
 void foreign_timer(int address, uint64_t number);
 void foreign_probe(struct sim_node *node, const struct action *action);
-void foreign_challenge(const struct sim_node *node, const struct action *action);
+void foreign_send_beacon(const struct sim_node *node, const struct action *action);
+void foreign_send_echo(const struct sim_node *node, int vip);
+void foreign_receive_beacon(struct sim_node *node, const struct input *input);
 bool foreign_probe_due(struct sim_node *node, uint64_t own); /* whether there was something */
 bool foreign_is_probe_wanted(const struct sim_node *node, int vip);
 void foreign_end_probe(struct sim_node *node, int vip, uint64_t moved, bool failed);
-void foreign_heard(struct sim_node *node, int from, int address, bool is_probe);
+void foreign_heard(struct sim_node *node, const struct input *input);
 void foreign_check_add(const struct sim_node *node, int vip);
 void foreign_step(struct sim_node *node, const struct event *event); /* before the core is stepped */
 void foreign_sent(struct sim_node *node, uint64_t seq);

@@ -200,13 +200,6 @@ void addresses_defend_vip(struct addresses *addresses, uint16_t slot)
     }
 }
 
-void addresses_challenge_host(struct addresses *addresses, uint16_t slot, const uint8_t mac[MAC_SIZE])
-{
-    if (addresses->announce) {
-        announce_to_host(addresses->announce, slot, mac);
-    }
-}
-
 void addresses_stop_announcing(struct addresses *addresses, uint16_t slot)
 {
     if (addresses->announce) {

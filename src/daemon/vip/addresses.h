@@ -76,9 +76,6 @@ void addresses_announce(struct addresses *addresses, uint16_t slot);
 /* Sends a single announcement, to defend the VIP against another host's claim. */
 void addresses_defend_vip(struct addresses *addresses, uint16_t slot);
 
-/* Sends that announcement only to the host with this MAC address, so that no client follows it. */
-void addresses_challenge_host(struct addresses *addresses, uint16_t slot, const uint8_t mac[MAC_SIZE]);
-
 /* Stops the announcements of the VIP. */
 void addresses_stop_announcing(struct addresses *addresses, uint16_t slot);
 

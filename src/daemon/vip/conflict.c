@@ -12,16 +12,16 @@
 #include <string.h>
 
 #include "base/fnv.h"
-#include "daemon/vip/holder_proof.h"
+#include "daemon/vip/holder_echo.h"
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
 #include "table/link_gateway.h"
-#include "table/stateless.h"
 #include "table/vmac.h"
 #include "table/zone.h"
+#include "wire/heartbeat.h"
 
 #define USERS_MAX 4096 /* the last ones, more or less */
 #define NEAR 4         /* places that one has */
@@ -47,7 +47,7 @@ struct conflict_detector
     void *ud;
     struct watch *watch;
     struct probe *probe;
-    struct holder_proof *proof; /* NULL until it is first needed */
+    struct holder_echo *echo; /* NULL until it is first needed */
     struct use
     {
         struct addr vip;
@@ -167,18 +167,6 @@ static struct probe_sources choose_sources(const struct conflict_detector *detec
     return sources;
 }
 
-/* A probe of one frame is for a member, which answers every sender of its subnet. */
-static struct addr choose_source_for_member(const struct conflict_detector *detector, const struct link *link, const struct addr *vip)
-{
-    const struct probe_sources sources = choose_sources(detector, link, vip);
-    struct addr own;
-
-    if (detector->context->table->format >= HOLDER_PROOF_FORMAT && (vip->family == 6 || link_address_beside(link, vip, &own))) {
-        return sources.others;
-    }
-    return sources.first;
-}
-
 void conflict_update_arp_limit(const struct conflict_detector *detector)
 {
     const struct context *context = detector->context;
@@ -192,16 +180,34 @@ void conflict_start_probe(struct conflict_detector *detector, const struct actio
     const struct link *link = core_link_for(detector->context->core, action->probe.vip);
     const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
     if (link && detector->probe) {
-        struct probe_sources from = choose_sources(detector, link, vip);
-        if (action->probe.n_frames == 1) {
-            from.first = choose_source_for_member(detector, link, vip);
-        }
+        const struct probe_sources from = choose_sources(detector, link, vip);
         conflict_update_arp_limit(detector);
-        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, action->probe.n_frames, action->probe.interval_ms,
+        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, PROBES_N, action->probe.interval_ms,
                     action->probe.can_wait);
     } else {
         tell_probe(detector, action->probe.vip, action->probe.moved, true);
     }
+}
+
+void conflict_send_beacon(struct conflict_detector *detector, uint16_t slot, const struct beacon *beacon)
+{
+    static_assert(BEACON_BYTES_MAX <= ARP_ND_PAYLOAD_MAX, "a beacon fits into a frame");
+    const struct link *link = core_link_for(detector->context->core, slot);
+    const struct addr *vip = context_vip_addr(detector->context, slot);
+    uint8_t bytes[BEACON_BYTES_MAX];
+
+    if (link != NULL && detector->probe != NULL) {
+        const struct addr from = probe_source_choose(detector->context, link, vip);
+        probe_with_payload(detector->probe, slot, link->name, vip, &from, bytes, beacon_encode(beacon, bytes));
+    }
+}
+
+void conflict_send_echo(struct conflict_detector *detector, uint16_t slot)
+{
+    if (detector->echo == NULL) {
+        detector->echo = holder_echo_open(detector->context);
+    }
+    holder_echo_send(detector->echo, slot);
 }
 
 void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot)
@@ -226,7 +232,7 @@ void conflict_solicit(struct conflict_detector *detector, const char *dev, const
 static bool probe_wanted(void *ud, uint16_t vip)
 {
     struct conflict_detector *detector = ud;
-    return core_asks_link(detector->context->core, vip);
+    return core_probing(detector->context->core, vip);
 }
 
 static bool is_last_resort_probe(void *ud, uint16_t vip)
@@ -321,9 +327,9 @@ static bool is_proxy(const struct conflict_detector *detector, const uint8_t mac
 }
 
 static void tell_claim(struct conflict_detector *detector, const struct addr *addr, const uint8_t mac[MAC_SIZE], bool probes, bool of_mac,
-                       bool cannot_serve)
+                       bool is_reply)
 {
-    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = *addr, .probes = probes, .cannot_serve = cannot_serve, .of_mac = of_mac}};
+    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = *addr, .probes = probes, .is_reply = is_reply, .of_mac = of_mac}};
 
     event.foreign.has_all = !of_mac && answers_for_all(detector, mac);
     memcpy(event.foreign.mac, mac, MAC_SIZE);
@@ -337,57 +343,24 @@ static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
 
     bitset_assign(detector->judged.waiting, vip, false);
     if (is_answered) {
-        tell_claim(detector, context_vip_addr(detector->context, vip), detector->judged.mac, false, false, false);
+        tell_claim(detector, context_vip_addr(detector->context, vip), detector->judged.mac, false, false, true);
     } else {
         tell_probe(detector, vip, moved, failed);
     }
 }
 
-static void ask_daemon(void *ud, int vip, const uint8_t mac[MAC_SIZE])
+/* Passes the beacon in a request to the core. Returns false if there is none. */
+static bool post_beacon(const struct conflict_detector *detector, const struct addr *target, const struct arp_nd *request)
 {
-    struct conflict_detector *detector = ud;
-    const struct link *link = core_link_for(detector->context->core, vip);
-    const struct addr *addr = context_vip_addr(detector->context, vip);
+    struct beacon beacon;
+    struct event event = {.type = EV_BEACON, .beacon = {.target = *target, .content = &beacon}};
 
-    if (link != NULL) {
-        const struct addr from = choose_source_for_member(detector, link, addr);
-        probe_host(detector->probe, (uint16_t)vip, link->name, addr, &from, mac);
-    }
-}
-
-static void on_holder_proven(void *ud, const struct addr *vip, const uint8_t mac[MAC_SIZE])
-{
-    tell_claim(ud, vip, mac, false, false, false);
-}
-
-/* Returns whether a member's claim must wait for the proof that this member serves the stateless VIP. Where a claim forbids this node
- * to take an address as its owner, it counts at once. A virtual MAC address does not show which member to ask. */
-static bool awaits_proof(struct conflict_detector *detector, int vip, const struct arp_nd *claim)
-{
-    static const struct holder_proof_ops OPS = {.ask_daemon = ask_daemon, .proven = on_holder_proven};
-    const struct context *context = detector->context;
-
-    if (context->table->format < HOLDER_PROOF_FORMAT || context->table->vips[vip].settings.vmac != 0 || !core_watches_link(context->core, vip) ||
-        core_probing(context->core, vip)) {
+    if (request->payload == NULL || beacon_decode(request->payload, request->payload_size, &beacon) != 0) {
         return false;
     }
-    if (detector->proof == NULL) {
-        detector->proof = holder_proof_open(context, &OPS, detector);
-    }
-    if (!arp_nd_is_reply(claim)) {
-        holder_proof_record_announcement(detector->proof, claim->mac);
-        return false;
-    }
-    return !holder_proof_handle_reply(detector->proof, vip, claim->mac);
-}
-
-/* Returns whether the frame is one of ask_daemon(). */
-static bool is_question_to_daemon(const struct conflict_detector *detector, int vip, const struct arp_nd *message)
-{
-    const struct table *table = detector->context->table;
-    bool is_unicast = (message->to[0] & 1) == 0;
-
-    return message->is_marked && is_unicast && stateless_applies_to_vip(table, &table->vips[vip]);
+    memcpy(event.beacon.mac, request->mac, MAC_SIZE);
+    context_post_event(detector->context, &event);
+    return true;
 }
 
 static void on_foreign(void *ud, const struct addr *claimed, const struct arp_nd *message, const char *dev, bool probes)
@@ -402,6 +375,9 @@ static void on_foreign(void *ud, const struct addr *claimed, const struct arp_nd
     const struct addr *addr = &in_table;
     int vip = table_vip_by_addr(detector->context->table, addr);
 
+    if (probes && member_mac_is_of_any_node(detector->context->table, mac) && post_beacon(detector, addr, message)) {
+        return;
+    }
     if (vip == SLOT_NONE && !probes) {
         for (int i = 0; i < NOBODYS; i++) {
             detector->judged.answered |= (unsigned)(addr_equal(&detector->judged.nobodys[i], addr) && is_judged(detector, mac)) << i;
@@ -428,16 +404,12 @@ static void on_foreign(void *ud, const struct addr *claimed, const struct arp_nd
             return;
         }
     }
-    if (!is_stranger && !probes && awaits_proof(detector, vip, message)) {
-        return;
-    }
-    bool is_held_back = !probes && core_asks_link(detector->context->core, vip) && !is_here && is_stranger && waits(detector, vip, message);
-    bitset_assign(detector->judged.waiting, vip, is_held_back);
+    bool is_probing = core_probing(detector->context->core, vip);
+    bool is_answer = is_probing ? !probes : arp_nd_is_reply(message) && core_watches_link(detector->context->core, vip);
+    bool is_held_back = is_answer && !is_here && is_stranger && waits(detector, vip, message);
+    bitset_assign(detector->judged.waiting, vip, is_held_back && is_probing);
     if (!is_held_back) {
-        tell_claim(detector, addr, mac, probes, false, message->is_last_resort);
-    }
-    if (!is_stranger && is_here && is_question_to_daemon(detector, vip, message)) {
-        detector->ops->holder_asked(detector->ud, vip, mac);
+        tell_claim(detector, addr, mac, probes, false, arp_nd_is_reply(message));
     }
 }
 
@@ -569,5 +541,5 @@ void conflict_close(struct conflict_detector *detector)
 {
     watch_close(detector->watch);
     probe_close(detector->probe);
-    holder_proof_close(detector->proof);
+    holder_echo_close(detector->echo);
 }

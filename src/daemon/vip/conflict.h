@@ -15,8 +15,6 @@ struct conflict_ops
 {
     /* Another host has claimed the address of a VIP that this node neither owns nor has. */
     void (*vip_claimed)(void *ud, int vip, const uint8_t mac[MAC_SIZE]);
-    /* A member asks whether this node serves a stateless VIP whose address it has. */
-    void (*holder_asked)(void *ud, int vip, const uint8_t mac[MAC_SIZE]);
     /* A packet has shown the MAC address of an address that is no VIP. */
     void (*neighbour_seen)(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
     /* An ARP or ND message has arrived. With `arbiter=gateway`, that includes all of the other node's. */
@@ -51,6 +49,12 @@ void conflict_set_links(struct conflict_detector *detector, const char (*names)[
  * EV_FOREIGN.
  */
 void conflict_start_probe(struct conflict_detector *detector, const struct action *action);
+
+/* Executes ACT_BEACON. */
+void conflict_send_beacon(struct conflict_detector *detector, uint16_t slot, const struct beacon *beacon);
+
+/* Executes ACT_ECHO. */
+void conflict_send_echo(struct conflict_detector *detector, uint16_t slot);
 
 /* Sends one probe for a VIP that this node holds, to find out whether another host has its address, too. */
 void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot);

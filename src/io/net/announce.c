@@ -89,7 +89,6 @@ struct announce
     void *ud;
     struct announce_stats stats;
     struct arp_budget *budget;
-    const uint8_t *receiver; /* During announce_to_host(), this is the MAC address that gets the frame. */
     unsigned n_frames; /* of the last send_parts() */
     bool is_overdrawn; /* A frame of the last send_parts() has exceeded the budget. */
     uint64_t repeats_from_ms; /* loop time; no repeat before */
@@ -231,9 +230,6 @@ static void queue(struct announce *an, uint16_t key, uint64_t due_ms)
 
 static void send_frame(struct announce *an, uint8_t *frame, size_t size, int *err)
 {
-    if (an->receiver != NULL) {
-        memcpy(frame, an->receiver, ARP_ND_MAC_SIZE);
-    }
     int sent = device_send_frame(an->handles.fd, &an->device.is, frame, size);
 
     if (sent < 0) {
@@ -712,13 +708,6 @@ void announce_once(struct announce *an, uint16_t key)
         (void)send_parts(an, key, DEFENDS);
         arm(an, 0);
     }
-}
-
-void announce_to_host(struct announce *an, uint16_t key, const uint8_t mac[6])
-{
-    an->receiver = mac;
-    announce_once(an, key);
-    an->receiver = NULL;
 }
 
 void announce_stop(struct announce *an, uint16_t key)

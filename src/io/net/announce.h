@@ -62,7 +62,7 @@ struct announce_stats
  * there or not able, or it has to wait for the budget); it is tried again as if it had. */
 #define ANNOUNCE_LATER 1
 
-/* `budget` paces all frames but those of announce_once() and announce_to_host(). Returns 0, -EPERM without CAP_NET_RAW, or another negative errno. */
+/* `budget` paces all frames but those of announce_once(). Returns 0, -EPERM without CAP_NET_RAW, or another negative errno. */
 NODISCARD int announce_init(struct announce **ret, uv_loop_t *loop, struct arp_budget *budget, const struct announce_ops *ops, void *ud);
 
 /* Announces nothing more; the loop frees it. Takes NULL. */
@@ -77,9 +77,6 @@ NODISCARD int announce_start(struct announce *announce, uint16_t key, const char
 /* Announces what the key announces once more, now, with a single frame, beside the burst and the refreshes: the defence of one address (RFC 5227
  * 2.4). Nothing happens when there is none. */
 void announce_once(struct announce *announce, uint16_t key);
-
-/* Does the same, but sends the frame only to the host with this MAC address. */
-void announce_to_host(struct announce *announce, uint16_t key, const uint8_t mac[6]);
 
 /* Ends it; nothing happens when there is none. */
 void announce_stop(struct announce *announce, uint16_t key);

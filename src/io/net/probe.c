@@ -72,10 +72,10 @@ static void append(struct probe *probe, uint16_t key)
 }
 
 static bool send_question(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from, enum mark mark,
-                          const uint8_t *receiver)
+                          const uint8_t *payload, size_t payload_size)
 {
     struct device_address device;
-    uint8_t frame[ARP_ND_FRAME_MAX];
+    uint8_t frame[ARP_ND_LONG_FRAME_MAX];
 
     if (device_query_address(probe->handles.fd, dev, &device) < 0) {
         return false;
@@ -87,8 +87,8 @@ static bool send_question(const struct probe *probe, const char *dev, const stru
     if (mark != MARK_NONE) {
         arp_nd_mark_probe(frame, mark == MARK_LAST_RESORT);
     }
-    if (receiver != NULL) {
-        memcpy(frame, receiver, ARP_ND_MAC_SIZE);
+    if (payload != NULL) {
+        size = arp_nd_attach_payload(frame, size, payload, payload_size);
     }
     (void)arp_budget_charge(probe->budget, uv_now(probe->handles.loop));
     return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
@@ -113,7 +113,7 @@ static void go_on(struct probe *probe, uint16_t key)
     } else if (item->left > 0) {
         item->left--;
         enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
-        if (send_question(probe, item->dev, &item->addr, &item->from.first, mark, NULL)) {
+        if (send_question(probe, item->dev, &item->addr, &item->from.first, mark, NULL, 0)) {
             item->sent = true;
         }
         item->from.first = item->from.others;
@@ -212,14 +212,15 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
 
 bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from)
 {
-    return send_question(probe, dev, addr, from, MARK_NONE, NULL);
+    return send_question(probe, dev, addr, from, MARK_NONE, NULL, 0);
 }
 
-void probe_host(const struct probe *probe, uint16_t key, const char *dev, const struct addr *addr, const struct addr *from, const uint8_t mac[6])
+void probe_with_payload(const struct probe *probe, uint16_t key, const char *dev, const struct addr *addr, const struct addr *from,
+                        const uint8_t *payload, size_t size)
 {
     enum mark mark = probe->ops.is_last_resort(probe->ud, key) ? MARK_LAST_RESORT : MARK_CAN_SERVE;
 
-    (void)send_question(probe, dev, addr, from, mark, mac); /* The caller asks again if no answer comes. */
+    (void)send_question(probe, dev, addr, from, mark, payload, size); /* The caller asks again if no answer comes. */
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, struct arp_budget *budget, const struct probe_ops *ops, void *ud)

@@ -47,7 +47,8 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
  * loses none. */
 bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from);
 
-/* Sends one marked question for the VIP `key` to only the host with that MAC address. */
-void probe_host(const struct probe *probe, uint16_t key, const char *dev, const struct addr *addr, const struct addr *from, const uint8_t mac[6]);
+/* Sends one marked question for the VIP `key`, with bytes for the other nodes. */
+void probe_with_payload(const struct probe *probe, uint16_t key, const char *dev, const struct addr *addr, const struct addr *from,
+                        const uint8_t *payload, size_t size);
 
 #endif

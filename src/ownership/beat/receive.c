@@ -1,7 +1,7 @@
 /* Passes another node's heartbeat to each part of the core that has a use for it. */
 
 #include "ownership/beat/beat_private.h"
-#include "ownership/holder/link_reports.h"
+#include "ownership/holder/stateless/link_reports.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/lease/epoch.h"
@@ -27,7 +27,7 @@ void beat_receive(struct core *core, const struct heartbeat *heartbeat, time_ns 
     if (RULE(V1_SEQ) && h->heard && heartbeat->run == h->last.run && heartbeat->seq <= h->last.seq) {
         return; /* V1: only a newer seq of the run counts */
     }
-    link_reports_note_heartbeat(core, node, heartbeat, now);
+    link_reports_record_heartbeat(core, node, heartbeat);
     voter_record_heartbeat(core, node, heartbeat, now);
     reach_record_heartbeat(core, node, heartbeat, now);
     voter_answer_heartbeat(core, node, heartbeat, now, actions);

@@ -9,9 +9,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/link_claims.h"
-#include "ownership/holder/link_decision.h"
-#include "ownership/holder/link_reports.h"
+#include "ownership/holder/stateless/link_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"
@@ -385,15 +383,6 @@ static void add_missing(struct core *core, int first, time_ns now, struct action
     }
 }
 
-/* The leader can give such a VIP to the node that is serving it only if its last move is complete. */
-static bool is_served_by_link_holder(const struct core *core, unsigned vip, time_ns now)
-{
-    if (link_claims_find_stand_in(core, vip, now) != SLOT_NONE) {
-        return true;
-    }
-    return link_decision_delays_vip(core, vip, now) && link_reports_is_held_elsewhere(core, vip, now);
-}
-
 /* `held`: everything that moves up to it gave this node, that its links can carry and that the table does not know to be
  * another host's, is in the kernel and open, but for the few that are named: one that waits for its hook hides none that came later.
  * Without a lease the other host is no excuse: this node cannot even ask for it. */
@@ -415,7 +404,7 @@ static uint64_t compute_held(const struct core *core, time_ns now, struct lacks 
             }
             const struct link *link = core_link_for(core, vip);
             if (!link || !link->up || (open && tenure_is_excused(core, (unsigned)vip)) ||
-                (open && is_served_by_link_holder(core, (unsigned)vip, now))) {
+                (open && link_decision_excuses_vip(core, (unsigned)vip, now))) {
                 continue;
             }
             first = MIN(v->moved, first);

@@ -8,12 +8,9 @@
 /* The other node removes the address and starts its hooks within this time. */
 #define RELEASE_NS (500 * MS)
 
-void hook_repeat_record_vips(struct core *core, unsigned word, uint64_t vips, time_ns now)
+void hook_repeat_record_vip(struct core *core, unsigned vip, time_ns now)
 {
-    if (vips == 0) {
-        return;
-    }
-    core->hook_repeat.vips[word] |= vips;
+    bit_put(core->hook_repeat.vips, vip, true);
     core->hook_repeat.recorded_at = now;
     core->hook_repeat.scan_at = now + RELEASE_NS;
 }

@@ -6,8 +6,8 @@
 
 #include "ownership/core.h"
 
-/* Records that another node is giving up the VIPs in one word of slots, or has just done so. */
-void hook_repeat_record_vips(struct core *core, unsigned word, uint64_t vips, time_ns now);
+/* Records that another node has just given up the VIP in the slot `vip`. */
+void hook_repeat_record_vip(struct core *core, unsigned vip, time_ns now);
 
 /* Requests the hooks that are due. */
 void hook_repeat_step(struct core *core, time_ns now, struct actions *actions);

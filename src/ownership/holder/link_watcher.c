@@ -4,10 +4,10 @@
 
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/link_claims.h"
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/rival_sample.h"
+#include "ownership/holder/stateless/link_sightings.h"
 #include "ownership/holder/successor.h"
 #include "table/vmac.h"
 
@@ -39,6 +39,16 @@ static enum frame_sender classify_sender(const struct vip *vip, int member, cons
     return event->foreign.has_all ? SENDER_PROXY : SENDER_STRANGER;
 }
 
+/* A member that holds a stateless VIP too is no sign of a split brain. */
+static bool is_left_to_stateless_rule(const struct core *core, const struct link_frame *frame)
+{
+    if (!bit_get(core->link.governed, frame->vip)) {
+        return false;
+    }
+    return core_watches_link(core, (int)frame->vip) ||
+           (frame->kind != FRAME_PROBE && frame->sender == SENDER_MEMBER);
+}
+
 static enum frame_meaning find_meaning(const struct core *core, const struct link_frame *frame)
 {
     /* A probe counts as a claim only if both hosts are about to take the address (RFC 5227, 2.1.1). */
@@ -53,7 +63,7 @@ static enum frame_meaning find_meaning(const struct core *core, const struct lin
     if (rival_judges_frame(core, frame)) {
         return MEANS_RIVAL;
     }
-    if (link_claims_settles_frame(core, frame) ||
+    if (is_left_to_stateless_rule(core, frame) ||
         (frame->kind == FRAME_PROBE && bit_get(core->agent.present, frame->vip))) {
         return MEANS_NOTHING;
     }
@@ -65,7 +75,9 @@ void link_watcher_handle_frame(struct core *core, const struct event *event, str
     int slot = table_vip_by_addr(core->table, &event->foreign.addr);
     int member = conflict_watch_find_member(core, event->foreign.mac);
 
-    successor_record_frame(core, member, event->now);
+    if (!event->foreign.is_reply) {
+        successor_record_frame(core, member, event->now);
+    }
     if (slot == SLOT_NONE) {
         return;
     }
@@ -75,13 +87,15 @@ void link_watcher_handle_frame(struct core *core, const struct event *event, str
         .sender = classify_sender(&core->table->vips[slot], member, event),
         .member = member,
         .mac = event->foreign.mac,
-        .cannot_serve = event->foreign.cannot_serve,
+        .is_reply = event->foreign.is_reply,
         .now = event->now,
     };
     enum frame_meaning meaning = find_meaning(core, &frame);
 
     rival_note_frame(core, &frame);
-    link_claims_handle_frame(core, &frame, actions);
+    if (frame.kind == FRAME_CLAIM && bit_get(core->link.governed, frame.vip)) {
+        link_sightings_record_claim(core, &frame);
+    }
     switch (meaning) {
     case MEANS_NOTHING:
         break;
@@ -112,8 +126,7 @@ void link_watcher_handle_result(struct core *core, const struct event *event, st
     }
 }
 
-/* A VIP that is held by the link's decision has rounds of its own. The answer to any other probe would look
- * like an announcement, and this node would let go without the winner learning of it. */
+/* The beacons of a VIP that is held by the link's decision are its probes. */
 bool core_may_probe_held_vip(const struct core *core, int vip, time_ns now)
 {
     return core_may_hold(core, vip, now) && !core_holds_by_link(core, vip);
@@ -121,12 +134,5 @@ bool core_may_probe_held_vip(const struct core *core, int vip, time_ns now)
 
 bool core_heeds_probes(const struct core *core, int vip)
 {
-    if (vip < 0) {
-        return false;
-    }
-    if (core_probing(core, vip) || rival_is_vip_being_taken(core, (unsigned)vip)) {
-        return true;
-    }
-    return bit_get(core->link.governed, (unsigned)vip) &&
-           (core->table->vips[vip].owner == core->slot || bit_get(core->agent.present, (unsigned)vip));
+    return vip >= 0 && (core_probing(core, vip) || rival_is_vip_being_taken(core, (unsigned)vip));
 }

@@ -29,8 +29,7 @@ struct link_frame
     enum frame_sender sender;
     int member; /* the slot of a SENDER_MEMBER, or else SLOT_NONE */
     const uint8_t *mac;
-    bool
-        cannot_serve; /* The probe says that its sender would take the stateless VIP only as a last resort. */
+    bool is_reply; /* The claim answers a request, and is no announcement. */
     time_ns now;
 };
 

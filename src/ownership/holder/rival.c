@@ -5,8 +5,8 @@
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_probes.h"
-#include "ownership/holder/link_stages.h"
 #include "ownership/holder/roll_call.h"
+#include "ownership/holder/stateless/link_scan.h"
 
 /* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
 #define RIVAL_SILENCE_NS (2 * PROBE_REPEAT_NS)
@@ -79,7 +79,7 @@ bool rival_must_answer_probe(const struct core *core, const struct link_frame *f
 
 static bool is_probing_for_rival(const struct core *core, unsigned vip)
 {
-    return link_probes_get_record(core, vip)->round.purpose == ROUND_RIVAL;
+    return link_probes_get_record(core, vip)->purpose == ROUND_RIVAL;
 }
 
 static bool is_claim_of_absent_member(const struct core *core, const struct link_frame *frame)
@@ -162,8 +162,8 @@ void rival_record_claim(struct core *core, const struct link_frame *frame, struc
     }
     /* A stateless VIP need not outlast a failover in the rival's branch, so it is watched like any unattended
      * one. */
-    if (bit_get(core->link.governed, vip) && link_get_watch(core, vip)->stage == LINK_IDLE) {
-        link_enter_stage(core, vip, LINK_SILENT, frame->now);
+    if (bit_get(core->link.governed, vip) && core->link.watches[vip].stage == LINK_IDLE) {
+        link_scan_enter_stage(core, vip, LINK_GRACE, frame->now);
     }
 }
 

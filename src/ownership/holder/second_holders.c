@@ -2,76 +2,44 @@
 
 #include "ownership/holder/second_holders.h"
 
-#include "ownership/holder/early_failover.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/hook_repeat.h"
-#include "ownership/holder/link_reports.h"
+#include "ownership/holder/stateless/link_reports.h"
 
 #define ACTIONS_PER_STEP_MAX 64
-#define SWEEP_INTERVAL_NS (5000 * MS) /* between two claims that have all VIPs announced */
+#define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */
 
-/* Returns those of the VIPs in one word of slots that this node keeps against their other holder. */
-static uint64_t find_won_vips(const struct core *core, unsigned word, uint64_t contested, time_ns now)
+void second_holders_record_suspicion(struct core *core, time_ns now)
 {
-    uint64_t won = contested & ~core->link.granted[word];
-
-    FOR_BITS(bit, contested & core->link.granted[word]) {
-        unsigned vip = word * 64 + (unsigned)bit;
-        int holder = link_reports_find_holder(core, vip, now);
-
-        if (holder != SLOT_NONE && !link_reports_does_node_win(core, holder, vip, now)) {
-            won |= UINT64_C(1) << bit;
-        }
-    }
-    return won;
+    core->second_holders.suspected_at = now;
 }
 
-static void find_due_announcements(struct core *core, time_ns now)
+void second_holders_announce_vip(struct core *core, unsigned vip)
 {
-    uint64_t holders = link_reports_find_link_holders(core, now) & ~(UINT64_C(1) << core->slot);
-
-    if (holders == 0 && core->second_holders.holders == 0) {
-        return;
-    }
-    core->second_holders.holders = holders;
-    for (unsigned word = 0; word < core->words; word++) {
-        uint64_t before = core->second_holders.holdings[word];
-        uint64_t held = core->link.governed[word] & core->agent.present[word];
-        uint64_t holdings = 0;
-
-        FOR_BITS(node, holders) {
-            holdings |= link_reports_get_holdings(core, node, word, now);
-        }
-        core->second_holders.holdings[word] = holdings;
-        if ((held & (holdings ^ before)) == 0) {
-            continue;
-        }
-        core->second_holders.due[word] |= held & before & ~holdings;
-        hook_repeat_record_vips(core, word, held & before & ~holdings, now);
-        core->second_holders.due[word] |= find_won_vips(core, word, held & holdings & ~before, now);
-        core->second_holders.has_due = true;
-        core->second_holders.suspected_at = now;
-    }
-}
-
-void second_holders_record_claim(struct core *core, int member, time_ns now)
-{
-    time_ns swept_at = core->second_holders.swept_at;
-
-    if (in_set(core->second_holders.holders, member)) {
-        return;
-    }
-    for (unsigned word = 0; word < core->words; word++) {
-        hook_repeat_record_vips(core, word, core->link.governed[word] & core->agent.present[word], now);
-    }
-    if (swept_at != 0 && now < swept_at + SWEEP_INTERVAL_NS) {
-        return;
-    }
-    core->second_holders.swept_at = now;
+    bit_put(core->second_holders.due, vip, true);
     core->second_holders.has_due = true;
-    for (unsigned word = 0; word < core->words; word++) {
-        core->second_holders.due[word] |= core->link.governed[word] & core->agent.present[word];
+}
+
+void second_holders_record_end(struct core *core, unsigned vip, time_ns now)
+{
+    second_holders_announce_vip(core, vip);
+    hook_repeat_record_vip(core, vip, now);
+}
+
+/* Returns whether other nodes may have taken this node's VIPs early, because it hears none of them. */
+static bool may_have_been_replaced(const struct core *core, time_ns now)
+{
+    time_ns heard = 0;
+
+    if (!in_set(core->link.early_owners, core->slot)) {
+        return false;
     }
+    FOR_BITS(voter, core->table->voters & core->link.servers) {
+        if (voter != core->slot && core->table->nodes[voter].status == NODE_ADMITTED) {
+            heard = MAX(heard, core->voted ? core->hearing[voter].heard : core->replies.replied_at[voter]);
+        }
+    }
+    return heard != 0 && now > heard + link_reports_get_patience(core) && now < heard + ABSENCE_MAX_NS;
 }
 
 /* Has the VIPs announced that have moved after the log index, or that this node holds by the link's decision.
@@ -80,8 +48,7 @@ static void announce_vips_taken_after(struct core *core, uint64_t index)
 {
     FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->agent.silent[w]) {
         if (core->table->vips[vip].moved > index || bit_get(core->link.granted, vip)) {
-            bit_put(core->second_holders.due, vip, true);
-            core->second_holders.has_due = true;
+            second_holders_announce_vip(core, vip);
         }
     }
 }
@@ -138,11 +105,8 @@ void second_holders_step(struct core *core, time_ns now, struct actions *actions
     if (core->slot == SLOT_NONE || core->agent.awaits_fence) {
         return;
     }
-    if (core->link.n_governed > 0) {
-        if (early_failover_may_have_replaced_this_node(core, now)) {
-            core->second_holders.suspected_at = now;
-        }
-        find_due_announcements(core, now);
+    if (may_have_been_replaced(core, now)) {
+        second_holders_record_suspicion(core, now);
     }
     hook_repeat_step(core, now, actions);
     find_admitted_nodes(core);
@@ -160,5 +124,5 @@ uint64_t second_holders_list_recipients(const struct core *core)
 {
     bool has_news = core->link.holdings != 0 || core->beat.told.link_holdings != 0;
 
-    return has_news ? core->link.nodes | core->second_holders.holders : 0;
+    return has_news ? core->link.nodes : 0;
 }

@@ -10,16 +10,21 @@
 
 #include "ownership/core.h"
 
-/* Compares the other nodes' holdings with those of the last step, and announces the VIPs that differ. */
+/* Announces the VIPs that are due, and repeats their hooks. */
 void second_holders_step(struct core *core, time_ns now, struct actions *actions);
 
 /* Has the VIPs that `node` may have held announced again, if this heartbeat ends a silence of its daemon. */
 void second_holders_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat,
                                      time_ns now);
 
-/* Records that this node has defended a VIP against `member`. Unless that node's heartbeats say which other
- * VIPs it holds, all of them are announced. */
-void second_holders_record_claim(struct core *core, int member, time_ns now);
+/* Records that another node may hold this node's VIPs too, whose connections must then not be reset. */
+void second_holders_record_suspicion(struct core *core, time_ns now);
+
+/* Has the VIP in the slot `vip` announced again. */
+void second_holders_announce_vip(struct core *core, unsigned vip);
+
+/* Records that the VIP's second holder has let go. */
+void second_holders_record_end(struct core *core, unsigned vip, time_ns now);
 
 /* Returns the nodes that need this node's next heartbeat for that purpose, even if they do not vote. */
 uint64_t second_holders_list_recipients(const struct core *core);

@@ -3,15 +3,15 @@
 #include "ownership/holder/successor.h"
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/link_candidates.h"
-#include "ownership/holder/link_reports.h"
+#include "ownership/holder/stateless/link_attendance.h"
+#include "ownership/holder/stateless/link_reports.h"
 #include "table/last_resort.h"
 #include "table/stateless.h"
 #include "table/vip_texts.h"
 
 #define SCAN_INTERVAL_NS (100 * MS)
-#define SCAN_NS_PER_VIP 200000u    /* With thousands of VIPs, the scans are further apart. */
-#define FRAME_VALID_NS (3000 * MS) /* A node that watches this one probes more often. */
+#define SCAN_NS_PER_VIP 200000u /* With thousands of VIPs, the scans are further apart. */
+#define FRAME_VALID_NS (3000 * MS)
 
 bool successor_exists(const struct table *table, const struct vip *vip, uint64_t running)
 {
@@ -71,14 +71,13 @@ static uint64_t find_other_running_nodes(const struct core *core, time_ns now)
 }
 
 /* Clients are better served by this node's kernel alone than by a node whose server has failed. */
-static uint64_t remove_failing_nodes(const struct core *core, unsigned vip, uint64_t nodes, time_ns now)
+static uint64_t remove_failing_nodes(const struct core *core, unsigned vip, uint64_t nodes)
 {
     if (link_reports_get_fitness(core, core->slot, vip) >= LINK_FAILING) {
         return nodes;
     }
     FOR_BITS(node, nodes) {
-        if (link_reports_is_believed(core, node, now) &&
-            link_reports_get_fitness(core, node, vip) >= LINK_FAILING) {
+        if (link_reports_get_fitness(core, node, vip) >= LINK_FAILING) {
             nodes &= ~(UINT64_C(1) << node);
         }
     }
@@ -94,7 +93,7 @@ static bool lacks_successor(const struct core *core, unsigned vip, uint64_t runn
         return false;
     }
     return !successor_exists(core->table, &core->table->vips[vip],
-                             remove_failing_nodes(core, vip, running, now)) &&
+                             remove_failing_nodes(core, vip, running)) &&
            core_may_hold(core, (int)vip, now);
 }
 

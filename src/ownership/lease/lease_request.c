@@ -133,7 +133,8 @@ static uint32_t get_least_timeout_ms(const struct core *core)
     const struct table *table = core->table;
 
     /* The successors of stateless VIPs do not wait for the lease, so it may bridge a stall of the daemon. */
-    bool is_covered = core->early.is_covered && table->settings.min_lease == MIN_LEASE_PATIENT;
+    bool is_covered =
+        in_set(core->link.covered_owners, core->slot) && table->settings.min_lease == MIN_LEASE_PATIENT;
     if (core->request.is_patient || is_covered) {
         return MAX(table->timing.suspect_ms, TIMING_PATIENT_TIMEOUT_MS);
     }

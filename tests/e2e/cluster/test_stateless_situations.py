@@ -142,9 +142,9 @@ class Situation(DaemonStage):
         wait_until(lambda: condition() or self.client.now > deadline)
         assert self.client.now <= deadline, f"after {MOVE_MAX_S} s, {what}: {self.describe()}"
 
-    def is_served_by_one_holder(self):
+    def is_served_by_one_holder(self, other_than=None):
         holders = self.list_holders()
-        return len(holders) == 1 and self.list_servers() == holders
+        return len(holders) == 1 and other_than not in holders and self.list_servers() == holders
 
     def require_steady_service(self, seconds):
         """The only holder keeps the VIP for that time, and serves the client."""
@@ -161,7 +161,7 @@ class Situation(DaemonStage):
     @verb
     def expect_one_move(self):
         """One other node takes the VIP. No further node has it even for a moment, and a does not take it back."""
-        self.require_soon(lambda: self.is_served_by_one_holder() and self.list_holders() != ["a"], "no other node serves alone")
+        self.require_soon(lambda: self.is_served_by_one_holder(other_than="a"), "no other node serves alone")
         self.require_steady_service(STEADY_S)
         assert self.kernels.count_changes()[0] == {self.list_holders()[0]: 1}, f"there was more than one move: {self.describe()}"
 

@@ -226,33 +226,6 @@ static void test_once(void **state)
     assert_int_equal(captured(NULL), 5);
 }
 
-static void expect_next_frame_for(const uint8_t receiver[ETH_ALEN])
-{
-    uint8_t frame[2048];
-
-    do {
-        assert_int_equal(poll(&(struct pollfd){.fd = fx->capture, .events = POLLIN}, 1, 10000), 1);
-        assert_true(recv(fx->capture, frame, sizeof frame, 0) >= ETH_HLEN);
-    } while (memcmp(frame + ETH_ALEN, mac, ETH_ALEN) != 0);
-    assert_memory_equal(frame, receiver, ETH_ALEN);
-}
-
-static void test_only_one_host_gets_a_challenge(void **state)
-{
-    static const uint8_t HOST[ETH_ALEN] = {0x02, 0, 0, 0, 0, 0x07};
-    static const uint8_t BROADCAST[ETH_ALEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-
-    assert_int_equal(start(1, "10.0.0.50", 2, 60000, 0), 0);
-    assert_int_equal(start(2, "2001:db8::50", 1, 60000, 0), 0);
-    wait_frames(3);
-    announce_to_host(fx->an, 1, HOST);
-    expect_next_frame_for(HOST);
-    announce_to_host(fx->an, 2, HOST);
-    expect_next_frame_for(HOST);
-    announce_once(fx->an, 1);
-    expect_next_frame_for(BROADCAST);
-}
-
 static void test_refresh_and_stop(void **state)
 {
     assert_int_equal(start(1, "10.0.0.50", 1, 10, 40), 0);
@@ -634,7 +607,6 @@ int main(int argc, char **argv)
         T(test_burst),
         T(test_burst_of_ipv6),
         T(test_once),
-        T(test_only_one_host_gets_a_challenge),
         T(test_refresh_and_stop),
         T(test_stop_leaves_the_others_announced),
         T(test_start_again_replaces),

@@ -1,4 +1,4 @@
-/* Tests when a node takes a stateless VIP before its owner's lease has ended (early_failover.c). */
+/* Tests when a node takes a stateless VIP before its owner's lease has ended (holder/stateless/). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,11 +19,19 @@
 #define OBSERVATION_MS 350 /* The owner's lease lasts longer. */
 #define NEVER_TAKEN (-1)
 
+enum answer_kind
+{
+    NOBODY_ANSWERS,
+    KERNEL_ANSWERS,
+    DAEMON_ANSWERS,
+    ARP_CACHE_ANSWERS,
+};
+
 struct story
 {
     const char *name;
     void (*prepare)(struct bed *bed);
-    bool does_kernel_answer;
+    enum answer_kind answer;
     bool is_taken_early;
 };
 
@@ -33,11 +41,6 @@ static void add_stateless_vip(struct bed *bed, int number)
 
     bed->table->vips[slot].settings.stateless = true;
     bed_move(bed, slot, OWNER);
-}
-
-static void find_vip_on_link(struct bed *bed)
-{
-    bed->core->reach.known[VIP] = (struct reach_known){.moved = bed->table->vips[VIP].moved, .answered = 1};
 }
 
 static struct bed *open_cluster(int n_nodes)
@@ -55,7 +58,6 @@ static struct bed *open_cluster(int n_nodes)
     add_stateless_vip(bed, OTHER_VIP);
     bed_caught_up(bed);
     bed_step(bed, (struct event){.type = EV_LINKS, .report = &report});
-    find_vip_on_link(bed);
     return bed;
 }
 
@@ -66,39 +68,74 @@ static void announce_change(struct bed *bed)
     bed_applied(bed);
 }
 
+/* Returns a heartbeat of a node that holds the VIPs that it owns, with one page of its report. */
+static struct heartbeat make_heartbeat(struct bed *bed, int node)
+{
+    struct heartbeat beat = bed_beat(bed, node);
+    struct slot_set *held = &beat.stateless.held;
+
+    beat.stateless.is_complete = true;
+    beat.stateless.is_drained = bed->table->nodes[node].draining;
+    beat.stateless.page = (uint8_t)(beat.seq % ((unsigned)(bed->table->vips_end - 1) / SLOT_SET_SLOTS + 1));
+    held->n_bytes = SLOT_SET_BYTES;
+    FOR_VIPS(slot, vip, bed->table) {
+        if (vip->owner == node && (unsigned)slot / SLOT_SET_SLOTS == beat.stateless.page) {
+            held->bytes[(unsigned)slot % SLOT_SET_SLOTS / 8] |= (uint8_t)(1u << slot % 8);
+        }
+    }
+    return beat;
+}
+
+static void hear_node(struct bed *bed, int node)
+{
+    const struct heartbeat beat = make_heartbeat(bed, node);
+
+    bed_hear(bed, &beat);
+}
+
 static void receive_heartbeats(struct bed *bed)
 {
     announce_change(bed);
     for (uint32_t ms = 0; ms < WARM_UP_MS; ms += bed->table->timing.interval_ms) {
         bed->now += bed->table->timing.interval_ms * MS;
-        bed_heard(bed, OWNER);
+        hear_node(bed, OWNER);
         bed_acked(bed, OWNER);
         if (bed->table->nodes[THIRD].used) {
-            bed_heard(bed, THIRD);
+            hear_node(bed, THIRD);
         }
     }
 }
 
-static void answer_probe_as(struct bed *bed, const uint8_t mac[MAC_SIZE])
+static void answer_as_owner(struct bed *bed, enum answer_kind kind)
 {
-    struct event event = {.type = EV_FOREIGN, .foreign.addr = bed->table->vips[VIP].address.addr};
+    const struct addr *vip = &bed->table->vips[VIP].address.addr;
+    const struct beacon beacon = {.report.held = {.n_bytes = 1, .bytes = {1u << VIP | 1u << OTHER_VIP}}};
+    const uint8_t *mac = bed->table->nodes[OWNER].links[0].mac;
+    struct event event;
 
-    memcpy(event.foreign.mac, mac, MAC_SIZE);
+    if (kind == KERNEL_ANSWERS && bed_count(bed, ACT_ECHO) > 0) {
+        event = (struct event){.type = EV_ECHO, .echo = *vip};
+    } else if (kind == DAEMON_ANSWERS && bed_count(bed, ACT_BEACON) > 0) {
+        event = (struct event){.type = EV_BEACON, .beacon = {.target = *vip, .content = &beacon}};
+        memcpy(event.beacon.mac, mac, MAC_SIZE);
+    } else if (kind == ARP_CACHE_ANSWERS && bed_count(bed, ACT_BEACON) > 0) {
+        event = (struct event){.type = EV_FOREIGN, .foreign = {.addr = *vip, .is_reply = true}};
+        memcpy(event.foreign.mac, mac, MAC_SIZE);
+    } else {
+        return;
+    }
     bed_step(bed, event);
 }
 
 /* Returns the milliseconds after the last heartbeat at which this node takes the VIP, or NEVER_TAKEN. */
-static int observe_silence(struct bed *bed, bool does_kernel_answer, unsigned *ret_n_probes)
+static int observe_silence(struct bed *bed, enum answer_kind answer, int duration_ms, unsigned *ret_n_beacons)
 {
-    *ret_n_probes = 0;
-    for (int ms = 1; ms <= OBSERVATION_MS; ms++) {
+    *ret_n_beacons = 0;
+    for (int ms = 1; ms <= duration_ms; ms++) {
         bed->now += MS;
         bed_step(bed, (struct event){.type = EV_TIMER});
-        unsigned n_probes = bed_count(bed, ACT_PROBE);
-        *ret_n_probes += n_probes;
-        if (n_probes > 0 && does_kernel_answer) {
-            answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
-        }
+        *ret_n_beacons += bed_count(bed, ACT_BEACON);
+        answer_as_owner(bed, answer);
         if (core_holds_by_link(bed->core, VIP)) {
             return ms;
         }
@@ -135,44 +172,41 @@ static void make_other_vip_exclusive(struct bed *bed)
     bed->table->vips[OTHER_VIP].settings.stateless = false;
 }
 
-static void keep_arp_apart(struct bed *bed)
-{
-    bed->core->reach.known[VIP].answered = 0;
-}
-
 static void drain_this_node(struct bed *bed)
 {
     bed_drain(bed, 0, true);
 }
 
-static void group_with_vip_of_this_node(struct bed *bed)
+static void add_a_second_page(struct bed *bed)
 {
-    bed->table->vips[VIP].group = bed->table->vips[OTHER_VIP].group = 0;
-    bed->table->vips[OTHER_VIP].owner = 0;
+    for (int number = OTHER_VIP + 1; number <= (int)SLOT_SET_SLOTS; number++) {
+        add_stateless_vip(bed, number);
+    }
 }
 
 static void test_when_a_vip_is_taken_early(void **state)
 {
     static const struct story STORIES[] = {
-        {"The owner has lost power.", change_nothing, false, true},
-        {"The owner also has an exclusive VIP.", make_other_vip_exclusive, false, true},
-        {"Only the owner's daemon stalls.", change_nothing, true, false},
-        {"The cluster has chosen to tolerate pauses.", tolerate_pauses, false, false},
-        {"A move would break the connections.", keep_no_connections, false, false},
-        {"This node could not forward kept connections.", lose_ebpf, false, false},
-        {"The VIP is exclusive.", make_vip_exclusive, false, false},
-        {"This node has never found the VIP on the link.", keep_arp_apart, false, false},
-        {"This node is drained, which is better than no holder.", drain_this_node, false, true},
-        {"The rest of the group cannot move early.", group_with_vip_of_this_node, false, false},
+        {"The owner has lost power.", change_nothing, NOBODY_ANSWERS, true},
+        {"The owner also has an exclusive VIP.", make_other_vip_exclusive, NOBODY_ANSWERS, true},
+        {"Only the owner's daemon stalls.", change_nothing, KERNEL_ANSWERS, false},
+        {"Heartbeats and pings are blocked.", change_nothing, DAEMON_ANSWERS, false},
+        {"A switch answers for the dead owner.", change_nothing, ARP_CACHE_ANSWERS, true},
+        {"The cluster has chosen to tolerate pauses.", tolerate_pauses, NOBODY_ANSWERS, false},
+        {"A move would break the connections.", keep_no_connections, NOBODY_ANSWERS, false},
+        {"This node could not forward kept connections.", lose_ebpf, NOBODY_ANSWERS, false},
+        {"The VIP is exclusive.", make_vip_exclusive, NOBODY_ANSWERS, false},
+        {"This node is drained, which is better than no holder.", drain_this_node, NOBODY_ANSWERS, true},
+        {"The owner's report has two pages.", add_a_second_page, NOBODY_ANSWERS, true},
     };
 
     FOR_ALL(story, STORIES) {
         struct bed *bed = open_cluster(2);
-        unsigned n_probes;
+        unsigned n_beacons;
 
         story->prepare(bed);
         receive_heartbeats(bed);
-        int taken_ms = observe_silence(bed, story->does_kernel_answer, &n_probes);
+        int taken_ms = observe_silence(bed, story->answer, OBSERVATION_MS, &n_beacons);
         bed_close(bed);
         if (story->is_taken_early ? taken_ms == NEVER_TAKEN || taken_ms > EARLY_MS
                                   : taken_ms != NEVER_TAKEN) {
@@ -181,15 +215,15 @@ static void test_when_a_vip_is_taken_early(void **state)
     }
 }
 
-static void test_one_round_of_probes_stands_for_all_vips_of_a_link(void **state)
+static void test_one_bid_stands_for_all_vips_of_a_link(void **state)
 {
     struct bed *bed = open_cluster(2);
-    unsigned n_probes;
+    unsigned n_beacons;
 
     receive_heartbeats(bed);
-    assert_int_not_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
+    assert_int_not_equal(observe_silence(bed, NOBODY_ANSWERS, OBSERVATION_MS, &n_beacons), NEVER_TAKEN);
     assert_true(core_holds_by_link(bed->core, OTHER_VIP));
-    assert_int_equal(n_probes, PROBES_N);
+    assert_int_equal(n_beacons, 1);
     bed_close(bed);
 }
 
@@ -201,7 +235,7 @@ static bool is_taken_beside_third_node(struct bed *bed)
         bed->now += MS;
         bed_step(bed, (struct event){.type = EV_TIMER});
         if (ms % (int)bed->table->timing.interval_ms == 0) {
-            bed_heard(bed, THIRD);
+            hear_node(bed, THIRD);
         }
     }
     return core_holds_by_link(bed->core, VIP);
@@ -239,10 +273,10 @@ static void keep_vips_apart(struct bed *bed)
 static void test_of_several_nodes_only_the_successor_takes_a_vip(void **state)
 {
     static const struct story STORIES[] = {
-        {"This node is preferred.", prefer_this_node, false, true},
-        {"The third node is preferred.", prefer_third_node, false, false},
-        {"The preferred node is drained.", prefer_drained_third_node, false, true},
-        {"Only the planner can keep the VIPs apart.", keep_vips_apart, false, false},
+        {"This node is preferred.", prefer_this_node, NOBODY_ANSWERS, true},
+        {"The third node is preferred.", prefer_third_node, NOBODY_ANSWERS, false},
+        {"The preferred node is drained.", prefer_drained_third_node, NOBODY_ANSWERS, true},
+        {"Only the planner can keep the VIPs apart.", keep_vips_apart, NOBODY_ANSWERS, false},
     };
 
     FOR_ALL(story, STORIES) {
@@ -257,148 +291,55 @@ static void test_of_several_nodes_only_the_successor_takes_a_vip(void **state)
     }
 }
 
-static void test_a_node_that_loses_all_others_at_once_takes_nothing_early(void **state)
-{
-    struct bed *bed = open_cluster(3);
-    unsigned n_probes;
-
-    prefer_this_node(bed);
-    receive_heartbeats(bed);
-    assert_int_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
-    bed_close(bed);
-}
-
 /* Returns the heartbeat timeout that this node requests as the owner of both VIPs. */
-static uint32_t request_timeout_ms(uint64_t covered_owners)
+static uint32_t request_timeout_ms(bool has_successor)
 {
     struct bed *bed = open_cluster(2);
 
     bed_move(bed, VIP, 0);
     bed_move(bed, OTHER_VIP, 0);
-    for (uint32_t ms = 0; ms < WARM_UP_MS; ms += bed->table->timing.interval_ms) {
-        struct heartbeat beat = bed_beat(bed, OWNER);
-
-        beat.stateless = (struct stateless_report){.is_complete = true, .covered_owners = covered_owners};
-        bed->now += bed->table->timing.interval_ms * MS;
-        bed_hear(bed, &beat);
-        bed_acked(bed, OWNER);
-    }
+    bed->table->vips[VIP].settings.nodes = has_successor ? 0 : 1;
+    receive_heartbeats(bed);
     uint32_t timeout_ms = bed->core->beat.told.timeout_ms;
     bed_close(bed);
     return timeout_ms;
 }
 
-static void test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall(void **state)
+static void test_an_owner_with_a_successor_requests_a_lease_that_bridges_a_stall(void **state)
 {
-    assert_int_equal(request_timeout_ms(1), TIMING_PATIENT_TIMEOUT_MS);
-    assert_true(request_timeout_ms(0) < TIMING_PATIENT_TIMEOUT_MS);
+    assert_int_equal(request_timeout_ms(true), TIMING_PATIENT_TIMEOUT_MS);
+    assert_true(request_timeout_ms(false) < TIMING_PATIENT_TIMEOUT_MS);
 }
 
-/* An owner that counts on this node keeps its VIPs beyond its lease, while the leader would move them. */
-static void test_a_node_is_not_ready_for_an_owner_that_it_has_yet_to_find(void **state)
+static void test_an_unheard_owner_is_asked_once_a_second_and_reported_until_it_falls_silent(void **state)
+{
+    static const enum answer_kind ANSWERS[] = {KERNEL_ANSWERS, DAEMON_ANSWERS};
+
+    FOR_ALL(answer, ANSWERS) {
+        struct bed *bed = open_cluster(2);
+        unsigned n_beacons;
+
+        receive_heartbeats(bed);
+        assert_int_equal(observe_silence(bed, *answer, 10000, &n_beacons), NEVER_TAKEN);
+        assert_in_range(n_beacons, 7, 12);
+        assert_int_equal(bed->core->beat.told.stateless.answering_owners, 1 << OWNER);
+        assert_int_not_equal(observe_silence(bed, NOBODY_ANSWERS, 2000, &n_beacons), NEVER_TAKEN);
+        assert_int_equal(bed->core->link_requests.answering, 0);
+        bed_close(bed);
+    }
+}
+
+/* The answer may be waiting in the socket. */
+static void test_a_request_during_which_this_node_stalls_is_no_evidence(void **state)
 {
     struct bed *bed = open_cluster(2);
 
-    bed->core->reach.known[VIP] = (struct reach_known){0};
     receive_heartbeats(bed);
-    struct heartbeat beat = bed_beat(bed, OWNER);
-    beat.held = 0;
-    bed_hear(bed, &beat);
-    announce_change(bed);
-    assert_int_equal(bed->core->early.covered_owners, 0);
-    find_vip_on_link(bed);
-    announce_change(bed);
-    assert_int_equal(bed->core->early.covered_owners, 1 << OWNER);
-    bed_close(bed);
-}
-
-static void test_an_owner_without_a_tcp_connection_keeps_its_lease(void **state)
-{
-    struct bed *bed = open_cluster(2);
-    unsigned n_probes;
-
-    receive_heartbeats(bed);
-    struct heartbeat beat = bed_beat(bed, OWNER);
-    beat.unreachable = 1;
-    bed_hear(bed, &beat);
-    assert_int_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
-    bed_close(bed);
-}
-
-static void run_until_probe(struct bed *bed)
-{
-    for (int ms = 0; !core_asks_link(bed->core, VIP); ms++) {
+    for (int ms = 0; bed_count(bed, ACT_ECHO) == 0; ms++) {
         assert_true(ms < OBSERVATION_MS);
         bed->now += MS;
         bed_step(bed, (struct event){.type = EV_TIMER});
     }
-}
-
-/* Otherwise the two nodes take the VIPs from each other for as long as their announcements fill the switch.
- */
-static void test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_once(void **state)
-{
-    struct bed *bed = open_cluster(2);
-    unsigned n_probes;
-
-    receive_heartbeats(bed);
-    assert_int_not_equal(observe_silence(bed, false, &n_probes), NEVER_TAKEN);
-    answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
-    for (int ms = 0; ms < 200; ms++) {
-        bed->now += MS;
-        bed_step(bed, (struct event){.type = EV_TIMER});
-        assert_false(core_holds_by_link(bed->core, VIP));
-    }
-    bed_close(bed);
-}
-
-static void test_an_owner_that_has_outlasted_its_lease_may_miss_a_round(void **state)
-{
-    struct bed *bed = open_cluster(2);
-    const time_ns end = bed->now + (WARM_UP_MS + 3000) * MS;
-    unsigned n_probes = 0;
-
-    receive_heartbeats(bed);
-    while (bed->now < end) {
-        bed->now += MS;
-        bed_step(bed, (struct event){.type = EV_TIMER});
-        if (bed_count(bed, ACT_PROBE) > 0) {
-            answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
-        }
-    }
-    while (in_set(bed->core->early.answering_owners, OWNER)) {
-        assert_true(bed->now < end + 1000 * MS);
-        bed->now += MS;
-        bed_step(bed, (struct event){.type = EV_TIMER});
-        n_probes += bed_count(bed, ACT_PROBE);
-    }
-    assert_true(n_probes >= 3 * PROBES_N);
-    bed_close(bed);
-}
-
-/* The leader would otherwise leave the VIP with a dead owner for which a router answers. */
-static void test_only_the_answer_of_the_owner_itself_is_reported(void **state)
-{
-    static const uint8_t STRANGER[MAC_SIZE] = {2, 0, 0, 0, 0, 99};
-    struct bed *bed = open_cluster(2);
-
-    receive_heartbeats(bed);
-    run_until_probe(bed);
-    answer_probe_as(bed, bed->table->nodes[OWNER].links[0].mac);
-    assert_true(in_set(bed->core->early.answering_owners, OWNER));
-    run_until_probe(bed);
-    answer_probe_as(bed, STRANGER);
-    assert_false(in_set(bed->core->early.answering_owners, OWNER));
-    bed_close(bed);
-}
-
-/* The answer may be waiting in the socket. */
-static void test_a_probe_during_which_this_node_stalls_is_no_evidence(void **state)
-{
-    struct bed *bed = open_cluster(2);
-
-    receive_heartbeats(bed);
-    run_until_probe(bed);
     bed->now += 19 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_false(core_holds_by_link(bed->core, VIP));
@@ -409,16 +350,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_when_a_vip_is_taken_early),
-        cmocka_unit_test(test_one_round_of_probes_stands_for_all_vips_of_a_link),
+        cmocka_unit_test(test_one_bid_stands_for_all_vips_of_a_link),
         cmocka_unit_test(test_of_several_nodes_only_the_successor_takes_a_vip),
-        cmocka_unit_test(test_a_node_that_loses_all_others_at_once_takes_nothing_early),
-        cmocka_unit_test(test_an_owner_with_a_ready_successor_requests_a_lease_that_bridges_a_stall),
-        cmocka_unit_test(test_a_node_is_not_ready_for_an_owner_that_it_has_yet_to_find),
-        cmocka_unit_test(test_an_owner_without_a_tcp_connection_keeps_its_lease),
-        cmocka_unit_test(test_an_owner_that_has_refuted_its_failure_is_not_replaced_again_at_once),
-        cmocka_unit_test(test_an_owner_that_has_outlasted_its_lease_may_miss_a_round),
-        cmocka_unit_test(test_only_the_answer_of_the_owner_itself_is_reported),
-        cmocka_unit_test(test_a_probe_during_which_this_node_stalls_is_no_evidence),
+        cmocka_unit_test(test_an_owner_with_a_successor_requests_a_lease_that_bridges_a_stall),
+        cmocka_unit_test(test_an_unheard_owner_is_asked_once_a_second_and_reported_until_it_falls_silent),
+        cmocka_unit_test(test_a_request_during_which_this_node_stalls_is_no_evidence),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

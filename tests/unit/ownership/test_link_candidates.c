@@ -1,4 +1,5 @@
-/* Tests which nodes may serve a stateless VIP without a quorum, and in which order (link_candidates.c). */
+/* Tests which nodes may serve a stateless VIP without a quorum, and in which order (link_scan.c,
+ * link_scope.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +10,9 @@
 
 #include "base/buffer.h"
 #include "core_bed.h"
-#include "ownership/holder/link_candidates.h"
+#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/link_scope.h"
 #include "table/vip_texts.h"
 
 #define NODE_A 0 /* The core under test is this node's. */
@@ -20,13 +23,14 @@
 #define ONLY_B (1u << NODE_B)
 #define ONLY_C (1u << NODE_C)
 #define CHECK_BIT 1u
+#define STEP_NS (10 * MS)
+#define STEPS_N 300 /* The last candidate has had its turn by then. */
 
 enum verdict
 {
     NO_CANDIDATE,
     UNFIT,
     LAST_RESORT, /* The node cannot serve the VIP, and holds it only if no better node does. */
-    KEEPS_ONLY,  /* The node would not take the VIP, but goes on serving it. */
     SERVES_DRAINED,
     SERVES,
 };
@@ -67,6 +71,7 @@ static struct vip *add_vip(struct bed *bed)
 {
     struct vip *vip = &bed->table->vips[bed_vip(bed, 0)];
 
+    bed_applied(bed);
     vip->settings.stateless = true;
     return vip;
 }
@@ -131,20 +136,26 @@ static void arrange_vip(struct table *table, struct vip *vip, const struct situa
     arrange_check(table, vip, situation->check);
 }
 
-static enum verdict get_verdict(const struct core *core, const struct vip *vip)
+/* Runs only the rule, on a link on which nobody answers. */
+static enum verdict get_verdict(struct bed *bed)
 {
-    if (!link_is_candidate(core, vip)) {
-        return NO_CANDIDATE;
+    struct core *core = bed->core;
+
+    link_decision_table_changed(core);
+    core->due.vips = true;
+    for (int i = 0; i < STEPS_N; i++) {
+        bed->now += STEP_NS;
+        bed->actions->n = bed->actions->n_logs = 0;
+        link_decision_step(core, bed->now, bed->actions);
     }
-    if (!link_can_serve_vip(core, vip, true)) {
-        assert_false(link_can_serve_vip(core, vip, false));
-        return link_is_up_for_vip(core, vip) && link_passes_excluding_checks(core, vip, true) ? LAST_RESORT
-                                                                                              : UNFIT;
+    if (!core_holds_by_link(core, 0)) {
+        return core->link.watches[0].stage == LINK_EXCLUDED ? UNFIT : NO_CANDIDATE;
     }
-    if (link_get_fitness(core->table, vip, core->slot, true) == LINK_DRAINED) {
-        return SERVES_DRAINED;
+    enum link_fitness fitness = link_reports_get_fitness(core, NODE_A, 0);
+    if (fitness >= LINK_FAILING) {
+        return LAST_RESORT;
     }
-    return link_can_serve_vip(core, vip, false) ? SERVES : KEEPS_ONLY;
+    return fitness == LINK_DRAINED ? SERVES_DRAINED : SERVES;
 }
 
 static void test_each_reason_keeps_a_node_from_serving(void **state)
@@ -188,7 +199,8 @@ static void test_each_reason_keeps_a_node_from_serving(void **state)
         {"releasing check fails",
          UNFIT,
          {.check = CHECK_REQUIRED, .does_check_fail = true, .does_check_release = true}},
-        {"required check without a result", KEEPS_ONLY, {.check = CHECK_REQUIRED}},
+        {"required check without a result", LAST_RESORT, {.check = CHECK_REQUIRED}},
+        {"the same on the holder", SERVES, {.check = CHECK_REQUIRED, .is_holding_owner = true}},
         {"group's check fails", LAST_RESORT, {.check = CHECK_REQUIRED_BY_GROUP, .does_check_fail = true}},
         {"other VIP's check fails", SERVES, {.check = CHECK_REQUIRED_BY_OTHER_VIP, .does_check_fail = true}},
         {"weighted check fails", SERVES, {.check = CHECK_WEIGHTED, .does_check_fail = true}},
@@ -200,7 +212,7 @@ static void test_each_reason_keeps_a_node_from_serving(void **state)
 
         arrange_node(bed, &row->situation);
         arrange_vip(bed->table, vip, &row->situation);
-        enum verdict verdict = get_verdict(bed->core, vip);
+        enum verdict verdict = get_verdict(bed);
         bed_close(bed);
         if (verdict != row->verdict) {
             fail_msg("%s: the verdict is %d instead of %d", row->name, verdict, row->verdict);
@@ -211,11 +223,9 @@ static void test_each_reason_keeps_a_node_from_serving(void **state)
 struct order_row
 {
     const char *order;
-    unsigned rank_of_a;
     int owner;
     uint16_t weights[NODES_N];
     uint16_t group_weights[NODES_N];
-    uint64_t drained_nodes;
 };
 
 static uint8_t list_prefers(const uint16_t weights[NODES_N], struct prefer *ret_prefers)
@@ -237,21 +247,22 @@ static void arrange_order(struct table *table, struct vip *vip, const struct ord
     vip->group = 0;
     vip->settings.n_prefers = list_prefers(row->weights, vip->settings.prefers);
     table->groups[0].n_prefers = list_prefers(row->group_weights, table->groups[0].prefers);
-    FOR_BITS(node, row->drained_nodes) {
-        table->nodes[node].draining = true;
-    }
+}
+
+static bool goes_before(const struct bed *bed, unsigned vip, int node, int other)
+{
+    return link_scope_get_order(bed->core, vip, node) < link_scope_get_order(bed->core, vip, other);
 }
 
 static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
 {
     static const struct order_row ROWS[] = {
-        {"abc", 0, .owner = SLOT_NONE},
-        {"cab", 1, .owner = NODE_C},
-        {"cba", 2, .owner = SLOT_NONE, .weights = {0, 50, 100}},
-        {"bca", 2, .owner = SLOT_NONE, .weights = {10, 50, 50}},
-        {"acb", 0, .owner = NODE_A, .weights = {0, 50, 100}},
-        {"bac", 1, .owner = SLOT_NONE, .weights = {0, 0, 100}, .group_weights = {0, 10, 0}},
-        {"cba", 1, .owner = SLOT_NONE, .weights = {0, 50, 100}, .drained_nodes = ONLY_C},
+        {"abc", .owner = SLOT_NONE},
+        {"cab", .owner = NODE_C},
+        {"cba", .owner = SLOT_NONE, .weights = {0, 50, 100}},
+        {"bca", .owner = SLOT_NONE, .weights = {10, 50, 50}},
+        {"acb", .owner = NODE_A, .weights = {0, 50, 100}},
+        {"bac", .owner = SLOT_NONE, .weights = {0, 0, 100}, .group_weights = {0, 10, 0}},
     };
 
     FOR_ALL(row, ROWS) {
@@ -260,16 +271,16 @@ static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
         char order[] = "???";
 
         arrange_order(bed->table, vip, row);
+        link_scope_update(bed->core);
         for (int node = 0; node < NODES_N; node++) {
             int place = 0;
             for (int other = 0; other < NODES_N; other++) {
-                place += link_goes_before(bed->table, vip, other, node);
+                place += goes_before(bed, 0, other, node);
             }
             assert_in_range(place, 0, NODES_N - 1);
             order[place] = (char)('a' + node);
         }
         assert_string_equal(order, row->order);
-        assert_int_equal(link_get_rank(bed->core, vip), row->rank_of_a);
         bed_close(bed);
     }
 }
@@ -282,53 +293,9 @@ static void test_the_vips_of_one_owner_have_different_successors(void **state)
 
     first->owner = NODE_B;
     second->owner = NODE_B;
-    assert_true(link_goes_before(bed->table, first, NODE_A, NODE_C));
-    assert_true(link_goes_before(bed->table, second, NODE_C, NODE_A));
-    bed_close(bed);
-}
-
-static void test_a_node_yields_only_to_a_better_one(void **state)
-{
-    static const struct
-    {
-        const char *name;
-        bool yields;
-        struct situation situation;
-    } ROWS[] = {
-        {"both fit", false, {0}},
-        {"drained", true, {.is_drained = true}},
-        {"both drained", false, {.is_drained = true, .are_others_drained = true}},
-        {"failing", true, {.track = "down0"}},
-        {"failing, and the other is drained", true, {.track = "down0", .are_others_drained = true}},
-    };
-
-    FOR_ALL(row, ROWS) {
-        struct bed *bed = bed_open_up(NODES_N);
-        struct vip *vip = add_vip(bed);
-
-        arrange_node(bed, &row->situation);
-        arrange_vip(bed->table, vip, &row->situation);
-        bit_put(bed->core->link_reports.unfit, 0, !link_can_serve_vip(bed->core, vip, false));
-        bool yields = link_yields_to_prober(bed->core, vip, NODE_C);
-        bed_close(bed);
-        if (yields != row->yields) {
-            fail_msg("%s: the result is %d", row->name, yields);
-        }
-    }
-}
-
-static void test_a_drained_node_waits_only_if_a_better_one_may_run(void **state)
-{
-    struct bed *bed = bed_open_up(NODES_N);
-    struct vip *vip = add_vip(bed);
-
-    vip->owner = NODE_B;
-    bed->table->nodes[NODE_A].draining = true;
-    assert_true(link_get_handicap(bed->core, vip) > 0);
-    vip->settings.nodes = ONLY_A | ONLY_B;
-    assert_int_equal(link_get_handicap(bed->core, vip), 0);
-    bed->core->successor.seen_until[NODE_B] = NEVER;
-    assert_true(link_get_handicap(bed->core, vip) > 0);
+    link_scope_update(bed->core);
+    assert_true(goes_before(bed, 0, NODE_A, NODE_C));
+    assert_true(goes_before(bed, 1, NODE_C, NODE_A));
     bed_close(bed);
 }
 
@@ -338,8 +305,6 @@ int main(void)
         cmocka_unit_test(test_each_reason_keeps_a_node_from_serving),
         cmocka_unit_test(test_the_owner_goes_first_and_then_the_preferred_nodes),
         cmocka_unit_test(test_the_vips_of_one_owner_have_different_successors),
-        cmocka_unit_test(test_a_node_yields_only_to_a_better_one),
-        cmocka_unit_test(test_a_drained_node_waits_only_if_a_better_one_may_run),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /*
- * Tests that a stateless VIP is announced after two holders have met (link_claims.c). Some clients have
+ * Tests that a stateless VIP is announced after two holders have met (link_scan.c). Some clients have
  * cached the MAC address of the node that gives way.
  */
 
@@ -11,7 +11,6 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
-#include "ownership/holder/link_decision.h"
 
 #define VIP 0
 #define OTHER_VIP 1
@@ -20,6 +19,8 @@
 #define STEP_MS 10
 #define STEPS_MAX 1000
 #define HALF_A_SECOND_IN_STEPS 50
+#define CONTACT_IN_STEPS 12
+#define BOTH_VIPS (1u << VIP | 1u << OTHER_VIP)
 #define PAUSE_MS 1500
 
 /* Returns the bitmap of the VIPs that the core's last step has announced. */
@@ -28,7 +29,7 @@ static uint64_t list_announced_vips(const struct bed *bed)
     uint64_t vips = 0;
 
     FOR_FIRST(action, bed->actions->list, bed->actions->n) {
-        if (action->type == ACT_DEFEND) {
+        if (action->type == ACT_ANNOUNCE) {
             vips |= UINT64_C(1) << action->vip;
         }
     }
@@ -48,12 +49,16 @@ static uint64_t advance_clock(struct bed *bed, int n_steps)
     return vips;
 }
 
-static void wait_until_probing_is(struct bed *bed, bool is_probing)
+/* Returns the bitmap of the VIPs that are announced meanwhile. */
+static uint64_t wait_for_beacon(struct bed *bed)
 {
-    for (int i = 0; core_asks_link(bed->core, VIP) != is_probing; i++) {
+    uint64_t vips = 0;
+
+    for (int i = 0; bed_count(bed, ACT_BEACON) == 0; i++) {
         assert_true(i < STEPS_MAX);
-        (void)advance_clock(bed, 1);
+        vips |= advance_clock(bed, 1);
     }
+    return vips;
 }
 
 /* Node a has no quorum, and takes both VIPs of a group by the link's decision. */
@@ -72,66 +77,106 @@ static void hold_group_by_link(struct bed *bed, int owner)
     }
     bed_kernel(bed, VIP, true);
     bed_kernel(bed, OTHER_VIP, true);
+    bed_rest(bed);
 }
 
-static void receive_claim_of_b(struct bed *bed)
+static void receive_frame_of_b(struct bed *bed, bool is_reply)
 {
-    struct event event = {.type = EV_FOREIGN, .foreign.addr = bed->table->vips[VIP].address.addr};
+    struct event event = {.type = EV_FOREIGN,
+                          .foreign = {.addr = bed->table->vips[VIP].address.addr, .is_reply = is_reply}};
 
     memcpy(event.foreign.mac, bed->table->nodes[NODE_B].links[0].mac, MAC_SIZE);
     bed_step(bed, event);
 }
 
-static void test_a_holder_yields_at_once_to_the_announcement_of_a_better_node(void **state)
+static void receive_claim_of_b(struct bed *bed)
 {
-    struct bed *bed = *state;
-
-    hold_group_by_link(bed, NODE_B);
-    wait_until_probing_is(bed, false);
-    receive_claim_of_b(bed);
-    assert_int_equal(list_announced_vips(bed), 0);
-    assert_false(core_holds_by_link(bed->core, VIP));
+    receive_frame_of_b(bed, false);
 }
 
-/* The better node does not notice a reply of its own kernel. The challenge makes it announce the VIP. */
-static void test_a_holder_that_finds_a_better_node_challenges_only_that_node(void **state)
+static void receive_beacon_of_b(struct bed *bed, bool is_holding)
+{
+    const struct beacon beacon = {.report.held = {.n_bytes = is_holding, .bytes = {BOTH_VIPS}},
+                                  .applied = bed->table->applied,
+                                  .is_bid = true};
+    struct event event = {.type = EV_BEACON,
+                          .beacon = {.target = bed->table->vips[VIP].address.addr, .content = &beacon}};
+
+    memcpy(event.beacon.mac, bed->table->nodes[NODE_B].links[0].mac, MAC_SIZE);
+    bed_step(bed, event);
+}
+
+static void test_a_holder_yields_silently_to_the_announcement_of_a_better_node(void **state)
 {
     struct bed *bed = *state;
 
     hold_group_by_link(bed, NODE_B);
-    wait_until_probing_is(bed, true);
     receive_claim_of_b(bed);
-    assert_int_equal(list_announced_vips(bed), 0);
-    assert_int_equal(bed_count(bed, ACT_CHALLENGE), 1);
-    assert_memory_equal(bed_find(bed, ACT_CHALLENGE)->challenge.mac, bed->table->nodes[NODE_B].links[0].mac,
-                        MAC_SIZE);
+    assert_int_equal(advance_clock(bed, CONTACT_IN_STEPS), 0);
+    assert_false(core_holds_any_by_link(bed->core));
+}
+
+/* A virtual switch may reply for a node that is off. */
+static void test_the_arp_reply_of_a_better_node_displaces_nobody(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_B);
+    receive_frame_of_b(bed, true);
+    assert_int_equal(advance_clock(bed, 3 * HALF_A_SECOND_IN_STEPS), 0);
+    assert_true(core_holds_by_link(bed->core, VIP));
+}
+
+/* The better node must learn of this one, or it would leave this node's clients with outdated caches. */
+static void test_a_holder_reports_itself_to_a_better_node_and_waits_for_its_announcement(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_B);
+    receive_beacon_of_b(bed, true);
+    assert_int_equal(wait_for_beacon(bed), 0);
+    assert_int_equal(bed_find(bed, ACT_BEACON)->beacon.content.report.held.bytes[0], BOTH_VIPS);
+    assert_int_equal(advance_clock(bed, CONTACT_IN_STEPS), 0);
     assert_true(core_holds_by_link(bed->core, VIP));
     receive_claim_of_b(bed);
-    assert_false(core_holds_by_link(bed->core, VIP));
+    (void)advance_clock(bed, 1);
+    assert_false(core_holds_any_by_link(bed->core));
 }
 
-static void test_the_remaining_holder_announces_the_whole_group(void **state)
+static void test_two_holders_of_a_virtual_mac_address_notice_each_other(void **state)
+{
+    struct bed *bed = *state;
+
+    hold_group_by_link(bed, NODE_B);
+    bed->table->vips[VIP].settings.vmac = 1;
+    receive_beacon_of_b(bed, true);
+    assert_int_equal(advance_clock(bed, 2 * HALF_A_SECOND_IN_STEPS + CONTACT_IN_STEPS), 0);
+    assert_false(core_holds_any_by_link(bed->core));
+}
+
+static void test_a_failing_holder_keeps_the_vips_until_the_bidder_has_them(void **state)
 {
     struct bed *bed = *state;
 
     hold_group_by_link(bed, NODE_A);
+    bed_step(bed, (struct event){.type = EV_ISOLATION, .is_isolated = true});
+    receive_beacon_of_b(bed, false);
+    (void)advance_clock(bed, 3 * HALF_A_SECOND_IN_STEPS);
+    assert_true(core_holds_by_link(bed->core, VIP));
     receive_claim_of_b(bed);
-    assert_int_equal(advance_clock(bed, HALF_A_SECOND_IN_STEPS), 1u << VIP | 1u << OTHER_VIP);
+    (void)advance_clock(bed, CONTACT_IN_STEPS);
+    assert_false(core_holds_any_by_link(bed->core));
 }
 
-static void test_a_holder_announces_when_it_becomes_the_leased_owner(void **state)
+static void test_the_remaining_holder_announces_the_whole_group_twice(void **state)
 {
     struct bed *bed = *state;
-    uint64_t announced = 0;
 
     hold_group_by_link(bed, NODE_A);
-    for (int i = 0; i < STEPS_MAX; i++) {
-        bed_acked(bed, NODE_B);
-        announced |= list_announced_vips(bed);
-        announced |= advance_clock(bed, 1);
-    }
-    assert_false(core_holds_by_link(bed->core, VIP));
-    assert_int_equal(announced, 1u << VIP | 1u << OTHER_VIP);
+    receive_beacon_of_b(bed, true);
+    assert_int_equal(advance_clock(bed, HALF_A_SECOND_IN_STEPS), BOTH_VIPS);
+    assert_int_equal(advance_clock(bed, 2 * HALF_A_SECOND_IN_STEPS), BOTH_VIPS);
+    assert_int_equal(advance_clock(bed, STEPS_MAX), 0);
 }
 
 /* The other node has taken the VIPs during the pause, and its clients would lose their connections. */
@@ -140,6 +185,8 @@ static void test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node(v
     struct bed *bed = *state;
 
     hold_group_by_link(bed, NODE_A);
+    receive_beacon_of_b(bed, false); /* Without a successor, the VIPs would outlast the pause. */
+    (void)advance_clock(bed, CONTACT_IN_STEPS);
     bed->now += PAUSE_MS * MS;
     assert_int_equal(advance_clock(bed, 1), 0);
     assert_false(core_holds_by_link(bed->core, VIP));
@@ -169,30 +216,30 @@ static void test_a_stray_packet_of_a_stranger_is_corrected(void **state)
     assert_true(core_holds_by_link(bed->core, VIP));
 }
 
-static void test_a_holder_yields_silently_to_a_stranger_that_answers(void **state)
+static void test_a_holder_yields_silently_to_a_stranger_while_it_answers(void **state)
 {
     struct bed *bed = *state;
 
     hold_group_by_link(bed, NODE_A);
+    (void)advance_clock(bed, HALF_A_SECOND_IN_STEPS);
     receive_claim_of_stranger(bed);
-    uint64_t announced = list_announced_vips(bed);
-    for (int i = 0; !core_asks_link(bed->core, VIP); i++) {
-        assert_true(i < HALF_A_SECOND_IN_STEPS);
-        announced |= advance_clock(bed, 1);
-    }
+    uint64_t announced = wait_for_beacon(bed);
     receive_claim_of_stranger(bed);
+    announced |= advance_clock(bed, CONTACT_IN_STEPS);
     assert_false(core_holds_by_link(bed->core, VIP));
-    assert_int_equal(announced | advance_clock(bed, HALF_A_SECOND_IN_STEPS), 0);
+    assert_int_equal(announced, 0);
+    (void)advance_clock(bed, STEPS_MAX);
+    assert_true(core_holds_by_link(bed->core, VIP));
 }
 
-/* Runs for a second in which b reports that it holds both VIPs by the link's decision. Returns whether this
+/* Runs for 1.5 s in which b reports that it holds both VIPs by the link's decision. Returns whether this
  * node announces any. */
 static bool hear_b_hold_vips(struct bed *bed, uint64_t applied, bool can_serve)
 {
-    static const struct slot_set BOTH = {.n_bytes = 1, .bytes = {1u << VIP | 1u << OTHER_VIP}};
+    static const struct slot_set BOTH = {.n_bytes = 1, .bytes = {BOTH_VIPS}};
     unsigned n_announcements = 0;
 
-    for (int i = 0; i < 2 * HALF_A_SECOND_IN_STEPS; i++) {
+    for (int i = 0; i < 3 * HALF_A_SECOND_IN_STEPS; i++) {
         struct heartbeat beat = bed_beat(bed, NODE_B);
 
         beat.applied = applied;
@@ -204,7 +251,7 @@ static bool hear_b_hold_vips(struct bed *bed, uint64_t applied, bool can_serve)
         }
         bed->now += STEP_MS * MS;
         bed_hear(bed, &beat);
-        n_announcements += bed_count(bed, ACT_ANNOUNCE) + bed_count(bed, ACT_DEFEND);
+        n_announcements += bed_count(bed, ACT_ANNOUNCE);
     }
     return n_announcements > 0;
 }
@@ -259,13 +306,15 @@ static int tear_down_core(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CORE_TEST(test_a_holder_yields_at_once_to_the_announcement_of_a_better_node),
-        CORE_TEST(test_a_holder_that_finds_a_better_node_challenges_only_that_node),
-        CORE_TEST(test_the_remaining_holder_announces_the_whole_group),
-        CORE_TEST(test_a_holder_announces_when_it_becomes_the_leased_owner),
+        CORE_TEST(test_a_holder_yields_silently_to_the_announcement_of_a_better_node),
+        CORE_TEST(test_the_arp_reply_of_a_better_node_displaces_nobody),
+        CORE_TEST(test_a_holder_reports_itself_to_a_better_node_and_waits_for_its_announcement),
+        CORE_TEST(test_two_holders_of_a_virtual_mac_address_notice_each_other),
+        CORE_TEST(test_a_failing_holder_keeps_the_vips_until_the_bidder_has_them),
+        CORE_TEST(test_the_remaining_holder_announces_the_whole_group_twice),
         CORE_TEST(test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node),
         CORE_TEST(test_a_stray_packet_of_a_stranger_is_corrected),
-        CORE_TEST(test_a_holder_yields_silently_to_a_stranger_that_answers),
+        CORE_TEST(test_a_holder_yields_silently_to_a_stranger_while_it_answers),
         cmocka_unit_test(test_between_nodes_that_hear_each_other_only_the_winner_announces),
     };
 

@@ -1,5 +1,5 @@
 /* Tests who gets a stateless VIP when its leased owner meets a node that serves it without a quorum
- * (link_decision.c, link_claims.c, moves.c). */
+ * (link_decision.c, link_scan.c, moves.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,9 +9,8 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
-#include "ownership/holder/link_decision.h"
+#include "ownership/holder/stateless/link_decision.h"
 #include "table/stateless.h"
-#include "table/vmac.h"
 
 #define VIP 0
 #define NODE_A 0
@@ -113,12 +112,20 @@ static int get_stand_in(const struct bed *bed)
     return core_get_stand_in(bed->core, &bed->table->vips[VIP].address.addr, bed->now);
 }
 
-/* Node a is drained, and c is cut off and probes for the VIP. */
+static void hear_c_on_link(struct bed *bed, bool is_drained)
+{
+    const struct beacon beacon = {
+        .report = {.held = {.n_bytes = 1, .bytes = {1u << VIP}}, .is_drained = is_drained}};
+    struct event event = {.type = EV_BEACON,
+                          .beacon = {.target = bed->table->vips[VIP].address.addr, .content = &beacon}};
+
+    memcpy(event.beacon.mac, bed->table->nodes[NODE_C].links[0].mac, MAC_SIZE);
+    bed_step(bed, event);
+}
+
+/* Node a is drained, and c is cut off and has taken the VIP. */
 static void give_way_to_c(struct bed *bed)
 {
-    struct event probe = {.type = EV_FOREIGN,
-                          .foreign = {.addr = bed->table->vips[VIP].address.addr, .probes = true}};
-
     bed_drain(bed, NODE_A, true);
     bed_fence(bed, NODE_C);
     bed_applied(bed);
@@ -126,12 +133,13 @@ static void give_way_to_c(struct bed *bed)
     bed_kernel(bed, VIP, true);
     assert_true(core_may_hold(bed->core, VIP, bed->now));
 
-    memcpy(probe.foreign.mac, bed->table->nodes[NODE_C].links[0].mac, MAC_SIZE);
-    bed_step(bed, probe);
-    bed_kernel(bed, VIP, false);
-    run_with_lease(bed, HALF_A_SECOND_IN_BEATS);
+    for (int i = 0; i < 3; i++) {
+        hear_c_on_link(bed, false);
+        run_with_lease(bed, HALF_A_SECOND_IN_BEATS);
+    }
     assert_int_equal(get_stand_in(bed), NODE_C);
     assert_false(core_may_hold(bed->core, VIP, bed->now));
+    bed_kernel(bed, VIP, false);
 }
 
 static void test_an_owner_takes_the_vip_back_from_a_silent_stand_in(void **state)
@@ -150,22 +158,9 @@ static void test_an_owner_takes_the_vip_back_from_a_node_that_is_as_unfit(void *
     struct bed *bed = *state;
 
     give_way_to_c(bed);
-    bed_drain(bed, NODE_C, true);
-    bed_applied(bed);
+    hear_c_on_link(bed, true);
     run_with_lease(bed, 1);
     assert_true(core_may_hold(bed->core, VIP, bed->now));
-}
-
-static void test_a_stand_in_may_answer_from_the_virtual_mac_address(void **state)
-{
-    struct bed *bed = *state;
-    struct event claim = {.type = EV_FOREIGN, .foreign.addr = bed->table->vips[VIP].address.addr};
-
-    bed->table->vips[VIP].settings.vmac = 1;
-    give_way_to_c(bed);
-    vmac_compute_address(&claim.foreign.addr, 1, claim.foreign.mac);
-    bed_step(bed, claim);
-    assert_int_equal(get_stand_in(bed), NODE_C);
 }
 
 static int set_up_owner_of_stateless_vip(void **state)
@@ -198,7 +193,6 @@ int main(void)
         OWNER_TEST(test_the_owner_of_a_pinned_vip_does_not_wait),
         OWNER_TEST(test_an_owner_takes_the_vip_back_from_a_silent_stand_in),
         OWNER_TEST(test_an_owner_takes_the_vip_back_from_a_node_that_is_as_unfit),
-        OWNER_TEST(test_a_stand_in_may_answer_from_the_virtual_mac_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,8 +26,9 @@ struct site
     const uint8_t *answerer; /* the MAC address that answers probes, or NULL */
     unsigned n_probes, n_removals, n_hooks;
     unsigned n_frames;
-    uint64_t added;         /* the VIPs, by slot, whose addresses were requested */
-    uint64_t probed_others; /* the other VIPs, by slot, whose probes await their end */
+    const struct addr *echoed; /* the VIP whose echo request has had no reply yet, or NULL */
+    uint64_t added;            /* the VIPs, by slot, whose addresses were requested */
+    uint64_t probed_others;    /* the other VIPs, by slot, whose probes await their end */
     bool is_probing, is_added;
 };
 
@@ -65,10 +66,14 @@ static void record_actions(struct site *site)
         if (action->type == ACT_ADDR_ADD) {
             site->added |= 1ull << action->vip;
         }
+        site->n_frames += action->type == ACT_BEACON;
+        if (action->type == ACT_ECHO) {
+            site->echoed = &site->bed->table->vips[action->vip].address.addr;
+        }
         if (action->type != ACT_PROBE) {
             continue;
         }
-        site->n_frames += action->probe.n_frames;
+        site->n_frames += PROBES_N;
         site->is_probing |= action->probe.vip == VIP;
         site->probed_others |= action->probe.vip == VIP ? 0 : 1ull << action->probe.vip;
     }
@@ -123,6 +128,10 @@ static void run_for(struct site *site, unsigned duration_ms)
             end_probe_of(site, slot);
         }
         step(site, (struct event){.type = EV_TIMER});
+        if (site->echoed != NULL && site->answerer != NULL) {
+            step(site, (struct event){.type = EV_ECHO, .echo = *site->echoed});
+        }
+        site->echoed = NULL;
         if (site->has_acks) {
             struct answer answer = bed_answer_of(site->bed, NODE_B);
             answer.is_returning = true;

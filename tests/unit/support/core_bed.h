@@ -212,7 +212,7 @@ static inline int bed_vip(struct bed *bed, int i)
     char address[32];
 
     snprintf(spec.name, sizeof spec.name, "v%d", i);
-    snprintf(address, sizeof address, "10.0.0.%d/32", 50 + i);
+    snprintf(address, sizeof address, "10.0.%d.%d/32", i / 200, 50 + i % 200);
     if (prefix_parse(address, &spec.address, NULL) < 0) {
         abort();
     }

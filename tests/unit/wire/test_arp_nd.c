@@ -216,11 +216,32 @@ static void test_a_marked_probe_is_still_a_probe(void **state)
 
         arp_nd_mark_probe(frame, false);
         assert_int_equal(parse_exact(frame, size, &got), 0);
-        assert_false(got.is_last_resort);
+        assert_true(got.is_marked);
         arp_nd_mark_probe(frame, true);
         assert_int_equal(parse_exact(frame, size, &got), 0);
-        assert_true(got.is_last_resort);
+        assert_true(got.is_marked);
         assert_true(arp_nd_probes(&got, &probed) && addr_equal(&probed, vip));
+    }
+}
+
+static void test_a_marked_request_carries_a_payload_of_any_size(void **state)
+{
+    const struct addr vips[] = {vip4, vip6};
+    uint8_t payload[ARP_ND_PAYLOAD_MAX];
+
+    memset(payload, 'x', sizeof payload);
+    FOR_ALL(vip, vips) {
+        for (size_t n_bytes = 1; n_bytes <= sizeof payload; n_bytes++) {
+            uint8_t frame[ARP_ND_LONG_FRAME_MAX];
+            size_t size = arp_nd_build_question(frame, mac, n_bytes % 2 == 0 ? vip : &(struct addr){0}, vip);
+            struct arp_nd got;
+
+            arp_nd_mark_probe(frame, false);
+            size = arp_nd_attach_payload(frame, size, payload, n_bytes);
+            assert_int_equal(arp_nd_parse(frame, size, &got), 0);
+            assert_true(got.is_marked && got.payload_size >= n_bytes);
+            assert_memory_equal(got.payload, payload, n_bytes);
+        }
     }
 }
 
@@ -352,6 +373,7 @@ int main(void)
         cmocka_unit_test(test_solicitation),
         cmocka_unit_test(test_probe_claims_nothing),
         cmocka_unit_test(test_a_marked_probe_is_still_a_probe),
+        cmocka_unit_test(test_a_marked_request_carries_a_payload_of_any_size),
         cmocka_unit_test(test_a_marked_request_with_a_sender_is_a_probe),
         cmocka_unit_test(test_question_tells_who_asks),
         cmocka_unit_test(test_vlan),

@@ -131,6 +131,22 @@ static void the_largest_heartbeat_fits(void **state)
     assert_in_range(heartbeat_encode(&beat, FORMAT_LAST, CLUSTER, bytes), 1, DATAGRAM_SENT_MAX);
 }
 
+static void the_largest_beacon_round_trips_with_padding(void **state)
+{
+    uint8_t bytes[BEACON_BYTES_MAX + 7] = {0};
+    struct beacon beacon = {.is_bid = true, .is_leased = true, .applied = UINT64_MAX, .report = {.is_drained = true, .page = 15}};
+    struct beacon got;
+
+    memset(&beacon.report.held, SLOT_SET_BYTES, sizeof beacon.report.held);
+    memset(&beacon.report.unfit, SLOT_SET_BYTES, sizeof beacon.report.unfit);
+    size_t len = beacon_encode(&beacon, bytes);
+    assert_int_equal(beacon_decode(bytes, len - 1, &got), -EBADMSG);
+    assert_int_equal(beacon_decode(bytes, sizeof bytes, &got), 0);
+    assert_true(got.is_bid && got.is_leased && got.applied == UINT64_MAX && got.report.is_drained && got.report.page == 15);
+    assert_memory_equal(&got.report.held, &beacon.report.held, sizeof got.report.held);
+    assert_memory_equal(&got.report.unfit, &beacon.report.unfit, sizeof got.report.unfit);
+}
+
 static void report_of_stateless_vips_round_trip(void **state)
 {
     uint8_t bytes[DATAGRAM_MAX];
@@ -317,6 +333,7 @@ int main(void)
         cmocka_unit_test(faults_and_takeovers_round_trip),
         cmocka_unit_test(release_with_exceptions_round_trip),
         cmocka_unit_test(the_largest_heartbeat_fits),
+        cmocka_unit_test(the_largest_beacon_round_trips_with_padding),
         cmocka_unit_test(report_of_stateless_vips_round_trip),
         cmocka_unit_test(answer_round_trip),
         cmocka_unit_test(answer_too_large_is_cut_in_turns),

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_LINK_DECISION_H
-#define VIPD_OWNERSHIP_HOLDER_LINK_DECISION_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_DECISION_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_DECISION_H
 
 /* If the cluster cannot give a stateless VIP a holder, and nobody answers for the VIP on its link, this node
  * may take it (rules S1 to S3, and docs/design/stateless.md). That decision writes no log entry, and affects
@@ -7,13 +7,10 @@
 
 #include "ownership/core.h"
 
-/* The cluster gets this long to replace an owner whose lease has ended. */
-#define LINK_SILENCE_NS (500 * MS)
-
 /* Finds the VIPs that the link may decide, and gives up those that are no longer among them. */
 void link_decision_table_changed(struct core *core);
 
-/* Probes, takes and gives up VIPs, and renews the deadline of those that this node holds. */
+/* Takes and gives up VIPs, and renews the deadline of those that this node holds. */
 void link_decision_step(struct core *core, time_ns now, struct actions *actions);
 
 /* Returns whether this node may hold the VIP by the link's decision, and the deadline has not passed. */
@@ -26,6 +23,10 @@ bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now
 /* Returns whether this node, as the VIP's owner, leaves the VIP for now to a node that may be serving it by
  * the link's decision. The leader then gives the VIP to that node. */
 bool link_decision_delays_vip(const struct core *core, unsigned vip, time_ns now);
+
+/* Returns whether this node, as the VIP's owner, need not hold the VIP, because another node serves it. The
+ * leader can give the VIP to that node only if the last move is complete. */
+bool link_decision_excuses_vip(const struct core *core, unsigned vip, time_ns now);
 
 /* Returns how many VIPs in the kernel are held by the link's decision. */
 uint32_t link_decision_count_addresses(const struct core *core);
