@@ -304,6 +304,13 @@ class Node:
     def mac(self, dev="eth0"):
         return kernel.links(self.netns)[dev].mac
 
+    def write_wrong_neighbour(self, address):
+        """Writes a permanent neighbour entry with a MAC address that nobody has.
+
+        Repeat this until it has had its effect. The daemon deletes a VIP's learned entry now and then, and the kernel
+        also carries that out if the entry has become permanent in the same moment."""
+        ip("-n", self.netns, "neigh", "replace", address, "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
+
     def forwards(self):
         """The bridge forwards what the node's shared link brings: that begins some time after the link is up."""
         shown = kernel.inside(self.cluster.bridge, lambda: run("bridge", "-j", "link", "show", "dev", f"p-{self.name}"))

@@ -133,8 +133,12 @@ def test_vip_leaves_an_interface_that_becomes_a_bridge_port(cluster):
 def test_wrong_neighbour_entry_on_one_node_is_reported(cluster):
     """Other hosts reach the VIP, but clients on that one node do not."""
     b, address = cluster["b"], VIPS["four"].split("/")[0]
-    ip("-n", b.netns, "neigh", "replace", address, "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
-    wait_until(lambda: "from b" in str(list_findings(b, "vip-partly-reachable")), "the status tells", every=0.2)
+
+    def is_reported():
+        b.write_wrong_neighbour(address)
+        return "from b" in str(list_findings(b, "vip-partly-reachable"))
+
+    wait_until(is_reported, "the status tells", every=0.2)
     assert cluster.vip("four")["reached"] is True
     assert "but not from b" in " ".join(b.vipctl_raw("explain", "vip", "four").stdout.split())
     assert not next(row for row in control.ask(b.control, "doctor")["rows"] if row["check"] == "reached")["ok"]

@@ -186,9 +186,14 @@ def test_replayed_and_forged_echo_replies_are_ignored(cluster):
 
 def test_wrong_static_neighbour_entry_is_reported(cluster):
     """The other nodes have a permanent neighbour entry with an outdated MAC address for the VIP."""
-    for name in "bc":
-        ip("-n", cluster[name].netns, "neigh", "replace", "10.77.1.1", "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
-    why = wait_for_cause(cluster, "one", "unreachable-other-mac")["why"]
+
+    def is_reported():
+        for name in "bc":
+            cluster[name].write_wrong_neighbour("10.77.1.1")
+        row = cluster.vip("one")
+        return row.get("cause") == "unreachable-other-mac" and row
+
+    why = wait_until(is_reported, "the wrong entry is reported", every=0.1)["why"]
     assert why in " ".join(cluster["b"].vipctl_raw("explain", "vip", "one").stdout.split())
     assert cluster.owner("one") is cluster["a"]
     for name in "bc":
