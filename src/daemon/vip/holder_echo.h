@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_VIP_HOLDER_ECHO_H
 #define VIPD_DAEMON_VIP_HOLDER_ECHO_H
 
-/* Sends echo requests to a stateless VIP, whose replies show that its holder's kernel still serves
+/* Sends echo requests, or else a SYN, to a stateless VIP. A reply shows that its holder's kernel still serves
  * (docs/design/stateless.md). Unlike the probes of reachability, a reply wakes the event loop at once. */
 
 #include "daemon/context.h"

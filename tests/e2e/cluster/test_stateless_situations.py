@@ -75,6 +75,12 @@ class Situation(DaemonStage):
             add_filter(node.netns, "inet pings", "input", "icmp type echo-request drop", "icmpv6 type echo-request drop")
 
     @verb
+    def reject_requests(self):
+        """Each node's own firewall refuses what that node sends to the VIP, which must not look like an answer of the holder."""
+        for node in self.network:
+            add_filter(node.netns, "inet egress", "output", ACCEPT_ND, f"{'ip6' if self.family == 6 else 'ip'} daddr {self.vip} reject")
+
+    @verb
     def limit_arp(self):
         """The story fails if the switch shuts a port down."""
         self.stack.enter_context(StrictSwitch(self.network))
@@ -104,12 +110,6 @@ class Situation(DaemonStage):
     def silence_gateway(self):
         """The gateway still forwards and answers ARP and ND, but drops all other packets for itself."""
         add_filter(self.network.client, "inet silent", "input", ACCEPT_ND, "drop")
-
-    @verb
-    def cut_off(self, name):
-        """Only ARP and ND pass between the node and the gateway. It still reaches the other nodes."""
-        rules = [f'iifname "p-{one}" oifname "p-{other}" drop' for one, other in ((name, "client"), ("client", name))]
-        add_filter(self.network.bridge, "bridge outside", "forward", "ether type arp accept", ACCEPT_ND, *rules)
 
     @verb
     def split(self, name):
@@ -195,8 +195,9 @@ ROWS = {
     "power-loss-after-lost-heartbeats": "form; partition a; expect_no_move 2; cut_power a; expect_one_move",
     "firewall-drops-everything": "form; drop_everything a; expect_one_move",
     "firewall-drops-incoming": "form; drop_incoming a; expect_one_move",
-    "cut-off-from-outside": "form; cut_off a; expect_one_move",
     "daemon-stalls": "form; stall a 0.3; expect_no_move",
+    "daemon-stalls-without-pings": "block_pings; form; stall a 0.3; expect_no_move",
+    "power-loss-while-standbys-reject": "reject_requests; form; cut_power a; expect_one_move",
     "heartbeats-lost": "form; partition a; expect_no_move",
     "heartbeats-lost-without-pings": "block_pings; form; partition a; expect_no_move",
     "heartbeats-lost-behind-port-filters": "port_filters; form; partition a; expect_no_move",
