@@ -235,7 +235,9 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     if (liveness_count_silence(&handler->test)) {
         take_over_unless_arbiter_refuses(handler, call);
     }
-    presence_solicit_peer_and_gateway(handler->deps.presence, peer.id);
+    if (presence_is_test_round_due(handler->deps.presence)) {
+        presence_solicit_peer_and_gateway(handler->deps.presence, peer.id);
+    }
 }
 
 void call_takeover_handle(struct call_takeover *handler, struct call *call)

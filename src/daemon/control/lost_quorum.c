@@ -9,6 +9,7 @@
 #include "table/timing.h"
 
 #define REPORT_WAIT_MS 3000u /* how long a running member may take to report */
+#define PROBE_ROUNDS_MIN 2   /* so that one lost frame hides no running host */
 #define REPORT_ARENA_BYTES 8192
 #define NAMES_SIZE (NODES_MAX * NAME_SIZE)
 
@@ -162,7 +163,20 @@ static int find_newest_log(const struct lost_quorum *handler, int self)
 
 /* ---------------------------------------------------------------- The tests before a takeover */
 
-/* Probes one named member in each call. Returns whether all have been silent for long enough. A sign of life
+static void probe_next_member(struct lost_quorum *handler)
+{
+    if (!presence_is_test_round_due(handler->deps.presence)) {
+        return;
+    }
+    if (handler->unprobed == 0) {
+        handler->unprobed = handler->named;
+        handler->n_rounds++;
+    }
+    handler->probed = bits_pop_lowest(&handler->unprobed);
+    presence_solicit_peer_and_gateway(handler->deps.presence, handler->tests[handler->probed].id);
+}
+
+/* Probes the named members in turn. Returns whether all have been silent for long enough. A sign of life
  * rejects the request. */
 static bool test_named_members(struct lost_quorum *handler, const struct table *table, struct call *call)
 {
@@ -177,12 +191,7 @@ static bool test_named_members(struct lost_quorum *handler, const struct table *
                                  handler->deps.presence, call)) {
         return false;
     }
-    if (handler->unprobed == 0) {
-        handler->unprobed = handler->named;
-        handler->n_rounds++;
-    }
-    handler->probed = bits_pop_lowest(&handler->unprobed);
-    presence_solicit_peer_and_gateway(handler->deps.presence, handler->tests[handler->probed].id);
+    probe_next_member(handler);
 
     /* All tests began together, so the first one counts the time for them. */
     if (!liveness_count_silence(&handler->tests[__builtin_ctzll(handler->named)])) {
@@ -190,7 +199,7 @@ static bool test_named_members(struct lost_quorum *handler, const struct table *
     }
     /* A host whose daemon has just died keeps its VIPs for the rest of its lease. */
     uint64_t promise_ms = timing_get_effective(table).promise_ms;
-    return handler->n_rounds > 0 && daemon_now_ms() >= handler->begun_ms + promise_ms;
+    return handler->n_rounds >= PROBE_ROUNDS_MIN && daemon_now_ms() >= handler->begun_ms + promise_ms;
 }
 
 /* Returns whether all members that were not named have reported. If one stays silent, the request is

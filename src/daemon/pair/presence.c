@@ -12,7 +12,7 @@
 /* At most this many of the peer's addresses are probed by ARP or ND at a time. A few are enough, because a
  * host replies for all of its addresses or for none. */
 #define PEER_ADDRESSES_MAX 16
-#define VIPS_PER_ROUND 4
+#define TEST_PAUSE_MS 250 /* between the rounds of a takeover by hand, because switches limit ARP */
 #define REPLY_TIMEOUT_MS 1000
 #define ROUND_LATENESS_MS 50
 
@@ -159,14 +159,13 @@ static void solicit_address(struct presence *presence, const struct link *link, 
     conflict_solicit(presence->deps.conflict, link->name, target, &source);
 }
 
-/* Solicits the next VIPs of the node, at most `n_max`. Returns whether it has any that can be probed. */
-static bool solicit_vips_of_peer(struct presence *presence, uint64_t peer, unsigned n_max)
+/* Solicits the next VIP of the node. Returns whether it has any that can be probed. */
+static bool solicit_next_vip_of_peer(struct presence *presence, uint64_t peer)
 {
     const struct table *table = presence->context->table;
     int owner = table_node_by_id(table, peer);
-    unsigned n_solicited = 0;
 
-    for (int i = 0; i < table->vips_end && n_solicited < n_max && owner != SLOT_NONE; i++) {
+    for (int i = 0; i < table->vips_end && owner != SLOT_NONE; i++) {
         int slot = presence->next_vip % table->vips_end;
         const struct vip *vip = &table->vips[slot];
         presence->next_vip = slot + 1;
@@ -176,10 +175,10 @@ static bool solicit_vips_of_peer(struct presence *presence, uint64_t peer, unsig
         const struct link *link = core_link_for(presence->context->core, slot);
         if (link != NULL && !vip->settings.bgp && !vip_is_attached(vip)) {
             solicit_address(presence, link, &vip->address.addr);
-            n_solicited++;
+            return true;
         }
     }
-    return n_solicited > 0;
+    return false;
 }
 
 static bool leads_to_gateway(const struct presence *presence, const struct link *link,
@@ -211,6 +210,11 @@ static void begin_probe(struct presence *presence, uint64_t peer)
     presence->peer_addresses = list_peer_addresses(presence, peer, &presence->context->table->pair.gateway);
 }
 
+bool presence_is_test_round_due(const struct presence *presence)
+{
+    return daemon_now_ms() >= presence->all_solicited_ms + TEST_PAUSE_MS;
+}
+
 void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
 {
     begin_probe(presence, peer);
@@ -218,7 +222,7 @@ void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
     FOR_FIRST(address, presence->peer_addresses.list, presence->peer_addresses.n) {
         solicit_peer_address(presence, address);
     }
-    solicit_vips_of_peer(presence, peer, VIPS_PER_ROUND);
+    solicit_next_vip_of_peer(presence, peer);
     /* If the other node cannot be solicited, its silence would prove nothing. */
     if (presence->peer_addresses.n > 0) {
         solicit_gateway(presence, &presence->context->table->pair.gateway);
@@ -258,7 +262,7 @@ static void solicit_next_target(struct presence *presence)
     unsigned round = presence->next_round;
 
     presence->next_round++;
-    if (round % PROBE_TARGETS_N == PROBE_NEXT_VIP && solicit_vips_of_peer(presence, presence->peer_id, 1)) {
+    if (round % PROBE_TARGETS_N == PROBE_NEXT_VIP && solicit_next_vip_of_peer(presence, presence->peer_id)) {
         return;
     }
     solicit_address_of_round(presence, &presence->peer_addresses, round);

@@ -28,7 +28,10 @@ struct presence_reply
 struct presence *presence_new(const struct context *context, const struct presence_deps *deps);
 void presence_free(struct presence *presence);
 
-/* Sends ARP requests or neighbour solicitations for the addresses of the node `peer`, for some of its VIPs,
+/* Returns whether presence_solicit_peer_and_gateway() may run again without exceeding a switch's limit. */
+bool presence_is_test_round_due(const struct presence *presence);
+
+/* Sends ARP requests or neighbour solicitations for the addresses of the node `peer`, for one of its VIPs,
  * and for the gateway that is the pair's arbiter. Each reply is posted as EV_PRESENCE. */
 void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer);
 

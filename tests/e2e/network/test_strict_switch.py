@@ -107,3 +107,18 @@ def test_eight_vips_fail_over_beside_the_probes_of_the_gateway(rate, stateless):
             wait_until_settled(a, switch)
             pair.power_off(a)
             wait_until_served(pair, switch)
+
+
+@pytest.mark.parametrize("n_nodes", [2, 3])
+def test_a_takeover_by_hand_shuts_no_port(n_nodes):
+    with Cluster(n_nodes, profile=CALM, separate=True, arbiter="none") as cluster:
+        a, b, *others = cluster.start().wait_formed()
+        pin_clients_cache(cluster, b)
+        with StrictSwitch(cluster) as switch:
+            add_vips(a, 0, "no")
+            wait_until_settled(a, switch)
+            lost = [a, *others]
+            cut_power(lost)
+            wait_until(lambda: "vipctl takeover" in b.vipctl_raw("status").stdout, "b advises a takeover", every=0.2)
+            b.vipctl("takeover", *(node.name for node in lost))
+            wait_until_served(cluster, switch)
