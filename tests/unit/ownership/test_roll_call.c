@@ -1,6 +1,7 @@
 /* Tests when a node that has started probes its VIPs, waits for absent members, and is confirmed (rule N8).
  */
 
+#include <assert.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -95,6 +96,14 @@ static void start(struct site *site, bool adopts)
     caught_up.disk.n_earlier = adopts ? 1 : 0;
     step(site, (struct event){.type = EV_LINKS, .report = &report});
     step(site, caught_up);
+}
+
+static const uint8_t *get_member_mac(const struct site *site, int node)
+{
+    const uint8_t *mac = site->bed->table->nodes[node].links[0].mac;
+
+    assert(mac != NULL);
+    return mac;
 }
 
 static void end_probe_of(struct site *site, int slot)
@@ -205,7 +214,7 @@ static void test_a_rival_that_joins_the_branch_frees_the_vip_at_once(void **stat
     struct site *site = open_site(4, state);
 
     site->bed->table->voters = 7;
-    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    site->answerer = get_member_mac(site, NODE_C);
     start(site, false);
     run_for(site, 100);
     assert_false(site->is_added);
@@ -339,7 +348,7 @@ static void test_a_takeover_probes_and_only_force_overrules_a_member(void **stat
             close_site(state);
         }
         struct site *site = open_site(2, state);
-        site->answerer = row->is_member ? site->bed->table->nodes[NODE_B].links[0].mac : STRANGER;
+        site->answerer = row->is_member ? get_member_mac(site, NODE_B) : STRANGER;
         step(site, (struct event){.type = EV_EPOCH,
                                   .epoch = {.news = EPOCH_OWN_TAKEOVER, .is_forced = row->is_forced}});
         start(site, false);
@@ -385,7 +394,7 @@ static void test_a_stateless_vip_does_not_wait_long_for_a_silent_rival(void **st
     struct site *site = open_site(3, state);
 
     site->bed->table->vips[VIP].settings.stateless = true;
-    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    site->answerer = get_member_mac(site, NODE_C);
     start(site, false);
     run_for(site, 12000);
     assert_true(site->bed->core->agent.tenures[VIP].conflict.found.is_rival);
@@ -486,7 +495,7 @@ static void test_a_lost_probe_is_repeated_if_an_absent_member_has_another_vip(vo
     hear_claim_of_c(site, other_vip);
     run_for(site, 400);
     assert_int_equal(site->n_probes, 1);
-    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    site->answerer = get_member_mac(site, NODE_C);
     run_for(site, 1000);
     assert_true(has_rival(site));
     assert_false(site->is_added);
@@ -551,7 +560,7 @@ static void test_the_probes_for_a_rival_keep_to_a_switchs_limit(void **state)
 {
     struct site *site = open_site_with_stateless_vips(state);
 
-    site->answerer = site->bed->table->nodes[NODE_C].links[0].mac;
+    site->answerer = get_member_mac(site, NODE_C);
     start(site, false);
     for (int second = 0; second < 30; second++) {
         run_for(site, 1000);
