@@ -553,6 +553,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         update_kept_count(dispatcher);
         health_poll(modules->health);
         refused_clients_poll(modules->refused_clients);
+        port_survey_poll(modules->port_survey);
         blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);

@@ -586,6 +586,7 @@ static void create_vip_modules(struct modules *modules)
     modules->resets = resets_new(modules->context);
     modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
     modules->refused_clients = refused_clients_new(modules->context, modules->fence, modules->health);
+    modules->port_survey = port_survey_new(modules->context, modules->fence, modules->own_report);
 }
 
 static void create_service_modules(struct modules *modules)
@@ -747,6 +748,7 @@ void modules_free(struct modules *modules)
     host_survey_free(modules->host_survey);
     referrals_free(modules->referrals);
     prober_free(modules->prober);
+    port_survey_free(modules->port_survey);
     refused_clients_free(modules->refused_clients);
     health_free(modules->health);
     move_cleanup_free(modules->move_cleanup);

@@ -46,6 +46,7 @@
 #include "daemon/bgp/bgp.h"
 #include "daemon/vip/conflict.h"
 #include "daemon/checks/health.h"
+#include "daemon/checks/port_survey.h"
 #include "daemon/checks/refused_clients.h"
 #include "daemon/programs/hooks.h"
 #include "daemon/vip/host.h"
@@ -118,6 +119,7 @@ struct modules
     struct referrals *referrals;
     struct health_checks *health;
     struct refused_clients *refused_clients;
+    struct port_survey *port_survey;
     struct prober *prober;
     struct host_survey *host_survey;
     struct presence *presence;

@@ -60,6 +60,9 @@ void own_report_set_services_fault(struct own_report *own, const char *reason);
 /* Records the VIPs whose units this node could not start. */
 void own_report_set_blocked_vips(struct own_report *own, const struct blocked_vips *blocked);
 
+/* Records the VIPs whose server on this node has stopped. */
+void own_report_set_dead_ports(struct own_report *own, const struct dead_ports *dead);
+
 /* Returns whether the report's errors or faults differ from those that the table has for this node. */
 bool own_report_has_unreported_errors(const struct own_report *own);
 

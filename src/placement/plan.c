@@ -412,7 +412,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     *ret = (struct plan){.input = input, .table = input->table, .scratch = scratch, .base = plan_staying(input)};
     ret->open = ret->base & input->usable;
     ret->lowering = plan_lowering(input->table);
-    ret->stopped_checks = plan_collect_stopped_checks(ret);
+    plan_collect_stopped_servers(ret);
     scratch->ripe_ms = UINT32_MAX;
     scratch->awaits = false;
     set_costs(ret);

@@ -276,8 +276,8 @@ void plan_could_hold(const struct plan_input *input, struct plan_scratch *scratc
     }
     plan_able(&plan);
     plan.open = plan.base;
-    plan.stopped_checks = plan_collect_stopped_checks(&plan);
-    for (int slot = 0; plan.stopped_checks != 0 && slot < input->table->vips_end; slot++) {
+    plan_collect_stopped_servers(&plan);
+    for (int slot = 0; (plan.stopped_checks | plan.with_dead_ports) != 0 && slot < input->table->vips_end; slot++) {
         scratch->able[slot] &= ~plan_find_stopped_nodes(&plan, slot);
     }
 }

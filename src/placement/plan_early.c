@@ -2,18 +2,26 @@
  * (docs/design/early-moves.md). */
 
 #include "placement/plan_private.h"
+#include "table/dead_ports.h"
 
-uint64_t plan_collect_stopped_checks(const struct plan *plan)
+void plan_collect_stopped_servers(struct plan *plan)
 {
-    uint64_t checks = 0;
-
-    if (plan->input->stopped == NULL) {
-        return 0;
-    }
+    plan->stopped_checks = 0;
+    plan->with_dead_ports = 0;
     FOR_BITS(node, plan->open) {
-        checks |= plan->input->stopped[node].checks;
+        if (plan->input->stopped != NULL) {
+            plan->stopped_checks |= plan->input->stopped[node].checks;
+        }
+        if (plan->table->nodes[node].faults.dead_ports.n > 0) {
+            plan->with_dead_ports |= 1ull << node;
+        }
     }
-    return checks;
+}
+
+/* Returns those of the checks that the node reports. */
+static uint64_t get_stopped_checks(const struct plan *plan, int node, uint64_t checks)
+{
+    return plan->stopped_checks != 0 ? plan->input->stopped[node].checks & checks : 0;
 }
 
 static uint64_t find_nodes_that_report(const struct plan *plan, uint64_t checks)
@@ -21,7 +29,7 @@ static uint64_t find_nodes_that_report(const struct plan *plan, uint64_t checks)
     uint64_t nodes = 0;
 
     FOR_BITS(node, plan->open) {
-        if ((plan->input->stopped[node].checks & checks) != 0) {
+        if (get_stopped_checks(plan, node, checks) != 0) {
             nodes |= 1ull << node;
         }
     }
@@ -30,27 +38,38 @@ static uint64_t find_nodes_that_report(const struct plan *plan, uint64_t checks)
 
 uint64_t plan_find_stopped_nodes(const struct plan *plan, int slot)
 {
-    if (plan->stopped_checks == 0) {
+    const struct vip *vip = &plan->table->vips[slot];
+
+    if ((plan->stopped_checks | plan->with_dead_ports) == 0 || !early_move_suits_vip(plan->table, vip)) {
         return 0;
     }
-    return find_nodes_that_report(plan, early_move_get_checks(plan->table, &plan->table->vips[slot]));
+    return find_nodes_that_report(plan, early_move_get_checks(plan->table, vip)) |
+           dead_ports_find_nodes(plan->table, slot, plan->with_dead_ports);
 }
 
-/* Returns the checks that can move the unit early. All of its VIPs must be suited, and share an owner. */
-static uint64_t get_checks_of_unit(const struct plan *plan, int unit)
+/* What can move a unit early. */
+struct early_reasons
+{
+    uint64_t checks;
+    uint64_t dead_nodes; /* These report a dead port of one of its VIPs. */
+};
+
+/* All VIPs of the unit must be suited, and share an owner. */
+static struct early_reasons find_reasons_of_unit(const struct plan *plan, int unit)
 {
     const struct table *table = plan->table;
-    uint64_t checks = 0;
+    struct early_reasons reasons = {0};
 
     FOR_UNIT(slot, plan, unit) {
         const struct vip *vip = &table->vips[slot];
 
         if (!early_move_suits_vip(table, vip) || vip->owner != table->vips[unit].owner) {
-            return 0;
+            return (struct early_reasons){0};
         }
-        checks |= early_move_get_checks(table, vip);
+        reasons.checks |= early_move_get_checks(table, vip);
+        reasons.dead_nodes |= dead_ports_find_nodes(table, slot, plan->with_dead_ports);
     }
-    return checks;
+    return reasons;
 }
 
 /* The node that the unit has left early does not count. It has run its checks often since then, so its report
@@ -83,24 +102,33 @@ static uint64_t find_failing_nodes(const struct table *table, uint64_t checks)
 }
 
 /* Returns whether the owner's report is newer than the unit's arrival. An older one may be outdated, because
- * only the next regular run of the check ends it. */
-static bool has_stopped_since_arrival(const struct plan *plan, int unit, int owner)
+ * only the next regular run of the check, or the next client, ends it. */
+static bool has_stopped_since_arrival(const struct plan *plan, int unit, uint64_t checks)
 {
-    FOR_UNIT(slot, plan, unit) {
-        bool is_settled = (plan->scratch->aux[slot] & PLAN_FIXED) == 0;
+    const struct table *table = plan->table;
+    int owner = (int)table->vips[unit].owner;
+    uint64_t arrival_index = 0;
+    bool has_dead_port = false;
 
-        if (!is_settled || plan->table->vips[slot].moved > plan->input->stopped[owner].index) {
+    FOR_UNIT(slot, plan, unit) {
+        if ((plan->scratch->aux[slot] & PLAN_FIXED) != 0) {
             return false;
         }
+        arrival_index = MAX(arrival_index, table->vips[slot].moved);
+        has_dead_port |= dead_ports_find_current(&table->nodes[owner].faults.dead_ports, table, slot) != NULL;
     }
-    return true;
+    if (has_dead_port) {
+        return true;
+    }
+    return get_stopped_checks(plan, owner, checks) != 0 && arrival_index <= plan->input->stopped[owner].index;
 }
 
 static void exclude_for_unit(struct plan *plan, int unit)
 {
     uint64_t *able = &plan->scratch->able[unit];
-    uint64_t checks = get_checks_of_unit(plan, unit);
-    uint64_t stopped = find_nodes_that_report(plan, checks);
+    const struct early_reasons reasons = find_reasons_of_unit(plan, unit);
+    uint64_t checks = reasons.checks;
+    uint64_t stopped = find_nodes_that_report(plan, checks) | reasons.dead_nodes;
     int owner = (int)plan->table->vips[unit].owner;
     int pin = plan_pin(plan, unit);
 
@@ -115,8 +143,8 @@ static void exclude_for_unit(struct plan *plan, int unit)
         }
         return;
     }
-    better &= ~find_failing_nodes(plan->table, checks & plan->input->stopped[owner].checks);
-    if (better != 0 && plan_in(stopped, owner) && has_stopped_since_arrival(plan, unit, owner)) {
+    better &= ~find_failing_nodes(plan->table, get_stopped_checks(plan, owner, checks));
+    if (better != 0 && plan_in(stopped, owner) && has_stopped_since_arrival(plan, unit, checks)) {
         *able = better;
         plan->scratch->aux[unit] |= PLAN_EARLY;
         return;
@@ -152,7 +180,7 @@ static void bar_from_present_owners(struct plan *plan)
 
 void plan_exclude_stopped_nodes(struct plan *plan)
 {
-    if (plan->stopped_checks == 0) {
+    if ((plan->stopped_checks | plan->with_dead_ports) == 0) {
         return;
     }
     bar_from_present_owners(plan);
@@ -166,8 +194,12 @@ void plan_exclude_stopped_nodes(struct plan *plan)
 
 struct stored_cause plan_get_early_cause(const struct plan *plan, int unit)
 {
-    const struct stopped_servers *stopped = &plan->input->stopped[plan->table->vips[unit].owner];
-    int check = __builtin_ctzll(get_checks_of_unit(plan, unit) & stopped->checks);
+    int owner = (int)plan->table->vips[unit].owner;
+    uint64_t checks = get_stopped_checks(plan, owner, find_reasons_of_unit(plan, unit).checks);
 
-    return (struct stored_cause){.kind = CONDITION_CLIENTS_REFUSED, .check = (uint8_t)(check + 1)};
+    if (checks == 0) {
+        return (struct stored_cause){.kind = CONDITION_PORT_DEAD};
+    }
+    return (struct stored_cause){.kind = CONDITION_CLIENTS_REFUSED,
+                                 .check = (uint8_t)(__builtin_ctzll(checks) + 1)};
 }

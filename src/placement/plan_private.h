@@ -51,6 +51,7 @@ struct plan
     uint64_t has_service[VIPS_MAX / 64]; /* set of VIP slots; filled only if `cannot_forward` is not empty */
     uint64_t lowering; /* checks with a weight that fail on some node */
     uint64_t stopped_checks; /* checks that some open node reports for a server that has stopped listening */
+    uint64_t with_dead_ports; /* the open nodes that report a dead port of any VIP */
     uint64_t cost[NODES_MAX]; /* of one VIP more beside none, by node: the less, the greater its capacity */
     unsigned tries; /* of plan_room.c in this plan */
     uint64_t in_question[VIPS_MAX / 64]; /* set of VIP slots, for plan_next() */
@@ -120,7 +121,7 @@ bool plan_awaits(const struct plan *plan, int unit, int node);
 enum condition_kind plan_checked(const struct plan *plan, int vip, int node); /* CONDITION_NONE, or what its checks say */
 
 /* plan_early.c */
-uint64_t plan_collect_stopped_checks(const struct plan *plan); /* fills plan->stopped_checks */
+void plan_collect_stopped_servers(struct plan *plan); /* fills plan->stopped_checks and plan->with_dead_ports */
 /* Returns the open nodes on which a server of the VIP has stopped listening. */
 uint64_t plan_find_stopped_nodes(const struct plan *plan, int slot);
 /* Removes those nodes from able[] of each unit that has a better place. */

@@ -679,8 +679,7 @@ const struct condition_type CONDITION_TYPES[] = {
     },
     [CONDITION_CLIENTS_REFUSED] = {
         .code = "clients-refused",
-        /** VIEW_MOVE: The VIP moved because its server [had stopped listening](../configure/health.md#restart-a-server),
-         * and a check confirmed that. */
+        /** VIEW_MOVE: The VIP moved because its server [had stopped listening](../configure/health.md#restart-a-server). */
         .in[VIEW_MOVE] = {"the server on {node} stopped listening, as check {detail} confirmed"},
     },
     [CONDITION_DNS_MUTE] = {
@@ -702,6 +701,13 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_PLACEMENT] = {"its interface keeps going down"},
         /** VIEW_MOVE: The VIP moved because its interface kept going down. */
         .in[VIEW_MOVE] = {"the interface on {node} kept going down"},
+    },
+    [CONDITION_PORT_DEAD] = {
+        .code = "clients-refused",
+        .in[VIEW_MOVE] = {"the server on {node} stopped listening, and clients were refused"},
+        .in[VIEW_SERVING] = {"its clients are refused, because no server on {node} listens at {detail} any more",
+                             .code = "vip-not-serving"},
+        .problem = {.command = "ss -tulnp  # on {node}"},
     },
 };
 /* clang-format on */

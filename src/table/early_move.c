@@ -21,9 +21,14 @@ uint64_t early_move_get_checks(const struct table *table, const struct vip *vip)
     return table_checks_of(table, vip);
 }
 
+bool early_move_has_cause(enum condition_kind cause)
+{
+    return cause == CONDITION_CLIENTS_REFUSED || cause == CONDITION_PORT_DEAD;
+}
+
 bool early_move_was_last(const struct vip *vip)
 {
-    return vip->reason == REASON_HEALTH && vip->cause.kind == CONDITION_CLIENTS_REFUSED;
+    return vip->reason == REASON_HEALTH && early_move_has_cause(vip->cause.kind);
 }
 
 bool early_move_has_left(const struct vip *vip, int node)

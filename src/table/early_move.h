@@ -19,6 +19,9 @@ bool early_move_suits_vip(const struct table *table, const struct vip *vip);
 /* Returns the checks whose failure can move the VIP early. The set is empty if the VIP never moves early. */
 uint64_t early_move_get_checks(const struct table *table, const struct vip *vip);
 
+/* Returns whether a move with that cause is an early one. */
+bool early_move_has_cause(enum condition_kind cause);
+
 /* Returns whether the VIP's last move was an early one. */
 bool early_move_was_last(const struct vip *vip);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "table/blocked.h"
+#include "table/dead_ports.h"
 #include "table/condition.h"
 #include "table/kernel_error.h"
 
@@ -46,5 +47,5 @@ bool node_faults_equal(const struct node_faults *a, const struct node_faults *b)
             return false;
         }
     }
-    return blocked_vips_equal(&a->blocked, &b->blocked);
+    return blocked_vips_equal(&a->blocked, &b->blocked) && dead_ports_equal(&a->dead_ports, &b->dead_ports);
 }

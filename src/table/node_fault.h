@@ -22,6 +22,23 @@ struct blocked_vips
     uint16_t slots[BLOCKED_VIPS_MAX];
 };
 
+#define DEAD_PORTS_MAX 128
+
+/* A port at which the server of a VIP has stopped, and clients are refused (table/dead_ports.h). */
+struct dead_port
+{
+    uint64_t moved; /* the index of the move that had brought the VIP to the node */
+    uint16_t vip;   /* the slot */
+    uint16_t number;
+    bool is_udp;
+};
+
+struct dead_ports
+{
+    uint16_t n;
+    struct dead_port items[DEAD_PORTS_MAX];
+};
+
 /* Each string is the reason why an eBPF program could not be loaded, or an empty string if there is no
  * fault. */
 struct node_faults
@@ -34,6 +51,7 @@ struct node_faults
      */
     char services[NODE_FAULT_TEXT_SIZE];
     struct blocked_vips blocked; /* This must come after the strings. */
+    struct dead_ports dead_ports;
 };
 
 /* The meaning of one member of struct node_faults. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "table/bgp.h"
+#include "table/dead_ports.h"
 #include "table/refusal.h"
 #include "table/service_pool.h"
 #include "table/track.h"
@@ -15,6 +16,7 @@ struct fault
     enum condition_kind kind;
     const char *detail;
     const struct check_spec *check; /* the one that shows the fault, or NULL */
+    const struct dead_port *port;   /* the one that refuses clients, or NULL */
     bool is_role;
 };
 
@@ -100,7 +102,13 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
     if (bgp_is_vip_unannounced(table, vip)) {
         return (struct fault){.kind = CONDITION_NO_BGP_ROUTER, .detail = ""};
     }
-    return find_fault_of_weighted_checks(table, vip);
+    const struct fault fault = find_fault_of_weighted_checks(table, vip);
+    const struct dead_port *port =
+        dead_ports_find_current(&owner->faults.dead_ports, table, (int)(vip - table->vips));
+    if (fault.kind == CONDITION_NONE && port != NULL) {
+        return (struct fault){.kind = CONDITION_PORT_DEAD, .port = port};
+    }
+    return fault;
 }
 
 static enum condition_kind find_fault_of_service(const struct table *table, const struct service *service,
@@ -154,9 +162,13 @@ bool serving_find_condition(const struct table *table, int slot, struct conditio
     if (fault.kind == CONDITION_NONE) {
         return false;
     }
-    *ret = (struct condition){
-        .kind = fault.kind, .node = vip->owner, .vip = slot, .since_ms = vip->unserved_since_ms};
-    TEXT_COPY(ret->detail, fault.detail);
+    if (fault.port != NULL) {
+        *ret = dead_port_to_condition(fault.port, vip->owner);
+    } else {
+        *ret = (struct condition){.kind = fault.kind, .node = vip->owner, .vip = slot};
+        TEXT_COPY(ret->detail, fault.detail);
+    }
+    ret->since_ms = vip->unserved_since_ms;
     return true;
 }
 
@@ -164,6 +176,9 @@ bool serving_fault_needs_long_grace(const struct table *table, int slot)
 {
     const struct fault fault = find_fault(table, slot);
 
+    if (fault.kind == CONDITION_PORT_DEAD) {
+        return table_checks_of(table, &table->vips[slot]) != 0; /* A check may still move the VIP. */
+    }
     return fault.kind == CONDITION_UNIT_FAILED || fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
 }
 

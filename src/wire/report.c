@@ -89,7 +89,8 @@ static FIELDS(REPORT,
     TEXT(report, faults.fence),
     TEXT(report, faults.services),
     LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS),
-    UINT(report, yielded_ms));
+    UINT(report, yielded_ms),
+    LIST(report, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 

@@ -9,7 +9,7 @@
 #include "table/format.h"
 
 /* No report is larger: a link takes less than 320 bytes, a kernel error less than 192, and all other members less than 4096. */
-#define REPORT_BYTES_MAX (4096 + 3 * BLOCKED_VIPS_MAX + 192 * KERNEL_ERRORS_MAX + 320 * LINK_NAMES_MAX)
+#define REPORT_BYTES_MAX (4096 + 3 * BLOCKED_VIPS_MAX + 17 * DEAD_PORTS_MAX + 192 * KERNEL_ERRORS_MAX + 320 * LINK_NAMES_MAX)
 
 /* Encodes into buf, in a format that the receiver reads; 0 and *ret_len, or -ENOBUFS. A link whose name has spaces or control characters is left out: the
  * leader would refuse it, and the whole report with it. Returns -EPROTONOSUPPORT if the format is below FORMAT_FIRST_PEER.

@@ -159,6 +159,12 @@ FIELDS(TRACKED_FIELDS,
     TEXT(tracked_link, name),
     BOOL(tracked_link, up));
 
+FIELDS(DEAD_PORT_FIELDS,
+    UINT_UPTO(dead_port, vip, VIPS_MAX - 1),
+    UINT(dead_port, moved),
+    UINT(dead_port, number),
+    BOOL(dead_port, is_udp));
+
 FIELDS(NEIGHBOR_FIELDS,
     ENDPOINT(neighbor, at),
     TEXT(neighbor, dev),

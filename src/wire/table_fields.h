@@ -29,6 +29,7 @@ extern const struct field LINK_ITEM_FIELDS[];
 extern const struct field NEIGHBOR_FIELDS[];
 extern const struct field KERNEL_ERROR_FIELDS[];
 extern const struct field TRACKED_FIELDS[];
+extern const struct field DEAD_PORT_FIELDS[];
 
 /* The following pairs of functions are the callbacks of FIELD_OTHER rows, so they take untyped pointers. */
 

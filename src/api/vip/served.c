@@ -8,6 +8,7 @@
 #include "api/vip/bgp.h"
 #include "ownership/lease/unit_starts.h"
 #include "table/bgp.h"
+#include "table/dead_ports.h"
 #include "table/service_pool.h"
 #include "table/serving.h"
 
@@ -169,6 +170,12 @@ static bool find_own_fault(const struct api_call *call, int slot, int self, stru
         *ret = (struct condition){.kind = CONDITION_NO_BGP_ROUTER, .node = self, .vip = slot};
         return true;
     }
+    const struct dead_port *port =
+        dead_ports_find_current(&core_report(get_holding_core(call))->faults.dead_ports, table, slot);
+    if (port != NULL) {
+        *ret = dead_port_to_condition(port, self);
+        return true;
+    }
     return find_reported_fault(call, slot, has_only_failing_backends, CONDITION_BACKENDS_FAIL, ret);
 }
 
@@ -177,7 +184,7 @@ static bool is_found_without_quorum(enum condition_kind kind)
 {
     return kind == CONDITION_CHECK_FAILS || kind == CONDITION_UNIT_FAILED ||
            kind == CONDITION_NO_BGP_ROUTER || kind == CONDITION_BACKENDS_FAIL ||
-           kind == CONDITION_TRACKED_INTERFACE_DOWN;
+           kind == CONDITION_TRACKED_INTERFACE_DOWN || kind == CONDITION_PORT_DEAD;
 }
 
 /* The faults in the table concern the VIP's owner, but the link's decision may have chosen another node. */

@@ -7,14 +7,17 @@
 
 #include "daemon/timer.h"
 #include "io/fence/watched.h"
-#include "io/fence/watched_map.h"
 #include "ownership/holder/stopped_servers.h"
+#include "table/dead_ports.h"
 #include "table/early_move.h"
 
 /* A check gets at most one extra run in this time, however many VIPs require it. */
 #define EXTRA_RUN_INTERVAL_MS 200
 /* A failed extra run is repeated for this long, so that the leader soon learns of the server's return. */
 #define REPETITION_MS 5000
+/* Each change of a watch is a system call, which must not delay the failover of many VIPs. */
+#define CHANGES_PER_UPDATE_MAX 256
+#define UPDATE_PAUSE_MS 10
 
 struct watched_vip
 {
@@ -22,6 +25,7 @@ struct watched_vip
     uint64_t tenure;         /* the index of the move that has brought the VIP here */
     uint64_t awaited_checks; /* These have yet to pass after the VIP's last alert. */
     uint64_t ends_ms;        /* when the watch of a VIP that has moved away ends, or 0 */
+    bool has_alerts;
 };
 
 struct refused_clients
@@ -29,7 +33,7 @@ struct refused_clients
     const struct context *context;
     const struct packet_fence *fence;
     struct health_checks *health;
-    struct fence_alerts *alerts; /* NULL until the first VIP is watched */
+    struct fence_alerts *alerts; /* NULL until the first VIP has alerts */
     struct timer update_timer;
     struct timer run_timer;
     uint64_t table_changed; /* table->changed as of the last update */
@@ -38,6 +42,7 @@ struct refused_clients
     uint64_t due_checks;    /* These wait for `run_timer`. */
     uint64_t next_runs_ms[CHECKS_MAX];
     uint64_t repetition_ends_ms[CHECKS_MAX];
+    unsigned n_changes; /* in the present update */
     bool has_logged_error;
     int vips_end; /* No VIP from this slot on has ever been watched. */
     struct watched_vip vips[VIPS_MAX];
@@ -167,24 +172,48 @@ void refused_clients_handle_run(struct refused_clients *refused, int check, bool
 
 static void update_watches(void *ud);
 
-static int add_to_fence(struct refused_clients *refused, const struct vip *vip)
+static bool needs_alerts(const struct refused_clients *refused, const struct vip *vip)
 {
-    if (refused->alerts == NULL) {
+    return refused->context->table->checks_index != 0 && find_decisive_checks(refused, vip, 0) != 0;
+}
+
+static int add_to_fence(struct refused_clients *refused, const struct watched_vip *watched)
+{
+    if (watched->has_alerts && refused->alerts == NULL) {
         int err = fence_alerts_open(&refused->alerts, get_fence(refused), refused->context->loop, on_alert,
                                     refused);
         if (err < 0) {
             return err;
         }
     }
-    return fence_watch_vip(get_fence(refused), &vip->address.addr, vip->moved);
+    return fence_watch_vip(get_fence(refused), &watched->addr, watched->tenure, watched->has_alerts);
+}
+
+/* The port that has made the VIP leave its previous owner may be dead here too. */
+static void inherit_dead_port(const struct refused_clients *refused, int slot)
+{
+    const struct table *table = refused->context->table;
+    const struct vip *vip = &table->vips[slot];
+
+    if (vip->prev == SLOT_NONE) {
+        return;
+    }
+    const struct dead_port *port = dead_ports_find(&table->nodes[vip->prev].faults.dead_ports, slot);
+    if (port != NULL) {
+        fence_add_served_port(get_fence(refused),
+                              &(struct endpoint){.addr = vip->address.addr, .port = port->number},
+                              port->is_udp ? IPPROTO_UDP : IPPROTO_TCP);
+    }
 }
 
 /* After an error, the next update tries again. */
 static void begin_watch(struct refused_clients *refused, int slot)
 {
     const struct vip *vip = &refused->context->table->vips[slot];
+    const struct watched_vip watched = {
+        .addr = vip->address.addr, .tenure = vip->moved, .has_alerts = needs_alerts(refused, vip)};
 
-    int err = add_to_fence(refused, vip);
+    int err = add_to_fence(refused, &watched);
     if (err < 0) {
         if (!refused->has_logged_error) {
             log_write(LOG_NETLINK, "what=fence error=\"cannot watch %s for refused clients: %s\"",
@@ -193,20 +222,26 @@ static void begin_watch(struct refused_clients *refused, int slot)
         refused->has_logged_error = true;
         return;
     }
-    refused->vips[slot] = (struct watched_vip){.addr = vip->address.addr, .tenure = vip->moved};
+    inherit_dead_port(refused, slot);
+    refused->vips[slot] = watched;
     refused->vips_end = MAX(refused->vips_end, slot + 1);
+    refused->n_changes++;
 }
 
 static void end_watch(struct refused_clients *refused, struct watched_vip *watched)
 {
     fence_unwatch_vip(get_fence(refused), &watched->addr);
     *watched = (struct watched_vip){0};
+    refused->n_changes++;
 }
 
-static bool should_watch(const struct refused_clients *refused, const struct vip *vip)
+static bool should_watch(const struct refused_clients *refused, int slot)
 {
+    const struct table *table = refused->context->table;
+    const struct vip *vip = &table->vips[slot];
+
     return vip_is_there(vip) && context_owns_vip(refused->context, vip) &&
-           find_decisive_checks(refused, vip, 0) != 0;
+           (dead_ports_apply_to_vip(table, slot) || needs_alerts(refused, vip));
 }
 
 /* Ends the watch in that slot unless it is still needed. A VIP that has moved away keeps its watch for the
@@ -222,7 +257,8 @@ static void end_outdated_watch(struct refused_clients *refused, int slot)
         return;
     }
     if (context_owns_vip(refused->context, vip)) {
-        if (vip->moved != watched->tenure || !should_watch(refused, vip)) {
+        if (vip->moved != watched->tenure || !should_watch(refused, slot) ||
+            watched->has_alerts != needs_alerts(refused, vip)) {
             end_watch(refused, watched);
         }
         return;
@@ -242,18 +278,20 @@ static void update_watches(void *ud)
 {
     struct refused_clients *refused = ud;
 
-    for (int slot = 0; slot < refused->vips_end; slot++) {
+    refused->n_changes = 0;
+    for (int slot = 0; slot < refused->vips_end && refused->n_changes < CHANGES_PER_UPDATE_MAX; slot++) {
         if (refused->vips[slot].addr.family != 0) {
             end_outdated_watch(refused, slot);
         }
     }
-    if (refused->context->table->checks_index == 0) {
-        return;
-    }
     FOR_VIPS(slot, vip, refused->context->table) {
-        if (should_watch(refused, vip) && refused->vips[slot].addr.family == 0) {
+        if (refused->n_changes < CHANGES_PER_UPDATE_MAX && refused->vips[slot].addr.family == 0 &&
+            should_watch(refused, slot)) {
             begin_watch(refused, slot);
         }
+    }
+    if (refused->n_changes >= CHANGES_PER_UPDATE_MAX) {
+        timer_start_unless_due_sooner(&refused->update_timer, update_watches, UPDATE_PAUSE_MS);
     }
 }
 

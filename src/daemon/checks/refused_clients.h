@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_CHECKS_REFUSED_CLIENTS_H
 #define VIPD_DAEMON_CHECKS_REFUSED_CLIENTS_H
 
-/* Has the packet fence watch the stateless VIPs that another node could take, and runs their required checks
+/* Has the packet fence watch this node's VIPs, and runs the checks of those that another node could take
  * when a client is refused (docs/design/early-moves.md). */
 
 #include "daemon/checks/health.h"

@@ -124,6 +124,7 @@ static int note_programs(struct fence *fence)
     fence->withheld_fd = bpf_map__fd(skeleton->maps.withheld);
     fence->ports_fd = bpf_map__fd(skeleton->maps.ports);
     fence->watched_fd = bpf_map__fd(skeleton->maps.watched);
+    fence->served_ports_fd = bpf_map__fd(skeleton->maps.served_ports);
     fence->alerts_fd = bpf_map__fd(skeleton->maps.alerts);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);

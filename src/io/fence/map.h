@@ -41,6 +41,7 @@ enum fence_lease
     FENCE_LEASE_N_WATCHED, /* the number of entries in the map `watched` (watched_map.h) */
     FENCE_LEASE_DAEMON_END, /* CLOCK_BOOTTIME in ns: from then on, the daemon counts as gone */
     FENCE_LEASE_ALONE_END, /* CLOCK_BOOTTIME in ns: the deadline of the stateless VIPs without a successor (alone.bpf.h) */
+    FENCE_LEASE_REFUSAL_STAMP, /* The programs store the time at which a refusing port has last refused a client (watched_map.h). */
     FENCE_LEASE_N
 };
 

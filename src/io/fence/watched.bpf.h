@@ -1,10 +1,12 @@
-/* Part of fence.bpf.c: alerts the daemon when a server of a watched VIP refuses its first client, and holds
- * such refusals back for a moment (docs/design/early-moves.md). Include it after kept.bpf.h. */
+/* Part of fence.bpf.c: counts the answers and refusals at the ports of watched VIPs (docs/design/serving.md).
+ * It also alerts the daemon at a server's first refusal, and holds such refusals back for a moment
+ * (docs/design/early-moves.md). Include it after kept.bpf.h. */
 
-#define SERVED_PORTS_MAX 4096
 #define ALERTS_BYTES 4096 /* libbpf rounds this up to the size of a page. */
 #define NS_PER_MS 1000000ull
 #define ICMP_PORT_UNREACHABLE 3
+#define ANSWER_PRECISION_MS                                                                                  \
+    100 /* The processors share the counts of a busy port, so they seldom write them. */
 
 /* A longer frame is neither a SYN-ACK nor a reset: it exceeds an IPv6 header and the longest TCP header. */
 #define HANDSHAKE_FRAME_BYTES_MAX (ETH_HLEN + 40 + 60)
@@ -18,25 +20,13 @@ struct
     __type(value, struct fence_watched);
 } watched SEC(".maps");
 
-struct served_port_key
-{
-    struct fence_key vip;
-    __u64 port; /* the protocol and the port */
-};
-
-struct served_port
-{
-    __u64 tenure;
-    __u64 alert_ns; /* the VIP's alert during which the port has refused a client, or 0 */
-};
-
 /* The ports on which the watched VIPs have served a client. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_LRU_HASH);
-    __uint(max_entries, SERVED_PORTS_MAX);
-    __type(key, struct served_port_key);
-    __type(value, struct served_port);
+    __uint(max_entries, FENCE_PORTS_MAX);
+    __type(key, struct fence_port_key);
+    __type(value, struct fence_port_counts);
 } served_ports SEC(".maps");
 
 /* Each alert is the struct fence_key of a VIP. */
@@ -84,8 +74,9 @@ struct watched_work
         } icmp;
     };
 
-    struct served_port_key key;
-    struct served_port entry;
+    struct fence_port_key key;
+    struct fence_port_counts no_counts;
+    __u64 client_port;
 };
 
 static __always_inline bool watched_is_in_use(void)
@@ -106,6 +97,7 @@ static __always_inline enum port_sign watched_read_segment(struct __sk_buff *skb
         return SIGN_NONE;
     }
     work->key.port = FRONT(IPPROTO_TCP) | BACK(work->transport.source);
+    work->client_port = work->transport.destination;
     __u8 flags = work->transport.flags & (TCP_SYN | TCP_RST | TCP_ACK);
     if (flags == (TCP_SYN | TCP_ACK)) {
         return SIGN_SERVED;
@@ -126,6 +118,7 @@ static __always_inline enum port_sign watched_read_datagram(struct __sk_buff *sk
         return SIGN_NONE;
     }
     work->key.port = FRONT(IPPROTO_UDP) | BACK(work->transport.source);
+    work->client_port = work->transport.destination;
     return SIGN_SERVED;
 }
 
@@ -213,24 +206,71 @@ static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, s
     return watched_read_quoted_datagram(skb, work, quote + sizeof(work->ip6));
 }
 
-static __always_inline void watched_record_served_port(struct watched_work *work, __u64 tenure)
+/* A client has a port of its own. So neither the source port of an outgoing flow, nor a port that a router
+ * translates for another host, counts as one that has served. */
+static __always_inline void watched_count_answer(struct __sk_buff *skb, struct watched_work *work,
+                                                 __u64 tenure)
 {
-    const struct served_port *port = bpf_map_lookup_elem(&served_ports, &work->key);
+    volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
 
-    if (port && port->tenure == tenure && port->alert_ns == 0) {
+    if (!port) {
+        bpf_map_update_elem(&served_ports, &work->key, &work->no_counts, BPF_NOEXIST);
+        port = bpf_map_lookup_elem(&served_ports, &work->key);
+    }
+    if (!port) {
         return;
     }
-    work->entry.tenure = tenure;
-    bpf_map_update_elem(&served_ports, &work->key, &work->entry, BPF_ANY);
+    if (port->n_clients < FENCE_CLIENTS_MIN && port->client_port != work->client_port &&
+        skb->ingress_ifindex == 0) {
+        port->client_port = work->client_port;
+        port->n_clients++;
+    }
+    __u64 now_ns = bpf_ktime_get_boot_ns();
+    if (port->tenure == tenure && port->alert_ns == 0 && port->n_refusals == 0 &&
+        now_ns - port->answered_ns < ANSWER_PRECISION_MS * NS_PER_MS) {
+        return;
+    }
+    port->tenure = tenure;
+    port->alert_ns = 0;
+    port->n_refusals = 0;
+    port->answered_ns = now_ns;
+}
+
+static __always_inline void watched_count_refusal(volatile struct fence_port_counts *port, __u64 tenure)
+{
+    const __u32 key = FENCE_LEASE_REFUSAL_STAMP;
+    volatile __u64 *stamp = bpf_map_lookup_elem(&lease, &key);
+    __u64 now_ns = bpf_ktime_get_boot_ns();
+
+    if (!stamp || port->n_clients < FENCE_CLIENTS_MIN) {
+        return;
+    }
+    bool is_after_pause = now_ns - port->last_refused_ns > FENCE_REFUSAL_PAUSE_MS * NS_PER_MS;
+    if (port->refusal_tenure != tenure || (port->n_refusals < FENCE_CLIENTS_MIN && is_after_pause)) {
+        port->n_refusals = 0;
+    }
+    if (port->n_refusals == 0) {
+        port->refusal_tenure = tenure;
+        port->first_refused_ns = now_ns;
+    }
+    port->last_refused_ns = now_ns;
+    port->n_refusals++;
+    if (port->n_refusals >= FENCE_CLIENTS_MIN) {
+        *stamp = now_ns;
+    }
 }
 
 /* Alerts the daemon if that is due. Returns whether the refusal falls into the hold of an alert. */
 static __always_inline bool watched_handle_refusal(struct watched_work *work,
                                                    volatile struct fence_watched *vip)
 {
-    volatile struct served_port *port = bpf_map_lookup_elem(&served_ports, &work->key);
+    volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
 
-    if (!port || port->tenure != vip->tenure) {
+    if (!port) {
+        return false;
+    }
+    watched_count_refusal(port, vip->tenure);
+    if (!vip->has_alerts || port->tenure != vip->tenure) {
         return false;
     }
     __u64 alert_ns = vip->alert_ns;
@@ -275,7 +315,7 @@ static __always_inline bool watched_filter_frame(struct __sk_buff *skb)
         return false;
     }
     if (sign == SIGN_SERVED) {
-        watched_record_served_port(&work, vip->tenure);
+        watched_count_answer(skb, &work, vip->tenure);
         return false;
     }
     /* "Port unreachable" passes, because it makes a resolver's client try again without a timeout. */

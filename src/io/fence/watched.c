@@ -1,4 +1,4 @@
-/* Writes the packet fence's map `watched`, and reads its ring buffer `alerts`; see watched.h. */
+/* Uses the packet fence's maps `watched` and `served_ports`, and its ring buffer `alerts`; see watched.h. */
 
 #include "io/fence/watched.h"
 
@@ -6,9 +6,12 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "base/heap.h"
 #include "io/fence/private.h"
-#include "io/fence/watched_map.h"
+#include "io/process/clock.h"
 #include "io/process/handles.h"
+
+#define NS_PER_MS 1000000u
 
 struct fence_alerts
 {
@@ -19,10 +22,10 @@ struct fence_alerts
     void *ud;
 };
 
-int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure)
+int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure, bool has_alerts)
 {
     const struct fence_key key = fence_key_from_addr(vip);
-    const struct fence_watched entry = {.tenure = tenure};
+    const struct fence_watched entry = {.tenure = tenure, .has_alerts = has_alerts};
 
     int err = bpf_map_update_elem(fence->watched_fd, &key, &entry, BPF_NOEXIST);
     if (err < 0) {
@@ -54,13 +57,70 @@ void fence_release_resets(struct fence *fence, const struct addr *vip)
     (void)bpf_map_update_elem(fence->watched_fd, &key, &entry, BPF_EXIST);
 }
 
-static int report_alert(void *ud, void *record, size_t size)
+void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol)
 {
-    const struct fence_alerts *alerts = ud;
-    const struct fence_key *key = record;
+    const struct fence_port_key key = {
+        .vip = fence_key_from_addr(&at->addr), .protocol = protocol, .number = htons(at->port)};
+    const struct fence_port_counts counts = {.n_clients = FENCE_CLIENTS_MIN};
+
+    /* After a failure, the fence learns the port from its clients. */
+    (void)bpf_map_update_elem(fence->served_ports_fd, &key, &counts, BPF_NOEXIST);
+}
+
+uint64_t fence_get_refusal_stamp(const struct fence *fence)
+{
+    return __atomic_load_n(&fence->lease[FENCE_LEASE_REFUSAL_STAMP], __ATOMIC_ACQUIRE);
+}
+
+static struct addr get_address(const struct fence_key *key)
+{
     struct addr vip = {.family = (uint8_t)key->family};
 
     memcpy(vip.bytes, key->addr, addr_size(&vip));
+    return vip;
+}
+
+static uint64_t get_age_ms(uint64_t then_ns, uint64_t now_ns)
+{
+    return then_ns == 0 ? UINT64_MAX : (now_ns - MIN(then_ns, now_ns)) / NS_PER_MS;
+}
+
+int fence_read_ports(const struct fence *fence, struct fence_port ret[FENCE_PORTS_MAX])
+{
+    AUTO_FREE struct fence_port_key *keys = HEAP_NEW(struct fence_port_key, FENCE_PORTS_MAX);
+    AUTO_FREE struct fence_port_counts *counts = HEAP_NEW(struct fence_port_counts, FENCE_PORTS_MAX);
+    uint32_t n = FENCE_PORTS_MAX;
+    uint32_t next_bucket;
+
+    if (keys == NULL || counts == NULL) {
+        return -ENOMEM;
+    }
+    int err = bpf_map_lookup_batch(fence->served_ports_fd, NULL, &next_bucket, keys, counts, &n, NULL);
+    if (err < 0 && err != -ENOENT) {
+        return err; /* ENOENT marks the end of the map. */
+    }
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
+    for (uint32_t i = 0; i < n; i++) {
+        ret[i] = (struct fence_port){
+            .at = {.addr = get_address(&keys[i].vip), .port = ntohs((uint16_t)keys[i].number)},
+            .protocol = (uint8_t)keys[i].protocol,
+            .has_served = counts[i].n_clients >= FENCE_CLIENTS_MIN,
+            .is_refusing = counts[i].n_refusals >= FENCE_CLIENTS_MIN,
+            .answer_tenure = counts[i].tenure,
+            .refusal_tenure = counts[i].refusal_tenure,
+            .answered_ago_ms = get_age_ms(counts[i].answered_ns, now_ns),
+            .refusing_for_ms = get_age_ms(counts[i].first_refused_ns, now_ns),
+            .refused_ago_ms = get_age_ms(counts[i].last_refused_ns, now_ns),
+        };
+    }
+    return (int)n;
+}
+
+static int report_alert(void *ud, void *record, size_t size)
+{
+    const struct fence_alerts *alerts = ud;
+    const struct addr vip = get_address(record);
+
     alerts->on_alert(alerts->ud, &vip);
     return 0;
 }

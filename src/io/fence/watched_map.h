@@ -1,9 +1,12 @@
 #ifndef VIPD_IO_FENCE_WATCHED_MAP_H
 #define VIPD_IO_FENCE_WATCHED_MAP_H
 
-/* The layout of the packet fence's map `watched`, which watched.bpf.h and watched.c share. */
+/* The layout of the packet fence's maps `watched` and `served_ports`, which watched.bpf.h and watched.c
+ * share. */
 
 #include <linux/types.h>
+
+#include "io/fence/map.h"
 
 /* The fence drops resets for this long after its alert. A client repeats its SYN after a second. */
 #define FENCE_ALERT_HOLD_MS 800
@@ -17,6 +20,42 @@ struct fence_watched
     __u64 tenure;      /* The ports that the programs have learnt under another value do not count. */
     __u64 alert_ns;    /* The programs store the CLOCK_BOOTTIME of their last alert. */
     __u64 is_released; /* The daemon has ended the hold of that alert. */
+    __u64 has_alerts;  /* Otherwise the programs only count answers and refusals. */
+};
+
+#define FENCE_PORTS_MAX 4096
+
+/* A port has served when it has answered this many clients, and it is refusing when it has then refused this
+ * many. Until then, a longer pause than FENCE_REFUSAL_PAUSE_MS restarts the count of refusals. */
+#define FENCE_CLIENTS_MIN 3
+#define FENCE_REFUSAL_PAUSE_MS 10000
+
+struct fence_port_key
+{
+    struct fence_key vip;
+    union
+    {
+        __u64 port; /* The programs write whole words. */
+        struct
+        {
+            __u32 protocol;
+            __u32 number; /* a __be16 */
+        };
+    };
+};
+
+/* The value for a port from which a VIP has sent an answer. The times are those of CLOCK_BOOTTIME. */
+struct fence_port_counts
+{
+    __u64 tenure;      /* that of the last answer */
+    __u64 alert_ns;    /* the VIP's alert during which the port has refused a client, or 0 */
+    __u64 n_clients;   /* at most FENCE_CLIENTS_MIN */
+    __u64 client_port; /* that of the last client in `n_clients` */
+    __u64 answered_ns;
+    __u64 n_refusals;     /* since the last answer */
+    __u64 refusal_tenure; /* A refusal under another tenure restarts the count. */
+    __u64 first_refused_ns;
+    __u64 last_refused_ns;
 };
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/early_move.h"
 #include "table/format.h"
 #include "table/provider.h"
 
@@ -34,7 +35,7 @@ static void follow_pin(const struct apply *apply, struct vip *vip, const struct 
         return; /* A failed move is undone. provider_apply_report() ends the pin, unless the move is to be repeated. */
     } else if (pinned != SLOT_NONE && pinned != move->to && !table_may_own(apply->table, pinned, vip)) {
         pinned = SLOT_NONE;
-    } else if (pinned == vip->owner && (move->cause.kind == CONDITION_CLIENTS_REFUSED || move->cause.kind == CONDITION_LINK_FLAPPING)) {
+    } else if (pinned == vip->owner && (early_move_has_cause(move->cause.kind) || move->cause.kind == CONDITION_LINK_FLAPPING)) {
         pinned = SLOT_NONE; /* table_may_own() does not know of these faults. */
     }
     if (pinned != vip->settings.pinned) {
