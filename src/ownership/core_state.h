@@ -186,6 +186,13 @@ struct link_watch
     time_ns defended_at;  /* when it announced the VIP for that reason */
 };
 
+/* What the order of succession needs to know about a VIP. The first VIP of a group has it for all of them. */
+struct link_order
+{
+    uint64_t weighted_checks;
+    uint64_t crowded_nodes; /* These own a VIP that it must be apart from. */
+};
+
 /* The beacons of one link (stateless/link_requests.c). */
 struct link_sender
 {
@@ -542,6 +549,7 @@ struct core
         uint64_t covered_owners; /* those that own no other governed VIP */
         bool has_vip_without_owner;
         uint16_t first_of_group[GROUPS_MAX];
+        uint16_t group_preferences[GROUPS_MAX][NODES_MAX]; /* the greatest of any VIP in the group */
 
         uint64_t granted[BIT_WORDS]; /* the VIP slots in the stage LINK_HOLDING */
         uint32_t n_granted;
@@ -557,6 +565,7 @@ struct core
         time_ns scanned_at;
         time_ns busy_until; /* Until then, the VIPs are scanned even if all of them are attended. */
         struct link_watch watches[VIPS_MAX];
+        struct link_order orders[VIPS_MAX];
     } link;
 
     struct /* stateless/link_reports.c */

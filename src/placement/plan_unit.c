@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "placement/plan_private.h"
+#include "table/preference.h"
 #include "table/stateless.h"
 
 /* ------------------------------------------------------------------ forming them */
@@ -178,32 +179,21 @@ int plan_leader(const struct plan *plan, int vip)
     return group == SLOT_NONE || plan->leader[group] == SLOT_NONE ? vip : plan->leader[group];
 }
 
-static uint32_t weight_in(const struct prefer *prefers, unsigned n, int node)
-{
-    FOR_FIRST(prefer, prefers, n) {
-        if (prefer->node == node) {
-            return prefer->weight;
-        }
-    }
-    return 0;
-}
-
 int32_t plan_weight(const struct plan *plan, int unit, int node)
 {
     const struct table *table = plan->table;
     int group = table->vips[unit].group;
-    int32_t lowered = plan_lowered(plan, unit, node);
-    uint32_t weight = 0;
+    int32_t weight = 0;
 
-    if (group != SLOT_NONE && table->groups[group].n_prefers > 0) {
-        return (int32_t)weight_in(table->groups[group].prefers, table->groups[group].n_prefers, node) - lowered;
-    }
     FOR_UNIT(vip, plan, unit) {
-        uint32_t own = weight_in(table->vips[vip].settings.prefers, table->vips[vip].settings.n_prefers, node);
+        int32_t own = preference_get_weight(table, &table->vips[vip], node);
 
         weight = MAX(own, weight);
+        if (group != SLOT_NONE && table->groups[group].n_prefers > 0) {
+            break; /* All of its VIPs have the group's preferences. */
+        }
     }
-    return (int32_t)weight - lowered;
+    return weight - plan_lowered(plan, unit, node);
 }
 
 /* A group that is scattered gathers where it is preferred among the nodes that have a part of it, else where most of it

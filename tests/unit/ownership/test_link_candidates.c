@@ -226,6 +226,8 @@ struct order_row
     int owner;
     uint16_t weights[NODES_N];
     uint16_t group_weights[NODES_N];
+    uint64_t failing_nodes; /* A check of the weight 60 fails there. */
+    bool is_apart_from_c;   /* It must be apart from a VIP of node c. */
 };
 
 static uint8_t list_prefers(const uint16_t weights[NODES_N], struct prefer *ret_prefers)
@@ -247,6 +249,9 @@ static void arrange_order(struct table *table, struct vip *vip, const struct ord
     vip->group = 0;
     vip->settings.n_prefers = list_prefers(row->weights, vip->settings.prefers);
     table->groups[0].n_prefers = list_prefers(row->group_weights, table->groups[0].prefers);
+    vip->settings.checks = CHECK_BIT;
+    table->checks[0].spec.weight = 60;
+    table->checks[0].failing = row->failing_nodes;
 }
 
 static bool goes_before(const struct bed *bed, unsigned vip, int node, int other)
@@ -263,6 +268,9 @@ static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
         {"bca", .owner = SLOT_NONE, .weights = {10, 50, 50}},
         {"acb", .owner = NODE_A, .weights = {0, 50, 100}},
         {"bac", .owner = SLOT_NONE, .weights = {0, 0, 100}, .group_weights = {0, 10, 0}},
+        {"abc", .owner = NODE_A, .weights = {0, 50, 100}, .failing_nodes = ONLY_C},
+        {"acb", .owner = NODE_A, .weights = {0, 30, 100}, .failing_nodes = ONLY_C},
+        {"abc", .owner = NODE_A, .weights = {0, 50, 100}, .is_apart_from_c = true},
     };
 
     FOR_ALL(row, ROWS) {
@@ -270,6 +278,13 @@ static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
         struct vip *vip = add_vip(bed);
         char order[] = "???";
 
+        if (row->is_apart_from_c) {
+            struct vip *other = &bed->table->vips[bed_vip(bed, 1)];
+
+            other->owner = NODE_C;
+            other->settings.n_apart = 1;
+            other->settings.apart[0] = 0;
+        }
         arrange_order(bed->table, vip, row);
         link_scope_update(bed->core);
         for (int node = 0; node < NODES_N; node++) {

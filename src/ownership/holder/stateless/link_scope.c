@@ -7,10 +7,14 @@
 #include "base/rule.h"
 #include "table/keeping.h"
 #include "table/kind_change.h"
+#include "table/preference.h"
 
 /* These are the parts of a place in the order of succession. The lowest bits break the ties. */
 #define ORDER_WITHOUT_VOTE (UINT32_C(1) << 7)
 #define ORDER_PREFERENCE_SHIFT 8
+#define ORDER_CROWDED (UINT32_C(1) << 31)
+_Static_assert((CHECKS_MAX + 1) * UINT16_MAX < ORDER_CROWDED >> ORDER_PREFERENCE_SHIFT,
+               "every preference fits");
 
 /* ---------------------------------------------------------------- The governed VIPs */
 
@@ -104,19 +108,6 @@ static void add_early_vips_of_owner(struct core *core, int owner, uint64_t succe
     }
 }
 
-/* Only the planner knows the effect of `apart-from` and of the weights of checks. */
-static void remove_vips_that_need_planner(const struct table *table, uint64_t vips[BIT_WORDS])
-{
-    FOR_VIPS(slot, vip, table) {
-        if (vip->settings.n_apart > 0 || (table_checks_of(table, vip) & ~table->required) != 0) {
-            bit_put(vips, (unsigned)slot, false);
-        }
-        FOR_FIRST(other, vip->settings.apart, vip->settings.n_apart) {
-            bit_put(vips, *other, false);
-        }
-    }
-}
-
 static void find_early_vips(struct core *core)
 {
     const struct table *table = core->table;
@@ -130,9 +121,6 @@ static void find_early_vips(struct core *core)
     FOR_BITS(owner, core->link.nodes) {
         add_early_vips_of_owner(core, owner, successors & ~(UINT64_C(1) << owner));
     }
-    if (__builtin_popcountll(core->link.servers) > 2) {
-        remove_vips_that_need_planner(table, core->link.early);
-    }
     remove_incomplete_groups(core, core->link.early);
     FOR_VIP_BITS(slot, core, core->link.governed[w]) {
         int owner = (int)table->vips[slot].owner;
@@ -145,6 +133,101 @@ static void find_early_vips(struct core *core)
     }
     core->link.covered_owners = core->link.early_owners & ~waiting_owners;
 }
+
+/* ---------------------------------------------------------------- The order of succession */
+
+/* Returns the VIP that stands for this one's group, or the VIP itself. */
+static unsigned get_representative(const struct core *core, unsigned slot)
+{
+    int group = core->table->vips[slot].group;
+
+    return group == SLOT_NONE ? slot : core->link.first_of_group[group];
+}
+
+static void keep_off_owner(struct core *core, unsigned slot, unsigned other)
+{
+    int owner = (int)core->table->vips[other].owner;
+
+    if (bit_get(core->link.governed, slot) && owner != SLOT_NONE) {
+        core->link.orders[get_representative(core, slot)].crowded_nodes |= UINT64_C(1) << owner;
+    }
+}
+
+static void add_preferences_to_group(struct core *core, const struct vip *vip)
+{
+    uint16_t *preferences = core->link.group_preferences[vip->group];
+
+    FOR_BITS(node, core->link.servers) {
+        uint16_t weight = preference_get_weight(core->table, vip, node);
+
+        preferences[node] = MAX(preferences[node], weight);
+    }
+}
+
+/* A group's first VIP has the lowest slot, so it is cleared before the others add to it. */
+static void prepare_orders(struct core *core)
+{
+    const struct table *table = core->table;
+
+    FOR_VIP_BITS(slot, core, core->link.governed[w]) {
+        const struct vip *vip = &table->vips[slot];
+        unsigned first = get_representative(core, slot);
+
+        core->link.orders[slot] = (struct link_order){0};
+        core->link.orders[first].weighted_checks |= table_checks_of(table, vip) & ~table->required;
+        if (vip->group == SLOT_NONE) {
+            continue;
+        }
+        if (slot == first) {
+            memset(core->link.group_preferences[vip->group], 0, sizeof core->link.group_preferences[0]);
+        }
+        add_preferences_to_group(core, vip);
+    }
+    FOR_VIPS(slot, vip, table) {
+        FOR_FIRST(other, vip->settings.apart, vip->settings.n_apart) {
+            keep_off_owner(core, (unsigned)slot, *other);
+            keep_off_owner(core, *other, (unsigned)slot);
+        }
+    }
+}
+
+/* Returns by how much the node falls short of the greatest possible preference. */
+static uint32_t get_dislike(const struct core *core, unsigned slot, int node)
+{
+    const struct vip *vip = &core->table->vips[slot];
+    int32_t weight = vip->group == SLOT_NONE ? preference_get_weight(core->table, vip, node)
+                                             : core->link.group_preferences[vip->group][node];
+
+    return (uint32_t)(UINT16_MAX - weight +
+                      preference_get_penalty(core->table, core->link.orders[slot].weighted_checks, node));
+}
+
+uint32_t link_scope_get_order(const struct core *core, unsigned vip, int node)
+{
+    const struct table *table = core->table;
+    unsigned slot = get_representative(core, vip);
+    int owner = (int)table->vips[slot].owner;
+    uint64_t others = core->link.servers | UINT64_C(1) << node;
+
+    if (node == owner) {
+        return 0;
+    }
+    if (owner != SLOT_NONE) {
+        others &= ~(UINT64_C(1) << owner);
+    }
+    unsigned n_others = (unsigned)__builtin_popcountll(others);
+    unsigned place = (unsigned)__builtin_popcountll(others & ((UINT64_C(1) << node) - 1));
+    uint32_t order = 1 + (place + n_others - slot % n_others) % n_others;
+    if (!in_set(table->voters, node)) {
+        order |= ORDER_WITHOUT_VOTE;
+    }
+    if (in_set(core->link.orders[slot].crowded_nodes, node)) {
+        order |= ORDER_CROWDED;
+    }
+    return order | get_dislike(core, slot, node) << ORDER_PREFERENCE_SHIFT;
+}
+
+/* ---------------------------------------------------------------- All of these */
 
 void link_scope_update(struct core *core)
 {
@@ -164,49 +247,5 @@ void link_scope_update(struct core *core)
     }
     find_governed_vips(core);
     find_early_vips(core);
-}
-
-/* ---------------------------------------------------------------- The order of succession */
-
-static uint32_t find_weight(const struct prefer *prefers, unsigned n_prefers, int node)
-{
-    FOR_FIRST(prefer, prefers, n_prefers) {
-        if (prefer->node == node) {
-            return prefer->weight;
-        }
-    }
-    return 0;
-}
-
-static uint32_t get_preference(const struct table *table, const struct vip *vip, int node)
-{
-    const struct group *group = vip->group == SLOT_NONE ? NULL : &table->groups[vip->group];
-
-    if (group != NULL && group->n_prefers > 0) {
-        return find_weight(group->prefers, group->n_prefers, node);
-    }
-    return find_weight(vip->settings.prefers, vip->settings.n_prefers, node);
-}
-
-uint32_t link_scope_get_order(const struct core *core, unsigned vip, int node)
-{
-    const struct table *table = core->table;
-    int group = table->vips[vip].group;
-    unsigned slot = group == SLOT_NONE ? vip : core->link.first_of_group[group];
-    int owner = (int)table->vips[slot].owner;
-    uint64_t others = core->link.servers | UINT64_C(1) << node;
-
-    if (node == owner) {
-        return 0;
-    }
-    if (owner != SLOT_NONE) {
-        others &= ~(UINT64_C(1) << owner);
-    }
-    unsigned n_others = (unsigned)__builtin_popcountll(others);
-    unsigned place = (unsigned)__builtin_popcountll(others & ((UINT64_C(1) << node) - 1));
-    uint32_t order = 1 + (place + n_others - slot % n_others) % n_others;
-    if (!in_set(table->voters, node)) {
-        order |= ORDER_WITHOUT_VOTE;
-    }
-    return order | (UINT16_MAX - get_preference(table, &table->vips[slot], node)) << ORDER_PREFERENCE_SHIFT;
+    prepare_orders(core);
 }
