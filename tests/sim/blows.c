@@ -57,8 +57,9 @@ static void cache_arp(int host)
     segment_cache_arp();
 }
 
-static void drop_pings(int host)
+static void filter_ports_and_pings(int host)
 {
+    segment_filter_ports();
     segment_drop_pings();
 }
 
@@ -159,7 +160,8 @@ const struct blow BLOWS[] = {
     {"room", VICTIM_ANY, cut_off_room, HARM_TAKEOVER, HARM_TAKEOVER, NULL, false},
     {"firewall", VICTIM_HOLDER, close_firewall, HARM_TAKEOVER, HARM_TAKEOVER, NULL, false},
     {"cache-then-power", VICTIM_HOLDER, cut_power, HARM_TAKEOVER, HARM_FAILOVER, cache_arp, false},
-    {"cable-no-pings", VICTIM_HOLDER, cut_heartbeat_cable, HARM_TAKEOVER, HARM_NONE, drop_pings, false},
+    {"cable-filters", VICTIM_HOLDER, cut_heartbeat_cable, HARM_TAKEOVER, HARM_NONE, filter_ports_and_pings,
+     false},
     {"server", VICTIM_HOLDER, fail_server, HARM_TAKEOVER, HARM_TAKEOVER, NULL, true},
     {"server-deaf", VICTIM_HOLDER, fail_server, HARM_TAKEOVER, HARM_TAKEOVER, cut_messages_to_host, true},
     {"server-firewall", VICTIM_HOLDER, fail_server_behind_firewall, HARM_TAKEOVER, HARM_TAKEOVER, NULL, true},

@@ -28,6 +28,7 @@ static struct
     bool is_limited;
     bool caches_arp;
     bool drops_pings;
+    bool filters_ports;
     struct port ports[SIM_NODES];
     struct cache_entry caches[CLIENTS_N][ADDRS_MAX];
 } segment;
@@ -57,8 +58,14 @@ void segment_drop_pings(void)
     segment.drops_pings = true;
 }
 
+void segment_filter_ports(void)
+{
+    segment.filters_ports = true;
+}
+
 void segment_repair(void)
 {
+    segment.filters_ports = false;
     segment.caches_arp = false;
     segment.drops_pings = false;
 }
@@ -151,8 +158,9 @@ void segment_send_probe(int host, int address, const struct beacon *beacon)
         }
         if (beacon != NULL) {
             net_beacon(host, other, address, beacon);
-        } else {
-            net_probe(host, other, address);
+        } else if (!segment.filters_ports) {
+            net_probe(host, other,
+                      address); /* A filter passes only the request from the node's own address. */
         }
         if (kernel_holds(&world.nodes[other], address) && passes_port(other, address)) {
             net_claim(other, host, address);

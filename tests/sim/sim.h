@@ -646,6 +646,7 @@ void segment_send_probe(int host, int address, const struct beacon *beacon);
 /* Lets the switch answer ARP requests from a cache, or drop echo requests, until segment_repair(). */
 void segment_cache_arp(void);
 void segment_drop_pings(void);
+void segment_filter_ports(void);
 void segment_repair(void);
 bool segment_passes_pings(void);
 /* Returns the host that answers the client's packet to the address, or SLOT_NONE. */
