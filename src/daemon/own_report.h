@@ -63,6 +63,9 @@ void own_report_set_blocked_vips(struct own_report *own, const struct blocked_vi
 /* Records the VIPs whose server on this node has stopped. */
 void own_report_set_dead_ports(struct own_report *own, const struct dead_ports *dead);
 
+/* Records whether this node's gateways reply. */
+void own_report_set_gateway_contact(struct own_report *own, enum gateway_contact contact);
+
 /* Returns whether the report's errors or faults differ from those that the table has for this node. */
 bool own_report_has_unreported_errors(const struct own_report *own);
 

@@ -10,7 +10,7 @@
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has
  *         answered the node since its interface came up (its owner excepted), unless that is so of none. A node that cannot forward
  *         services is able to hold a VIP that has one only if no other node is, and so is a node whose interface
- *         keeps going down. For a new place, also
+ *         keeps going down or, for a stateless VIP, whose gateway has stopped replying. For a new place, also
  *         usable: heard by the leader and with a lease. Nor may it be a node that has a VIP which this one must be apart from.
  *         A VIP does not flee from a failing check to a node on which that check has failed a moment ago.
  *         A stateless VIP avoids a node whose server has stopped listening, if it has a better place (plan_early.c).

@@ -184,6 +184,19 @@ static uint64_t steady(uint64_t nodes, struct places places)
     return (nodes & ~places.flapping) != 0 ? nodes & ~places.flapping : nodes;
 }
 
+/* A stateless VIP avoids the nodes whose gateways do not reply, unless no other is left. Its owner may be in doubt: if the gateway
+ * has failed for all nodes, the others have noticed by the time that the owner calls it lost. */
+static uint64_t with_gateway(const struct plan *plan, const struct vip *vip, uint64_t nodes)
+{
+    uint64_t good = nodes & ~plan->poor_gateways;
+
+    if (good == nodes || good == 0 || !stateless_applies_to_vip(plan->table, vip)) {
+        return nodes;
+    }
+    bool may_stay = plan_in(nodes, vip->owner) && plan->table->nodes[vip->owner].faults.gateway != GATEWAY_CONTACT_LOST;
+    return may_stay ? good | 1ull << vip->owner : good;
+}
+
 /* Of a named interface that has lost its address in the VIP's network nobody would be answered: it will do where all are like that. */
 static uint64_t able(const struct plan *plan, const struct vip *vip, struct places places)
 {
@@ -191,7 +204,15 @@ static uint64_t able(const struct plan *plan, const struct vip *vip, struct plac
 
     nodes = unblocked(plan, vip, reachable(vip, nodes, places));
     nodes = forwarding(plan, vip, (nodes & places.inside) != 0 ? nodes & places.inside : nodes);
-    return steady(nodes, places);
+    return with_gateway(plan, vip, steady(nodes, places));
+}
+
+bool plan_avoids_lost_gateway(const struct plan *plan, int vip, int node)
+{
+    const struct vip *at = &plan->table->vips[vip];
+
+    return plan_in(plan->poor_gateways, node) && stateless_applies_to_vip(plan->table, at) &&
+           !plan_in(able(plan, at, with_link(plan, at)), node);
 }
 
 bool plan_avoids_flapping_link(const struct plan *plan, int vip, int node)
@@ -363,6 +384,9 @@ static void find_node_faults(struct plan *plan)
         }
         if (node_faults_find_effect(faults, EFFECT_LAST_CHOICE_FOR_SERVICES) != CONDITION_NONE) {
             plan->cannot_forward |= 1ull << node;
+        }
+        if (faults->gateway != GATEWAY_CONTACT_GOOD) {
+            plan->poor_gateways |= 1ull << node;
         }
     }
     if (plan->cannot_forward == 0) {

@@ -44,6 +44,9 @@ enum condition_kind plan_find_condition(const struct plan *plan, int slot, int n
     if (plan_avoids_flapping_link(plan, slot, node)) {
         return CONDITION_LINK_FLAPPING;
     }
+    if (plan_avoids_lost_gateway(plan, slot, node)) {
+        return CONDITION_GATEWAY_LOST;
+    }
     return plan_heard(plan, slot, node);
 }
 

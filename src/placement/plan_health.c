@@ -2,6 +2,7 @@
  * table_passing()), those with a weight lower its preference. */
 
 #include "placement/plan_private.h"
+#include "table/preference.h"
 #include "table/role_bar.h"
 #include "table/track.h"
 
@@ -27,17 +28,7 @@ static uint64_t checks_of(const struct plan *plan, int unit)
 
 int32_t plan_lowered(const struct plan *plan, int unit, int node)
 {
-    int32_t sum = 0;
-
-    if (plan->lowering == 0) {
-        return 0;
-    }
-    FOR_BITS(slot, checks_of(plan, unit) & plan->lowering) {
-        const struct check *check = &plan->table->checks[slot];
-
-        sum += plan_in(check->failing, node) ? check->spec.weight : 0;
-    }
-    return sum;
+    return plan->lowering != 0 ? preference_get_penalty(plan->table, checks_of(plan, unit) & plan->lowering, node) : 0;
 }
 
 bool plan_check_fails(const struct table *table, uint64_t checks, int node)
@@ -59,7 +50,7 @@ bool plan_fails(const struct plan *plan, int unit, int node)
 
         if ((plan_in(vip_fails_at(at), node) && !plan_in(plan->scratch->able[unit], node)) ||
             track_find_down_interface(plan->table, at, node, true, name) || plan_cannot_serve(plan, vip, node) ||
-            plan_avoids_flapping_link(plan, vip, node)) {
+            plan_avoids_flapping_link(plan, vip, node) || plan_avoids_lost_gateway(plan, vip, node)) {
             return true;
         }
     }

@@ -48,6 +48,7 @@ struct plan
     uint64_t open; /* ... and may be given some now */
     uint64_t barred;         /* nodes that report a fault with EFFECT_BARS_HOLDING */
     uint64_t cannot_forward; /* nodes whose kernel refuses the program of services */
+    uint64_t poor_gateways;  /* nodes whose contact with their gateways is doubtful or lost */
     uint64_t has_service[VIPS_MAX / 64]; /* set of VIP slots; filled only if `cannot_forward` is not empty */
     uint64_t lowering; /* checks with a weight that fail on some node */
     uint64_t stopped_checks; /* checks that some open node reports for a server that has stopped listening */
@@ -95,6 +96,8 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
 bool plan_cannot_serve(const struct plan *plan, int vip, int node);
 /* Returns whether the node's interface for the VIP keeps going down, and a better node is able to hold the VIP. */
 bool plan_avoids_flapping_link(const struct plan *plan, int vip, int node);
+/* Returns whether the VIP avoids the node because of its gateways. */
+bool plan_avoids_lost_gateway(const struct plan *plan, int vip, int node);
 /* The VIP names its interface, and that is better on other nodes. */
 bool plan_outside(const struct plan *plan, int vip, int node);
 /* CONDITION_NONE, or that nobody in its subnet answers the node, while others are answered. */

@@ -130,8 +130,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_ROLE_BARRED,      /* A node may be a stale primary (table/role_bar.h). */
     CONDITION_LINK_FLAPPING,    /* A node's interface for a VIP goes down again and again. */
     CONDITION_PORT_DEAD,        /* A VIP's server has stopped, and its clients are refused. */
+    CONDITION_GATEWAY_LOST, /* A node's gateways have stopped replying, and those of another node have not. */
 };
-#define CONDITION_KINDS_N 95
+#define CONDITION_KINDS_N 96
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -709,6 +709,13 @@ const struct condition_type CONDITION_TYPES[] = {
                              .code = "vip-not-serving"},
         .problem = {.command = "ss -tulnp  # on {node}"},
     },
+    [CONDITION_GATEWAY_LOST] = {
+        .code = "gateway-lost",
+        /** VIEW_PLACEMENT: The VIP is stateless, and the node's gateway has stopped answering its pings. */
+        .in[VIEW_PLACEMENT] = {"its gateway has stopped answering its pings"},
+        /** VIEW_MOVE: The VIP moved because the gateway had stopped answering the pings of its node, but not those of another. */
+        .in[VIEW_MOVE] = {"the gateway stopped answering {node}"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

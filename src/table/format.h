@@ -27,13 +27,14 @@
  * - The bars on stale primaries (health-checks.md), in checks, backends, `COMMAND_ALARM` and `COMMAND_SERVICE_DRAIN`.
  *   Stored role checks get `all-failed: release`, and their services `all-failed: refuse`.
  * - A node reports its flapping interfaces (placement.md), and a move can have the cause `link-flapping`.
- * - A node reports the dead ports of VIPs (serving.md), and a VIP can move for that.
+ * - A node reports the dead ports of VIPs (serving.md) and a lost gateway (stateless.md), and a VIP can move for either.
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
 #define BEACON_FORMAT 10 /* A holder sends no beacons, and a report about stateless VIPs has only one page. */
 #define DEAD_PORTS_FORMAT 10 /* Refused clients count only if a check confirms them. */
 #define FLAPPING_LINKS_FORMAT 10 /* No interface counts as flapping. */
+#define LOST_GATEWAY_FORMAT 10 /* A node does not report that its gateways have stopped replying. */
 #define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */

@@ -47,5 +47,6 @@ bool node_faults_equal(const struct node_faults *a, const struct node_faults *b)
             return false;
         }
     }
-    return blocked_vips_equal(&a->blocked, &b->blocked) && dead_ports_equal(&a->dead_ports, &b->dead_ports);
+    return a->gateway == b->gateway && blocked_vips_equal(&a->blocked, &b->blocked) &&
+           dead_ports_equal(&a->dead_ports, &b->dead_ports);
 }

@@ -39,6 +39,14 @@ struct dead_ports
     struct dead_port items[DEAD_PORTS_MAX];
 };
 
+/* Whether a node's gateways reply to its echo requests (daemon/reach/isolation.h). */
+enum __attribute__((packed)) gateway_contact
+{
+    GATEWAY_CONTACT_GOOD, /* They reply, or have never done so. */
+    GATEWAY_CONTACT_DOUBTFUL,
+    GATEWAY_CONTACT_LOST,
+};
+
 /* Each string is the reason why an eBPF program could not be loaded, or an empty string if there is no
  * fault. */
 struct node_faults
@@ -52,6 +60,7 @@ struct node_faults
     char services[NODE_FAULT_TEXT_SIZE];
     struct blocked_vips blocked; /* This must come after the strings. */
     struct dead_ports dead_ports;
+    enum gateway_contact gateway;
 };
 
 /* The meaning of one member of struct node_faults. */

@@ -124,7 +124,8 @@ FIELDS(SNAPSHOT_NODE,
     LIST(node, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
     UINT(node, yielded_ms, .since = 8),
     UINT(node, removal_index, .since = 9),
-    LIST(node, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10));
+    LIST(node, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10),
+    UINT_UPTO(node, faults.gateway, GATEWAY_CONTACT_LOST, .since = 10));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),

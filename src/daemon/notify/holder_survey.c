@@ -23,17 +23,20 @@ struct holder_survey
 {
     const struct context *context;
     struct conflict_detector *conflict;
+    struct prober *prober;
     uint64_t round_ms; /* when the current round began */
     unsigned next;     /* the position in `samples` of the round's next request */
     struct sample samples[2 * NODES_MAX];
 };
 
-struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict)
+struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict,
+                                        struct prober *prober)
 {
     struct holder_survey *survey = daemon_alloc(sizeof *survey);
 
     survey->context = context;
     survey->conflict = conflict;
+    survey->prober = prober;
     survey->next = LENGTH(survey->samples);
     return survey;
 }
@@ -86,6 +89,9 @@ static void send_request(struct holder_survey *survey, const struct table *table
     const struct link *link = find_own_link(survey, table, &sample->addr);
     struct addr source;
 
+    if (sample->has_replied && sample->n_unanswered == 0) {
+        prober_probe_vip(survey->prober, &sample->addr);
+    }
     sample->n_unanswered++;
     if (link != NULL && link_address_beside(link, &sample->addr, &source)) {
         conflict_solicit(survey->conflict, link->name, &sample->addr, &source);
@@ -130,9 +136,12 @@ void holder_survey_handle_message(struct holder_survey *survey, const struct tab
     }
 }
 
-static bool is_answered(const struct sample *sample)
+/* A kernel replies to ARP behind a firewall, and a virtual switch replies for a host that is off. So such a
+ * reply counts only for a VIP that has not stopped answering the probes. */
+static bool is_answered(const struct holder_survey *survey, const struct sample *sample)
 {
-    return sample->has_replied && sample->n_unanswered <= LOST_REPLIES_MAX;
+    return sample->has_replied && sample->n_unanswered <= LOST_REPLIES_MAX &&
+           !prober_has_vip_fallen_silent(survey->prober, &sample->addr);
 }
 
 struct answered_owners holder_survey_get_answered_owners(const struct holder_survey *survey)
@@ -140,10 +149,10 @@ struct answered_owners holder_survey_get_answered_owners(const struct holder_sur
     struct answered_owners owners = {0};
 
     for (int node = 0; node < NODES_MAX; node++) {
-        if (is_answered(&survey->samples[get_sample_position(node, false)])) {
+        if (is_answered(survey, &survey->samples[get_sample_position(node, false)])) {
             owners.of_exclusive |= 1ull << node;
         }
-        if (is_answered(&survey->samples[get_sample_position(node, true)])) {
+        if (is_answered(survey, &survey->samples[get_sample_position(node, true)])) {
             owners.of_stateless |= 1ull << node;
         }
     }

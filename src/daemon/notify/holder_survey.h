@@ -6,11 +6,13 @@
 
 #include "api/notify/notices.h"
 #include "daemon/context.h"
+#include "daemon/reach/prober.h"
 #include "daemon/vip/conflict.h"
 
 struct holder_survey;
 
-struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict);
+struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict,
+                                        struct prober *prober);
 void holder_survey_free(struct holder_survey *survey);
 
 /* Sends the next requests. It is called several times a second while this node has no quorum. */

@@ -6,8 +6,12 @@
 #include "table/stateless.h"
 
 #define UNANSWERED_MAX 3
-#define INTERVAL_TICKS 50 /* In a whole cluster, the requests only show whether a gateway replies at all. */
-#define PARTED_INTERVAL_TICKS 5
+#define INTERVAL_TICKS 5
+#define SEARCH_INTERVAL_TICKS                                                                                \
+    50 /* Until the first reply, the requests only show whether a gateway replies. */
+/* Two further requests give the other nodes the time to notice a gateway that has failed for all of them. */
+#define MISSED_MAX (UNANSWERED_MAX + 2)
+#define OWED_REPLIES 3 /* These give them the time to notice its return. */
 #define PINGED_GATEWAYS_MAX 4
 
 static void send_echoes(struct isolation *isolation, const struct context *context,
@@ -31,6 +35,13 @@ static void send_echoes(struct isolation *isolation, const struct context *conte
     }
     isolation->sent_tick = reach_round_get_current_tick(round);
     isolation->n_unanswered = (uint8_t)MIN(isolation->n_unanswered + 1, UNANSWERED_MAX + 1);
+    isolation->n_missed = (uint8_t)MIN(isolation->n_missed + 1, MISSED_MAX + 1);
+    if (isolation->n_missed > UNANSWERED_MAX) {
+        isolation->n_owed_replies = OWED_REPLIES;
+    }
+    if (n_gateways == 0) {
+        isolation->has_replied = false;
+    }
 }
 
 /* The last requests may still be answered. */
@@ -41,11 +52,11 @@ static bool are_gateways_silent(const struct isolation *isolation)
 
 static uint32_t get_interval_ticks(const struct isolation *isolation)
 {
-    if (!isolation->is_parted || !isolation->has_replied) {
-        return INTERVAL_TICKS;
+    if (!isolation->has_replied) {
+        return SEARCH_INTERVAL_TICKS;
     }
     bool is_in_doubt = isolation->n_unanswered > 0 && !are_gateways_silent(isolation);
-    return is_in_doubt ? 1 : PARTED_INTERVAL_TICKS;
+    return is_in_doubt ? 1 : INTERVAL_TICKS;
 }
 
 /* Both sides of a partition must know whether their gateway is silent, also the one with the quorum. */
@@ -80,10 +91,7 @@ void isolation_poll(struct isolation *isolation, const struct context *context,
         !reach_round_is_tick_recent(round, isolation->sent_tick, get_interval_ticks(isolation) - 1)) {
         send_echoes(isolation, context, round);
     }
-    if (are_gateways_silent(isolation) && !is_parted) {
-        isolation->has_replied = false; /* Their silence says nothing about this node. */
-    }
-    bool is_isolated = isolation->has_replied && are_gateways_silent(isolation);
+    bool is_isolated = is_parted && isolation->has_replied && are_gateways_silent(isolation);
     if (is_isolated == isolation->is_isolated) {
         return;
     }
@@ -94,10 +102,25 @@ void isolation_poll(struct isolation *isolation, const struct context *context,
     POST_EVENT(context, EV_ISOLATION, .is_isolated = is_isolated);
 }
 
+enum gateway_contact isolation_get_contact(const struct isolation *isolation)
+{
+    if (!isolation->is_needed || !isolation->has_replied || isolation->n_owed_replies == 0) {
+        return GATEWAY_CONTACT_GOOD;
+    }
+    return isolation->n_missed > MISSED_MAX ? GATEWAY_CONTACT_LOST : GATEWAY_CONTACT_DOUBTFUL;
+}
+
 void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *tag)
 {
-    if (isolation->token != 0 && tag->token == isolation->token) {
-        isolation->has_replied = true;
-        isolation->n_unanswered = 0;
+    if (isolation->token == 0 || tag->token != isolation->token || isolation->n_missed == 0) {
+        return;
     }
+    if (!isolation->has_replied) {
+        isolation->n_owed_replies = 0;
+    } else if (isolation->n_owed_replies > 0) {
+        isolation->n_owed_replies--;
+    }
+    isolation->has_replied = true;
+    isolation->n_unanswered = 0;
+    isolation->n_missed = 0;
 }

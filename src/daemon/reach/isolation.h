@@ -1,9 +1,8 @@
 #ifndef VIPD_DAEMON_REACH_ISOLATION_H
 #define VIPD_DAEMON_REACH_ISOLATION_H
 
-/* Finds out whether a node that has lost other nodes is also cut off from its clients, as by a firewall that
- * drops everything (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that.
- */
+/* Finds out whether this node is cut off from its clients, as by a firewall that drops everything
+ * (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that. */
 
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
@@ -12,12 +11,15 @@
 struct isolation
 {
     uint64_t table_changed;
-    uint64_t token;       /* of the echo requests; 0 before the first one */
-    uint32_t sent_tick;   /* when the last ones were sent, or 0 if the next ones are due */
-    uint8_t n_unanswered; /* how often they were sent since the last reply */
-    bool has_replied;     /* A gateway replied while the cluster was last whole, or since. */
-    bool is_parted;       /* The node has no quorum, or some member is fenced. */
-    bool is_needed;       /* The table had a stateless VIP at `table_changed`. */
+    uint64_t token;     /* of the echo requests; 0 before the first one */
+    uint32_t sent_tick; /* when the last ones were sent, or 0 if the next ones are due */
+    uint8_t
+        n_unanswered; /* how often they were sent since the last reply, or since `is_parted` has changed */
+    uint8_t n_missed; /* how often they were sent since the last reply */
+    uint8_t n_owed_replies; /* After a silence, so many more requests must be answered. */
+    bool has_replied;       /* A gateway has replied since this node has had one. */
+    bool is_parted;         /* The node has no quorum, or some member is fenced. */
+    bool is_needed;         /* The table had a stateless VIP at `table_changed`. */
     bool is_isolated;
 };
 
@@ -25,6 +27,9 @@ struct isolation
  * changes. */
 void isolation_poll(struct isolation *isolation, const struct context *context,
                     const struct reach_round *round);
+
+/* Returns what the other nodes and the leader should know about this node's gateways. */
+enum gateway_contact isolation_get_contact(const struct isolation *isolation);
 
 /* Handles an echo reply from a router, which may answer another module's request. */
 void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *tag);

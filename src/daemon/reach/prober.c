@@ -57,6 +57,7 @@ struct vip_probe_state
 struct prober
 {
     const struct context *context;
+    struct own_report *own_report;
     struct reach_round *round;
     struct reach_neighbours *neighbours;
     struct self_check *self_check;
@@ -701,6 +702,7 @@ static void run_prober_tick(void *ud)
     probe_routine_vips(prober);
     reach_round_end_tick(prober->round);
     isolation_poll(&prober->isolation, prober->context, prober->round);
+    own_report_set_gateway_contact(prober->own_report, isolation_get_contact(&prober->isolation));
 }
 
 static void start_tick_timer(struct prober *prober)
@@ -731,12 +733,35 @@ static const struct reach_probes_ops PROBES_OPS = {
     .own_reply_dropped = on_own_reply_dropped,
 };
 
+void prober_probe_vip(struct prober *prober, const struct addr *vip)
+{
+    int slot = table_vip_by_addr(prober->context->table, vip);
+
+    if (slot != SLOT_NONE && prober->is_open && prober->vips[slot].has_replied &&
+        reach_round_get_vip_move_index(prober->round, slot) == prober->context->table->vips[slot].moved &&
+        reach_round_get_own_node_slot(prober->round) != SLOT_NONE) {
+        (void)probe_remote_vip(prober, slot); /* This node has probed it before, so it can do so again. */
+    }
+}
+
+bool prober_has_vip_fallen_silent(const struct prober *prober, const struct addr *vip)
+{
+    int slot = table_vip_by_addr(prober->context->table, vip);
+
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    const struct vip_probe_state *state = &prober->vips[slot];
+    return state->has_replied && state->n_timeouts == PROBE_TIMEOUTS_MAX && !state->needs_tcp;
+}
+
 struct prober *prober_new(const struct context *context, struct own_report *own_report,
                           struct conflict_detector *conflict)
 {
     struct prober *prober = daemon_alloc(sizeof *prober);
 
     prober->context = context;
+    prober->own_report = own_report;
     prober->round = reach_round_new(context);
     prober->neighbours = reach_neighbours_new(context, prober->round);
     prober->self_check = self_check_new(context, prober->round, prober->neighbours, conflict);

@@ -20,6 +20,12 @@ static bool is_void(const struct table *table, const struct move *move)
     return move->to != SLOT_NONE && (!table->nodes[move->to].used || table->nodes[move->to].witness);
 }
 
+/* table_may_own() does not know of these faults. */
+static bool is_known_only_to_planner(enum condition_kind cause)
+{
+    return early_move_has_cause(cause) || cause == CONDITION_LINK_FLAPPING || cause == CONDITION_GATEWAY_LOST;
+}
+
 /* A move by hand pins the VIP to its target; any other move away from the pinned node ends the pin once that node
  * cannot own the VIP, so that it is not drawn back long after people have forgotten. */
 static void follow_pin(const struct apply *apply, struct vip *vip, const struct move *move)
@@ -35,8 +41,8 @@ static void follow_pin(const struct apply *apply, struct vip *vip, const struct 
         return; /* A failed move is undone. provider_apply_report() ends the pin, unless the move is to be repeated. */
     } else if (pinned != SLOT_NONE && pinned != move->to && !table_may_own(apply->table, pinned, vip)) {
         pinned = SLOT_NONE;
-    } else if (pinned == vip->owner && (early_move_has_cause(move->cause.kind) || move->cause.kind == CONDITION_LINK_FLAPPING)) {
-        pinned = SLOT_NONE; /* table_may_own() does not know of these faults. */
+    } else if (pinned == vip->owner && is_known_only_to_planner(move->cause.kind)) {
+        pinned = SLOT_NONE;
     }
     if (pinned != vip->settings.pinned) {
         vip->settings.pinned = pinned;

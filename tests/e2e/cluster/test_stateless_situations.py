@@ -107,6 +107,16 @@ class Situation(DaemonStage):
         networks.close_firewall(self.network[name], "incoming")
 
     @verb
+    def cut_off(self, name):
+        """Only ARP and ND pass between the node and the gateway. It still reaches the other nodes."""
+        rules = [f'iifname "p-{one}" oifname "p-{other}" drop' for one, other in ((name, "client"), ("client", name))]
+        add_filter(self.network.bridge, "bridge outside", "forward", "ether type arp accept", ACCEPT_ND, *rules)
+
+    @verb
+    def restore_gateway(self):
+        delete_filters(self.network.client, "inet silent")
+
+    @verb
     def silence_gateway(self):
         """The gateway still forwards and answers ARP and ND, but drops all other packets for itself."""
         add_filter(self.network.client, "inet silent", "input", ACCEPT_ND, "drop")
@@ -195,6 +205,7 @@ ROWS = {
     "power-loss-after-lost-heartbeats": "form; partition a; expect_no_move 2; cut_power a; expect_one_move",
     "firewall-drops-everything": "form; drop_everything a; expect_one_move",
     "firewall-drops-incoming": "form; drop_incoming a; expect_one_move",
+    "cut-off-from-outside": "form; cut_off a; expect_one_move",
     "daemon-stalls": "form; stall a 0.3; expect_no_move",
     "daemon-stalls-without-pings": "block_pings; form; stall a 0.3; expect_no_move",
     "power-loss-while-standbys-reject": "reject_requests; form; cut_power a; expect_one_move",
@@ -203,7 +214,8 @@ ROWS = {
     "heartbeats-lost-behind-port-filters": "port_filters; form; partition a; expect_no_move",
     "heartbeats-lost-and-gateway-silent": "form; silence_gateway; partition a; expect_no_move",
     "ip-filter-parts-nodes": "form; firewall a; expect_no_move",
-    "gateway-silent-for-all": "form; silence_gateway; expect_no_move",
+    "gateway-silent-for-all": "form; silence_gateway; expect_no_move 6; restore_gateway; expect_no_move",
+    "heartbeats-lost-after-gateway": "form; silence_gateway; expect_no_move 5; partition a; expect_no_move",
     "partition-heals": "form; split a; expect_second_holder; wait 1; join; expect_one_holder",
     # A holder that lets go at a fitter node's bid leaves a gap, and may take the VIP back before the bidder has it.
     "unfit-holder-waits-for-bidder": "require_check; form; firewall a; expect_no_move 2; fail_check a; expect_one_move; expect_no_outage",

@@ -5,6 +5,7 @@ import json
 import pytest
 
 import control
+import networks
 from cluster import CALM, Cluster, ip_batch, wait_until
 from pairs import Pair
 from receivers import WEB, run_inbox
@@ -92,6 +93,15 @@ def test_a_node_that_boots_behind_a_firewall_does_not_page_while_the_others_serv
         (warning,) = eventually(lambda: received("http", "VipdNoQuorum"))
         assert json.loads(warning["body"])["severity"] == "warning"
         assert list_messages(received) == []
+
+
+def test_a_holder_whose_firewall_drops_everything_is_paged_although_it_answers_arp():
+    with Pair(profile=CALM) as cluster, run_inbox(cluster.form()) as received:
+        cluster.add_vip(cluster.vip4(0), "--name", "db", "--nodes", "a")
+        add_pager(cluster)
+        eventually(lambda: cluster.vip("db")["reached"], True)
+        networks.close_firewall(cluster["a"], "everything")
+        eventually(lambda: list_messages(received), ["firing VipdNoQuorum"])
 
 
 def test_the_length_of_an_outage_before_a_takeover_is_an_upper_bound():
