@@ -25,6 +25,8 @@
 #define CONTEST_NS (1000 * MS)
 /* A switch that limits ARP may drop a new holder's beacons for this long, because of its announcements. */
 #define NEW_HOLDER_NS (3000 * MS)
+/* An isolated node gets no echo replies, so it has only those frames. It would also serve nobody. */
+#define ISOLATED_PATIENCE_NS (8000 * MS)
 #define STRANGER_MISSES_MAX 2
 
 /* The facts about a VIP, or about all VIPs of a group, with the times from which the rest of them follow. */
@@ -164,8 +166,13 @@ static time_ns find_silence(struct core *core, unsigned vip, bool has_holder)
         return watch->since;
     }
     time_ns silence = link_requests_get_silence(core, vip);
-    return is_holder_known_by_frames(core, watch) ? MAX(silence, watch->holder_since + NEW_HOLDER_NS)
-                                                  : silence;
+    if (!is_holder_known_by_frames(core, watch)) {
+        return silence;
+    }
+    if (core->is_isolated) {
+        return MAX(silence, watch->sighting.at + ISOLATED_PATIENCE_NS);
+    }
+    return MAX(silence, watch->holder_since + NEW_HOLDER_NS);
 }
 
 /* Adds a VIP whose interface is up to the survey. */
