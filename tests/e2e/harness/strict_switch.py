@@ -22,17 +22,52 @@ Frame = collections.namedtuple("Frame", "time text")
 
 
 def open_capture(port):
-    capture = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+    """Without the name of a port, the socket captures on all of them."""
+    capture = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0 if port else socket.htons(ETH_P_ALL))
     program = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *instruction) for instruction in ARP_FILTER))
     capture.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", len(ARP_FILTER), ctypes.addressof(program)))
     capture.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
-    capture.bind((port, ETH_P_ALL))
+    if port:
+        capture.bind((port, ETH_P_ALL))
     return capture
 
 
 def describe_frame(frame):
     kind = "request" if frame[21] == 1 else "reply"
     return f"{kind} from {socket.inet_ntoa(frame[28:32])} for {socket.inet_ntoa(frame[38:42])}"
+
+
+def receive_frame(capture):
+    """Returns the name of the port by which the next frame has entered the bridge, and the frame. The name is None if the frame leaves."""
+    frame, ancillary, _, source = capture.recvmsg(64, 64, socket.MSG_DONTWAIT)
+    seconds, microseconds = struct.unpack("ll", ancillary[0][2])
+    return None if source[2] == socket.PACKET_OUTGOING else source[0], Frame(seconds + microseconds / 1e6, describe_frame(frame))
+
+
+@contextlib.contextmanager
+def record_frames(bridge):
+    """Yields a dictionary that has, for each port of the bridge, the ARP frames that have entered there so far."""
+    frames, is_over = collections.defaultdict(list), threading.Event()
+
+    def read_frames(capture):
+        while not is_over.is_set():
+            if select.select([capture], [], [], POLL_S)[0]:
+                port, frame = receive_frame(capture)
+                if port is not None:
+                    frames[port].append(frame)
+
+    with kernel.inside(bridge, lambda: open_capture(None)) as capture:
+        thread = threading.Thread(target=read_frames, args=[capture])
+        thread.start()
+        try:
+            yield frames
+        finally:
+            is_over.set()
+            thread.join()
+
+
+def describe_frames(frames):
+    return "\n".join(f"  {frame.time - frames[0].time:.3f} s: {frame.text}" for frame in frames)
 
 
 class StrictSwitch:
@@ -60,9 +95,7 @@ class StrictSwitch:
         assert not self.shut, "\n".join(self._describe_excess(name) for name in self.shut)
 
     def _describe_excess(self, name):
-        frames = self.shut[name]
-        lines = [f"  {frame.time - frames[0].time:.3f} s: {frame.text}" for frame in frames]
-        return "\n".join([f"the switch has shut down the port of {name} after these frames:", *lines])
+        return f"the switch has shut down the port of {name} after these frames:\n{describe_frames(self.shut[name])}"
 
     def _watch(self):
         while not self._ended.is_set():
@@ -71,12 +104,11 @@ class StrictSwitch:
                     self._read_frame(capture)
 
     def _read_frame(self, capture):
-        frame, ancillary, _, source = capture.recvmsg(64, 64, socket.MSG_DONTWAIT)
+        port, frame = receive_frame(capture)
         name = self._captures[capture]
-        if source[2] == socket.PACKET_OUTGOING or name in self.shut:
+        if port is None or name in self.shut:
             return
-        seconds, microseconds = struct.unpack("ll", ancillary[0][2])
-        self.frames[name].append(Frame(seconds + microseconds / 1e6, describe_frame(frame)))
+        self.frames[name].append(frame)
         latest = self.frames[name][-FRAMES_PER_S - 1 :]
         if len(latest) > FRAMES_PER_S and latest[-1].time - latest[0].time < 1:
             self.shut[name] = latest

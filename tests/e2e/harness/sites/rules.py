@@ -58,6 +58,7 @@ class Referee:
     def run_step(self, step):
         self._perform_and_judge(step)
         for name in self.site.switch.list_shut_nodes():
+            print(f"  the last ARP frames of {name}:\n{self.site.switch.describe_excess(name)}")
             self._report("arp-limit", None, f"the switch has shut down the port of {name}")
         self.violations.sort(key=lambda violation: violation.rule != "arp-limit")  # A shut port explains the other violations.
 

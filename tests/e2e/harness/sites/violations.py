@@ -13,6 +13,8 @@ TIMED_RULES = FAILOVER_RULES | {"status", "notification", "paging", "advice", "r
 RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host", "arp-limit"}
 # A pair cannot see that such routers are redundant. A fault of a room then breaks the assumption that its status has stated.
 LIMIT_RULES, LIMIT_FACTS = {"one-holder", "redundancy"}, {"routers:unicast", "fault-of-room", "conditional-promise"}
+# A pair takes no exclusive VIP from a failed node for which the switch answers ARP (docs/reference/arbiters.md).
+PROXY_FACTS = {"arbiter:gateway", "switch:arp-cache", "conditional-promise"}
 UNKNOWABLE = "unknowable"  # This fact says that the nodes could not have known what a page or a length gets wrong.
 
 
@@ -30,6 +32,8 @@ class Violation:
 
     @property
     def is_documented_limit(self):
+        if self.rule == "redundancy" and self.facts >= PROXY_FACTS:
+            return True
         return UNKNOWABLE in self.facts or (self.rule in LIMIT_RULES and self.facts >= LIMIT_FACTS)
 
     def find_entry(self, known):
