@@ -11,7 +11,12 @@
 /* The frames of a failover of so few VIPs fit into one second, even with both forms of ARP. */
 #define ARP_LIMIT_FEW_VIPS 4
 
-/* `rate` is the setting `announce.rate`, and `n_vips` is the number of VIPs in the cluster. */
+struct table;
+
+/* Returns the number of enabled VIPs, but counts only one beyond ARP_LIMIT_VIPS_MAX. */
+uint32_t arp_limit_count_vips(const struct table *table);
+
+/* `rate` is the setting `announce.rate`, and `n_vips` is that number. */
 static inline bool arp_limit_applies(uint32_t rate, uint32_t n_vips)
 {
     return rate > 0 || (n_vips > 0 && n_vips <= ARP_LIMIT_VIPS_MAX);

@@ -20,7 +20,7 @@ uint32_t first_probes_get_rate(const struct table *table)
 bool first_probes_await_holder(const struct table *table)
 {
     return table->n_vips > PROMPT_VIPS_MAX &&
-           arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips);
+           arp_limit_applies(table->settings.announce_rate, arp_limit_count_vips(table));
 }
 
 static uint64_t get_tick_start_us(uint32_t tick)

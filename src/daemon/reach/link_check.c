@@ -132,7 +132,7 @@ static void probe_nodes(struct link_check *check, int link, const struct addr *v
 {
     struct link_state *state = &check->links[link];
     uint32_t tick = reach_round_get_current_tick(check->deps.round);
-    bool is_tight = arp_limit_is_tight((uint32_t)check->context->table->n_vips);
+    bool is_tight = arp_limit_is_tight(arp_limit_count_vips(check->context->table));
     bool has_come_up = tick == state->since_tick;
     bool is_due = link >= EAGER_LINKS_MAX || tick % PROBE_TIMEOUT_TICKS == 0;
     /* Echo requests make the kernels of all nodes resolve each other, and one solicitation is usually enough.

@@ -16,7 +16,7 @@
 
 void neighbour_upkeep_confirm(const struct context *context, const struct addr *addr)
 {
-    if (!arp_limit_is_tight((uint32_t)context->table->n_vips)) {
+    if (!arp_limit_is_tight(arp_limit_count_vips(context->table))) {
         return;
     }
     AUTO_CLOSE int fd =
@@ -36,7 +36,7 @@ static void delete_entry(void *data)
 void neighbour_upkeep_expire_if_due(struct neighbour_upkeep *upkeep, const struct context *context,
                                     const struct addr *vip, uint32_t tick, uint32_t *due_tick)
 {
-    if (!arp_limit_is_tight((uint32_t)context->table->n_vips)) {
+    if (!arp_limit_is_tight(arp_limit_count_vips(context->table))) {
         return;
     }
     if (tick < *due_tick || tick < upkeep->next_expiry_tick || job_is_pending(&upkeep->job)) {

@@ -189,11 +189,11 @@ static void limit_resolutions(struct reach_neighbours *neighbours)
 
     job->n_resolved_max = RESOLVE_LIST_MAX;
     job->skipped.n = 0;
-    if (!arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips)) {
+    if (!arp_limit_applies(table->settings.announce_rate, arp_limit_count_vips(table))) {
         return;
     }
     /* The other nodes get echo requests with the first snapshot. If one replies, no neighbour has to. */
-    bool awaits_nodes = arp_limit_is_tight((uint32_t)table->n_vips) && is_snapshot_stale(neighbours);
+    bool awaits_nodes = arp_limit_is_tight(arp_limit_count_vips(table)) && is_snapshot_stale(neighbours);
     job->n_resolved_max = job->snapshot.to_resolve.n + (awaits_nodes ? 0 : LIMITED_NEIGHBOURS_MAX);
     FOR_USED_VIPS(slot, vip, table) {
         add_address_to_resolve_list(&job->skipped, &vip->address.addr);

@@ -18,6 +18,7 @@
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
+#include "table/arp_limit.h"
 #include "table/link_gateway.h"
 #include "table/vmac.h"
 #include "table/zone.h"
@@ -172,7 +173,7 @@ void conflict_update_arp_limit(const struct conflict_detector *detector)
     const struct context *context = detector->context;
 
     context->arp_budget->rate = context->table->settings.announce_rate;
-    context->arp_budget->n_cluster_vips = (uint32_t)context->table->n_vips;
+    context->arp_budget->n_cluster_vips = arp_limit_count_vips(context->table);
 }
 
 void conflict_start_probe(struct conflict_detector *detector, const struct action *action)

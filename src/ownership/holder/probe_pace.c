@@ -15,5 +15,5 @@ bool probe_pace_applies(const struct core *core)
     const struct table *table = core->table;
 
     return core->probes.is_paced && table->format >= PACED_PROBES_FORMAT && table->n_vips > 1 &&
-           arp_limit_applies(table->settings.announce_rate, (uint32_t)table->n_vips);
+           arp_limit_applies(table->settings.announce_rate, arp_limit_count_vips(table));
 }

@@ -32,7 +32,7 @@ def wait_until_served(cluster, switch):
 
 def wait_until_settled(owner, switch):
     def are_all_reached():
-        return all(row["owner"] == owner.name and row["reached"] for row in owner.rows("vip", "list"))
+        return all(row["owner"] == owner.name and row["reached"] for row in owner.rows("vip", "list") if row["enabled"])
 
     wait_until(lambda: switch.shut or are_all_reached(), f"all VIPs are reached on {owner.name}", every=0.2)
 
@@ -65,6 +65,7 @@ def test_the_switch_shuts_down_a_port_at_its_16th_frame():
 def test_eight_vips_are_added_survive_a_power_cut_and_fail_over(rate, stateless):
     with Cluster(3, profile=CALM, separate=True) as cluster:
         a, b, c = cluster.start().wait_formed()
+        a.vipctl("vip", "add", "10.77.2.100/16", "--disabled")  # It causes no frames, so it does not count.
         with StrictSwitch(cluster) as switch:
             pin_clients_cache(cluster, c)
             add_vips(a, rate, stateless)
