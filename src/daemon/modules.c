@@ -678,7 +678,7 @@ static void create_control_modules(struct modules *modules)
                                                      .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
-    modules->holder_survey = holder_survey_new(context, modules->conflict, modules->prober);
+    modules->holder_survey = holder_survey_new(context, modules->conflict);
     modules->notifications = notifications_new(context, modules->raft, modules->members, modules->storage,
                                                modules->view, modules->holder_survey);
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));

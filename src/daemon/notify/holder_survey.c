@@ -1,14 +1,18 @@
-/* Asks by ARP or ND for a sample of the VIPs. See holder_survey.h. */
+/* Asks by ARP or ND for a sample of the VIPs, and pings those for which a member replies. See
+ * holder_survey.h. */
 
 #include "daemon/notify/holder_survey.h"
 
 #include <stdlib.h>
 
 #include "daemon/vip/member_mac.h"
+#include "io/check/check.h"
+#include "io/net/syn_probe.h"
 
 #define ROUND_MS 1000u
 #define REQUESTS_PER_POLL_MAX 2 /* Switches limit ARP. */
 #define LOST_REPLIES_MAX 3
+#define PING_TIMEOUT_MS 800
 
 /* The VIPs of one owner fail together, so one of them stands for the others. A stateless VIP does not stand
  * for an exclusive one, because it is served without a quorum too. */
@@ -17,28 +21,45 @@ struct sample
     struct addr addr;      /* Its family is 0 if the owner has no such VIP. */
     uint32_t n_unanswered; /* the requests since the last reply */
     bool has_replied;
+    struct check_run *ping;
+    uint32_t n_lost_pings; /* in a row */
+    int syn_fd;            /* the last SYN's socket, or negative */
 };
 
 struct holder_survey
 {
     const struct context *context;
     struct conflict_detector *conflict;
-    struct prober *prober;
     uint64_t round_ms; /* when the current round began */
     unsigned next;     /* the position in `samples` of the round's next request */
     struct sample samples[2 * NODES_MAX];
 };
 
-struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict,
-                                        struct prober *prober)
+struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict)
 {
     struct holder_survey *survey = daemon_alloc(sizeof *survey);
 
     survey->context = context;
     survey->conflict = conflict;
-    survey->prober = prober;
     survey->next = LENGTH(survey->samples);
+    FOR_ALL(sample, survey->samples) {
+        sample->syn_fd = -1;
+    }
     return survey;
+}
+
+static void reset_sample(struct sample *sample, const struct addr *addr)
+{
+    check_abandon(&sample->ping);
+    fd_close(&sample->syn_fd);
+    *sample = (struct sample){.addr = *addr, .syn_fd = -1};
+}
+
+void holder_survey_close(struct holder_survey *survey)
+{
+    FOR_ALL(sample, survey->samples) {
+        reset_sample(sample, &(struct addr){0});
+    }
 }
 
 void holder_survey_free(struct holder_survey *survey)
@@ -76,11 +97,44 @@ static void begin_round(struct holder_survey *survey, const struct table *table)
     }
     for (unsigned i = 0; i < LENGTH(chosen); i++) {
         if (!addr_equal(&survey->samples[i].addr, &chosen[i])) {
-            survey->samples[i] = (struct sample){.addr = chosen[i]};
+            reset_sample(&survey->samples[i], &chosen[i]);
         }
     }
     survey->round_ms = daemon_now_ms();
     survey->next = 0;
+}
+
+static void on_ping_result(void *ud, const struct check_result *result)
+{
+    struct sample *sample = ud;
+
+    if (result->outcome == CHECK_PASSED || syn_probe_is_answered(sample->syn_fd, &sample->addr)) {
+        sample->n_lost_pings = 0;
+    } else if (result->outcome != CHECK_NOT_RUN) {
+        sample->n_lost_pings++;
+    }
+    fd_close(&sample->syn_fd);
+}
+
+/* A kernel replies to ARP behind a firewall, and a virtual switch replies for a host that is off. So the VIP
+ * must also answer a ping or, where pings are blocked, a SYN to the cluster's port. */
+static void start_ping(const struct holder_survey *survey, const struct table *table, const struct link *link,
+                       struct sample *sample)
+{
+    static const struct check_spec SPEC = {.kind = CHECK_PING, .timeout_ms = PING_TIMEOUT_MS};
+    static const struct check_ops OPS = {.on_result = on_ping_result};
+    const struct context *context = survey->context;
+    const struct endpoint port = {.addr = sample->addr,
+                                  .port = table->nodes[table_node_by_id(table, context->self)].at.port};
+
+    if (sample->ping != NULL ||
+        check_start(&sample->ping, context->loop, &(struct check_job){.spec = &SPEC, .backend = port}, &OPS,
+                    sample) < 0) {
+        return; /* The next round tries again. */
+    }
+    if (sample->n_lost_pings > 0) {
+        sample->syn_fd = syn_probe_start(&port, netlink_index(context->netlink, link->name));
+    }
 }
 
 /* A request without a source address would be a probe, by which a node announces that it takes the VIP. */
@@ -89,8 +143,8 @@ static void send_request(struct holder_survey *survey, const struct table *table
     const struct link *link = find_own_link(survey, table, &sample->addr);
     struct addr source;
 
-    if (sample->has_replied && sample->n_unanswered == 0) {
-        prober_probe_vip(survey->prober, &sample->addr);
+    if (link != NULL && sample->has_replied && sample->n_unanswered == 0) {
+        start_ping(survey, table, link, sample);
     }
     sample->n_unanswered++;
     if (link != NULL && link_address_beside(link, &sample->addr, &source)) {
@@ -136,12 +190,10 @@ void holder_survey_handle_message(struct holder_survey *survey, const struct tab
     }
 }
 
-/* A kernel replies to ARP behind a firewall, and a virtual switch replies for a host that is off. So such a
- * reply counts only for a VIP that has not stopped answering the probes. */
-static bool is_answered(const struct holder_survey *survey, const struct sample *sample)
+static bool is_answered(const struct sample *sample)
 {
     return sample->has_replied && sample->n_unanswered <= LOST_REPLIES_MAX &&
-           !prober_has_vip_fallen_silent(survey->prober, &sample->addr);
+           sample->n_lost_pings <= LOST_REPLIES_MAX;
 }
 
 struct answered_owners holder_survey_get_answered_owners(const struct holder_survey *survey)
@@ -149,10 +201,10 @@ struct answered_owners holder_survey_get_answered_owners(const struct holder_sur
     struct answered_owners owners = {0};
 
     for (int node = 0; node < NODES_MAX; node++) {
-        if (is_answered(survey, &survey->samples[get_sample_position(node, false)])) {
+        if (is_answered(&survey->samples[get_sample_position(node, false)])) {
             owners.of_exclusive |= 1ull << node;
         }
-        if (is_answered(survey, &survey->samples[get_sample_position(node, true)])) {
+        if (is_answered(&survey->samples[get_sample_position(node, true)])) {
             owners.of_stateless |= 1ull << node;
         }
     }

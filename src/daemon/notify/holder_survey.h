@@ -6,14 +6,15 @@
 
 #include "api/notify/notices.h"
 #include "daemon/context.h"
-#include "daemon/reach/prober.h"
 #include "daemon/vip/conflict.h"
 
 struct holder_survey;
 
-struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict,
-                                        struct prober *prober);
+struct holder_survey *holder_survey_new(const struct context *context, struct conflict_detector *conflict);
 void holder_survey_free(struct holder_survey *survey);
+
+/* Abandons the running pings. */
+void holder_survey_close(struct holder_survey *survey);
 
 /* Sends the next requests. It is called several times a second while this node has no quorum. */
 void holder_survey_poll(struct holder_survey *survey, const struct table *table);

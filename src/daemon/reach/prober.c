@@ -48,7 +48,6 @@ struct vip_probe_state
 {
     uint8_t n_timeouts;    /* consecutive probes that have timed out */
     bool has_replied;      /* The VIP has replied to an echo. */
-    bool should_reply;     /* prober_probe_vip() has probed it. */
     bool is_unreachable;   /* The kernel has found no host with the address. */
     bool needs_tcp;        /* The VIP replies only to TCP probes. */
     bool claimed_by_other; /* The last ARP or ND claim came from outside the cluster. */
@@ -733,44 +732,6 @@ static const struct reach_probes_ops PROBES_OPS = {
     .router_replied = on_router_replied,
     .own_reply_dropped = on_own_reply_dropped,
 };
-
-/* A VIP that has just moved has not been probed yet. It probably replies if its owner does. */
-static bool should_vip_reply(const struct prober *prober, int slot)
-{
-    const struct table *table = prober->context->table;
-    const struct vip *vip = &table->vips[slot];
-    const struct vip_probe_state *state = &prober->vips[slot];
-    int self = reach_round_get_own_node_slot(prober->round);
-
-    if (self == SLOT_NONE || vip->owner == SLOT_NONE || vip->owner == self) {
-        return false;
-    }
-    if (!is_first_probe(state)) {
-        return state->has_replied || state->should_reply;
-    }
-    int link = reach_find_probe_interface(table, self, &vip->address.addr);
-    return link != SLOT_NONE && reach_neighbours_has_replied_to_echo(prober->neighbours, link, vip->owner);
-}
-
-void prober_probe_vip(struct prober *prober, const struct addr *vip)
-{
-    int slot = table_vip_by_addr(prober->context->table, vip);
-
-    if (slot != SLOT_NONE && prober->is_open && should_vip_reply(prober, slot)) {
-        prober->vips[slot].should_reply = probe_remote_vip(prober, slot);
-    }
-}
-
-bool prober_has_vip_fallen_silent(const struct prober *prober, const struct addr *vip)
-{
-    int slot = table_vip_by_addr(prober->context->table, vip);
-
-    if (slot == SLOT_NONE) {
-        return false;
-    }
-    const struct vip_probe_state *state = &prober->vips[slot];
-    return state->should_reply && state->n_timeouts == PROBE_TIMEOUTS_MAX && !state->needs_tcp;
-}
 
 struct prober *prober_new(const struct context *context, struct own_report *own_report,
                           struct conflict_detector *conflict)

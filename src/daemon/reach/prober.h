@@ -34,12 +34,6 @@ void prober_record_vip_claim(struct prober *prober, int vip, const uint8_t mac[M
 /* Records that an ARP or ND packet has shown the MAC address of a host whose address is not a VIP. */
 void prober_record_neighbour_mac(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
 
-/* Probes a VIP once if it is known to answer echo requests. Without a quorum, no other VIP is probed. */
-void prober_probe_vip(struct prober *prober, const struct addr *vip);
-
-/* Returns whether such a VIP answers no probe. */
-bool prober_has_vip_fallen_silent(const struct prober *prober, const struct addr *vip);
-
 /* Returns whether probes have shown signs of a switch that limits ARP in the last hour. */
 bool prober_has_suspected_arp_limit(const struct prober *prober);
 

@@ -99,7 +99,6 @@ def test_a_holder_whose_firewall_drops_everything_is_paged_although_it_answers_a
     with Pair(profile=CALM) as cluster, run_inbox(cluster.form()) as received:
         cluster.add_vip(cluster.vip4(0), "--name", "db", "--nodes", "a")
         add_pager(cluster)
-        eventually(lambda: cluster.vip("db")["reached"], True)
         networks.close_firewall(cluster["a"], "everything")
         eventually(lambda: list_messages(received), ["firing VipdNoQuorum"])
 
