@@ -81,6 +81,8 @@ class Referee:
             return
         self._note_change_of_cluster(step)
         if step.makes_site_whole and not self.clock.wait(site.is_ready, RECOVERY_S):
+            print(f"  these VIPs are not served: {[str(vip) for vip, client in site.clients.items() if not client.is_served]}")
+            print(f"  the problems are: {site.console.read_status().get('problems')}")
             self._report("recovery", None, "the fault is mended, but the site does not become what it was")
         if hanging:
             self._check_not_delayed(hanging, set(holders) - {hanging})
