@@ -263,11 +263,22 @@ static void prefer_drained_third_node(struct bed *bed)
     bed_drain(bed, THIRD, true);
 }
 
-static void keep_vips_apart(struct bed *bed)
+static void prefer_node_with_apart_vip(struct bed *bed, int node)
 {
-    prefer_node(bed, 0);
+    prefer_node(bed, node);
+    bed_move(bed, OTHER_VIP, node);
     bed->table->vips[OTHER_VIP].settings.apart[0] = VIP;
     bed->table->vips[OTHER_VIP].settings.n_apart = 1;
+}
+
+static void crowd_this_node(struct bed *bed)
+{
+    prefer_node_with_apart_vip(bed, 0);
+}
+
+static void crowd_third_node(struct bed *bed)
+{
+    prefer_node_with_apart_vip(bed, THIRD);
 }
 
 static void test_of_several_nodes_only_the_successor_takes_a_vip(void **state)
@@ -276,7 +287,8 @@ static void test_of_several_nodes_only_the_successor_takes_a_vip(void **state)
         {"This node is preferred.", prefer_this_node, NOBODY_ANSWERS, true},
         {"The third node is preferred.", prefer_third_node, NOBODY_ANSWERS, false},
         {"The preferred node is drained.", prefer_drained_third_node, NOBODY_ANSWERS, true},
-        {"Only the planner can keep the VIPs apart.", keep_vips_apart, NOBODY_ANSWERS, false},
+        {"This node has a VIP that must be apart.", crowd_this_node, NOBODY_ANSWERS, false},
+        {"The third node has a VIP that must be apart.", crowd_third_node, NOBODY_ANSWERS, true},
     };
 
     FOR_ALL(story, STORIES) {
