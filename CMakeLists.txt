@@ -148,6 +148,7 @@ target_link_libraries(io INTERFACE io_bgp io_control io_check io_balance io_fenc
 
 layer(document USES wire yaml_stream PkgConfig::ZLIB)
 layer(api USES document)
+layer(validate USES api)
 layer(daemon USES api io)
 add_executable(vipd src/daemon/main.c)
 target_link_libraries(vipd PRIVATE daemon)
@@ -188,7 +189,7 @@ add_executable(vipd-units src/units/main.c)
 target_link_libraries(vipd-units PRIVATE units)
 add_dependencies(vipd vipd-units)
 
-layer(cli USES client import PkgConfig::SMARTCOLS)
+layer(cli USES client import validate PkgConfig::SMARTCOLS)
 add_executable(vipctl src/cli/main.c)
 target_link_libraries(vipctl PRIVATE cli)
 include(src/web/page.cmake)

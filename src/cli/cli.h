@@ -450,6 +450,7 @@ int run_settings_set(struct cli *cli);
 int run_rebalance(struct cli *cli);
 int run_apply(struct cli *cli);
 int run_diff(struct cli *cli);
+int run_validate(struct cli *cli);
 int run_export(struct cli *cli);
 int run_rollback(struct cli *cli);
 int run_revisions(struct cli *cli);

@@ -13,10 +13,13 @@
 #include "table/attribute/type.h"
 #include "wire/control.h"
 
+/* A reader that collects errors keeps an invalid VIP, so that references to it cause no further errors. The VIP has only its name then, and
+ * its address if that is usable. */
 struct wanted_vip
 {
     struct vip_item item; /* cluster_judge() settles slot and set */
     const struct document_node *at; /* its map; ->key is its name */
+    bool is_invalid;
 };
 
 /* A VIP as a request gives it. */
@@ -36,6 +39,7 @@ struct wanted_object
 {
     union object_spec spec;
     uint8_t slot; /* of a check: the one that it has or gets */
+    bool is_invalid; /* Its error has been collected, and only its name counts. */
     const struct document_node *at;
 };
 

@@ -35,42 +35,45 @@ static int check_addresses(struct cluster_reader *reader)
         order[i] = (uint16_t)i;
     }
     qsort_r(order, into->n_vips, sizeof order[0], compare_addresses, into->vips);
-    for (uint32_t i = 1; i < into->n_vips; i++) {
-        const struct wanted_vip *a = &into->vips[order[i - 1]], *b = &into->vips[order[i]];
+    for (uint32_t i = 1, first = 0; i < into->n_vips; i++) {
+        struct wanted_vip *a = &into->vips[order[first]], *b = &into->vips[order[i]];
 
-        if (addr_equal(&a->item.spec.address.addr, &b->item.spec.address.addr)) {
-            return config_refuse(&reader->config, cluster_place(b->at, "address"),
-                "%s is also the address of VIP '%s' in line %d: expected a different address",
-                ADDR_TEXT(&b->item.spec.address.addr), a->at->key->text, a->at->key->line);
+        if (a->item.spec.address.addr.family == 0 || !addr_equal(&a->item.spec.address.addr, &b->item.spec.address.addr)) {
+            first = i;
+            continue;
         }
+        int err = config_refuse(&reader->config, cluster_place(b->at, "address"),
+            "%s is also the address of VIP '%s' in line %d: expected a different address",
+            ADDR_TEXT(&b->item.spec.address.addr), a->at->key->text, a->at->key->line);
+        if (config_defer_error(&reader->config, err) != 0) {
+            return err;
+        }
+        b->item.spec.address = (struct prefix){0};
+        b->item.spec.settings.vmac = 0;
     }
     return 0;
 }
 
 /* A virtual MAC address is one VIP's. There are few of them: 255 of each family, but for those on different interfaces. */
-static int check_vmacs(struct cluster_reader *reader)
+static int check_vmac(struct cluster_reader *reader, const struct wanted_vip *vip)
 {
-    struct cluster_document *into = reader->into;
+    const struct compact_vip_spec *a = &vip->item.spec;
     char text[VMAC_TEXT_SIZE];
 
-    for (uint32_t i = 0; i < into->n_vips; i++) {
-        const struct compact_vip_spec *a = &into->vips[i].item.spec;
+    if (a->settings.vmac == 0) {
+        return 0;
+    }
+    if (vmac_get_router_id(&a->address.addr, a->settings.vmac) == 0) {
+        return config_refuse(&reader->config, cluster_place(vip->at, "vmac"),
+            "the address ends in 0, which is not a valid virtual router ID: expected an ID from 1 to %d", VMAC_MAX);
+    }
+    FOR_FIRST(earlier, reader->into->vips, vip - reader->into->vips) {
+        const struct compact_vip_spec *b = &earlier->item.spec;
 
-        if (a->settings.vmac == 0) {
-            continue;
-        }
-        if (vmac_get_router_id(&a->address.addr, a->settings.vmac) == 0) {
-            return config_refuse(&reader->config, cluster_place(into->vips[i].at, "vmac"),
-                "the address ends in 0, which is not a valid virtual router ID: expected an ID from 1 to %d", VMAC_MAX);
-        }
-        for (uint32_t k = 0; k < i; k++) {
-            const struct compact_vip_spec *b = &into->vips[k].item.spec;
-
-            if (vmac_addresses_conflict(&a->address.addr, &a->settings, &b->address.addr, &b->settings)) {
-                return config_refuse(&reader->config, cluster_place(into->vips[i].at, "vmac"),
-                    "%s is also the virtual MAC address of VIP '%s': expected a different virtual router ID, from 1 to %d",
-                    vmac_format(&a->address.addr, a->settings.vmac, text), b->name, VMAC_MAX);
-            }
+        if (vmac_addresses_conflict(&a->address.addr, &a->settings, &b->address.addr, &b->settings)) {
+            return config_refuse(&reader->config, cluster_place(vip->at, "vmac"),
+                "%s is also the virtual MAC address of VIP '%s': expected a different virtual router ID, from 1 to %d",
+                vmac_format(&a->address.addr, a->settings.vmac, text), b->name, VMAC_MAX);
         }
     }
     return 0;
@@ -291,6 +294,9 @@ static void changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
     struct cluster_document *into = reader->into;
     struct vip_item *item = &vip->item;
 
+    if (item->spec.address.addr.family == 0) {
+        return;
+    }
     item->set = attribute_get_bits_in_format(table->format);
     if (table->vips[item->slot].used) {
         const struct vip_spec wanted = vip_spec_expand(&item->spec);
@@ -354,6 +360,10 @@ int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *want
     if (!receiver_has_redacted_url(receiver)) {
         return 0;
     }
+    if (reader->offline_table != NULL) {
+        *strrchr(receiver->target, '/') = '\0'; /* The cluster may have the secret part, so only the rest is validated. */
+        return 0;
+    }
     if (slot != SLOT_NONE && streq(receiver_redact_target(&reader->table->receivers[slot], shown), receiver->target)) {
         memcpy(receiver->target, reader->table->receivers[slot].target, sizeof receiver->target);
         return 0;
@@ -363,14 +373,22 @@ int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *want
                          receiver->target);
 }
 
+static int resolve_apart(struct cluster_reader *reader, struct wanted_vip *vip)
+{
+    struct vip_spec spec = vip_spec_expand(&vip->item.spec);
+
+    if (vip->is_invalid) {
+        return 0;
+    }
+    int err = cluster_settle_apart(reader, vip->at, &spec, vip->item.slot);
+    vip->item.spec.settings = spec.settings;
+    return err;
+}
+
 /* Validates the document's VIPs against each other, gives each its slot, and resolves the names that they refer to. */
 static int resolve_vips(struct cluster_reader *reader)
 {
     int err = check_addresses(reader);
-    if (err != 0) {
-        return err;
-    }
-    err = check_vmacs(reader);
     if (err != 0) {
         return err;
     }
@@ -379,16 +397,18 @@ static int resolve_vips(struct cluster_reader *reader)
         return err;
     }
     FOR_FIRST(vip, reader->into->vips, reader->into->n_vips) {
-        err = check_group(reader, vip);
+        err = config_defer_error(&reader->config, check_vmac(reader, vip));
         if (err != 0) {
             return err;
         }
-        struct vip_spec spec = vip_spec_expand(&vip->item.spec);
-        err = cluster_settle_apart(reader, vip->at, &spec, vip->item.slot);
+        err = config_defer_error(&reader->config, check_group(reader, vip));
         if (err != 0) {
             return err;
         }
-        vip->item.spec.settings = spec.settings;
+        err = config_defer_error(&reader->config, resolve_apart(reader, vip));
+        if (err != 0) {
+            return err;
+        }
     }
     return 0;
 }

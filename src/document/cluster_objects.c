@@ -98,11 +98,16 @@ int cluster_parse_section(struct config_reader *config, const struct document_no
         struct wanted_object *wanted = &section->objects[section->n];
 
         int err = read_object(reader, kind, item, wanted);
-        if (err == 0 && kind == OBJECT_CHECK) {
-            err = assign_check_slot(reader, wanted);
-        }
-        if (err != 0) {
+        if (config_defer_error(config, err) != 0) {
             return err;
+        }
+        wanted->is_invalid = err != 0;
+        if (wanted->spec.name[0] == '\0') {
+            continue;
+        }
+        err = kind == OBJECT_CHECK ? assign_check_slot(reader, wanted) : 0;
+        if (err != 0) {
+            return config_defer_error(config, err);
         }
         section->n++;
     }
@@ -169,9 +174,15 @@ int cluster_compare_section(struct cluster_reader *reader, enum object_kind kind
         return 0;
     }
     FOR_FIRST(wanted, section->objects, section->n) {
-        int err = KINDS[kind].settle != NULL ? KINDS[kind].settle(reader, wanted) : 0;
-        if (err != 0) {
-            return err;
+        if (!wanted->is_invalid && KINDS[kind].settle != NULL) {
+            int err = KINDS[kind].settle(reader, wanted);
+            if (config_defer_error(&reader->config, err) != 0) {
+                return err;
+            }
+            wanted->is_invalid = err != 0;
+        }
+        if (wanted->is_invalid) {
+            continue;
         }
         const void *current = object_find(reader->table, kind, wanted->spec.name);
         if (current == NULL || !object_get_type(kind)->is_equal(current, &wanted->spec)) {

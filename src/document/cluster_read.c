@@ -97,7 +97,7 @@ static int parse_settings(struct config_reader *reader, const struct document_no
     struct cluster_document *into = field;
 
     int rv = cluster_read_settings(cluster_of(reader), value, &wanted);
-    into->has_settings = true;
+    into->has_settings = rv == 0;
     into->settings = wanted.settings;
     return rv;
 }
@@ -106,7 +106,6 @@ static int parse_voters(struct config_reader *reader, const struct document_node
 {
     struct cluster_document *into = field;
 
-    into->has_voters = true;
     into->voting = (struct voting){.replace_ms = VOTER_REPLACE_MS};
     if (cluster_of(reader)->omission == OMISSION_KEEPS) {
         into->voting.replace_ms = cluster_of(reader)->table->voting.replace_ms;
@@ -118,7 +117,27 @@ static int parse_voters(struct config_reader *reader, const struct document_node
     if (into->voting.count == 0) {
         return config_refuse(reader, value, "key 'count' is missing: expected the number of voters (3, 5 or 7)");
     }
+    into->has_voters = true;
     return 0;
+}
+
+static int read_capacity(struct config_reader *reader, const struct document_node *item, struct cluster_document *into)
+{
+    int node;
+
+    int err = cluster_read_node(reader, item->key, &node);
+    if (err != 0) {
+        return err;
+    }
+    err = cluster_read_item(reader, item, "node", "{capacity: 200},", NULL);
+    if (err != 0) {
+        return err;
+    }
+    err = read_rows(reader, item, &NODE_CAPACITY, 1, &into->capacities[node]);
+    if (into->capacities[node] == CAPACITY_DEFAULT) {
+        into->capacities[node] = 0;
+    }
+    return err;
 }
 
 static int parse_nodes(struct config_reader *reader, const struct document_node *value, void *field)
@@ -131,22 +150,9 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
         into->capacities[node] = cluster->omission == OMISSION_KEEPS ? cluster->table->nodes[node].capacity : 0;
     }
     FOR_VALUES(item, value) {
-        int node;
-
-        int err = cluster_read_node(reader, item->key, &node);
+        int err = config_defer_error(reader, read_capacity(reader, item, into));
         if (err != 0) {
             return err;
-        }
-        err = cluster_read_item(reader, item, "node", "{capacity: 200},", NULL);
-        if (err != 0) {
-            return err;
-        }
-        err = read_rows(reader, item, &NODE_CAPACITY, 1, &into->capacities[node]);
-        if (err != 0) {
-            return err;
-        }
-        if (into->capacities[node] == CAPACITY_DEFAULT) {
-            into->capacities[node] = 0;
         }
     }
     return 0;
@@ -276,14 +282,19 @@ static int parse_groups(struct config_reader *reader, const struct document_node
         memset(wanted, 0, sizeof *wanted);
         wanted->at = item;
         int err = cluster_read_item(reader, item, "group", "{prefer: {a: 100}}, or {}", wanted->group.name);
-        if (err != 0) {
+        struct group group = wanted->group;
+        if (err == 0) {
+            err = read_rows(reader, item, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, &group);
+        }
+        if (config_defer_error(reader, err) != 0) {
             return err;
         }
-        err = read_rows(reader, item, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, &wanted->group);
-        if (err != 0) {
-            return err;
+        if (err == 0) {
+            wanted->group = group;
         }
-        into->n_groups++;
+        if (group.name[0] != '\0') {
+            into->n_groups++;
+        }
     }
     return 0;
 }
@@ -407,6 +418,30 @@ static int compare_names(const void *a, const void *b)
     return strcmp(((const struct wanted_vip *)a)->item.spec.name, ((const struct wanted_vip *)b)->item.spec.name);
 }
 
+static int read_listed_vip(struct config_reader *reader, const struct document_node *item, const struct config_key keys[], int n, struct vip_spec *spec)
+{
+    int err = cluster_read_item(reader, item, "VIP", "{address: 10.0.0.50/24},", spec->name);
+    if (err != 0) {
+        return err;
+    }
+    err = config_read_map(reader, item, keys, n, spec, NULL);
+    if (err != 0) {
+        return err;
+    }
+    return settle_vip(reader, item, spec);
+}
+
+static void reduce_to_name_and_address(struct vip_spec *spec)
+{
+    struct vip_spec reduced = {.settings = vip_settings_default()};
+
+    TEXT_COPY(reduced.name, spec->name);
+    if (addr_is_unicast(&spec->address.addr)) {
+        reduced.address = spec->address;
+    }
+    *spec = reduced;
+}
+
 static int parse_vips(struct config_reader *reader, const struct document_node *value, void *field)
 {
     struct cluster_document *into = field;
@@ -420,19 +455,18 @@ static int parse_vips(struct config_reader *reader, const struct document_node *
     FOR_VALUES(item, value) {
         struct vip_spec spec = {.settings = vip_settings_default()};
 
-        int err = cluster_read_item(reader, item, "VIP", "{address: 10.0.0.50/24},", spec.name);
-        if (err != 0) {
+        int err = read_listed_vip(reader, item, keys, n, &spec);
+        if (config_defer_error(reader, err) != 0) {
             return err;
         }
-        err = config_read_map(reader, item, keys, n, &spec, NULL);
-        if (err != 0) {
-            return err;
+        if (spec.name[0] == '\0') {
+            continue;
         }
-        err = settle_vip(reader, item, &spec);
         if (err != 0) {
-            return err;
+            reduce_to_name_and_address(&spec);
         }
-        into->vips[into->n_vips] = (struct wanted_vip){.item.spec = vip_spec_compact(&spec, &into->texts[into->n_vips]), .at = item};
+        into->vips[into->n_vips] =
+            (struct wanted_vip){.item.spec = vip_spec_compact(&spec, &into->texts[into->n_vips]), .at = item, .is_invalid = err != 0};
         into->n_vips++;
     }
     qsort(into->vips, into->n_vips, sizeof into->vips[0], compare_names);

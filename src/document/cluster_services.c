@@ -2,6 +2,7 @@
  * The attributes are defined in table/service_text.c. In a document, those of the health
  * check are in the nested map `check`; in a request they are next to the others. */
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -216,6 +217,11 @@ int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *
     if (err != 0) {
         return err;
     }
+    FOR_FIRST(vip, vips, wanted->spec.service.n_vips) {
+        if (vip->addr.family == 0) {
+            return -EINVAL; /* The error in that VIP has been collected. */
+        }
+    }
     if (!service_validate(&wanted->spec.service, vips, &outcome)) {
         return reject_service(reader, wanted->at, &outcome);
     }
@@ -223,7 +229,7 @@ int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *
         int vip = 0;
         uint16_t port = service_find_port_conflict(&wanted->spec.service, &earlier->spec.service, &vip);
 
-        if (port != 0) {
+        if (port != 0 && !earlier->is_invalid) {
             service_report_port_conflict(&outcome, &earlier->spec.service, port, vips[vip].name);
             return reject_service(reader, wanted->at, &outcome);
         }

@@ -7,8 +7,6 @@
 #include "table/format.h"
 #include "table/table.h"
 
-#define STATELESS_ERROR_SIZE 384
-
 /* Returns whether the VIP is stateless. The leader refuses the attribute for a VIP that must exist only once,
  * but two concurrent changes can produce such a VIP. It then counts as exclusive. */
 bool stateless_applies_to_vip(const struct table *table, const struct vip *vip);
@@ -46,7 +44,7 @@ static inline unsigned stateless_get_holdings_word(unsigned slot)
     return slot / 64 % STATELESS_HOLDINGS_WORDS;
 }
 
-/* Returns whether all stateless VIPs and their groups are valid. Otherwise it writes the first error. */
-bool stateless_validate_table(const struct table *table, char ret_error[STATELESS_ERROR_SIZE]);
+/* Returns what makes the VIP exclusive in spite of its attribute, or NULL. */
+const char *stateless_find_exclusive_feature(const struct table *table, const struct vip *vip);
 
 #endif

@@ -132,8 +132,17 @@ bool units_validate_for_document(const struct apply *apply)
     for (uint32_t i = 0; i < document->n_deletes; i++) {
         bitset_assign(replaced, document->deletes[i].vip, true);
     }
-    for (uint32_t i = 0; i < document->n_vips; i++) {
-        const struct vip_item *item = &document->vips[i];
+    bool has_units = false;
+    FOR_FIRST(item, document->vips, document->n_vips) {
+        if ((item->set & VIP_SET_UNIT) != 0) {
+            bitset_assign(replaced, item->slot, true);
+            has_units |= item->spec.texts != NULL && item->spec.texts->unit[0] != '\0';
+        }
+    }
+    if (has_units && !validate_and_count_table_units(apply, &census, replaced)) {
+        return false;
+    }
+    FOR_FIRST(item, document->vips, document->n_vips) {
         if ((item->set & VIP_SET_UNIT) == 0) {
             continue;
         }
@@ -141,11 +150,10 @@ bool units_validate_for_document(const struct apply *apply)
         if (name[0] == '\0') {
             name = apply->table->vips[item->slot].name;
         }
-        bitset_assign(replaced, item->slot, true);
         if (!validate_and_count_vip_units(apply, &census, name,
                                           item->spec.texts != NULL ? item->spec.texts->unit : "")) {
             return false;
         }
     }
-    return census.n_units == 0 || validate_and_count_table_units(apply, &census, replaced);
+    return true;
 }

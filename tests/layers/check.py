@@ -41,7 +41,7 @@ MAY_INCLUDE = {
     "https": {"base", "io/check"},
     "fdstore": {"base"},
     "units": {"base"},
-    "cli": {"base", "import", "yaml_stream"},  # besides the public library in include/vipd/
+    "cli": {"base", "import", "validate", "yaml_stream"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
     "kubernetes": {"base", "table"},  # It uses the public library, and of the table only the limits and the syntax of ports.
 }
@@ -58,9 +58,11 @@ for folder, others in {
     "io/bgp": ("io/net", "io/process"),
     "document": ("yaml_stream",),
     "api": ("document",),
+    "validate": ("api", "document"),
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
-MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "fdstore", "units", "web", "kubernetes"}
+MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "fdstore", "units", "web", "kubernetes",
+                                            "validate"}
 MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian, and nothing includes it.
 LAYERS = tuple(MAY_INCLUDE)
 # A folder of these layers may use those before it. The files in the layer's own folder may use all of them.

@@ -241,11 +241,12 @@ bool review_arbiter(struct review *review)
         return true;
     }
     if (keyword == NULL) {
-        return review_object(
-            review, &MISSING,
-            "no node has the arbiter \"%s\" in hooks-dir yet; without it, the failure of either node "
-            "of a pair takes all exclusive VIPs down",
-            program);
+        return review->offline_errors != NULL ||
+               review_object(
+                   review, &MISSING,
+                   "no node has the arbiter \"%s\" in hooks-dir yet; without it, the failure of either node "
+                   "of a pair takes all exclusive VIPs down",
+                   program);
     }
     return review_object(
         review, &MISTYPED,

@@ -92,6 +92,13 @@ bool review_object(struct review *review, const struct objection *objection, con
         review->n_warnings++;
         return true;
     }
+    if (review->offline_errors != NULL) {
+        const char *hint = objection->hint != NULL ? api_format(call, "; %s", objection->hint) : "";
+
+        value_say(review->arena, review->offline_errors, "%s%s", add_position(review, objection, message),
+                  hint);
+        return true;
+    }
     enum error_cause cause = objection->cause;
     if (cause == ERROR_INVALID_ARGUMENT && review->document != NULL) {
         cause = ERROR_INVALID_DOCUMENT;

@@ -14,6 +14,7 @@ struct review
     const struct command *command;
     const struct document *document; /* NULL unless a document asks for the change */
     bool is_forced;
+    struct value *offline_errors; /* If this is set, the table has only the names of some of the nodes. */
 
     struct value_arena *arena; /* the owner of `warnings` */
     struct value *warnings;

@@ -18,7 +18,8 @@ bool review_exclusive_vips_of_pair(struct review *review)
     bool may_matter = type == COMMAND_VIP_ADD || type == COMMAND_VIP_SET || type == COMMAND_GROUP_SET ||
                       type == COMMAND_SETTINGS || type == COMMAND_APPLY;
 
-    if (!may_matter || !arbiter_awaits_choice(review->table, review_get_settings(review))) {
+    if (!may_matter || review->offline_errors != NULL ||
+        !arbiter_awaits_choice(review->table, review_get_settings(review))) {
         return true;
     }
     const struct table *result = review_get_result(review);

@@ -57,8 +57,9 @@ bool review_apart_rules(struct review *review)
     FOR_VIPS(slot, vip, result) {
         FOR_FIRST(other, vip->settings.apart, vip->settings.n_apart) {
             if (is_apart_from_own_group(result, slot, *other) &&
-                !is_apart_from_own_group(review->table, slot, *other)) {
-                return object_to_apart_rule(review, result, vip, &result->vips[*other]);
+                !is_apart_from_own_group(review->table, slot, *other) &&
+                !object_to_apart_rule(review, result, vip, &result->vips[*other])) {
+                return false;
             }
         }
     }
@@ -96,6 +97,9 @@ static bool review_name_in_filter(struct review *review, struct objection *objec
     struct control_reply reply = {0};
     struct api_call lookup = *review->call;
 
+    if (type == OBJECT_NODE && review->offline_errors != NULL) {
+        return true;
+    }
     lookup.reply = &reply;
     if (review->command->type == COMMAND_APPLY) {
         lookup.table = review_get_result(review);

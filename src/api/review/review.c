@@ -357,6 +357,7 @@ bool api_review_change(const struct api_call *call, const struct change *change,
                             .command = change->command,
                             .document = change->document,
                             .is_forced = change->is_forced,
+                            .offline_errors = change->offline_errors,
                             .arena = arena,
                             .warnings = warnings};
     bool is_accepted = apply_rules(&review);

@@ -11,6 +11,9 @@ struct change
     const struct command *command;
     const struct document *document; /* the document that asks for the change, or NULL */
     bool is_forced;
+    /* Without a cluster, nothing is rejected, and this array gets every error. Like the warnings, it belongs
+     * to the arena. */
+    struct value *offline_errors;
 };
 
 /* Applies all rules to `change`, and appends their warnings to the array `warnings`, which belongs to

@@ -133,23 +133,55 @@ bool review_removal(struct review *review)
         node->name);
 }
 
-bool review_stateless_vips(struct review *review)
+/* `first` is the first VIP of the same group, which may be `vip` itself. */
+static bool review_kind_of_vip(struct review *review, const struct table *result, const struct vip *vip,
+                               const struct vip *first)
 {
-    static const struct objection INVALID = {
+    const struct objection objection = {
         .level = OBJECTION_FORBIDS,
         .cause = ERROR_INVALID_ARGUMENT,
         .section = "vips",
+        .name = vip->name,
+        .attribute = "stateless",
         .hint = "a stateless VIP is for servers that run on every node; vipctl group set GROUP --stateless "
                 "changes all VIPs of a group",
     };
+    bool is_stateless = vip->settings.stateless;
+    const char *feature = is_stateless ? stateless_find_exclusive_feature(result, vip) : NULL;
+
+    if (feature != NULL) {
+        return review_object(review, &objection, "VIP %s cannot be stateless and have %s", vip->name,
+                             feature);
+    }
+    if (first->settings.stateless == is_stateless) {
+        return true;
+    }
+    return review_object(review, &objection,
+                         "group %s cannot have both the stateless VIP %s and the exclusive VIP %s",
+                         result->groups[vip->group].name, is_stateless ? vip->name : first->name,
+                         is_stateless ? first->name : vip->name);
+}
+
+bool review_stateless_vips(struct review *review)
+{
     const struct table *result = review_get_result(review);
-    char error[STATELESS_ERROR_SIZE];
+    const struct vip *first_of_group[GROUPS_MAX] = {0};
 
     if (result == NULL) {
         return true;
     }
-    if (!stateless_validate_table(result, error)) {
-        return review_object(review, &INVALID, "%s", error);
+    FOR_VIPS(slot, vip, result) {
+        bool has_group = vip->group != SLOT_NONE;
+
+        if (has_group && first_of_group[vip->group] == NULL) {
+            first_of_group[vip->group] = vip;
+        }
+        if (!review_kind_of_vip(review, result, vip, has_group ? first_of_group[vip->group] : vip)) {
+            return false;
+        }
+    }
+    if (review->offline_errors != NULL) {
+        return true;
     }
     return review_vips_that_stop_being_stateless(review, result) &&
            review_vips_known_to_removed_node(review, result) && warn_of_disconnected_member(review, result);

@@ -104,6 +104,11 @@ static const struct option_spec events_options[] = {
 
 #define PRUNE { "prune", 0, NULL, "delete the objects, and reset the settings, that a section of the document omits" }
 
+static const struct option_spec validate_options[] = {
+    { "file", 'f', "FILE", "the YAML document; - reads standard input" },
+    { 0 },
+};
+
 static const struct option_spec diff_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
     PRUNE,
@@ -600,6 +605,13 @@ static const struct command table[] = {
         "  vipctl apply -f cluster.yaml --wait\n  vipctl apply -f cluster.yaml --prune\n  vipctl apply -f cluster.yaml --if-rev 1234\n"
         "  vipctl apply -f cluster.yaml --dry-run\n",
         apply_options, 0, 1, true, run_apply,
+    },
+    {
+        "validate", "[FILE]", DOCUMENT, "Check a document without a cluster",
+        "The command needs no daemon. It prints each error with its line and column, and exits with 0 or 2. The\n"
+        "document must define the checks and VIPs that it refers to. Only diff and apply can tell whether the\n"
+        "nodes, interfaces and programs exist.",
+        "  vipctl validate cluster.yaml\n", validate_options, 0, 1, false, run_validate,
     },
     {
         "diff", "[FILE]", DOCUMENT, "Show what apply would change",

@@ -231,32 +231,48 @@ static int read_value(struct config_reader *reader, const struct document_node *
     return key->parse(reader, value, (char *)base + key->offset);
 }
 
+int config_defer_error(struct config_reader *reader, int err)
+{
+    if (err == 0 || reader->collect_error == NULL) {
+        return err;
+    }
+    if (reader->error[0] != '\0') {
+        reader->collect_error(reader);
+        reader->error[0] = '\0';
+    }
+    return 0;
+}
+
 int config_read_map(struct config_reader *reader, const struct document_node *map, const struct config_key keys[],
     int n, void *base, const struct document_node *ret_values[])
 {
     char text[ATTRIBUTE_EXPECTED_SIZE];
     uint64_t given = 0;
+    int failure = 0;
 
     if (ret_values != NULL) {
         memset(ret_values, 0, (size_t)n * sizeof(ret_values[0]));
     }
     FOR_VALUES(value, map) {
         int i = find_key(reader, keys, n, value->key->text);
-        if (i < 0) {
-            return refuse_key(reader, value->key, keys, n);
-        }
-        if (config_is_request(reader)) {
+        if (i >= 0 && config_is_request(reader)) {
             ((struct document_node *)value->key)->text = keys[i].name; /* people are told the name that documents have */
         }
-        int rv = read_value(reader, value, &keys[i], base);
-
-        if (rv != 0) {
-            return rv;
+        int err = i < 0 ? refuse_key(reader, value->key, keys, n) : read_value(reader, value, &keys[i], base);
+        if (config_defer_error(reader, err) != 0) {
+            return err;
+        }
+        if (err != 0) {
+            failure = err;
+            continue;
         }
         given |= 1ull << i;
         if (ret_values != NULL) {
             ret_values[i] = value;
         }
+    }
+    if (failure != 0) {
+        return failure;
     }
     for (int i = 0; i < n; i++) {
         if (keys[i].required && !has_bit(given, i)) {

@@ -28,6 +28,7 @@ struct config_reader
     const struct document *document; /* NULL: what a request gives is read (config_given()) */
     char *error; /* DOCUMENT_ERROR_SIZE */
     const struct config_key *key; /* whose value is parsed */
+    void (*collect_error)(struct config_reader *reader); /* Unless this is NULL, it takes each error, and reading goes on. */
 };
 
 static inline bool config_is_request(const struct config_reader *reader)
@@ -64,6 +65,9 @@ bool config_key_is(const char *name, const char *key);
  * given; ret_values may be NULL. Refused: unknown keys, missing required ones, wrong kinds, and what the parsers refuse. */
 NODISCARD int config_read_map(struct config_reader *reader, const struct document_node *map,
     const struct config_key keys[], int n, void *base, const struct document_node *ret_values[]);
+
+/* Returns `err`, unless the reader collects errors. It then passes on the message, if there is a new one, and returns 0. */
+int config_defer_error(struct config_reader *reader, int err);
 
 /* Refuses a document that is no map. */
 NODISCARD int config_check_root(struct config_reader *reader, const char *example);

@@ -255,7 +255,7 @@ static int parse_preferences(struct config_reader *reader, const struct document
         return config_refuse(reader, value, "%d preferred nodes: expected at most %d", value->n, PREFERS_MAX);
     }
     FOR_VALUES(item, value) {
-        int node = table_node_find(cluster_of(reader)->table, item->key->text);
+        int node = cluster_find_node(reader, item->key->text);
         if (node != SLOT_NONE) {
             named |= 1ull << node;
         }

@@ -103,10 +103,34 @@ int cluster_refuse_unknown(struct config_reader *reader, const struct document_n
     return err;
 }
 
+int cluster_find_node(struct config_reader *reader, const char *name)
+{
+    struct table *offline_table = cluster_of(reader)->offline_table;
+    int slot = table_node_find(cluster_of(reader)->table, name);
+    struct endpoint at;
+
+    if (slot != SLOT_NONE || offline_table == NULL) {
+        return slot;
+    }
+    if (!is_valid_object_name(name) && endpoint_parse(name, &at) != 0) {
+        return SLOT_NONE;
+    }
+    FOR_ALL(node, offline_table->nodes) {
+        if (!node->used) {
+            slot = (int)(node - offline_table->nodes);
+            node->used = true;
+            node->id = (uint64_t)slot + 1;
+            TEXT_COPY(node->name, name);
+            break;
+        }
+    }
+    return slot;
+}
+
 int cluster_read_node(struct config_reader *reader, const struct document_node *at, int *ret)
 {
     const struct table *table = cluster_of(reader)->table;
-    int node = table_node_find(table, at->text);
+    int node = cluster_find_node(reader, at->text);
 
     if (node == SLOT_NONE) {
         const char *names[NODES_MAX];

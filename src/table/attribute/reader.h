@@ -23,6 +23,8 @@ struct cluster_reader
 {
     struct config_reader config; /* This member must come first, because parsers receive its address. */
     const struct table *table;
+    /* Without a cluster, this is the same table, and gets each node that the document names. */
+    struct table *offline_table;
     struct cluster_document *into; /* NULL while a request is read */
     /* The names of the health checks that the document defines, by slot. Where one is NULL, the table's
      * name applies. */
@@ -49,6 +51,9 @@ NODISCARD int cluster_read_name(struct config_reader *reader, const struct docum
 /* Rejects a list or a map. `expected` describes the valid values. */
 NODISCARD int cluster_read_scalar(struct config_reader *reader, const struct document_node *value,
                                   const char *expected);
+
+/* Returns the slot of the node with this name or address, or SLOT_NONE. */
+int cluster_find_node(struct config_reader *reader, const char *name);
 
 /* Resolves the name of a node that may hold VIPs to its slot. */
 NODISCARD int cluster_read_node(struct config_reader *reader, const struct document_node *at, int *ret);
