@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "document/cluster_read_private.h"
+#include "table/format.h"
 
 /* How a document gives the objects of one plain kind. */
 struct document_kind_row
@@ -34,22 +35,49 @@ cluster_reads *cluster_get_object_reader(enum object_kind kind)
 
 /* ------------------------------------------------------------------ reading */
 
-/* Gives a check the slot that it has in the table, or else one that is free both there and in the document.
- */
-static int assign_check_slot(struct cluster_reader *reader, struct wanted_object *check)
+static bool map_has_key(const struct document_node *map, const char *key)
+{
+    FOR_VALUES(value, map) {
+        if (streq(value->key->text, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns a slot that no check of the document has yet. That is an empty one, or else that of a check which
+ * the `section` deletes. Returns SLOT_NONE if there is none. */
+static int find_slot_for_new_check(const struct cluster_reader *reader, const struct document_node *section)
+{
+    const struct table *table = reader->table;
+    int vacated = SLOT_NONE;
+
+    for (int slot = 0; slot < CHECKS_MAX; slot++) {
+        if (reader->check_names[slot] == NULL || reader->check_names[slot][0] != '\0') {
+            continue;
+        }
+        if (!object_exists(table, OBJECT_CHECK, slot)) {
+            return slot;
+        }
+        if (table->format >= RESULT_LIMITS_FORMAT && !map_has_key(section, table->checks[slot].spec.name)) {
+            vacated = slot;
+        }
+    }
+    return vacated;
+}
+
+static int assign_check_slot(struct cluster_reader *reader, const struct document_node *section,
+                             struct wanted_object *check)
 {
     int slot = table_check_by_name(reader->table, check->spec.name);
 
-    for (int other = 0; other < CHECKS_MAX && slot == SLOT_NONE; other++) {
-        if (!object_exists(reader->table, OBJECT_CHECK, other) && reader->check_names[other][0] == '\0') {
-            slot = other;
-        }
+    if (slot == SLOT_NONE) {
+        slot = find_slot_for_new_check(reader, section);
     }
     if (slot == SLOT_NONE) {
         return config_refuse(&reader->config, check->at->key,
-                             "cannot add check '%s': expected at most %d checks, counting those that this "
-                             "document deletes; delete those first",
-                             check->spec.name, CHECKS_MAX);
+                             "cannot add check '%s': expected at most %d checks", check->spec.name,
+                             CHECKS_MAX);
     }
     check->slot = (uint8_t)slot;
     reader->check_names[slot] = check->spec.name;
@@ -105,7 +133,7 @@ int cluster_parse_section(struct config_reader *config, const struct document_no
         if (wanted->spec.name[0] == '\0') {
             continue;
         }
-        err = kind == OBJECT_CHECK ? assign_check_slot(reader, wanted) : 0;
+        err = kind == OBJECT_CHECK ? assign_check_slot(reader, value, wanted) : 0;
         if (err != 0) {
             return config_defer_error(config, err);
         }
@@ -121,10 +149,16 @@ static int compare_items(const void *a, const void *b)
     const struct object_item *left = a;
     const struct object_item *right = b;
 
-    if (left->slot != right->slot) {
-        return left->slot - right->slot;
-    }
     return strcmp(left->spec.name, right->spec.name);
+}
+
+/* A check that is deleted precedes the one that gets its slot. */
+static int compare_checks(const void *a, const void *b)
+{
+    const struct object_item *left = a;
+    const struct object_item *right = b;
+
+    return left->slot != right->slot ? left->slot - right->slot : right->gone - left->gone;
 }
 
 static bool section_has_name(const struct wanted_section *section, const char *name)
@@ -193,6 +227,7 @@ int cluster_compare_section(struct cluster_reader *reader, enum object_kind kind
     if (err != 0) {
         return err;
     }
-    qsort(section->changes, document->changes.objects[kind].n, sizeof section->changes[0], compare_items);
+    qsort(section->changes, document->changes.objects[kind].n, sizeof section->changes[0],
+          kind == OBJECT_CHECK ? compare_checks : compare_items);
     return 0;
 }

@@ -36,6 +36,7 @@
 #define FLAPPING_LINKS_FORMAT 10 /* No interface counts as flapping. */
 #define LOST_GATEWAY_FORMAT 10 /* A node does not report that its gateways have stopped replying. */
 #define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
+#define RESULT_LIMITS_FORMAT 10 /* The limits of checks and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */
 

@@ -7,6 +7,7 @@
 #include "base/near.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
+#include "table/track.h"
 
 /* The attributes that determine where a VIP can be held. */
 #define PLACE_ATTRIBUTES                                                                                     \
@@ -303,6 +304,20 @@ static bool object_to_missing_place(struct review *review, const struct vip_chan
         return object_to_missing_router(review, vip, level);
     }
     return object_to_missing_link(review, vip, level);
+}
+
+bool review_tracked_interfaces(struct review *review)
+{
+    static const struct objection TOO_MANY = {
+        .level = OBJECTION_FORBIDS, .cause = ERROR_LIMIT_REACHED, .section = "vips"};
+    const struct table *result = review_get_result(review);
+    char names[TRACKED_MAX][DEV_SIZE];
+
+    if (result == NULL || track_collect_interface_names(result, names) <= TRACKED_MAX) {
+        return true;
+    }
+    return review_object(review, &TOO_MANY, "the VIPs of a cluster can track at most %d different interfaces",
+                         TRACKED_MAX);
 }
 
 /* ------------------------------------------------------------------ nodes that the user has named */

@@ -24,6 +24,7 @@ struct vip_pass
     bool has_host_needs;     /* A VIP gets units, tracked interfaces or programs. */
     bool changes_checks;     /* An existing VIP may get other checks. */
     bool closes_ports;
+    bool tracks_interfaces;
     bool moves_by_hand;
     bool changes_nodes;
 };
@@ -120,7 +121,8 @@ static bool review_vip(struct review *review, struct vip_change *vip, struct vip
     pass->keeps_apart |= vip->after.settings.n_apart > 0;
     pass->has_stateless |= vip->after.settings.stateless;
     pass->has_host_needs |= (vip->changed & VIP_SET_UNIT) != 0 && vip->texts->unit[0] != '\0';
-    pass->has_host_needs |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
+    pass->tracks_interfaces |= (vip->changed & VIP_SET_TRACK) != 0 && vip->texts->track[0] != '\0';
+    pass->has_host_needs |= pass->tracks_interfaces;
     pass->has_host_needs |= (vip->changed & VIP_SET_ATTACH) != 0 && vip_is_attached(&vip->after);
     pass->has_host_needs |= (vip->changed & (VIP_SET_HOOKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
     pass->changes_checks |= (vip->changed & (VIP_SET_CHECKS | VIP_SET_GROUP)) != 0 && vip->slot != SLOT_NONE;
@@ -318,6 +320,9 @@ static bool apply_rules(struct review *review)
         return false;
     }
     if (pass.closes_ports && !review_open_ports(review)) {
+        return false;
+    }
+    if (pass.tracks_interfaces && !review_tracked_interfaces(review)) {
         return false;
     }
     /* --force overrides these rules, so they follow the ones that tell the user what cannot be done at all.

@@ -33,6 +33,9 @@ uint64_t review_find_allowed_nodes(const struct table *table, const struct vip_s
 /* Objects if the nodes of the VIP lack an interface or a router for it, or if it is their gateway. */
 bool review_network_of_vip(struct review *review, const struct vip_change *vip);
 
+/* Objects if the VIPs track too many interfaces. */
+bool review_tracked_interfaces(struct review *review);
+
 /* Warns of settings whose change interrupts the BGP sessions. */
 void review_bgp_settings(struct review *review);
 

@@ -75,6 +75,14 @@ static bool names_are_free(const struct apply *apply, const uint64_t *free_names
     return true;
 }
 
+/* Returns whether the item at `index` adds a check in the slot of one that the previous item deletes. */
+static bool replaces_check(const struct apply *apply, uint32_t index)
+{
+    const struct object_item *items = apply->command->apply.objects[OBJECT_CHECK].items;
+
+    return apply->command->format >= RESULT_LIMITS_FORMAT && index > 0 && items[index - 1].gone && items[index - 1].slot == items[index].slot;
+}
+
 /* Whether the checks of the document can be made, changed and deleted, what requires them aside. */
 static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t *ret_going)
 {
@@ -83,9 +91,10 @@ static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t
     for (uint32_t i = 0; i < checks->n; i++) {
         const struct object_item *item = &checks->items[i];
         int holder = table_check_by_name(apply->table, item->spec.name);
-        bool is_new = item->slot < CHECKS_MAX && apply->table->checks[item->slot].spec.name[0] == '\0';
+        bool replaces = replaces_check(apply, i);
+        bool is_new = replaces || (item->slot < CHECKS_MAX && apply->table->checks[item->slot].spec.name[0] == '\0');
 
-        if (item->slot >= CHECKS_MAX || (i > 0 && checks->items[i - 1].slot >= item->slot) ||
+        if (item->slot >= CHECKS_MAX || (i > 0 && !replaces && checks->items[i - 1].slot >= item->slot) ||
             (is_new ? item->gone : holder != item->slot)) {
             return stale(apply);
         }
@@ -106,6 +115,7 @@ static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t
             *ret_going |= 1ull << item->slot;
         } else {
             *ret_coming |= 1ull << item->slot;
+            *ret_going &= ~(1ull << item->slot);
         }
     }
     return true;
@@ -240,6 +250,10 @@ static void put_checks(const struct apply *apply)
     FOR_FIRST(item, apply->command->apply.objects[OBJECT_CHECK].items, apply->command->apply.objects[OBJECT_CHECK].n) {
         if (!item->gone) {
             (void)apply_store_check(apply, item->slot, &item->spec);
+        } else if (has_bit(apply->checks_coming, item->slot)) {
+            /* The VIPs that keep the slot in their requirements mean the next check. */
+            apply->table->checks[item->slot] = (struct check){0};
+            apply_add_simple_history_event(apply, HISTORY_CHECK_DELETE, item->spec.name);
         }
     }
 }

@@ -10,6 +10,7 @@
 #include "table/community.h"
 #include "table/detail.h"
 #include "table/open_ports.h"
+#include "table/format.h"
 #include "table/route.h"
 #include "table/track.h"
 #include "table/vmac.h"
@@ -302,7 +303,9 @@ static bool validate_interface_list(const struct apply *apply, const struct attr
     if (!track_is_valid_interface_list(track)) {
         return refuse(apply, OUTCOME_INVALID, "%s is not a valid list of interfaces", track);
     }
-    if (track[0] != '\0' && track_collect_interface_names(apply->table, names) >= TRACKED_MAX) {
+    /* Since that format, the review applies this limit to the result of the change. */
+    if (apply->command->format < RESULT_LIMITS_FORMAT && track[0] != '\0' &&
+        track_collect_interface_names(apply->table, names) >= TRACKED_MAX) {
         return refuse(apply, OUTCOME_LIMIT,
                       "the VIPs of a cluster can track at most 16 different interfaces");
     }

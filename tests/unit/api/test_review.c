@@ -504,6 +504,57 @@ static void test_a_named_node_overrides_the_star(void **state)
     close_bench(bench);
 }
 
+/* Applies a document with the checks PREFIX0, PREFIX1 and so on, and a VIP that requires the last one. */
+static enum control_code apply_checks(struct bench *bench, const char *prefix, int n)
+{
+    char yaml[YAML_SIZE];
+    struct buffer document = buffer_from_array(yaml, sizeof yaml);
+
+    buffer_print(&document, "vips: {base: {address: 10.0.0.40/24, require: [%s%d]}}\nchecks:\n", prefix,
+                 n - 1);
+    for (int i = 0; i < n; i++) {
+        buffer_print(&document, "  %s%d: {file: /%s}\n", prefix, i, prefix);
+    }
+    return request(bench, "apply", FORCE, yaml);
+}
+
+static void test_the_limit_of_checks_judges_the_result(void **state)
+{
+    struct bench *bench = open_bench();
+    struct bench *fresh = open_bench();
+
+    assert_int_equal(apply_checks(bench, "old", CHECKS_MAX), CONTROL_DONE);
+    assert_int_not_equal(apply_checks(bench, "new", CHECKS_MAX + 1), CONTROL_DONE);
+    assert_int_equal(apply_checks(bench, "new", CHECKS_MAX), CONTROL_DONE);
+    assert_int_equal(apply_checks(fresh, "new", CHECKS_MAX), CONTROL_DONE);
+    assert_same_configuration(bench, fresh);
+    close_bench(bench);
+    close_bench(fresh);
+}
+
+static enum control_code apply_tracking_vips(struct bench *bench, const char *prefix, int n)
+{
+    char yaml[YAML_SIZE];
+    struct buffer document = buffer_from_array(yaml, sizeof yaml);
+
+    buffer_append(&document, "vips:\n");
+    for (int i = 0; i < n; i++) {
+        buffer_print(&document, "  v%d: {address: 10.0.0.%d/24, track: [%s%d]}\n", i, 50 + i, prefix, i);
+    }
+    return request(bench, "apply", FORCE, yaml);
+}
+
+static void test_the_limit_of_tracked_interfaces_judges_the_result(void **state)
+{
+    struct bench *bench = open_bench();
+
+    assert_int_not_equal(apply_tracking_vips(bench, "old", TRACKED_MAX + 1), CONTROL_DONE);
+    assert_contains(bench->reply.error, "can track at most");
+    assert_int_equal(apply_tracking_vips(bench, "old", TRACKED_MAX), CONTROL_DONE);
+    assert_int_equal(apply_tracking_vips(bench, "new", TRACKED_MAX), CONTROL_DONE);
+    close_bench(bench);
+}
+
 static void test_many_warnings_are_counted(void **state)
 {
     struct bench *bench = open_bench();
@@ -1007,6 +1058,8 @@ int main(void)
         cmocka_unit_test(test_only_what_changes_is_reviewed),
         cmocka_unit_test(test_an_export_without_idle_preferences_shows_no_difference),
         cmocka_unit_test(test_a_named_node_overrides_the_star),
+        cmocka_unit_test(test_the_limit_of_checks_judges_the_result),
+        cmocka_unit_test(test_the_limit_of_tracked_interfaces_judges_the_result),
         cmocka_unit_test(test_many_warnings_are_counted),
         cmocka_unit_test(test_a_serving_vip_is_protected),
         cmocka_unit_test(test_a_misspelt_hook_does_not_replace_one_that_works),

@@ -283,7 +283,7 @@ static void as_many_checks_as_there_may_be(void **state)
     sprintf(text + at, "  more: {file: /run/more}\n");
     assert_int_equal(validate_document(text, false), CONTROL_USAGE);
     assert_non_null(strstr(error, "c.yaml:66:3: cannot add check 'more'"));
-    assert_int_equal(validate_document("checks: {more: {file: /ok}}", false), CONTROL_USAGE); /* in two documents it can */
+    assert_int_equal(validate_document("checks: {more: {file: /ok}}", false), CONTROL_DONE);
     assert_int_equal(validate_document("checks: {}", false), CONTROL_DONE);
     apply_validated_document();
     assert_int_equal(validate_document("checks: {more: {file: /ok}}", false), CONTROL_DONE);
