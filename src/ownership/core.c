@@ -324,9 +324,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_SILENCE:
         core->service_silences[event->silence.service] = event->silence.state;
         return;
-    case EV_DNS_MUTE:
-        core->dns_mute = event->dns_mute;
-        return;
     case EV_ISOLATION:
         core->is_isolated = event->is_isolated;
         core->due.vips = true;

@@ -226,8 +226,6 @@ struct outage_state
 struct outage_state core_get_outage_state(const struct core *core, int vip);
 /* Returns whether the VIP's owner is returning, and has found that a member serves the VIP in another branch. */
 bool core_is_served_by_other_branch(const struct core *core, int vip);
-/* Returns whether `node` reports that its name server does not answer at the VIP. */
-bool core_is_dns_mute(const struct core *core, int node, int vip);
 /* Returns whether the VIP is not known to have answered any probe, although its owner's own address does. */
 bool core_has_vip_never_answered(const struct core *core, int vip);
 /* Returns what the last EV_SILENCE has said about the service. */

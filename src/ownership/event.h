@@ -48,7 +48,6 @@ enum event_type
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_SILENCE,   /* the reports on the silent backends of a service have changed */
-    EV_DNS_MUTE,  /* the VIPs at which this node's name server does not answer have changed */
     EV_ISOLATION, /* this node has lost both its quorum and the replies of its gateways, or has regained one */
     EV_UPTIME,    /* a node has reported when it has served VIPs without a quorum (leader only) */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
@@ -235,7 +234,6 @@ struct event
             uint16_t service;
             struct service_silence state;
         } silence;
-        struct lacks dns_mute;
         bool is_isolated;
         const struct uptime_report *uptime;
         struct

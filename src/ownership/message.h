@@ -119,8 +119,6 @@ struct beacon
     bool is_bid; /* Each holder on the link is to answer with a beacon. */
 };
 
-#define DNS_MUTE_MAX 4 /* A heartbeat has room for this many VIPs in `dns_mute`. */
-
 /* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero except in a pair. */
 struct lease_history
 {
@@ -194,7 +192,7 @@ struct heartbeat
     struct stopped_servers stopped;
     struct stateless_report stateless;
     struct lease_history lease_history;
-    struct lacks dns_mute; /* the VIPs at which its name server does not answer (dns_at_vips.h) */
+    struct lacks dns_mute; /* Only vipd 0.9 sets or reads this. */
 };
 
 #define ANSWER_REPORTS_MAX 64

@@ -126,13 +126,12 @@ enum __attribute__((packed)) condition_kind
     CONDITION_BACKENDS_DRAINED, /* All backends of one of a VIP's services are drained. */
     CONDITION_BACKENDS_SILENT,  /* No reply of any of them comes back through the VIP's owner. */
     CONDITION_CLIENTS_REFUSED,  /* A VIP's server has refused a client, and then failed a run of a check. */
-    CONDITION_DNS_MUTE,         /* A name server answers at its node's own address, but not at the VIP. */
     CONDITION_ROLE_BARRED,      /* A node may be a stale primary (table/role_bar.h). */
     CONDITION_LINK_FLAPPING,    /* A node's interface for a VIP goes down again and again. */
     CONDITION_PORT_DEAD,        /* A VIP's server has stopped, and its clients are refused. */
     CONDITION_GATEWAY_LOST, /* A node's gateways have stopped replying, and those of another node have not. */
 };
-#define CONDITION_KINDS_N 96
+#define CONDITION_KINDS_N 95
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -682,12 +682,6 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_MOVE: The VIP moved because its server [had stopped listening](../configure/health.md#restart-a-server). */
         .in[VIEW_MOVE] = {"the server on {node} stopped listening, as check {detail} confirmed"},
     },
-    [CONDITION_DNS_MUTE] = {
-        .code = "vip-not-serving",
-        .in[VIEW_SERVING] = {"the name server on {node} answers at the node's own address, but not at the VIP; "
-                             "make it listen on the VIP and reply from there (unbound: interface-automatic: yes)"},
-        .problem = {.command = "vipctl explain vip {vip}"},
-    },
     [CONDITION_ROLE_BARRED] = {
         .code = "role-barred",
         /** VIEW_REQUIREMENT: The node is barred from the VIPs of a role check. */

@@ -58,8 +58,7 @@
  * - A node's report says whether it lacks the eBPF packet fence.
  * - `COMMAND_DELIVERY` names the receivers that a node has paged without a quorum (notifications.md).
  * - The message that resolves the page for a past outage takes no alerts (notifications.md).
- * - A heartbeat says when the sender's lease last ended (serving.md). It also lists the VIPs at which the
- *   sender's name server does not answer.
+ * - A heartbeat says when the sender's lease last ended (serving.md).
  * - The request `uptime.report` (serving.md). `COMMAND_OUTAGE` says whether its VIPs were held, and whether
  *   an absent node may have served them.
  * - An address conflict says whether the other host keeps announcing the address (serving.md).

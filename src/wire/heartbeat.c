@@ -131,7 +131,7 @@ static const struct field HEARTBEAT[] = {
     PART(heartbeat, stateless, STATELESS_REPORT),
     UINT(heartbeat, lease_history.leased_s),
     UINT(heartbeat, lease_history.lapsed_s),
-    LIST(heartbeat, dns_mute.vips, dns_mute.n, DNS_MUTE_MAX, VIP_SLOT_FIELDS),
+    LIST(heartbeat, dns_mute.vips, dns_mute.n, LACKS_MAX, VIP_SLOT_FIELDS, .until = 9),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

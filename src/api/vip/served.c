@@ -77,9 +77,7 @@ void api_begin_served_scan(const struct api_call *call, struct served_scan *ret)
         }
     }
     FOR_VIPS(slot, vip, call->table) {
-        bool is_dns_mute = vip->owner != SLOT_NONE && core_is_dns_mute(call->core, vip->owner, slot);
-
-        if (!api_has_quorum(call->view) || is_down_while_starting(call, slot) || is_dns_mute) {
+        if (!api_has_quorum(call->view) || is_down_while_starting(call, slot)) {
             bitset_assign(ret->suspects, slot, true);
         }
     }
@@ -234,10 +232,6 @@ bool api_find_serving_fault(const struct api_call *call, int slot, struct condit
     }
     if (is_down_while_starting(call, slot)) {
         *ret = (struct condition){.kind = CONDITION_UNITS_STARTING, .node = holder, .vip = slot};
-        return true;
-    }
-    if (core_is_dns_mute(call->core, holder, slot)) {
-        *ret = (struct condition){.kind = CONDITION_DNS_MUTE, .node = holder, .vip = slot};
         return true;
     }
     return find_reported_fault(call, slot, has_only_silent_backends, CONDITION_BACKENDS_SILENT, ret);

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "base/buffer.h"
-#include "daemon/checks/dns_at_vips.h"
 #include "io/check/scheduler.h"
 
 /* While the cluster waits for a check's verdict, its interval is at most its timeout plus this pause. */
@@ -32,7 +31,6 @@ struct health_checks
     const struct context *context;
     const struct host *host;
     struct units *units;
-    struct dns_at_vips *dns_at_vips;
     health_extra_run_fn *on_extra_run;
     void *ud;
     struct unit_checks unit_checks;           /* as of the last poll */
@@ -101,10 +99,6 @@ static void on_result(void *ud, const struct check_result *result)
     }
     if (!should_count_result(watch, result->outcome)) {
         return;
-    }
-    dns_at_vips_forget_stale(health->dns_at_vips);
-    if (passed) {
-        dns_at_vips_test_next(health->dns_at_vips, watch->check);
     }
     count_first_run(watch, passed);
     count->runs++;
@@ -229,7 +223,6 @@ void health_poll(struct health_checks *health)
             follow(health, i, runs ? health->context->table->checks[i].changed : 0);
         }
         health->checks_changed = health->context->table->changed;
-        dns_at_vips_forget_stale(health->dns_at_vips);
     }
     follow_maintenance(health);
 }
@@ -256,7 +249,6 @@ struct health_checks *health_new(const struct context *context, const struct hos
     health->context = context;
     health->host = host;
     health->units = units;
-    health->dns_at_vips = dns_at_vips_new(context);
     health->on_extra_run = on_extra_run;
     health->ud = ud;
     health->checks_changed = UINT64_MAX;
@@ -265,13 +257,11 @@ struct health_checks *health_new(const struct context *context, const struct hos
 
 void health_free(struct health_checks *health)
 {
-    dns_at_vips_free(health->dns_at_vips);
     free(health);
 }
 
 void health_close(struct health_checks *health)
 {
-    dns_at_vips_close(health->dns_at_vips);
     for (uint8_t i = 0; i < CHECKS_MAX; i++) {
         follow(health, i, 0);
     }

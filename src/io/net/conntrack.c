@@ -205,30 +205,3 @@ int conntrack_find_translated_destinations(struct conntrack_destination *destina
     }
     return 0;
 }
-
-static bool note_udp_client(void *ud, const struct nlmsghdr *message)
-{
-    struct conntrack_udp_clients *clients = ud;
-    struct parsed_tuple original;
-    struct parsed_tuple reply;
-
-    if (!nlparse_conntrack(message, &original, &reply) || original.protocol != IPPROTO_UDP ||
-        !endpoint_equal(&original.destination, &clients->destination)) {
-        return true;
-    }
-    if (addr_equal(&original.source.addr, &clients->own) ||
-        addr_equal(&original.source.addr, &clients->destination.addr)) {
-        return true;
-    }
-    if (endpoint_equal(&original.destination, &reply.source)) {
-        clients->has_plain = true;
-    } else {
-        clients->has_translated = true;
-    }
-    return true;
-}
-
-int conntrack_find_udp_clients(struct conntrack_udp_clients *clients)
-{
-    return dump_entries(clients->destination.addr.family, IPPROTO_UDP, note_udp_client, clients);
-}

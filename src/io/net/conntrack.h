@@ -43,16 +43,4 @@ struct conntrack_destination
 /* Sets `is_translated` in each destination for which an entry shows DNAT. Returns 0 or -errno. */
 NODISCARD int conntrack_find_translated_destinations(struct conntrack_destination *destinations, size_t n);
 
-/* The UDP flows that other hosts have sent to one local destination. */
-struct conntrack_udp_clients
-{
-    struct endpoint destination;
-    struct addr own; /* Flows from this address and from the destination's are left out. */
-    bool has_translated;
-    bool has_plain;
-};
-
-/* Sets `has_translated` if a flow has DNAT, and `has_plain` if one has none. Returns 0 or -errno. */
-NODISCARD int conntrack_find_udp_clients(struct conntrack_udp_clients *clients);
-
 #endif

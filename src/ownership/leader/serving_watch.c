@@ -97,36 +97,6 @@ static void add_vips_with_silent_backends(const struct core *core, uint64_t faul
     }
 }
 
-static const struct lacks *get_dns_mute_vips(const struct core *core, int node)
-{
-    return node == core->slot ? &core->dns_mute : &core->hearing[node].last.dns_mute;
-}
-
-bool core_is_dns_mute(const struct core *core, int node, int vip)
-{
-    const struct lacks *mute = get_dns_mute_vips(core, node);
-
-    FOR_FIRST(slot, mute->vips, mute->n) {
-        if (*slot == vip) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void add_dns_mute_vips(const struct core *core, uint64_t faulty[VIPS_MAX / 64])
-{
-    FOR_NODES(node, core->table) {
-        const struct lacks *mute = get_dns_mute_vips(core, node);
-
-        FOR_FIRST(slot, mute->vips, mute->n) {
-            if (core->table->vips[*slot].owner == node) {
-                bitset_assign(faulty, *slot, true);
-            }
-        }
-    }
-}
-
 /* The faults of its owner do not concern the clients of such a VIP. */
 static bool has_stand_in(const struct core *core, int slot, time_ns now)
 {
@@ -142,7 +112,6 @@ static void update_fault_times(struct core *core, time_ns now)
     core->serving.term = core->lead.term;
     serving_find_faulty_vips(core->table, core->serving.faulty);
     add_unreachable_vips(core, core->serving.faulty);
-    add_dns_mute_vips(core, core->serving.faulty);
     add_vips_with_silent_backends(core, core->serving.faulty);
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         const struct vip *vip = &core->table->vips[slot];

@@ -124,7 +124,6 @@ static void the_largest_heartbeat_fits(void **state)
     beat.stateless.is_covered = true;
     beat.revised_ms = INT64_MAX;
     beat.lacks.n = beat.unit_starts.pending.n = beat.unit_starts.failing.n = LACKS_MAX;
-    beat.dns_mute.n = DNS_MUTE_MAX;
     beat.n_reaches = REACHES_MAX;
     beat.partial.n_exceptions = RELEASE_EXCEPTIONS_MAX;
     beat.stateless.held.n_bytes = beat.stateless.unfit.n_bytes = SLOT_SET_BYTES;
