@@ -124,6 +124,7 @@ uint32_t service_find_avoided_silent_backends(const struct service *service,
         struct service_health recovered = *health;
 
         recovered.silent &= ~(UINT32_C(1) << i);
+        recovered.hung &= recovered.silent;
         avoided |= service_select_backends_for_new_flows(service, &recovered, NULL) & UINT32_C(1) << i;
     }
     return avoided;
@@ -211,9 +212,9 @@ static uint32_t select_backends_of_family(const struct service *service, const s
     uint32_t ordinary = candidates & ~service_get_backup_backends(service);
     uint32_t healthy = candidates & health->passing;
 
-    /* A UDP backend that sends no replies may still do its work. */
-    uint32_t avoided =
-        service->protocol != SERVICE_UDP && (healthy & ~health->silent) != 0 ? health->silent : 0;
+    /* A UDP backend that lacks a route for replies may still do its work. */
+    uint32_t useless = service->protocol == SERVICE_UDP ? health->hung : health->silent;
+    uint32_t avoided = (healthy & ~useless) != 0 ? useless : 0;
     healthy &= ~avoided;
     ordinary &= ~avoided;
     uint32_t resting = service->check.role ? 0 : resting_get_backends(service);

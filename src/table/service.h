@@ -99,6 +99,7 @@ struct service_health
     /* Bit i stands for backends[i]. A backend that is in neither bitmap has no result yet. */
     uint32_t passing, failing;
     uint32_t silent; /* These backends answer no client, although their check may pass. */
+    uint32_t hung;   /* These silent ones take requests, to which other backends reply. */
     /* These backends have no verdict yet, and were added while this node was forwarding the service. Unlike
      * those that lack a verdict after a restart, they are not known to have worked. */
     uint32_t unproven;

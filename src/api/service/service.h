@@ -32,6 +32,7 @@ struct api_backend_report
     bool lacks_route;         /* In mode dnat, the backend's replies do not come to the reporting node. */
     int64_t silent_since_ms;  /* the Unix time since which the backend has answered no client, or 0 */
     bool is_silence_doubtful; /* The unanswered clients may just be those that its firewall should block. */
+    bool is_hung;             /* It is silent although it takes requests. */
     bool is_unproven;         /* It has established no TCP connection since this node began to use it. */
     char why[API_BACKEND_WHY_SIZE]; /* the output of the backend's last health check */
 };

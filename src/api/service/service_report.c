@@ -54,6 +54,7 @@ struct service_health api_get_service_health(const struct service *service,
 
         if (backend != NULL && backend->silent_since_ms != 0) {
             health.silent |= 1u << i;
+            health.hung |= (uint32_t)backend->is_hung << i;
         }
         switch (verdict) {
         case API_BACKEND_PASSES:
@@ -125,13 +126,14 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
     FOR_FIRST(backend, report->backends, report->n) {
         value_push(
             arena, rows,
-            value_row(arena,
-                      "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
-                      "lacks_route %d, silent_since_ms %jd, silence_doubtful %d?, unproven %d?, why %s",
-                      service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
-                      backend->failing, backend->open, backend->rate, backend->unanswered,
-                      backend->lacks_route, backend->silent_since_ms, backend->is_silence_doubtful,
-                      backend->is_unproven, backend->why));
+            value_row(
+                arena,
+                "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
+                "lacks_route %d, silent_since_ms %jd, silence_doubtful %d?, unproven %d?, hung %d?, why %s",
+                service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
+                backend->failing, backend->open, backend->rate, backend->unanswered, backend->lacks_route,
+                backend->silent_since_ms, backend->is_silence_doubtful, backend->is_unproven,
+                backend->is_hung, backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
@@ -161,6 +163,7 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     ret->lacks_route = value_get_bool(row, "lacks_route", false);
     ret->silent_since_ms = value_get_int(row, "silent_since_ms", 0);
     ret->is_silence_doubtful = value_get_bool(row, "silence_doubtful", false);
+    ret->is_hung = value_get_bool(row, "hung", false);
     ret->is_unproven = value_get_bool(row, "unproven", false);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
     return service_parse_endpoint(value_get_string(row, "at", ""), &ret->at);

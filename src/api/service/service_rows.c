@@ -155,6 +155,9 @@ const char *api_describe_unanswered_connections(const struct api_call *call, int
     if (route_advice != NULL) {
         return api_format(call, "its replies do not come back through the VIP's owner; %s", route_advice);
     }
+    if (report != NULL && report->is_hung) {
+        return "it takes requests but replies to none, while another backend does; its server may hang";
+    }
     if (n_unanswered == 0 || report == NULL || report->verdict != API_BACKEND_PASSES) {
         return NULL;
     }

@@ -17,6 +17,7 @@ struct pool_silence backend_silence_sum_up(const struct backend_silence *const *
 
     for (size_t i = 0; i < n; i++) {
         pool.answered_s = MAX(pool.answered_s, backends[i]->answered_s);
+        pool.replied_s = MAX(pool.replied_s, backends[i]->replied_s);
     }
     for (size_t i = 0; i < n; i++) {
         if (backends[i]->n_connections != 0 && backends[i]->since_s >= pool.answered_s) {
@@ -45,13 +46,38 @@ static bool proves_silence(const struct balance_silence *evidence, const struct 
     return evidence->n_connections >= SILENT_CONNECTIONS_MIN || evidence->lacks_route;
 }
 
+/* A protocol without replies, or a flood of bad requests, looks the same at every backend. */
+static void update_hang(struct backend_silence *silence, const struct balance_silence *evidence,
+                        const struct pool_silence *pool, uint32_t now_s)
+{
+    if (evidence->n_requests < SILENT_CONNECTIONS_MIN) {
+        silence->replied_s = evidence->replied_s;
+        silence->is_silent &= !silence->is_hung;
+        silence->is_hung = false;
+        return;
+    }
+    silence->replied_s = 0;
+    bool has_other_replied = pool->replied_s > MAX(evidence->request_s, evidence->replied_s);
+    if (!silence->is_hung && has_other_replied && now_s >= evidence->request_s + SILENT_MIN_S) {
+        *silence = (struct backend_silence){.is_silent = true,
+                                            .is_hung = true,
+                                            .is_conclusive = true,
+                                            .since_s = evidence->request_s,
+                                            .excused_until_s = silence->excused_until_s};
+    }
+}
+
 void backend_silence_update(struct backend_silence *silence, const struct balance_count *count,
                             const struct pool_silence *pool, bool is_udp, uint32_t now_s)
 {
     const struct balance_silence *evidence = &count->silence;
 
+    update_hang(silence, evidence, pool, now_s);
+    if (silence->is_hung) {
+        return;
+    }
     if (is_udp) {
-        /* A UDP server need not reply, so only the route probes are evidence. */
+        /* A UDP server need not reply, so only the route probes are further evidence. */
         silence->since_s = silence->is_silent ? silence->since_s : now_s;
         silence->is_silent = count->lacks_route;
         silence->is_conclusive = true;
@@ -83,6 +109,7 @@ bool backend_silence_has_answered(const struct backend_silence *silence)
 void backend_silence_excuse(struct backend_silence *silence, uint32_t now_s)
 {
     silence->is_silent = false;
+    silence->is_hung = false;
     silence->n_connections = 0;
     silence->excused_until_s = now_s;
 }

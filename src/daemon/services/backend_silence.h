@@ -9,8 +9,10 @@
 struct backend_silence
 {
     bool is_silent;
-    bool is_conclusive;       /* of a silent backend: see struct balance_silence */
-    uint32_t since_s;         /* when the first client got no reply */
+    bool is_hung;       /* It is silent because it takes requests and replies to none, unlike another one. */
+    uint32_t replied_s; /* when it last replied to a request, or 0 if it leaves many unanswered */
+    bool is_conclusive; /* of a silent backend: see struct balance_silence */
+    uint32_t since_s;   /* when the first client got no reply */
     uint32_t n_connections;   /* those that it has left unanswered since, until the verdict */
     uint32_t answered_s;      /* when the backend last established a connection, or 0 */
     uint32_t excused_until_s; /* Clients before this time prove nothing, because the backend was down. */
@@ -20,6 +22,7 @@ struct backend_silence
  * clients would take long to prove the silence of each backend on its own. */
 struct pool_silence
 {
+    uint32_t replied_s; /* the latest of the backends */
     uint32_t answered_s;
     uint32_t since_s; /* the time of the oldest connection */
     uint32_t n_connections;

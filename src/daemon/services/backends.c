@@ -841,6 +841,7 @@ struct service_health backends_get_service_health(const struct backends *backend
         }
         if (backend->status.silence.is_silent) {
             health.silent |= UINT32_C(1) << i;
+            health.hung |= (uint32_t)backend->status.silence.is_hung << i;
         }
         if (inherits_pass(backends, service, &in_table->backends[i], backend)) {
             health.passing |= UINT32_C(1) << i;

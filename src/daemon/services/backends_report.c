@@ -83,6 +83,7 @@ static void fill_backend_report(const struct backends_report *report, const stru
     ret->lacks_route = status->lacks_route;
     ret->silent_since_ms = status->silent_since_ms;
     ret->is_silence_doubtful = status->silence.is_silent && !status->silence.is_conclusive;
+    ret->is_hung = status->silence.is_hung;
     ret->is_unproven = !backend_silence_has_answered(&status->silence);
     if (error[0] != '\0') {
         ret->verdict = API_BACKEND_UNCHECKED;

@@ -36,6 +36,9 @@ static __always_inline void update_flow_for_reply(struct work *work, struct orig
     if (flow->kind == FLOW_DNAT) {
         flow->answer_flags |= FLOW_ROUTED_BACK;
     }
+    if (work->packet.protocol == IPPROTO_UDP) {
+        record_reply(work, flow);
+    }
     if (work->tcp_flags & TCP_SYN && flow_is_connecting(flow)) {
         flow->flags |= FLOW_SYN_ACKED; /* The client's side writes no flag until it has this packet. */
     }

@@ -327,6 +327,9 @@ struct balance_silence
     uint32_t first_s;       /* the time of the oldest of these */
     bool lacks_route;       /* For one of these, the backend has not replied to the route probes either. */
     bool is_conclusive;     /* A firewall that rightly blocks certain clients does not explain these. */
+    uint32_t replied_s;     /* when the backend last replied to a flow's first request, or 0 */
+    uint32_t n_requests;    /* the first requests of flows since then */
+    uint32_t request_s;     /* the time of the oldest of these */
 };
 
 /*

@@ -256,7 +256,7 @@ static __always_inline int create_flow(struct work *work, const struct backend_v
     work->flow.seen_s = work->now_s;
     work->flow.flags = flow_get_initial_flags(backend);
     if (is_plain_syn(work)) {
-        work->flow.flags |= FLOW_BEGAN_WITH_SYN;
+        work->flow.flags |= FLOW_BEGAN_WITH_SYN | FLOW_AWAITS_REPLY;
     }
     work->flow.answer_flags = 0;
     work->flow.sequence = work->flow.acknowledged = work->flow.stamp = work->flow.echo = 0;
@@ -276,7 +276,7 @@ static __always_inline int create_flow(struct work *work, const struct backend_v
         work->reply.target[0] = work->packet.target[0];
         work->reply.target[1] = work->packet.target[1];
     }
-    if (work->flow.kind == FLOW_DNAT) {
+    if (work->flow.kind == FLOW_DNAT || work->packet.protocol == IPPROTO_UDP) {
         work->origin.seen_s = 0; /* This makes the first reply update the flow. */
     }
     work->reply.source_port = backend->port ? backend->port : work->packet.target_port;
@@ -662,6 +662,10 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             if (flow_is_connecting(flow)) {
                 record_handshake_step(work, flow);
             }
+            if (flow->flags & FLOW_AWAITS_REPLY) {
+                record_request_step(skb, work, flow);
+                work->flow.flags = flow->flags;
+            }
             update_flow_for_client_packet(flow, work);
             if (work->tcp_flags & TCP_ACK &&
                 (flow->kind == FLOW_LINK || work->needs_reply_refresh || !flow->acknowledged)) {
@@ -712,6 +716,9 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             return drop_packet((__u32)drop_reason);
         }
         count_new_flow(work);
+        if (work->packet.protocol == IPPROTO_UDP && work->flow.kind != FLOW_LINK) {
+            record_request(work, &work->flow); /* The replies of the other kinds pass this host. */
+        }
         if (service->flags & SERVICE_STICKY) {
             record_sticky_flow(work, service);
         }

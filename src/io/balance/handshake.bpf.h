@@ -1,5 +1,7 @@
-/* Part of balance.bpf.c: records how far the TCP handshakes of clients get, so that the daemon can find the
- * backends that answer nobody (silence.c). */
+/* Part of balance.bpf.c: records how far the handshakes and first requests of clients get, so that the daemon
+ * can find the backends that answer nobody (silence.c). */
+
+#define FULL_SEGMENT_BYTES_MIN 500
 
 static __always_inline bool is_plain_syn(const struct work *work)
 {
@@ -31,12 +33,68 @@ static __noinline void record_handshake_step(struct work *work, struct flow_valu
     }
 }
 
+static __always_inline void record_request(const struct work *work, const struct flow_value *flow)
+{
+    struct handshake *last = bpf_map_lookup_elem(&handshakes, &flow->backend);
+    if (!last) {
+        return;
+    }
+    if (last->n_requests == 0) {
+        last->first_request_s = work->now_s;
+    }
+    last->n_requests++;
+}
+
+static __always_inline void record_reply(const struct work *work, const struct flow_value *flow)
+{
+    struct handshake *last = bpf_map_lookup_elem(&handshakes, &flow->backend);
+    if (last) {
+        last->n_requests = 0;
+        last->replied_s = work->now_s;
+    }
+}
+
+/* A client that goes on sending needs no reply, so its request is no evidence. */
+static __always_inline void withdraw_request(const struct flow_value *flow)
+{
+    struct handshake *last = bpf_map_lookup_elem(&handshakes, &flow->backend);
+    if (last && flow->flags & FLOW_HAS_REQUEST && last->n_requests != 0) {
+        last->n_requests--;
+    }
+}
+
+/* Records what a client's segment after the handshake shows about its first request. The client acknowledges
+ * a reply, so this also works if replies bypass this host. */
+static __noinline void record_request_step(const struct __sk_buff *skb, struct work *work,
+                                           struct flow_value *flow)
+{
+    if (!(work->tcp_flags & TCP_ACK) || flow->acknowledged == 0) {
+        return;
+    }
+    if (work->head.acknowledged != flow->acknowledged) {
+        record_reply(work, flow);
+        flow->flags &= (__u16)~FLOW_AWAITS_REPLY;
+        return;
+    }
+    bool is_first_request = !(flow->flags & FLOW_HAS_REQUEST);
+    if (is_first_request && work->tcp_flags & TCP_PSH) {
+        record_request(work, flow);
+        flow->flags |= FLOW_HAS_REQUEST;
+        return;
+    }
+    if (work->tcp_flags & (TCP_FIN | TCP_RST) || (is_first_request && skb->len >= FULL_SEGMENT_BYTES_MIN)) {
+        return;
+    }
+    withdraw_request(flow);
+    flow->flags &= (__u16)~FLOW_AWAITS_REPLY;
+}
+
 /* Returns the silent backend that gets this new flow as its trial, or NULL. Stores its id in work->flow. */
 static __always_inline struct backend_value *take_trial_backend(struct work *work,
                                                                 const struct service_value *service)
 {
     __u64 *trial = bpf_map_lookup_elem(&trials, &service->table);
-    if (!trial || !*trial || !is_plain_syn(work)) {
+    if (!trial || !*trial || !(is_plain_syn(work) || work->packet.protocol == IPPROTO_UDP)) {
         return NULL;
     }
     work->flow.backend = *trial;

@@ -272,12 +272,15 @@ enum flow_flag
     /* In answer_flags, the bits from this one up count the keepalive probes that were sent since the client's
      * last packet. */
     FLOW_PROBE_UNIT = 256,
-    /* These four are only in `flags`; see handshake.bpf.h. */
+    /* These six are only in `flags`; see handshake.bpf.h. */
+    FLOW_AWAITS_REPLY = 0x200, /* The connection has yet to show whether its backend replies to requests. */
+    FLOW_HAS_REQUEST = 0x400,
     FLOW_BEGAN_WITH_SYN = 0x800, /* This host has seen the SYN with which the connection began. */
     FLOW_SYN_REPEATED = 0x1000,
     FLOW_SYN_ACKED = 0x2000,     /* The backend's SYN-ACK has passed this host. */
     FLOW_CLIENT_EXISTS = 0x4000, /* The client has replied to inject_client_challenge(). */
-    FLOW_HANDSHAKE_FLAGS = FLOW_BEGAN_WITH_SYN | FLOW_SYN_REPEATED | FLOW_SYN_ACKED | FLOW_CLIENT_EXISTS,
+    FLOW_HANDSHAKE_FLAGS = FLOW_AWAITS_REPLY | FLOW_HAS_REQUEST | FLOW_BEGAN_WITH_SYN | FLOW_SYN_REPEATED |
+                           FLOW_SYN_ACKED | FLOW_CLIENT_EXISTS,
     /* This bit is only in `flags`. The flow got a backend that accepted no new clients (sticky.bpf.h). */
     FLOW_BEGAN_IN_DRAIN = 0x8000,
 };
@@ -289,12 +292,16 @@ struct traffic
     __u64 bytes; /* sum of the sizes of the received Ethernet frames */
 };
 
-/* The value of the map `handshakes`: the last TCP connection that a backend has established. */
+/* The value of the map `handshakes`: the last TCP connection that a backend has established, and the
+ * first requests of flows since its last reply to one. */
 struct handshake
 {
-    __u32 at_s;   /* CLOCK_BOOTTIME, or 0 if there has been none */
-    __u16 port;   /* the VIP's port, in network order */
-    __u16 client; /* the result of tuple_hash_client() */
+    __u32 at_s;      /* CLOCK_BOOTTIME, or 0 if there has been none */
+    __u16 port;      /* the VIP's port, in network order */
+    __u16 client;    /* the result of tuple_hash_client() */
+    __u32 replied_s; /* CLOCK_BOOTTIME, or 0 */
+    __u32 n_requests;
+    __u32 first_request_s;
 };
 
 /* Returns a short hash of the source address, by which to recognise a client. */

@@ -19,6 +19,7 @@
 #define TCP_FIN 1
 #define TCP_SYN 2
 #define TCP_RST 4
+#define TCP_PSH 8
 #define TCP_ACK 16
 
 /* The programs mark packets in skb->tc_index, as the packet fence does. */

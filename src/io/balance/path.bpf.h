@@ -156,6 +156,9 @@ static __always_inline void store_fast_path_entry(struct __sk_buff *skb, struct 
     bool is_syn_ack =
         !backend && (work->tcp_flags & (TCP_SYN | TCP_ACK | TCP_FIN | TCP_RST)) == (TCP_SYN | TCP_ACK);
     struct path *path = NULL;
+    if (backend && work->flow.flags & FLOW_AWAITS_REPLY) {
+        return; /* record_request_step() needs the next packet. */
+    }
     if (may_use_fast_path(work) || is_syn_ack) {
         path = find_fast_path_entry(work);
     }

@@ -18,8 +18,17 @@ void silence_begin_pass(const struct balance *balance, uint64_t id, struct balan
     *ret = (struct silence_pass){.count = count};
     /* A backend without an entry has had no flows. */
     (void)bpf_map_lookup_elem(MAP_FD(balance, handshakes), &id, &ret->last_handshake);
+    if (ret->last_handshake.n_requests != 0 &&
+        ret->last_handshake.first_request_s <= count->excused_until_s) {
+        ret->last_handshake.n_requests = 0;
+        /* After a failure, the next pass tries again. */
+        (void)bpf_map_update_elem(MAP_FD(balance, handshakes), &id, &ret->last_handshake, BPF_EXIST);
+    }
     count->unanswered = 0;
-    count->silence = (struct balance_silence){.answered_s = ret->last_handshake.at_s};
+    count->silence = (struct balance_silence){.answered_s = ret->last_handshake.at_s,
+                                              .replied_s = ret->last_handshake.replied_s,
+                                              .n_requests = ret->last_handshake.n_requests,
+                                              .request_s = ret->last_handshake.first_request_s};
 }
 
 static bool is_reply_overdue(const struct flow_value *flow, uint32_t now_s)

@@ -38,6 +38,36 @@ static void test_which_evidence_makes_a_backend_silent(void **state)
     }
 }
 
+static void test_a_backend_hangs_only_beside_one_that_replies(void **state)
+{
+    static const struct
+    {
+        struct balance_silence evidence;
+        struct balance_silence other;
+        bool is_hung;
+    } CASES[] = {
+        {{.n_requests = 3, .request_s = NOW_S - 3}, {.replied_s = NOW_S}, true},
+        {{.n_requests = 2, .request_s = NOW_S - 9}, {.replied_s = NOW_S}, false},
+        {{.n_requests = 9, .request_s = NOW_S - 2}, {.replied_s = NOW_S}, false},
+        {{.n_requests = 9, .request_s = NOW_S - 9}, {.replied_s = NOW_S - 10}, false},
+        {{.n_requests = 9, .request_s = NOW_S - 9},
+         {.replied_s = NOW_S, .n_requests = 9, .request_s = NOW_S},
+         false},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct backend_silence silence = {0};
+        struct backend_silence other = {0};
+
+        backend_silence_update(&other, &(struct balance_count){.silence = row->other}, &NO_POOL, true, NOW_S);
+        const struct pool_silence pool =
+            backend_silence_sum_up((const struct backend_silence *[]){&other}, 1);
+        backend_silence_update(&silence, &(struct balance_count){.silence = row->evidence}, &pool, true,
+                               NOW_S);
+        assert_int_equal(silence.is_silent, row->is_hung);
+    }
+}
+
 static void test_only_an_answer_ends_the_verdict(void **state)
 {
     const struct balance_count evidence = {.silence = {.n_connections = 3, .first_s = NOW_S - 4}};
@@ -99,6 +129,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_which_evidence_makes_a_backend_silent),
+        cmocka_unit_test(test_a_backend_hangs_only_beside_one_that_replies),
         cmocka_unit_test(test_only_an_answer_ends_the_verdict),
         cmocka_unit_test(test_trials_are_rare_and_take_turns),
         cmocka_unit_test(test_backends_share_their_evidence_while_none_answers),
