@@ -112,7 +112,7 @@ X(JOINING, LOG_NOTE, "joining the cluster: requesting this node's id from the me
 X(JOINED, LOG_NOTE, "this node has joined the cluster, and will now receive the cluster configuration", "")
 X(FORMAT, LOG_ERROR, "the cluster uses a data format that this version cannot read: vipd releases its VIPs and exits", "install the version that vipctl version shows on the other nodes; the data directory is unchanged")
 X(UNSOUND, LOG_WARN, "rejected a log entry or snapshot from the leader, because this version cannot apply it", "the leader may run a version that is too new, or may be compromised (docs/operate/security.md)")
-X(ISOLATED, LOG_WARN, "this node has lost other nodes, and its gateways have stopped answering pings, so it leaves its stateless VIPs to any other node", "check this host's firewall and network")
+X(ISOLATED, LOG_WARN, "this node has lost other nodes, and its gateways do not answer or its clients get no answers, so it leaves its stateless VIPs to any other node", "check this host's firewall and network")
 X(JUDGED, LOG_WARN, "another node reports that this node is not a valid member; this node exits only if a majority of the voters report the same", "if only one node reports this, check that node")
 X(EXCLUDED, LOG_WARN, "a member rejected this node before its last stop, so this node takes no exclusive VIP until the cluster accepts it", "join the cluster again with --replace; if that member is gone for good, remove it here with vipctl node remove")
 X(GONE, LOG_ERROR, "this node is no longer a member of the cluster, so vipd exits", "to use the host again, run vipctl invite on a member, then run the printed command here with --replace")

@@ -64,6 +64,13 @@ static const struct metric METRICS[] = {
      * unreachable](../configure/vips.md#a-vip-is-held-but-unreachable). */
     [METRIC_VIP_REACHED] = {"vip_reached", "gauge", "vip",
         "1 if the VIP is reachable from other nodes."},
+    /** Only the VIP's owner has it, for the [ports that have served](../configure/health.md#without-a-check). */
+    [METRIC_VIP_ATTEMPTS_TOTAL] = {"vip_attempts_total", "counter", "vip,protocol,port",
+        "The SYNs and UDP datagrams that clients have sent since the VIP came to its node."},
+    [METRIC_VIP_ANSWERS_TOTAL] = {"vip_answers_total", "counter", "vip,protocol,port",
+        "The SYN-ACKs and UDP datagrams that the VIP has sent to them."},
+    [METRIC_VIP_REFUSALS_TOTAL] = {"vip_refusals_total", "counter", "vip,protocol,port",
+        "The attempts that were refused, as by a closed port."},
     /** The new owner counts a move, or the old owner if there is no new one. See [Reasons for a VIP's last
      * move](status.md#reasons-for-a-vips-last-move). */
     [METRIC_MOVES_TOTAL] = {"moves_total", "counter", "reason",

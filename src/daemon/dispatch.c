@@ -258,6 +258,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->has_exact_fence = packet_fence_get_ebpf(modules->fence) != NULL;
     event->is_realtime = priority_was_raised();
     event->starts_units = units_list_starts(modules->units, &event->unit_starts);
+    event->trial_index = move_trials_follow_table(modules->move_trials);
     event->unconnected = members_unconnected_voters(modules->members);
     event->awaited_service = resting_backends_find_awaited_service(dispatcher->context, modules->backends);
     event->has_two_voters = consensus != NULL && consensus_get_other_voter(consensus) != 0;

@@ -585,8 +585,16 @@ static void create_vip_modules(struct modules *modules)
     modules->units = units_new(modules->context);
     modules->resets = resets_new(modules->context);
     modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
-    modules->refused_clients = refused_clients_new(modules->context, modules->fence, modules->health);
-    modules->port_survey = port_survey_new(modules->context, modules->fence, modules->own_report);
+    modules->client_reports = client_reports_new(modules->context, modules->members);
+    modules->refused_clients =
+        refused_clients_new(modules->context, modules->fence, modules->health, modules->client_reports);
+    modules->move_trials =
+        move_trials_new(modules->context, modules->fence, modules->client_reports, modules->hooks);
+    modules->port_survey =
+        port_survey_new(modules->context, &(struct port_survey_deps){.fence = modules->fence,
+                                                                     .own_report = modules->own_report,
+                                                                     .reports = modules->client_reports,
+                                                                     .trials = modules->move_trials});
 }
 
 static void create_service_modules(struct modules *modules)
@@ -675,6 +683,7 @@ static void create_control_modules(struct modules *modules)
                                                      .resets = modules->resets,
                                                      .tickles = modules->tickles,
                                                      .health = modules->health,
+                                                     .client_reports = modules->client_reports,
                                                      .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
@@ -698,6 +707,7 @@ static void create_control_modules(struct modules *modules)
                                                       .backends_report = modules->backends_report,
                                                       .presence = modules->presence,
                                                       .arbiter = modules->arbiter,
+                                                      .client_reports = modules->client_reports,
                                                       .view = modules->view,
                                                       .notifications = modules->notifications,
                                                       .uptime_reports = modules->uptime_reports});
@@ -712,7 +722,7 @@ void modules_create(struct modules *modules, const struct context *context, cons
     modules->own_report = own_report_new(vip_context);
     create_cluster_modules(modules);
     create_vip_modules(modules);
-    modules->prober = prober_new(context, modules->own_report, modules->conflict);
+    modules->prober = prober_new(context, modules->own_report, modules->fence, modules->conflict);
     modules->referrals = referrals_new(context, modules->conflict);
     modules->host_survey = host_survey_new(context, modules->conflict);
     create_pair_modules(modules);
@@ -749,7 +759,9 @@ void modules_free(struct modules *modules)
     referrals_free(modules->referrals);
     prober_free(modules->prober);
     port_survey_free(modules->port_survey);
+    move_trials_free(modules->move_trials);
     refused_clients_free(modules->refused_clients);
+    client_reports_free(modules->client_reports);
     health_free(modules->health);
     move_cleanup_free(modules->move_cleanup);
     resets_free(modules->resets);

@@ -118,7 +118,9 @@ struct modules
     struct move_cleanup *move_cleanup;
     struct referrals *referrals;
     struct health_checks *health;
+    struct client_reports *client_reports;
     struct refused_clients *refused_clients;
+    struct move_trials *move_trials;
     struct port_survey *port_survey;
     struct prober *prober;
     struct host_survey *host_survey;

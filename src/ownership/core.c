@@ -8,6 +8,7 @@
 #include "ownership/holder/stateless/link_requests.h"
 #include "ownership/holder/stateless/link_sightings.h"
 #include "ownership/holder/successor.h"
+#include "ownership/holder/trial.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
 #include "ownership/lease/long_lease.h"
@@ -321,6 +322,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_UNITS:
         units_handle_event(core, event);
         return;
+    case EV_TRIAL:
+        trial_handle_event(core, event);
+        return;
     case EV_SILENCE:
         core->service_silences[event->silence.service] = event->silence.state;
         return;
@@ -393,6 +397,8 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->units.are_starting = event->starts_units;
     core->units.starts = event->unit_starts;
     unit_starts_note_report(&core->units.start_times, core->run, event->starts_units, &event->unit_starts.pending, now);
+    core->due.heartbeat |= core->trial_index != event->trial_index;
+    core->trial_index = event->trial_index;
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;
     if (changed && core->has_stored_table) {

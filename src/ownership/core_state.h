@@ -329,6 +329,7 @@ struct core
     uint64_t boot_id; /* core_set_boot_id() */
     struct kept_count kept; /* core_set_kept_count() */
     struct service_silence service_silences[SERVICES_MAX]; /* EV_SILENCE */
+    uint64_t trial_index;                                  /* from the last event */
     bool is_isolated;                                      /* EV_ISOLATION */
 
     struct /* shutdown.c */

@@ -46,6 +46,7 @@ enum event_type
     EV_ASKED,     /* what this node found out about VIPs that it asked as a client does */
     EV_HOOK,      /* a before-take or before-release hook has ended, whatever came of it; or the program of `attach` */
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
+    EV_TRIAL,     /* the trial of a planned move to this node has failed, or is over */
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_SILENCE,   /* the reports on the silent backends of a service have changed */
     EV_ISOLATION, /* this node has lost both its quorum and the replies of its gateways, or has regained one */
@@ -129,6 +130,7 @@ struct event
     bool is_realtime;           /* The host has granted real-time priority to the daemon. */
     bool starts_units;          /* A VIP of this node has units that are not active yet. */
     struct unit_starts unit_starts;
+    uint64_t trial_index;       /* as in struct heartbeat */
     uint16_t awaited_service;   /* as in struct heartbeat */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */
     bool has_two_voters;  /* Raft's newest configuration has this node and exactly one other voter. */
@@ -229,6 +231,11 @@ struct event
             bool have_stopped; /* None of them runs, and none is about to be started. */
             bool have_failed;  /* One of them failed while it should run, and they have not recovered. */
         } units;
+        struct
+        {
+            uint16_t vip;
+            bool has_failed;
+        } trial;
         struct
         {
             uint16_t service;

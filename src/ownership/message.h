@@ -191,6 +191,7 @@ struct heartbeat
     bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
     struct stopped_servers stopped;
     struct stateless_report stateless;
+    uint64_t trial_index; /* the earliest move to it that is on trial for its clients (holder/trial.c), or 0 */
     struct lease_history lease_history;
     struct lacks dns_mute; /* Only vipd 0.9 sets or reads this. */
 };

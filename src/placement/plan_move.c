@@ -56,7 +56,7 @@ static enum reason reason_of(const struct plan *plan, int slot)
         (flags & PLAN_CROWDED) != 0 || (plan_size(plan, unit) > 1 && (flags & PLAN_EVENED) == 0)) {
         return REASON_PREFER;
     }
-    return vip->obstacles.refusal.kind == REFUSAL_UNIT ? REASON_HEALTH : REASON_REBALANCE;
+    return plan_in(vip_get_nodes_without_service(vip), vip->owner) && vip->obstacles.refusal.kind != REFUSAL_NONE ? REASON_HEALTH : REASON_REBALANCE;
 }
 
 /* The move that the VIP needs, if any. */

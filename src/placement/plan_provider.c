@@ -58,7 +58,7 @@ static int choose_fallback_node(const struct plan *plan, int unit, const struct 
     int node = fallback_find_node_to_return_to(vip);
 
     /* Starting the units on a drained node is wasted time as long as another node is yet to be tried. */
-    if (!plan_has_attach_failed(vip) && !plan_in(plan->base, node) &&
+    if (vip->obstacles.refusal.kind == REFUSAL_UNIT && !plan_in(plan->base, node) &&
         (plan->scratch->able[unit] & plan->open & ~vip->refused) != 0) {
         return SLOT_NONE;
     }

@@ -130,8 +130,10 @@ enum __attribute__((packed)) condition_kind
     CONDITION_LINK_FLAPPING,    /* A node's interface for a VIP goes down again and again. */
     CONDITION_PORT_DEAD,        /* A VIP's server has stopped, and its clients are refused. */
     CONDITION_GATEWAY_LOST, /* A node's gateways have stopped replying, and those of another node have not. */
+    CONDITION_CLIENTS_UNANSWERED, /* After a planned move, the clients get no answer on the new owner. */
+    CONDITION_AWAITING_CLIENTS,   /* A planned move is on trial, because no client has had an answer yet. */
 };
-#define CONDITION_KINDS_N 95
+#define CONDITION_KINDS_N 97
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

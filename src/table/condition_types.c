@@ -710,6 +710,22 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_MOVE: The VIP moved because the gateway had stopped answering the pings of its node, but not those of another. */
         .in[VIEW_MOVE] = {"the gateway stopped answering {node}"},
     },
+    [CONDITION_CLIENTS_UNANSWERED] = {
+        .code = "clients-unanswered",
+        .effects = EFFECT_LAST_CHOICE,
+        /** VIEW_PLACEMENT: After a planned move to the node, the VIP's clients [got no answer](../configure/health.md#without-a-check). */
+        .in[VIEW_PLACEMENT] = {"its clients got no answer there"},
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but its clients get no answer there"},
+        /** VIEW_MOVE: A planned move of the VIP was undone, because its clients got no answer on the new node. */
+        .in[VIEW_MOVE] = {"its clients got no answer on {node}"},
+        .in[VIEW_SERVING] = {"its clients have had no answer since it moved to {node}; check the server and the firewall there",
+                             .code = "vip-not-serving"},
+        .problem = {.command = "ss -tulnp  # on {node}"},
+    },
+    [CONDITION_AWAITING_CLIENTS] = {
+        .code = "moving",
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but no client has had an answer there yet"},
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

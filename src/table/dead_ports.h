@@ -2,7 +2,7 @@
 #define VIPD_TABLE_DEAD_PORTS_H
 
 /* A node reports a port of a VIP as dead if the server there has stopped, and clients are refused
- * (docs/design/serving.md, "A server that refuses its clients"). */
+ * (docs/design/serving.md, "Clients are the evidence"). */
 
 #include "table/condition.h"
 #include "table/table.h"

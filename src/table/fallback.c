@@ -23,6 +23,9 @@ int fallback_find_node_to_return_to(const struct vip *vip)
     if (refusal == REFUSAL_ATTACH && vip->fallback_node == 0) {
         return provider_get_node(vip);
     }
+    if (refusal == REFUSAL_CLIENTS) {
+        return vip->prev;
+    }
     if (refusal == REFUSAL_ATTACH || refusal == REFUSAL_UNIT) {
         return fallback_get_trial_origin(vip);
     }
@@ -34,7 +37,7 @@ static uint64_t get_unit_failures_unless_owner_fails(const struct vip *vip)
     if (vip->owner == SLOT_NONE || has_bit(vip->refused, vip->owner)) {
         return 0;
     }
-    return vip_get_refusing_nodes(vip, REFUSAL_UNIT);
+    return vip_get_nodes_without_service(vip);
 }
 
 bool fallback_has_failed_elsewhere(const struct vip *vip)
@@ -108,19 +111,28 @@ void fallback_apply_drain(struct table *table, int node)
     }
 }
 
+static void write_failed_units(const struct table *table, const struct vip *vip, struct buffer *out)
+{
+    buffer_append(out, units_get_list(table, vip));
+    /* The table records a failed owner check as a failed unit, so either may be the reason. */
+    FOR_BITS(check, table_get_owner_checks(table, vip)) {
+        buffer_print(out, " or the check %s", table->checks[check].spec.name);
+    }
+    buffer_append(out, " fails on ");
+}
+
 const char *fallback_describe_unit_failures(const struct table *table, const struct vip *vip, char *ret,
                                             size_t size)
 {
     struct buffer out = buffer_from_array(ret, size);
     const char *separator = "";
 
-    buffer_print(&out, "VIP %s stays on %s, because %s", vip->name, table->nodes[vip->owner].name,
-                 units_get_list(table, vip));
-    /* The table records a failed owner check as a failed unit, so either may be the reason. */
-    FOR_BITS(check, table_get_owner_checks(table, vip)) {
-        buffer_print(&out, " or the check %s", table->checks[check].spec.name);
+    buffer_print(&out, "VIP %s stays on %s, because ", vip->name, table->nodes[vip->owner].name);
+    if (units_follow_vip(table, vip)) {
+        write_failed_units(table, vip, &out);
+    } else {
+        buffer_append(&out, "its clients got no answer on ");
     }
-    buffer_append(&out, " fails on ");
     FOR_BITS(node, fallback_get_unit_failures(vip)) {
         buffer_print(&out, "%s%s", separator, table->nodes[node].name);
         separator = ", ";

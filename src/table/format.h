@@ -28,6 +28,7 @@
  *   Stored role checks get `all-failed: release`, and their services `all-failed: refuse`.
  * - A node reports its flapping interfaces (placement.md), and a move can have the cause `link-flapping`.
  * - A node reports the dead ports of VIPs (serving.md) and a lost gateway (stateless.md), and a VIP can move for either.
+ * - The request `clients.report`, the trial of a move in heartbeats, and the refusal for unanswered clients (serving.md).
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */

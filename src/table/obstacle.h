@@ -62,11 +62,12 @@ struct program_result
 enum __attribute__((packed)) refusal_kind
 {
     REFUSAL_NONE = 0,
-    REFUSAL_KERNEL, /* The kernel does not accept the address. */
-    REFUSAL_ATTACH, /* The attach program fails. */
-    REFUSAL_UNIT,   /* A systemd unit of the VIP does not run. */
+    REFUSAL_KERNEL,  /* The kernel does not accept the address. */
+    REFUSAL_ATTACH,  /* The attach program fails. */
+    REFUSAL_UNIT,    /* A systemd unit of the VIP does not run. */
+    REFUSAL_CLIENTS, /* After a planned move, the clients get no answer. */
 };
-#define REFUSAL_KINDS_N 4
+#define REFUSAL_KINDS_N 5
 ASSERT_ENUM_COUNT(refusal_kind, REFUSAL_KINDS_N);
 
 /* This is the index of a kind in vip->refused_for. A refusal that is in no set is the kernel's. */

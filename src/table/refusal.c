@@ -25,6 +25,11 @@ const struct refusal_type REFUSAL_TYPES[] = {
         .begin_event = HISTORY_UNIT_FAILS,
         .end_event = HISTORY_UNIT_RUNS,
     },
+    [REFUSAL_CLIENTS] = {
+        .condition = CONDITION_CLIENTS_UNANSWERED,
+        .since = DEAD_PORTS_FORMAT,
+        .has_no_events = true,
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(REFUSAL_TYPES) == REFUSAL_KINDS_N, "each kind of refusal has a row");
@@ -46,6 +51,11 @@ uint64_t vip_get_refusing_nodes(const struct vip *vip, enum refusal_kind kind)
         nodes &= ~vip->refused_for[i];
     }
     return nodes;
+}
+
+uint64_t vip_get_nodes_without_service(const struct vip *vip)
+{
+    return vip_get_refusing_nodes(vip, REFUSAL_UNIT) | vip_get_refusing_nodes(vip, REFUSAL_CLIENTS);
 }
 
 enum condition_kind refusal_get_condition(const struct vip *vip, enum refusal_kind kind)

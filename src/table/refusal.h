@@ -10,6 +10,7 @@ struct refusal_type
     enum condition_kind condition;
     bool withholds_address; /* The owner does not have the address while the refusal lasts. */
     uint32_t since;         /* the first data format that remembers this kind for each node */
+    bool has_no_events;     /* The move that follows, or the outage, names the cause. */
     enum history_kind begin_event;
     enum history_kind end_event;
 };
@@ -22,6 +23,9 @@ bool refusals_equal(const struct refusal *a, const struct refusal *b);
 
 /* Returns the nodes that the VIP avoids because of a refusal of the given kind. */
 uint64_t vip_get_refusing_nodes(const struct vip *vip, enum refusal_kind kind);
+
+/* Returns the nodes that have held the VIP, but on which its units or its clients have failed. */
+uint64_t vip_get_nodes_without_service(const struct vip *vip);
 
 /* Returns the condition that stands for a refusal of the VIP. */
 enum condition_kind refusal_get_condition(const struct vip *vip, enum refusal_kind kind);

@@ -132,6 +132,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, lease_history.leased_s),
     UINT(heartbeat, lease_history.lapsed_s),
     LIST(heartbeat, dns_mute.vips, dns_mute.n, LACKS_MAX, VIP_SLOT_FIELDS, .until = 9),
+    UINT(heartbeat, trial_index, .since = DEAD_PORTS_FORMAT),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

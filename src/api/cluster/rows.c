@@ -17,6 +17,7 @@
 #include "api/request/object.h"
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"
+#include "api/vip/clients.h"
 #include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
@@ -161,6 +162,7 @@ static struct value *make_row_without_quorum(const struct api_call *call, int sl
 
     api_put_reachability(call, row, REACHED_UNKNOWN);
     api_put_serving(call, row, slot, true);
+    value_put(call->arena, row, "clients", value_nil(call->arena));
     value_fill(call->arena, row, "without_quorum %d, why %s, cause %s", call->table->nodes[holder].id == call->daemon->id,
                api_format(call, "%s holds it without a quorum", name), problem_cause_to_string(PROBLEM_SERVED_WITHOUT_QUORUM));
     value_fill(call->arena, row, "moved %ju, enabled %d, stateless %d", vip->moved, vip->settings.enabled, vip->settings.stateless);
@@ -191,6 +193,7 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
     enum reached reached = api_get_vip_reachability(call, slot, state, why);
     api_put_reachability(call, row, reached);
     api_put_serving(call, row, slot, state == VIP_HELD);
+    api_put_clients(call, row, slot);
     if (state == VIP_HELD) {
         value_fill(call->arena, row, "unit_state %s?", api_describe_units_state(call, slot));
     }

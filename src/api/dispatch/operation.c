@@ -79,6 +79,7 @@ static const struct api_operation OPERATIONS[] = {
     { "check.own", API_OWN, .read = api_list_local_check_results },
     { "hook.own", API_OWN, .read = api_list_local_hook_runs },
     { "service.report", .kind = API_REPORT },
+    { "clients.report", .kind = API_REPORT },
     { "service.drain", API_CHANGE, .translate = api_set_backend_draining },
     { "service.undrain", API_CHANGE, .translate = api_set_backend_draining },
     { "notify.report", .kind = API_REPORT },

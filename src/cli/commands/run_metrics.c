@@ -186,6 +186,20 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
     }
 }
 
+/* Writes one count of each port that this node's VIPs have served. */
+static void show_clients(struct metrics *metrics, const struct vipd_value *rows, const char *node, enum metric_id id, const char *key)
+{
+    begin_family(metrics, id);
+    FOR_EACH (row, rows) {
+        FOR_EACH (port, has_text(row, "owner", node) ? vipd_get(row, "clients") : NULL) {
+            const struct label labels[] = {
+                { "vip", get_text(row, "name") }, { "protocol", get_text(port, "protocol") }, { "port", FORMAT_TEMP("%ju", get_uint(port, "port")) }
+            };
+            sample_of(metrics, labels, LENGTH(labels), get_uint(port, key));
+        }
+    }
+}
+
 /* One figure of each backend of the services that this node forwards: what other nodes say of theirs adds up with it. */
 static void show_backends(struct metrics *metrics, const struct vipd_value *rows, const char *node, const char *key)
 {
@@ -330,6 +344,9 @@ static void show(struct metrics *metrics, const struct vipd_value *own, const st
         show_families(metrics, vipd_get(counted, "families"));
         show_reached(metrics, vips, own);
         show_unit_states(metrics, vips);
+        show_clients(metrics, vips, node, METRIC_VIP_ATTEMPTS_TOTAL, "attempts");
+        show_clients(metrics, vips, node, METRIC_VIP_ANSWERS_TOTAL, "answers");
+        show_clients(metrics, vips, node, METRIC_VIP_REFUSALS_TOTAL, "refusals");
     }
     if (array) {
         print_close(metrics->cli);

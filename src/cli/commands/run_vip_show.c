@@ -48,6 +48,9 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     if (streq(key, "reason")) {
         return phrase_for_move_reason(row);
     }
+    if (streq(key, "clients") && vipd_get(row, key) != NULL) {
+        return vipd_count(vipd_get(row, key)) > 0 ? phrase_for_clients(row, buf) : "no port has served yet";
+    }
     if (streq(key, "nodes") && vipd_get(row, key) == NULL) {
         return "all";
     }
@@ -117,7 +120,7 @@ static void show_hooks(struct cli *cli, const struct vipd_value *row)
 
 static void show(struct cli *cli, const struct vipd_value *row)
 {
-    fields_show(cli, "name:name address:address state:state reachable:reached not_serving:serving_why why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
+    fields_show(cli, "name:name address:address state:state reachable:reached clients:clients not_serving:serving_why why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
     if (vipd_get(row, "nodes") == NULL) {
         fields_show(cli, "nodes:nodes", row, field);
     }

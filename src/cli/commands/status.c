@@ -570,6 +570,9 @@ static const char *format_vip_status_cell(const struct vipd_value *row, const ch
         *ret = COLOUR_BAD;
         return "not serving";
     }
+    if (streq(key, "clients")) {
+        return vipd_count(vipd_get(row, key)) > 0 ? phrase_for_clients(row, buf) : "";
+    }
     if (!streq(key, "reason")) {
         return NULL;
     }
@@ -625,9 +628,10 @@ static void print_vip_table(struct cli *cli, const struct vipd_value *vips, uint
         return;
     }
     say(cli, "\n");
-    struct table *table =
-        table_open(cli, "VIP:name ADDRESS:address NODE:owner STATE:state >SINCE:state_since_ms REASON:reason",
-                   vips, format_vip_status_cell);
+    struct table *table = table_open(cli,
+                                     "VIP:name ADDRESS:address NODE:owner STATE:state >SINCE:state_since_ms "
+                                     "REASON:reason ?CLIENTS:clients",
+                                     vips, format_vip_status_cell);
     unsigned n_shown = add_vip_rows(table, vips, false, max_rows);
     if (all_fit) {
         n_shown += add_vip_rows(table, vips, true, max_rows - n_shown);

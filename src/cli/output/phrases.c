@@ -2,6 +2,8 @@
 
 #include "cli/output/phrases.h"
 
+#include "base/buffer.h"
+
 struct phrase
 {
     const char *code;
@@ -19,6 +21,7 @@ static const struct phrase MOVE_REASONS[] = {
 static const struct phrase MOVE_FAULTS[] = {
     {"check-failed", "check failed"},
     {"clients-refused", "server stopped"},
+    {"clients-unanswered", "clients unanswered"},
     {"role-lost", "role lost"},
     {"interface-failed", "interface failed"},
     {"link-flapping", "interface flapping"},
@@ -150,4 +153,15 @@ const char *phrase_for_event_kind(const struct vipd_value *event)
 const char *phrase_for_conflict_outcome(const struct vipd_value *conflict)
 {
     return find_phrase(CONFLICT_OUTCOMES, LENGTH(CONFLICT_OUTCOMES), get_text(conflict, "outcome"));
+}
+
+const char *phrase_for_clients(const struct vipd_value *vip, char buf[TEXT_SIZE])
+{
+    struct buffer out = buffer_from_array(buf, TEXT_SIZE);
+
+    FOR_EACH(port, vipd_get(vip, "clients")) {
+        buffer_print(&out, "%s%ju/%s: %ju of %ju answered", out.used > 0 ? "; " : "", get_uint(port, "port"),
+                     get_text(port, "protocol"), get_uint(port, "answers"), get_uint(port, "attempts"));
+    }
+    return out.used > 0 ? buf : NULL;
 }

@@ -1,26 +1,28 @@
-/* Finds the VIPs whose clients are refused, because their server has stopped. See port_survey.h. */
+/* Surveys the ports at which this node's VIPs have served. See port_survey.h. */
 
 #include "daemon/checks/port_survey.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/heap.h"
 #include "io/fence/watched.h"
 #include "io/net/listeners.h"
 #include "table/dead_ports.h"
 
-#define SURVEY_INTERVAL_MS 200
+#define TRIAL_INTERVAL_MS 20
+#define URGENT_INTERVAL_MS 200
+#define COUNTS_INTERVAL_MS 1000
 /* An answer or a refusal says something about its port for this long. */
 #define EVIDENCE_MS (10 * 60 * 1000)
-/* A server may start, or bind to the VIP, only when the VIP has arrived. It may refuse clients for this long.
- */
-#define START_GRACE_MS 3000
 
 /* The input and the result of one survey, which runs on a worker's thread. */
 struct survey_job
 {
     const struct fence *fence;
-    bool has_result;
+    struct fence_port *ports; /* those that have served, in order; NULL if the survey has failed */
+    unsigned n_ports;
+    uint32_t known_clients[KNOWN_CLIENTS_N];
     unsigned n_dead;
     struct fence_port dead[DEAD_PORTS_MAX]; /* at most one for each VIP */
 };
@@ -28,10 +30,11 @@ struct survey_job
 struct port_survey
 {
     const struct context *context;
-    const struct packet_fence *fence;
-    struct own_report *own_report;
-    uint64_t refusal_stamp; /* the fence's stamp when the last survey began */
-    uint64_t next_survey_ms;
+    struct port_survey_deps deps;
+    enum fence_port_news news; /* since the last survey began */
+    uint64_t started_ms;       /* when that was */
+    uint64_t reported_index;   /* the last log entry that had been applied at the last report */
+    bool has_ports;
     struct job job;
     struct survey_job data;
 };
@@ -63,7 +66,7 @@ static bool does_refuse_clients(const struct fence_port *port)
         return false;
     }
     return port->answer_tenure == port->refusal_tenure ||
-           port->refusing_for_ms >= port->refused_ago_ms + START_GRACE_MS;
+           port->refusing_for_ms >= port->refused_ago_ms + SERVER_START_GRACE_MS;
 }
 
 /* `ports` are those of one VIP. A firewall may refuse strangers at a port that has a listener. */
@@ -98,7 +101,7 @@ static void run_survey(void *data)
     AUTO_FREE struct fence_port *ports = HEAP_NEW(struct fence_port, FENCE_PORTS_MAX);
     int n_ports = ports != NULL ? fence_read_ports(job->fence, ports) : -1;
 
-    if (n_ports < 0) {
+    if (n_ports < 0 || fence_read_known_clients(job->fence, job->known_clients) < 0) {
         return;
     }
     qsort(ports, (size_t)n_ports, sizeof *ports, compare_ports);
@@ -112,7 +115,14 @@ static void run_survey(void *data)
             job->n_dead++;
         }
     }
-    job->has_result = true;
+    FOR_FIRST(port, ports, (size_t)n_ports) {
+        if (port->has_served && (port->answered_ago_ms < FENCE_PORT_MEMORY_MS || does_refuse_clients(port))) {
+            ports[job->n_ports] = *port;
+            job->n_ports++;
+        }
+    }
+    job->ports = ports;
+    ports = NULL;
 }
 
 /* A report outlasts the VIP's move, but none begins after it, because a hook may stop the server then. */
@@ -120,22 +130,19 @@ static bool should_report(const struct port_survey *survey, int slot, const stru
 {
     const struct table *table = survey->context->table;
 
-    if (slot == SLOT_NONE || !dead_ports_apply_to_vip(table, slot)) {
+    if (slot == SLOT_NONE || !dead_ports_apply_to_vip(table, slot) ||
+        move_trials_include(survey->deps.trials, slot)) {
         return false;
     }
     return port->refusal_tenure == table->vips[slot].moved ||
-           dead_ports_find(&own_report_get(survey->own_report)->faults.dead_ports, slot) != NULL;
+           dead_ports_find(&own_report_get(survey->deps.own_report)->faults.dead_ports, slot) != NULL;
 }
 
-static void report_result(void *ud)
+static void report_dead_ports(const struct port_survey *survey)
 {
-    struct port_survey *survey = ud;
     const struct table *table = survey->context->table;
     struct dead_ports report = {0};
 
-    if (!survey->data.has_result) {
-        return;
-    }
     FOR_FIRST(port, survey->data.dead, survey->data.n_dead) {
         int slot = table_vip_by_addr(table, &port->at.addr);
 
@@ -147,38 +154,98 @@ static void report_result(void *ud)
             report.n++;
         }
     }
-    own_report_set_dead_ports(survey->own_report, &report);
+    own_report_set_dead_ports(survey->deps.own_report, &report);
+}
+
+/* A new owner needs the latest clients of the VIP that it has got, so a report after a move is urgent. */
+static void report_clients(const struct port_survey *survey)
+{
+    const struct table *table = survey->context->table;
+    AUTO_FREE struct clients_report *report = calloc(1, sizeof *report);
+    bool is_urgent = false;
+
+    if (report == NULL) {
+        return;
+    }
+    memcpy(report->known_clients, survey->data.known_clients, sizeof report->known_clients);
+    FOR_FIRST(port, survey->data.ports, survey->data.n_ports) {
+        int slot = table_vip_by_addr(table, &port->at.addr);
+
+        if (slot == SLOT_NONE || report->n_ports == SERVED_PORTS_MAX) {
+            continue;
+        }
+        is_urgent |= table->vips[slot].moved > survey->reported_index;
+        report->ports[report->n_ports] =
+            (struct served_port){.at = port->at,
+                                 .is_udp = port->protocol == IPPROTO_UDP,
+                                 .idle_ms = (uint32_t)MIN(port->answered_ago_ms, UINT32_MAX),
+                                 .moved = port->totals_tenure,
+                                 .n_attempts = port->n_attempts,
+                                 .n_answers = port->n_answers,
+                                 .n_refusals = port->n_refusals};
+        report->n_ports++;
+    }
+    client_reports_publish(survey->deps.reports, report, is_urgent);
+}
+
+static void use_result(void *ud)
+{
+    struct port_survey *survey = ud;
+    struct survey_job *result = &survey->data;
+
+    if (result->ports != NULL && context_own_slot(survey->context) != SLOT_NONE) {
+        move_trials_judge(survey->deps.trials, result->ports, result->n_ports, result->dead, result->n_dead);
+        report_dead_ports(survey);
+        report_clients(survey);
+        survey->has_ports = result->n_ports > 0;
+        survey->reported_index = survey->context->table->applied;
+    }
+    free(result->ports);
+    result->ports = NULL;
+}
+
+/* Returns the time from one survey to the next, or UINT32_MAX if none is needed. */
+static uint64_t choose_interval_ms(const struct port_survey *survey)
+{
+    bool has_dead_ports = own_report_get(survey->deps.own_report)->faults.dead_ports.n > 0;
+    bool may_have_moved = survey->has_ports && survey->reported_index != survey->context->table->applied;
+
+    if (survey->news == FENCE_NEWS_URGENT || has_dead_ports || may_have_moved) {
+        return URGENT_INTERVAL_MS;
+    }
+    if (survey->news == FENCE_NEWS_COUNTS) {
+        return COUNTS_INTERVAL_MS;
+    }
+    return survey->has_ports ? CLIENT_REPORT_INTERVAL_MS : UINT32_MAX;
 }
 
 void port_survey_poll(struct port_survey *survey)
 {
-    const struct fence *fence = packet_fence_get_ebpf(survey->fence);
+    struct fence *fence = packet_fence_get_ebpf(survey->deps.fence);
+    bool has_trials = move_trials_poll(survey->deps.trials);
 
     if (fence == NULL || context_is_closed(survey->context) || job_is_pending(&survey->job)) {
         return;
     }
-    uint64_t refusal_stamp = fence_get_refusal_stamp(fence);
-    bool has_dead_ports = own_report_get(survey->own_report)->faults.dead_ports.n > 0;
-    if ((refusal_stamp == survey->refusal_stamp && !has_dead_ports) ||
-        daemon_now_ms() < survey->next_survey_ms) {
+    enum fence_port_news news = fence_take_port_news(fence);
+    survey->news = MAX(survey->news, news);
+    if (daemon_now_ms() <
+        survey->started_ms + (has_trials ? TRIAL_INTERVAL_MS : choose_interval_ms(survey))) {
         return;
     }
-    survey->refusal_stamp = refusal_stamp;
-    survey->next_survey_ms = daemon_now_ms() + SURVEY_INTERVAL_MS;
+    survey->news = FENCE_NEWS_NONE;
+    survey->started_ms = daemon_now_ms();
     survey->data = (struct survey_job){.fence = fence};
-    survey->job =
-        (struct job){.work = run_survey, .data = &survey->data, .done = report_result, .ud = survey};
+    survey->job = (struct job){.work = run_survey, .data = &survey->data, .done = use_result, .ud = survey};
     worker_queue(survey->context->workers[WORKER_BGP], &survey->job);
 }
 
-struct port_survey *port_survey_new(const struct context *context, const struct packet_fence *fence,
-                                    struct own_report *own_report)
+struct port_survey *port_survey_new(const struct context *context, const struct port_survey_deps *deps)
 {
     struct port_survey *survey = daemon_alloc(sizeof *survey);
 
     survey->context = context;
-    survey->fence = fence;
-    survey->own_report = own_report;
+    survey->deps = *deps;
     return survey;
 }
 
@@ -189,5 +256,6 @@ void port_survey_close(struct port_survey *survey)
 
 void port_survey_free(struct port_survey *survey)
 {
+    free(survey->data.ports);
     free(survey);
 }

@@ -33,6 +33,7 @@ struct refused_clients
     const struct context *context;
     const struct packet_fence *fence;
     struct health_checks *health;
+    const struct client_reports *reports;
     struct fence_alerts *alerts; /* NULL until the first VIP has alerts */
     struct timer update_timer;
     struct timer run_timer;
@@ -189,23 +190,6 @@ static int add_to_fence(struct refused_clients *refused, const struct watched_vi
     return fence_watch_vip(get_fence(refused), &watched->addr, watched->tenure, watched->has_alerts);
 }
 
-/* The port that has made the VIP leave its previous owner may be dead here too. */
-static void inherit_dead_port(const struct refused_clients *refused, int slot)
-{
-    const struct table *table = refused->context->table;
-    const struct vip *vip = &table->vips[slot];
-
-    if (vip->prev == SLOT_NONE) {
-        return;
-    }
-    const struct dead_port *port = dead_ports_find(&table->nodes[vip->prev].faults.dead_ports, slot);
-    if (port != NULL) {
-        fence_add_served_port(get_fence(refused),
-                              &(struct endpoint){.addr = vip->address.addr, .port = port->number},
-                              port->is_udp ? IPPROTO_UDP : IPPROTO_TCP);
-    }
-}
-
 /* After an error, the next update tries again. */
 static void begin_watch(struct refused_clients *refused, int slot)
 {
@@ -222,7 +206,7 @@ static void begin_watch(struct refused_clients *refused, int slot)
         refused->has_logged_error = true;
         return;
     }
-    inherit_dead_port(refused, slot);
+    client_reports_inherit_ports(refused->reports, &watched.addr, get_fence(refused));
     refused->vips[slot] = watched;
     refused->vips_end = MAX(refused->vips_end, slot + 1);
     refused->n_changes++;
@@ -333,13 +317,15 @@ void refused_clients_poll(struct refused_clients *refused)
 /* ---------------------------------------------------------------- Start and stop */
 
 struct refused_clients *refused_clients_new(const struct context *context, const struct packet_fence *fence,
-                                            struct health_checks *health)
+                                            struct health_checks *health,
+                                            const struct client_reports *reports)
 {
     struct refused_clients *refused = daemon_alloc(sizeof *refused);
 
     refused->context = context;
     refused->fence = fence;
     refused->health = health;
+    refused->reports = reports;
     timer_init(&refused->update_timer, context, refused);
     timer_init(&refused->run_timer, context, refused);
     return refused;

@@ -37,6 +37,7 @@ struct requests_deps
     struct backends_report *backends_report;
     struct presence *presence;
     struct arbiter *arbiter;
+    struct client_reports *client_reports;
     struct view_source *view;
     struct notifications *notifications;
     struct uptime_reports *uptime_reports;

@@ -1,8 +1,9 @@
-/* Sends echo requests to this node's gateways. See isolation.h. */
+/* Watches this node's gateways and clients. See isolation.h. */
 
 #include "daemon/reach/isolation.h"
 
 #include "daemon/reach/self_check.h"
+#include "io/fence/watched.h"
 #include "table/stateless.h"
 
 #define UNANSWERED_MAX 3
@@ -13,6 +14,7 @@
 #define MISSED_MAX (UNANSWERED_MAX + 2)
 #define OWED_REPLIES 3 /* These give them the time to notice its return. */
 #define PINGED_GATEWAYS_MAX 4
+#define IGNORED_TICKS_MIN 3
 
 static void send_echoes(struct isolation *isolation, const struct context *context,
                         const struct reach_round *round)
@@ -70,7 +72,22 @@ static bool is_cluster_parted(const struct context *context)
     return !core_has_quorum(context->core, daemon_now());
 }
 
-void isolation_poll(struct isolation *isolation, const struct context *context,
+/* Where no gateway replies, only the clients can show that a node without a quorum gets no IP packets. */
+static void watch_clients(struct isolation *isolation, const struct context *context, struct fence *fence)
+{
+    bool has_gateway =
+        isolation->has_replied && !are_gateways_silent(isolation) && !isolation->was_lost_before;
+    bool is_in_doubt = isolation->is_needed && !has_gateway && !core_has_quorum(context->core, daemon_now());
+    const struct fence_traffic traffic = fence_take_traffic(fence, is_in_doubt);
+
+    if (!is_in_doubt || traffic.has_sent) {
+        isolation->n_ignored_ticks = 0;
+    } else if (traffic.has_received && isolation->n_ignored_ticks < IGNORED_TICKS_MIN) {
+        isolation->n_ignored_ticks++;
+    }
+}
+
+void isolation_poll(struct isolation *isolation, const struct context *context, struct fence *fence,
                     const struct reach_round *round)
 {
     bool is_parted = is_cluster_parted(context);
@@ -79,6 +96,7 @@ void isolation_poll(struct isolation *isolation, const struct context *context,
         isolation->is_parted = is_parted;
         isolation->sent_tick = 0;
         isolation->n_unanswered = 0;
+        isolation->was_lost_before = isolation->n_missed > MISSED_MAX;
     }
     if (context->table->changed != isolation->table_changed) {
         isolation->table_changed = context->table->changed;
@@ -91,7 +109,12 @@ void isolation_poll(struct isolation *isolation, const struct context *context,
         !reach_round_is_tick_recent(round, isolation->sent_tick, get_interval_ticks(isolation) - 1)) {
         send_echoes(isolation, context, round);
     }
-    bool is_isolated = is_parted && isolation->has_replied && are_gateways_silent(isolation);
+    if (fence != NULL) {
+        watch_clients(isolation, context, fence);
+    }
+    bool has_lost_gateways =
+        isolation->has_replied && are_gateways_silent(isolation) && !isolation->was_lost_before;
+    bool is_isolated = is_parted && (has_lost_gateways || isolation->n_ignored_ticks == IGNORED_TICKS_MIN);
     if (is_isolated == isolation->is_isolated) {
         return;
     }
@@ -121,6 +144,7 @@ void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *
         isolation->n_owed_replies--;
     }
     isolation->has_replied = true;
+    isolation->was_lost_before = false;
     isolation->n_unanswered = 0;
     isolation->n_missed = 0;
 }

@@ -6,8 +6,9 @@
 
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
+#include "io/fence/fence.h"
 
-/* What is known about the replies of this node's gateways. It begins zeroed. */
+/* What is known about the replies of this node's gateways and VIPs. It begins zeroed. */
 struct isolation
 {
     uint64_t table_changed;
@@ -16,16 +17,18 @@ struct isolation
     uint8_t
         n_unanswered; /* how often they were sent since the last reply, or since `is_parted` has changed */
     uint8_t n_missed; /* how often they were sent since the last reply */
-    uint8_t n_owed_replies; /* After a silence, so many more requests must be answered. */
-    bool has_replied;       /* A gateway has replied since this node has had one. */
-    bool is_parted;         /* The node has no quorum, or some member is fenced. */
-    bool is_needed;         /* The table had a stateless VIP at `table_changed`. */
+    uint8_t n_owed_replies;  /* After a silence, so many more requests must be answered. */
+    uint8_t n_ignored_ticks; /* In so many ticks, the VIPs have received packets since they last sent one. */
+    bool was_lost_before;    /* The gateways were lost before `is_parted` last changed, and still are. */
+    bool has_replied;        /* A gateway has replied since this node has had one. */
+    bool is_parted;          /* The node has no quorum, or some member is fenced. */
+    bool is_needed;          /* The table had a stateless VIP at `table_changed`. */
     bool is_isolated;
 };
 
 /* Sends the echo requests that are due in this tick of the prober, and posts EV_ISOLATION if the result
- * changes. */
-void isolation_poll(struct isolation *isolation, const struct context *context,
+ * changes. `fence` is NULL without the eBPF packet fence. */
+void isolation_poll(struct isolation *isolation, const struct context *context, struct fence *fence,
                     const struct reach_round *round);
 
 /* Returns what the other nodes and the leader should know about this node's gateways. */

@@ -58,6 +58,7 @@ struct prober
 {
     const struct context *context;
     struct own_report *own_report;
+    const struct packet_fence *fence;
     struct reach_round *round;
     struct reach_neighbours *neighbours;
     struct self_check *self_check;
@@ -701,7 +702,7 @@ static void run_prober_tick(void *ud)
     probe_urgent_vips(prober);
     probe_routine_vips(prober);
     reach_round_end_tick(prober->round);
-    isolation_poll(&prober->isolation, prober->context, prober->round);
+    isolation_poll(&prober->isolation, prober->context, packet_fence_get_ebpf(prober->fence), prober->round);
     own_report_set_gateway_contact(prober->own_report, isolation_get_contact(&prober->isolation));
 }
 
@@ -734,12 +735,13 @@ static const struct reach_probes_ops PROBES_OPS = {
 };
 
 struct prober *prober_new(const struct context *context, struct own_report *own_report,
-                          struct conflict_detector *conflict)
+                          const struct packet_fence *fence, struct conflict_detector *conflict)
 {
     struct prober *prober = daemon_alloc(sizeof *prober);
 
     prober->context = context;
     prober->own_report = own_report;
+    prober->fence = fence;
     prober->round = reach_round_new(context);
     prober->neighbours = reach_neighbours_new(context, prober->round);
     prober->self_check = self_check_new(context, prober->round, prober->neighbours, conflict);

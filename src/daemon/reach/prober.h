@@ -9,13 +9,14 @@
  * the leader. */
 
 #include "daemon/context.h"
+#include "daemon/fence/packet_fence.h"
 #include "daemon/own_report.h"
 #include "daemon/vip/conflict.h"
 
 struct prober;
 
 struct prober *prober_new(const struct context *context, struct own_report *own_report,
-                          struct conflict_detector *conflict);
+                          const struct packet_fence *fence, struct conflict_detector *conflict);
 void prober_free(struct prober *prober);
 
 /* Starts probing. Returns false if no ICMP socket can be opened, which has been logged; the node then runs

@@ -274,6 +274,8 @@ struct api_view view_make(struct view_source *r, bool local)
         .data = disk->all ? r->context->config->data : NULL,
         .free_bytes = disk->free,
         .disk_bytes = disk->all,
+        .client_reports = r->deps.client_reports,
+        .get_clients_report = client_reports_get,
         .reports_ud = r,
         .report = report_of,
     };

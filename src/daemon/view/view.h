@@ -11,6 +11,7 @@
 
 #include "api/api.h"
 #include "api/notify/notices.h"
+#include "daemon/checks/client_reports.h"
 #include "daemon/checks/health.h"
 #include "daemon/cluster/bootstrap.h"
 #include "daemon/cluster/datagrams.h"
@@ -51,6 +52,7 @@ struct view_deps
     const struct resets *resets;
     const struct tickles *tickles;
     const struct health_checks *health;
+    const struct client_reports *client_reports;
     const struct arbiter *arbiter;
     const struct datapath *datapath;
     struct backends_report *backends_report;

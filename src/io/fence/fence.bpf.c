@@ -24,7 +24,7 @@
  * The only exception are the kept connections of stateless VIPs (kept.bpf.h).
  *
  * Before all that, the fence drops what other hosts send to the closed ports of a VIP (ports.bpf.h).
- * It also holds back the first refusals of a server that has stopped listening (watched.bpf.h).
+ * It also counts what clients get, and holds back the first refusals of a server that has stopped listening (watched.bpf.h).
  *
  * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
@@ -50,6 +50,7 @@
 #include "io/fence/watched_map.h"
 #include "io/fence/lease.bpf.h"
 #include "io/fence/relay.bpf.h"
+#include "placement/slot_hash.h"
 
 /* VLAN tags inside the frame; the outermost one is usually in the skb's metadata and needs no parsing. Linux strips any
  * number of priority tags (VLAN 0), so a frame with more of them than this is dropped instead of guessed at. */
@@ -591,7 +592,7 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
     if (ports_filter_packet(skb, offset, direction)) {
         return TC_ACT_SHOT;
     }
-    if (direction == OUT && watched_filter_frame(skb)) {
+    if (watched_filter_frame(skb, direction)) {
         return TC_ACT_SHOT;
     }
     bool has_lease = leased();

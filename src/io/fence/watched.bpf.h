@@ -1,6 +1,6 @@
-/* Part of fence.bpf.c: counts the answers and refusals at the ports of watched VIPs (docs/design/serving.md).
- * It also alerts the daemon at a server's first refusal, and holds such refusals back for a moment
- * (docs/design/early-moves.md). Include it after kept.bpf.h. */
+/* Part of fence.bpf.c: counts the attempts, answers and refusals at the ports of watched VIPs
+ * (docs/design/serving.md). It also alerts the daemon at a server's first refusal, and holds such refusals
+ * back for a moment (docs/design/early-moves.md). Include it after kept.bpf.h. */
 
 #define ALERTS_BYTES 4096 /* libbpf rounds this up to the size of a page. */
 #define NS_PER_MS 1000000ull
@@ -8,7 +8,9 @@
 #define ANSWER_PRECISION_MS                                                                                  \
     100 /* The processors share the counts of a busy port, so they seldom write them. */
 
-/* A longer frame is neither a SYN-ACK nor a reset: it exceeds an IPv6 header and the longest TCP header. */
+#define ND_HOP_LIMIT 255
+
+/* A longer frame is neither a SYN nor a reset: it exceeds an IPv6 header and the longest TCP header. */
 #define HANDSHAKE_FRAME_BYTES_MAX (ETH_HLEN + 40 + 60)
 
 struct
@@ -29,6 +31,17 @@ struct
     __type(value, struct fence_port_counts);
 } served_ports SEC(".maps");
 
+struct
+{
+    __uint(type, BPF_MAP_TYPE_ARRAY);
+    __uint(max_entries, FENCE_KNOWN_CLIENTS_N);
+    __type(key, __u32);
+    __type(value, __u32);
+} known_clients SEC(".maps");
+
+/* A port gets its entry with its first answer, and so has had one attempt. */
+static const struct fence_port_counts FIRST_COUNTS = {.total_attempts = 1};
+
 /* Each alert is the struct fence_key of a VIP. */
 struct
 {
@@ -36,10 +49,11 @@ struct
     __uint(max_entries, ALERTS_BYTES);
 } alerts SEC(".maps");
 
-/* What an outgoing packet says about a port. */
+/* What a packet says about a port. */
 enum port_sign
 {
     SIGN_NONE,
+    SIGN_ATTEMPT,
     SIGN_SERVED,
     SIGN_RESET,
     SIGN_UNREACHABLE,
@@ -75,8 +89,9 @@ struct watched_work
     };
 
     struct fence_port_key key;
-    struct fence_port_counts no_counts;
+    __u64 client; /* a digest of its address */
     __u64 client_port;
+    __u64 is_link_local; /* The packet may be neighbour discovery. */
 };
 
 static __always_inline bool watched_is_in_use(void)
@@ -87,8 +102,17 @@ static __always_inline bool watched_is_in_use(void)
     return n_entries && *n_entries != 0;
 }
 
+static __always_inline void watched_set_ports(struct watched_work *work, __u32 protocol,
+                                              enum direction direction)
+{
+    __be16 own = direction == IN ? work->transport.destination : work->transport.source;
+
+    work->key.port = FRONT(protocol) | BACK(own);
+    work->client_port = direction == IN ? work->transport.source : work->transport.destination;
+}
+
 static __always_inline enum port_sign watched_read_segment(struct __sk_buff *skb, struct watched_work *work,
-                                                           __u32 offset)
+                                                           __u32 offset, enum direction direction)
 {
     if (skb->len > HANDSHAKE_FRAME_BYTES_MAX) {
         return SIGN_NONE;
@@ -96,9 +120,11 @@ static __always_inline enum port_sign watched_read_segment(struct __sk_buff *skb
     if (bpf_skb_load_bytes(skb, offset, &work->transport, sizeof(work->transport)) != 0) {
         return SIGN_NONE;
     }
-    work->key.port = FRONT(IPPROTO_TCP) | BACK(work->transport.source);
-    work->client_port = work->transport.destination;
+    watched_set_ports(work, IPPROTO_TCP, direction);
     __u8 flags = work->transport.flags & (TCP_SYN | TCP_RST | TCP_ACK);
+    if (direction == IN) {
+        return flags == TCP_SYN ? SIGN_ATTEMPT : SIGN_NONE;
+    }
     if (flags == (TCP_SYN | TCP_ACK)) {
         return SIGN_SERVED;
     }
@@ -112,14 +138,13 @@ static __always_inline bool watched_read_ports(struct __sk_buff *skb, struct wat
 }
 
 static __always_inline enum port_sign watched_read_datagram(struct __sk_buff *skb, struct watched_work *work,
-                                                            __u32 offset)
+                                                            __u32 offset, enum direction direction)
 {
     if (!watched_read_ports(skb, work, offset)) {
         return SIGN_NONE;
     }
-    work->key.port = FRONT(IPPROTO_UDP) | BACK(work->transport.source);
-    work->client_port = work->transport.destination;
-    return SIGN_SERVED;
+    watched_set_ports(work, IPPROTO_UDP, direction);
+    return direction == IN ? SIGN_ATTEMPT : SIGN_SERVED;
 }
 
 static __always_inline enum port_sign watched_read_quoted_datagram(struct __sk_buff *skb,
@@ -128,7 +153,7 @@ static __always_inline enum port_sign watched_read_quoted_datagram(struct __sk_b
     if (!watched_read_ports(skb, work, offset)) {
         return SIGN_NONE;
     }
-    work->key.port = FRONT(IPPROTO_UDP) | BACK(work->transport.destination);
+    watched_set_ports(work, IPPROTO_UDP, IN);
     return SIGN_UNREACHABLE;
 }
 
@@ -150,7 +175,8 @@ static __always_inline bool watched_load_ipv4(struct __sk_buff *skb, struct watc
     return work->ip4.ihl * 4 == sizeof(work->ip4) && !(work->ip4.frag_off & bpf_htons(IPV4_FRAGMENT_OFFSET));
 }
 
-static __always_inline enum port_sign watched_read_ipv4(struct __sk_buff *skb, struct watched_work *work)
+static __always_inline enum port_sign watched_read_ipv4(struct __sk_buff *skb, struct watched_work *work,
+                                                        enum direction direction)
 {
     const __u32 payload = ETH_HLEN + sizeof(work->ip4);
     const __u32 quote = payload + ICMP_HEADER_BYTES;
@@ -159,14 +185,15 @@ static __always_inline enum port_sign watched_read_ipv4(struct __sk_buff *skb, s
         return SIGN_NONE;
     }
     work->key.vip.family = 4;
-    work->key.vip.addr[0] = FRONT(work->ip4.saddr);
+    work->key.vip.addr[0] = FRONT(direction == IN ? work->ip4.daddr : work->ip4.saddr);
+    work->client = direction == IN ? work->ip4.saddr : work->ip4.daddr;
     if (work->ip4.protocol == IPPROTO_TCP) {
-        return watched_read_segment(skb, work, payload);
+        return watched_read_segment(skb, work, payload, direction);
     }
     if (work->ip4.protocol == IPPROTO_UDP) {
-        return watched_read_datagram(skb, work, payload);
+        return watched_read_datagram(skb, work, payload, direction);
     }
-    if (work->ip4.protocol != IPPROTO_ICMP ||
+    if (direction == IN || work->ip4.protocol != IPPROTO_ICMP ||
         !watched_is_icmp(skb, work, payload, ICMP_UNREACHABLE, ICMP_PORT_UNREACHABLE)) {
         return SIGN_NONE;
     }
@@ -177,7 +204,8 @@ static __always_inline enum port_sign watched_read_ipv4(struct __sk_buff *skb, s
     return watched_read_quoted_datagram(skb, work, quote + sizeof(work->ip4));
 }
 
-static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, struct watched_work *work)
+static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, struct watched_work *work,
+                                                        enum direction direction)
 {
     const __u32 payload = ETH_HLEN + sizeof(work->ip6);
     const __u32 quote = payload + ICMP_HEADER_BYTES;
@@ -185,16 +213,20 @@ static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, s
     if (bpf_skb_load_bytes(skb, ETH_HLEN, &work->ip6, sizeof(work->ip6)) != 0) {
         return SIGN_NONE;
     }
+    const __u64 *own = direction == IN ? work->ip6.target : work->ip6.source;
+    const __u64 *client = direction == IN ? work->ip6.source : work->ip6.target;
     work->key.vip.family = 6;
-    work->key.vip.addr[0] = work->ip6.source[0];
-    work->key.vip.addr[1] = work->ip6.source[1];
+    work->key.vip.addr[0] = own[0];
+    work->key.vip.addr[1] = own[1];
+    work->client = FENCE_DIGEST(client);
     if (work->ip6.next == IPPROTO_TCP) {
-        return watched_read_segment(skb, work, payload);
+        return watched_read_segment(skb, work, payload, direction);
     }
     if (work->ip6.next == IPPROTO_UDP) {
-        return watched_read_datagram(skb, work, payload);
+        return watched_read_datagram(skb, work, payload, direction);
     }
-    if (work->ip6.next != IPPROTO_ICMPV6 ||
+    work->is_link_local = work->ip6.hop_limit == ND_HOP_LIMIT;
+    if (direction == IN || work->ip6.next != IPPROTO_ICMPV6 ||
         !watched_is_icmp(skb, work, payload, ICMPV6_DEST_UNREACH, ICMPV6_PORT_UNREACH)) {
         return SIGN_NONE;
     }
@@ -206,15 +238,79 @@ static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, s
     return watched_read_quoted_datagram(skb, work, quote + sizeof(work->ip6));
 }
 
+/* All processors read the lease beside this value, so only a change writes it. */
+static __always_inline void watched_report_news(enum fence_port_news news)
+{
+    const __u32 key = FENCE_LEASE_PORT_NEWS;
+    volatile __u64 *known = bpf_map_lookup_elem(&lease, &key);
+
+    if (known && *known < news) {
+        *known = news;
+    }
+}
+
+/* Prepares the port's totals for this frame. Returns false if the frame does not count, because it also
+ * passes another interface, such as a bridge above this one. */
+static __always_inline bool watched_open_totals(const struct __sk_buff *skb, const struct watched_work *work,
+                                                volatile struct fence_port_counts *port, __u64 tenure)
+{
+    const struct fence_vip_links *links = bpf_map_lookup_elem(&vip_links, &work->key.vip);
+
+    if (!links || (links->ifindexes[0] != skb->ifindex && links->ifindexes[1] != skb->ifindex)) {
+        return false;
+    }
+    if (port->totals_tenure != tenure && port->totals_tenure != 0) {
+        port->total_attempts = 0;
+        port->total_known_attempts = 0;
+        port->total_answers = 0;
+        port->total_refusals = 0;
+    }
+    port->totals_tenure = tenure;
+    if (port->n_clients >= FENCE_CLIENTS_MIN) {
+        watched_report_news(FENCE_NEWS_COUNTS);
+    }
+    return true;
+}
+
+/* Returns the element of `known_clients` for the packet's client, or NULL. */
+static __always_inline volatile __u32 *watched_find_client(const struct watched_work *work, __u32 *ret_tag)
+{
+    const __u64 server = slot_mix_bits(FENCE_DIGEST(work->key.vip.addr) + work->key.port);
+
+    *ret_tag = (__u32)slot_mix_bits(server ^ work->client) | 1;
+    const __u32 index = FENCE_KNOWN_CLIENT_INDEX(*ret_tag);
+    return bpf_map_lookup_elem(&known_clients, &index);
+}
+
+static __always_inline void watched_count_attempt(struct __sk_buff *skb, struct watched_work *work,
+                                                  __u64 tenure)
+{
+    volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
+    __u32 tag;
+
+    if (!port || !watched_open_totals(skb, work, port, tenure)) {
+        return;
+    }
+    __sync_fetch_and_add(&port->total_attempts, 1);
+    if (port->tenure == tenure) {
+        return; /* Known clients matter only until the first answer. */
+    }
+    volatile __u32 *known = watched_find_client(work, &tag);
+    if (known && *known == tag) {
+        port->total_known_attempts++;
+    }
+}
+
 /* A client has a port of its own. So neither the source port of an outgoing flow, nor a port that a router
  * translates for another host, counts as one that has served. */
 static __always_inline void watched_count_answer(struct __sk_buff *skb, struct watched_work *work,
                                                  __u64 tenure)
 {
     volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
+    __u32 tag;
 
     if (!port) {
-        bpf_map_update_elem(&served_ports, &work->key, &work->no_counts, BPF_NOEXIST);
+        bpf_map_update_elem(&served_ports, &work->key, &FIRST_COUNTS, BPF_NOEXIST);
         port = bpf_map_lookup_elem(&served_ports, &work->key);
     }
     if (!port) {
@@ -224,6 +320,14 @@ static __always_inline void watched_count_answer(struct __sk_buff *skb, struct w
         skb->ingress_ifindex == 0) {
         port->client_port = work->client_port;
         port->n_clients++;
+        watched_report_news(port->n_clients == FENCE_CLIENTS_MIN ? FENCE_NEWS_URGENT : FENCE_NEWS_NONE);
+    }
+    if (watched_open_totals(skb, work, port, tenure)) {
+        __sync_fetch_and_add(&port->total_answers, 1);
+    }
+    volatile __u32 *known = watched_find_client(work, &tag);
+    if (known && *known != tag && port->n_clients >= FENCE_CLIENTS_MIN) {
+        *known = tag;
     }
     __u64 now_ns = bpf_ktime_get_boot_ns();
     if (port->tenure == tenure && port->alert_ns == 0 && port->n_refusals == 0 &&
@@ -238,11 +342,13 @@ static __always_inline void watched_count_answer(struct __sk_buff *skb, struct w
 
 static __always_inline void watched_count_refusal(volatile struct fence_port_counts *port, __u64 tenure)
 {
-    const __u32 key = FENCE_LEASE_REFUSAL_STAMP;
-    volatile __u64 *stamp = bpf_map_lookup_elem(&lease, &key);
     __u64 now_ns = bpf_ktime_get_boot_ns();
 
-    if (!stamp || port->n_clients < FENCE_CLIENTS_MIN) {
+    if (port->n_refusals < FENCE_CLIENTS_MIN &&
+        now_ns - port->answered_ns > FENCE_PORT_MEMORY_MS * NS_PER_MS) {
+        port->n_clients = 0;
+    }
+    if (port->n_clients < FENCE_CLIENTS_MIN) {
         return;
     }
     bool is_after_pause = now_ns - port->last_refused_ns > FENCE_REFUSAL_PAUSE_MS * NS_PER_MS;
@@ -256,18 +362,21 @@ static __always_inline void watched_count_refusal(volatile struct fence_port_cou
     port->last_refused_ns = now_ns;
     port->n_refusals++;
     if (port->n_refusals >= FENCE_CLIENTS_MIN) {
-        *stamp = now_ns;
+        watched_report_news(FENCE_NEWS_URGENT);
     }
 }
 
 /* Alerts the daemon if that is due. Returns whether the refusal falls into the hold of an alert. */
-static __always_inline bool watched_handle_refusal(struct watched_work *work,
+static __always_inline bool watched_handle_refusal(struct __sk_buff *skb, struct watched_work *work,
                                                    volatile struct fence_watched *vip)
 {
     volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
 
     if (!port) {
         return false;
+    }
+    if (watched_open_totals(skb, work, port, vip->tenure)) {
+        __sync_fetch_and_add(&port->total_refusals, 1);
     }
     watched_count_refusal(port, vip->tenure);
     if (!vip->has_alerts || port->tenure != vip->tenure) {
@@ -294,30 +403,45 @@ static __always_inline bool watched_handle_refusal(struct watched_work *work,
     return port->alert_ns == alert_ns;
 }
 
-/* Returns whether an outgoing frame must be dropped, because it is a refusal that is held back. */
-static __always_inline bool watched_filter_frame(struct __sk_buff *skb)
+/* Returns whether a frame must be dropped, because it is a refusal that is held back. */
+static __always_inline bool watched_filter_frame(struct __sk_buff *skb, enum direction direction)
 {
-    if (!watched_is_in_use()) {
+    const __u32 key = direction == IN ? FENCE_LEASE_AWAITS_INPUT : FENCE_LEASE_AWAITS_OUTPUT;
+    volatile __u64 *is_awaited = bpf_map_lookup_elem(&lease, &key);
+
+    if (!is_awaited || !watched_is_in_use() || (skb->gso_size != 0 && !*is_awaited)) {
         return false;
     }
     struct watched_work work = {0};
     enum port_sign sign = SIGN_NONE;
     if (skb->protocol == bpf_htons(ETH_P_IP)) {
-        sign = watched_read_ipv4(skb, &work);
+        sign = watched_read_ipv4(skb, &work, direction);
     } else if (skb->protocol == bpf_htons(ETH_P_IPV6)) {
-        sign = watched_read_ipv6(skb, &work);
+        sign = watched_read_ipv6(skb, &work, direction);
     }
-    if (sign == SIGN_NONE) {
+    if (sign == SIGN_NONE && !*is_awaited) {
         return false;
     }
     struct fence_watched *vip = bpf_map_lookup_elem(&watched, &work.key.vip);
     if (!vip) {
         return false;
     }
-    if (sign == SIGN_SERVED) {
+    if (*is_awaited && !work.is_link_local) {
+        *is_awaited = false;
+    }
+    switch (sign) {
+    case SIGN_NONE:
+        return false;
+    case SIGN_ATTEMPT:
+        watched_count_attempt(skb, &work, vip->tenure);
+        return false;
+    case SIGN_SERVED:
         watched_count_answer(skb, &work, vip->tenure);
         return false;
+    case SIGN_RESET:
+    case SIGN_UNREACHABLE:
+        break;
     }
     /* "Port unreachable" passes, because it makes a resolver's client try again without a timeout. */
-    return watched_handle_refusal(&work, vip) && sign == SIGN_RESET;
+    return watched_handle_refusal(skb, &work, vip) && sign == SIGN_RESET;
 }

@@ -1,4 +1,4 @@
-/* Uses the packet fence's maps `watched` and `served_ports`, and its ring buffer `alerts`; see watched.h. */
+/* Uses the packet fence's maps of watched_map.h, and its ring buffer `alerts`; see watched.h. */
 
 #include "io/fence/watched.h"
 
@@ -57,19 +57,62 @@ void fence_release_resets(struct fence *fence, const struct addr *vip)
     (void)bpf_map_update_elem(fence->watched_fd, &key, &entry, BPF_EXIST);
 }
 
-void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol)
+void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol, uint64_t idle_ms)
 {
     const struct fence_port_key key = {
         .vip = fence_key_from_addr(&at->addr), .protocol = protocol, .number = htons(at->port)};
-    const struct fence_port_counts counts = {.n_clients = FENCE_CLIENTS_MIN};
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
+    uint64_t answered_ns = now_ns - MIN(idle_ms * NS_PER_MS, now_ns - 1);
+    struct fence_port_counts counts = {0};
 
+    (void)bpf_map_lookup_elem(fence->served_ports_fd, &key, &counts); /* The port may be new here. */
+    counts.n_clients = FENCE_CLIENTS_MIN;
+    counts.answered_ns = MAX(counts.answered_ns, answered_ns);
     /* After a failure, the fence learns the port from its clients. */
-    (void)bpf_map_update_elem(fence->served_ports_fd, &key, &counts, BPF_NOEXIST);
+    (void)bpf_map_update_elem(fence->served_ports_fd, &key, &counts, BPF_ANY);
 }
 
-uint64_t fence_get_refusal_stamp(const struct fence *fence)
+void fence_add_known_clients(struct fence *fence, const uint32_t tags[FENCE_KNOWN_CLIENTS_N])
 {
-    return __atomic_load_n(&fence->lease[FENCE_LEASE_REFUSAL_STAMP], __ATOMIC_ACQUIRE);
+    FOR_FIRST(tag, tags, FENCE_KNOWN_CLIENTS_N) {
+        const uint32_t index = FENCE_KNOWN_CLIENT_INDEX(*tag);
+
+        if (*tag != 0) {
+            /* After a failure, the client counts as a stranger. */
+            (void)bpf_map_update_elem(fence->known_clients_fd, &index, tag, BPF_ANY);
+        }
+    }
+}
+
+int fence_read_known_clients(const struct fence *fence, uint32_t ret[FENCE_KNOWN_CLIENTS_N])
+{
+    uint32_t indexes[FENCE_KNOWN_CLIENTS_N];
+    uint32_t n = FENCE_KNOWN_CLIENTS_N;
+    uint32_t next_index;
+
+    int err = bpf_map_lookup_batch(fence->known_clients_fd, NULL, &next_index, indexes, ret, &n, NULL);
+    return err == -ENOENT ? 0 : err; /* ENOENT marks the end of the map. */
+}
+
+static uint64_t exchange_value(struct fence *fence, enum fence_lease key, uint64_t value)
+{
+    /* The programs read the lease beside it for each packet, so an unchanged value is not written. */
+    if (__atomic_load_n(&fence->lease[key], __ATOMIC_ACQUIRE) == value) {
+        return value;
+    }
+    return __atomic_exchange_n(&fence->lease[key], value, __ATOMIC_ACQ_REL);
+}
+
+enum fence_port_news fence_take_port_news(struct fence *fence)
+{
+    return (enum fence_port_news)exchange_value(fence, FENCE_LEASE_PORT_NEWS, FENCE_NEWS_NONE);
+}
+
+struct fence_traffic fence_take_traffic(struct fence *fence, bool is_awaited)
+{
+    return (struct fence_traffic){
+        .has_received = exchange_value(fence, FENCE_LEASE_AWAITS_INPUT, is_awaited) == 0,
+        .has_sent = exchange_value(fence, FENCE_LEASE_AWAITS_OUTPUT, is_awaited) == 0};
 }
 
 static struct addr get_address(const struct fence_key *key)
@@ -111,6 +154,11 @@ int fence_read_ports(const struct fence *fence, struct fence_port ret[FENCE_PORT
             .answered_ago_ms = get_age_ms(counts[i].answered_ns, now_ns),
             .refusing_for_ms = get_age_ms(counts[i].first_refused_ns, now_ns),
             .refused_ago_ms = get_age_ms(counts[i].last_refused_ns, now_ns),
+            .totals_tenure = counts[i].totals_tenure,
+            .n_attempts = counts[i].total_attempts,
+            .n_known_attempts = counts[i].total_known_attempts,
+            .n_answers = counts[i].total_answers,
+            .n_refusals = counts[i].total_refusals,
         };
     }
     return (int)n;

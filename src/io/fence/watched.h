@@ -2,7 +2,8 @@
 #define VIPD_IO_FENCE_WATCHED_H
 
 /* Has the packet fence watch VIPs for refused clients, and receives its alerts (docs/design/early-moves.md).
- * Only the event loop may call these functions, except for fence_read_ports(). */
+ * Only the event loop may call these functions, except for fence_read_ports() and
+ * fence_read_known_clients(). */
 
 #include <uv.h>
 
@@ -25,17 +26,39 @@ struct fence_port
     uint64_t answered_ago_ms;
     uint64_t refusing_for_ms;
     uint64_t refused_ago_ms;
+    uint64_t totals_tenure; /* the tenure to which the following totals belong */
+    uint64_t n_attempts;
+    uint64_t n_known_attempts; /* those of known clients, until the first answer */
+    uint64_t n_answers;
+    uint64_t n_refusals;
+};
+
+/* Whether the watched VIPs have had any IP packets. */
+struct fence_traffic
+{
+    bool has_received;
+    bool has_sent;
 };
 
 /* Begins to count the answers and refusals of a VIP that is not watched yet. With `has_alerts`, a port that
  * has answered under the same `tenure` also causes alerts. Returns 0 or -errno. */
 NODISCARD int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure, bool has_alerts);
 
-/* Lets a port that the fence does not know count as one that has served. */
-void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol);
+/* Lets a port count as one that has served, because it has done so on another node `idle_ms` ago. */
+void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol,
+                           uint64_t idle_ms);
 
-/* Returns a number that changes whenever a refusing port refuses a client. */
-uint64_t fence_get_refusal_stamp(const struct fence *fence);
+/* Adds the tags that fence_read_known_clients() has returned on another node. */
+void fence_add_known_clients(struct fence *fence, const uint32_t tags[FENCE_KNOWN_CLIENTS_N]);
+
+/* Reads the tags of recently answered clients. An unused element is 0. Returns 0 or -errno. */
+NODISCARD int fence_read_known_clients(const struct fence *fence, uint32_t ret[FENCE_KNOWN_CLIENTS_N]);
+
+/* Returns what has happened at the ports since the last call. */
+enum fence_port_news fence_take_port_news(struct fence *fence);
+
+/* Returns the traffic since the last call, if that had `is_awaited`. Otherwise both members are true. */
+struct fence_traffic fence_take_traffic(struct fence *fence, bool is_awaited);
 
 /* Reads the ports of all VIPs that have been watched. Returns their number, or -errno. */
 NODISCARD int fence_read_ports(const struct fence *fence, struct fence_port ret[FENCE_PORTS_MAX]);

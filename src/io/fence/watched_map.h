@@ -1,8 +1,8 @@
 #ifndef VIPD_IO_FENCE_WATCHED_MAP_H
 #define VIPD_IO_FENCE_WATCHED_MAP_H
 
-/* The layout of the packet fence's maps `watched` and `served_ports`, which watched.bpf.h and watched.c
- * share. */
+/* The layout of the packet fence's maps `watched`, `served_ports` and `known_clients`, which watched.bpf.h
+ * and watched.c share. */
 
 #include <linux/types.h>
 
@@ -30,6 +30,22 @@ struct fence_watched
 #define FENCE_CLIENTS_MIN 3
 #define FENCE_REFUSAL_PAUSE_MS 10000
 
+/* A port that has answered nobody for this long no longer counts as one that has served. */
+#define FENCE_PORT_MEMORY_MS (3600 * 1000)
+
+/* The map `known_clients` has the tags of recently answered clients. A tag is a hash of the client's address,
+ * the VIP and its port, and is never 0. A later tag replaces an earlier one at the same index. */
+#define FENCE_KNOWN_CLIENTS_N 128
+#define FENCE_KNOWN_CLIENT_INDEX(tag) (((tag) >> 1) % FENCE_KNOWN_CLIENTS_N)
+
+/* What has happened at the served ports since the daemon last asked. */
+enum fence_port_news
+{
+    FENCE_NEWS_NONE,
+    FENCE_NEWS_COUNTS,
+    FENCE_NEWS_URGENT, /* A port has begun to serve, or a refusing port has refused another client. */
+};
+
 struct fence_port_key
 {
     struct fence_key vip;
@@ -47,15 +63,22 @@ struct fence_port_key
 /* The value for a port from which a VIP has sent an answer. The times are those of CLOCK_BOOTTIME. */
 struct fence_port_counts
 {
-    __u64 tenure;      /* that of the last answer */
-    __u64 alert_ns;    /* the VIP's alert during which the port has refused a client, or 0 */
-    __u64 n_clients;   /* at most FENCE_CLIENTS_MIN */
-    __u64 client_port; /* that of the last client in `n_clients` */
-    __u64 answered_ns;
+    __u64 tenure;         /* that of the last answer */
+    __u64 alert_ns;       /* the VIP's alert during which the port has refused a client, or 0 */
+    __u64 n_clients;      /* at most FENCE_CLIENTS_MIN */
+    __u64 client_port;    /* that of the last client in `n_clients` */
+    __u64 answered_ns;    /* on this host, or on the one from which the port was inherited */
     __u64 n_refusals;     /* since the last answer */
     __u64 refusal_tenure; /* A refusal under another tenure restarts the count. */
     __u64 first_refused_ns;
     __u64 last_refused_ns;
+
+    /* These totals restart with each tenure. An attempt is a SYN or a UDP datagram. */
+    __u64 totals_tenure;
+    __u64 total_attempts;
+    __u64 total_known_attempts; /* those of known clients */
+    __u64 total_answers;
+    __u64 total_refusals;
 };
 
 #endif

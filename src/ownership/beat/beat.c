@@ -203,6 +203,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .hands_over = core->release.awaits_next_owner || core_prepares_release(core),
         .starts_units = core->units.are_starting,
         .unit_starts = core->units.starts,
+        .trial_index = core->trial_index,
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
         .unreachable = core->replies.unreachable,

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "ownership/holder/trial.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/standing/contact.h"
 #include "ownership/standing/departure.h"
@@ -504,10 +505,10 @@ static int next_step(const struct core *core)
     return SLOT_NONE;
 }
 
-static bool is_any_move_on_trial(const struct table *table)
+static bool is_any_move_on_trial(const struct core *core)
 {
-    FOR_VIPS(slot, vip, table) {
-        if (fallback_get_trial_origin(vip) != SLOT_NONE) {
+    FOR_VIPS(slot, vip, core->table) {
+        if (trial_get_origin(core, slot) != SLOT_NONE) {
             return true;
         }
     }
@@ -557,7 +558,7 @@ static bool propose_verdict(struct core *core, time_ns now, struct actions *acti
 {
     char why[192] = "";
 
-    if (!has_command_broken_units(core->table, why) && is_any_move_on_trial(core->table)) {
+    if (!has_command_broken_units(core->table, why) && is_any_move_on_trial(core)) {
         if (now < core->lead.maintenance.since + core->table->maintenance.return_ms * MS) {
             return false;
         }
@@ -585,7 +586,7 @@ static bool begin_next(struct core *core, time_ns now, struct actions *actions)
         return false;
     }
     /* Only the VIPs that return to the previous node show whether their units still run there. */
-    if (is_any_move_on_trial(core->table) && now < core->lead.maintenance.since + m->return_ms * MS) {
+    if (is_any_move_on_trial(core) && now < core->lead.maintenance.since + m->return_ms * MS) {
         return false;
     }
     if (!m->force && has_command_broken_units(core->table, why)) {
@@ -631,7 +632,7 @@ static bool is_drained_except_for_roles(const struct core *core, int node, time_
         if (vip->owner == node && (table_checks_of(table, vip) & roles) == 0) {
             return false;
         }
-        if (fallback_get_trial_origin(vip) == node) {
+        if (trial_get_origin(core, slot) == node) {
             return false;
         }
         if (vip->owner != node && provider_get_node(vip) == node && obstacles_exist(&vip->obstacles)) {
@@ -680,7 +681,7 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     }
     if (owns > 0) {
         TEXT_PRINT(why, "the node was not drained in time: it still owns %u %s", owns, owns == 1 ? "VIP" : "VIPs");
-    } else if (is_any_move_on_trial(core->table)) {
+    } else if (is_any_move_on_trial(core)) {
         TEXT_COPY(why, "the node was not drained in time: the units of a VIP do not run on its new owner yet");
     } else {
         TEXT_COPY(why, "the node was not drained in time: it is still releasing its VIPs, or is still the leader");

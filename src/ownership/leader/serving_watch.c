@@ -241,7 +241,7 @@ static bool is_on_trial(const struct vip *vip)
         return false;
     }
     return fallback_get_trial_origin(vip) != SLOT_NONE ||
-           has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), vip->owner);
+           has_bit(vip_get_nodes_without_service(vip), vip->owner);
 }
 
 /* Notes since when the units of each VIP have been running, and where they have failed. */
@@ -250,7 +250,7 @@ static void update_trials(struct core *core, time_ns now)
     FOR_VIPS(slot, vip, core->table) {
         struct trial *trial = &core->serving.trials[slot];
 
-        if (!is_on_trial(vip) && !units_follow_vip(core->table, vip)) {
+        if (vip->refused == 0 && !is_on_trial(vip) && !units_follow_vip(core->table, vip)) {
             continue;
         }
         unit_failures_update(core, slot, now);
@@ -264,7 +264,10 @@ static void update_trials(struct core *core, time_ns now)
 
 static bool has_trial_passed(const struct core *core, int slot, time_ns now)
 {
-    return is_on_trial(&core->table->vips[slot]) && have_units_lasted(core, slot, now);
+    const struct vip *vip = &core->table->vips[slot];
+
+    return is_on_trial(vip) && vip->obstacles.refusal.kind == REFUSAL_NONE &&
+           have_units_lasted(core, slot, now);
 }
 
 /* The commit of an event clears the stored time, so a change waits for that. */

@@ -11,7 +11,7 @@
 
 static uint64_t get_failed_nodes(const struct table *table, int slot)
 {
-    uint64_t nodes = vip_get_refusing_nodes(&table->vips[slot], REFUSAL_UNIT);
+    uint64_t nodes = vip_get_nodes_without_service(&table->vips[slot]);
 
     return nodes != 0 ? nodes & ~blocked_find_nodes(table, slot) : 0;
 }

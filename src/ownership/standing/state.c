@@ -1,11 +1,11 @@
 /* The states of nodes and VIPs, for the leader and for clients: read only, from the table and from what this node heard. */
 
+#include "ownership/holder/trial.h"
 #include "ownership/standing/departure.h"
 #include "ownership/standing/standing_private.h"
 
 #include "ownership/lease/epoch.h"
 #include "ownership/standing/standing.h"
-#include "table/fallback.h"
 #include "table/managed.h"
 #include "table/provider.h"
 
@@ -194,7 +194,7 @@ static bool coming_from(const struct core *core, int node, time_ns now)
         if (v->prev == node && v->owner != SLOT_NONE && (vip_state_moves(core_vip_state(core, i, now, why)) || units_are_pending(core, i))) {
             return true;
         }
-        if (fallback_get_trial_origin(v) == node && provider_can_fall_back_to(core->table, node, v)) {
+        if (trial_get_origin(core, i) == node && provider_can_fall_back_to(core->table, node, v)) {
             return true;
         }
         if (provider_get_node(v) == node && obstacles_exist(&v->obstacles) && core->table->nodes[node].status == NODE_ADMITTED) {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "ownership/holder/trial.h"
 #include "ownership/standing/standing.h"
 #include "ownership/standing/standing_private.h"
 #include "ownership/standing/vip_conditions.h"
@@ -200,6 +201,9 @@ static void add_steps_after_hold(const struct core *core, const struct vip *vip,
 
     if (core_units_are_starting(core, list->vip)) {
         conditions_add(list, CONDITION_UNITS_STARTING, "");
+    }
+    if (trial_awaits_clients(core, list->vip)) {
+        conditions_add(list, CONDITION_AWAITING_CLIENTS, "");
     }
     if (vip->obstacles.provider == PROVIDER_RETURNED) {
         conditions_add(list, CONDITION_AWAITING_PROVIDER, "");

@@ -83,10 +83,10 @@ static void record_refusal(const struct apply *apply, struct vip *vip, const str
     vip_set_refusal_of_node(vip, vip->owner, refusal->kind, apply->table->format);
     apply_mark_table_changed(apply);
 
-    if (refusal->kind == REFUSAL_NONE && proves_end(apply, reported)) {
+    if (refusal->kind == REFUSAL_NONE && proves_end(apply, reported) && !REFUSAL_TYPES[vip->obstacles.refusal.kind].has_no_events) {
         add_event(apply, vip, REFUSAL_TYPES[vip->obstacles.refusal.kind].end_event, reported);
         apply_set_history_cause(apply, (struct stored_cause){.kind = refusal_get_condition(vip, vip->obstacles.refusal.kind)});
-    } else if (refusal->kind != REFUSAL_NONE && !refusal->is_long) {
+    } else if (refusal->kind != REFUSAL_NONE && !refusal->is_long && !REFUSAL_TYPES[refusal->kind].has_no_events) {
         add_event(apply, vip, REFUSAL_TYPES[refusal->kind].begin_event, reported);
         apply_set_history_cause(apply, (struct stored_cause){.kind = refusal_get_condition(vip, refusal->kind)});
     }

@@ -508,7 +508,7 @@ static enum step_state again(const struct maintenance *m, enum maintenance_again
 static void forget_unit_failures(const struct apply *apply)
 {
     FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) {
-        uint64_t failed = vip_get_refusing_nodes(vip, REFUSAL_UNIT);
+        uint64_t failed = vip_get_nodes_without_service(vip);
 
         if (failed != 0) {
             apply_forget_refusal(vip, failed);

@@ -1,0 +1,37 @@
+/* Follows the trials of planned moves. See trial.h. */
+
+#include "ownership/holder/trial.h"
+
+#include "ownership/holder/holder_private.h"
+#include "table/fallback.h"
+#include "table/provider.h"
+
+void trial_handle_event(struct core *core, const struct event *event)
+{
+    if (event->trial.has_failed) {
+        refusal_begin(core, event->trial.vip, (struct refusal){.kind = REFUSAL_CLIENTS}, event->now);
+    } else {
+        refusal_end(core, event->trial.vip, REFUSAL_CLIENTS);
+    }
+    core->due.vips = true;
+}
+
+bool trial_awaits_clients(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (vip->owner == SLOT_NONE || !reason_is_planned(vip->reason)) {
+        return false;
+    }
+    uint64_t index =
+        vip->owner == core->slot ? core->trial_index : core->hearing[vip->owner].last.trial_index;
+    bool is_open = (index != 0 && vip->moved >= index) || vip->obstacles.refusal.kind == REFUSAL_CLIENTS;
+    return is_open && provider_can_fall_back_to(core->table, vip->prev, vip);
+}
+
+int trial_get_origin(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    return trial_awaits_clients(core, slot) ? vip->prev : fallback_get_trial_origin(vip);
+}

@@ -1,0 +1,18 @@
+#ifndef VIPD_OWNERSHIP_HOLDER_TRIAL_H
+#define VIPD_OWNERSHIP_HOLDER_TRIAL_H
+
+/* A planned move is on trial until the VIP's units run on the new owner, or its clients get answers there
+ * (docs/design/serving.md). The owner's daemon judges the clients, and the leader the units. */
+
+#include "ownership/core.h"
+
+/* Handles EV_TRIAL. */
+void trial_handle_event(struct core *core, const struct event *event);
+
+/* Returns whether the VIP in `slot` may still return to its previous owner, because of its clients. */
+bool trial_awaits_clients(const struct core *core, int slot);
+
+/* Returns the node that the VIP in `slot` has left by a move which is on trial, or SLOT_NONE. */
+int trial_get_origin(const struct core *core, int slot);
+
+#endif
