@@ -31,7 +31,7 @@ static const struct api_path
     {"/api/hooks", "hook list", ""},
     {"/api/notify", "notify list", ""},
     {"/api/notify/*", "notify show", ""},
-    {"/api/history", "history", "vip node service since limit"},
+    {"/api/history", "history", "vip node service kind since limit"},
     {"/api/events", "events", "vip node service since limit"},
     {"/api/explain/vip/*", "explain", ""},
     {"/api/explain/node/*", "explain", ""},

@@ -16,11 +16,14 @@
 #include "api/request/attribute.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
+#include "api/request/refusal.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
 #include "table/author.h"
 #include "table/history.h"
 #include "wire/value.h"
+
+#define RELATED_ENTRIES_MAX 512 /* The search for the cause of an event goes back by at most this many entries. */
 
 /* What was changed of a VIP, in the words of `vip set`. */
 static struct value *changed_attributes(const struct api_call *call, const struct history *entry)
@@ -51,6 +54,17 @@ static void put_stages(const struct api_call *call, struct value *row, uint64_t 
     }
     if (stages.held_ms != CORE_STAGE_UNKNOWN) {
         value_fill(call->arena, row, "held_ms %u", stages.held_ms);
+    }
+}
+
+/* Adds to a failover the time in which the old owner was already silent, which is most of the clients' gap. */
+static void put_silence_before_move(const struct api_call *call, struct value *row, const struct history_event *move)
+{
+    FOR_ENTRIES_BEFORE(entry, call->table, move->entry, RELATED_ENTRIES_MAX) {
+        if (entry->kind == HISTORY_FENCE && entry->to == move->from) {
+            put_stages(call, row, entry_number, HISTORY_FENCE);
+            return;
+        }
     }
 }
 
@@ -95,6 +109,9 @@ static struct value *history_row(const struct api_call *call, const struct histo
     if (event->first) {
         put_stages(call, row, event->entry, entry->kind);
     }
+    if (entry->kind == HISTORY_MOVE && entry->reason == REASON_CRASH) {
+        put_silence_before_move(call, row, event);
+    }
     if (entry->kind == HISTORY_VIP_SET) {
         value_fill(call->arena, row, "changed %p, was %s?", changed_attributes(call, entry), was);
     }
@@ -119,13 +136,16 @@ struct filter
     const char *subject; /* or NULL */
     const char *other_name;
     bool of_service; /* the subject is one: VIPs may have its name, too */
+    const char *kind; /* or NULL */
     int64_t since_ms;
+    int64_t last_outage_ms; /* the end of the VIP's latest outage without a holder */
     struct
     {
         const char *name;
         uint64_t from, end; /* the entries in which the VIP has that name */
     } names[NAMES_MAX];     /* the newest one first; n == 0: it is not about a VIP */
     unsigned n;
+    uint64_t oldest_entry; /* Older entries may have lost their packed events. */
     uint64_t looked; /* the entries from this one on were searched for names */
 };
 
@@ -162,6 +182,12 @@ static void find_names(const struct table *table, struct filter *filter, uint64_
 
 static void begin_names(const struct table *table, struct filter *filter, const char *name)
 {
+    int slot = table_vip_by_name(table, name);
+    struct history_iterator oldest;
+
+    history_seek_event(&oldest, table, 0);
+    filter->oldest_entry = oldest.entry;
+    filter->last_outage_ms = slot != SLOT_NONE ? table->vips[slot].held_ms : INT64_MAX;
     filter->names[0].name = name;
     filter->names[0].end = UINT64_MAX;
     filter->n = 1;
@@ -192,10 +218,59 @@ static bool is_of_service(enum history_kind kind)
     return (kind >= HISTORY_SERVICE_ADD && kind <= HISTORY_SERVICE_UNDRAIN) || (EVENT_KINDS[kind].flags & EVENT_OF_SERVICE) != 0;
 }
 
-/* It concerned every VIP. */
-static bool is_of_all(const struct history *entry)
+/* Returns whether the entry says that the VIP has moved after a fault, or has resumed serving. */
+static bool is_fault_of_vip(const struct table *table, struct filter *filter, uint64_t number)
 {
-    return entry->kind == HISTORY_OUTAGE && entry->no_majority && !history_is_outage_of_held_vips(entry);
+    const struct history *entry = history_get_entry(table, number);
+    bool is_failover = entry->kind == HISTORY_MOVE && (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH);
+    const char *name = name_in(table, filter, number);
+    struct history_iterator walk = { .table = table, .entry = number };
+    struct history_event event;
+
+    if (!is_failover && entry->kind != HISTORY_NOT_SERVING_END) {
+        return false;
+    }
+    if (name == NULL || number < filter->oldest_entry || !history_entry_may_mention_name(table, number, name)) {
+        return false;
+    }
+    while (walk.entry == number && history_read_next_event(&walk, &event)) {
+        if (streq(event.subject, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the entry is an outage that the VIP shared with others. Such an entry only counts its VIPs,
+ * and the table dates only each VIP's latest outage. An earlier one is known by the VIP's own events during it,
+ * except that a loss of the quorum may leave none. */
+static bool is_shared_outage(const struct table *table, struct filter *filter, uint64_t number)
+{
+    const struct history *outage = history_get_entry(table, number);
+
+    if (outage->kind != HISTORY_OUTAGE || outage->subject[0] != '\0') {
+        return false;
+    }
+    if (outage->no_majority && !history_is_outage_of_held_vips(outage)) {
+        return outage->at_ms <= filter->last_outage_ms;
+    }
+    if (outage->at_ms == filter->last_outage_ms) {
+        return true;
+    }
+    FOR_ENTRIES_BEFORE(entry, table, number, RELATED_ENTRIES_MAX) {
+        if (entry->kind != HISTORY_OUTAGE && entry->at_ms < outage->at_ms - outage->took_ms) {
+            return false;
+        }
+        if (is_fault_of_vip(table, filter, entry_number)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_wanted_kind(const struct filter *filter, enum history_kind kind)
+{
+    return filter->kind == NULL || streq(filter->kind, history_kind_text(kind));
 }
 
 static bool history_matches(const struct table *table, const struct history_event *event, struct filter *filter)
@@ -205,8 +280,11 @@ static bool history_matches(const struct table *table, const struct history_even
     if (entry->at_ms < filter->since_ms || (filter->of_service && !is_of_service(entry->kind))) {
         return false;
     }
+    if (!has_wanted_kind(filter, entry->kind)) {
+        return false;
+    }
     if (filter->n > 0) {
-        return is_of_all(entry) || is_named(table, filter, event);
+        return is_shared_outage(table, filter, event->entry) || is_named(table, filter, event);
     }
     return filter->subject == NULL || streq(event->subject, filter->subject) ||
            (filter->other_name != NULL && streq(event->subject, filter->other_name));
@@ -218,7 +296,7 @@ static void pass_others(struct history_iterator *walk, struct filter *filter)
     while (filter->n > 0 && walk->nth == 0 && walk->entry > history_get_oldest_entry_number(walk->table)) {
         const char *name = name_in(walk->table, filter, walk->entry - 1);
 
-        if (is_of_all(&walk->table->history[(walk->entry - 1) % HISTORY_MAX]) || (name != NULL && history_entry_may_mention_name(walk->table, walk->entry - 1, name))) {
+        if (history_get_entry(walk->table, walk->entry - 1)->kind == HISTORY_OUTAGE || (name != NULL && history_entry_may_mention_name(walk->table, walk->entry - 1, name))) {
             return;
         }
         walk->entry--;
@@ -268,6 +346,7 @@ static struct filter filter_of(const struct api_call *call)
     /* Behind a position all counts: another leader's clock may say less than what was read from this one's. */
     bool any_time = api_get_arg(call, "position") != NULL;
     struct filter filter = { .subject = api_get_string_arg(call, "vip"),
+                             .kind = api_get_string_arg(call, "kind"),
                              .since_ms = any_time ? INT64_MIN : value_as_int(api_get_arg(call, "since_ms"), INT64_MIN) };
     int slot = filter.subject != NULL ? api_find_vip_slot(table, filter.subject) : SLOT_NONE;
 
@@ -302,6 +381,16 @@ static int64_t oldest_ms(const struct table *table)
     return table->history[walk.entry % HISTORY_MAX].at_ms;
 }
 
+static bool has_known_kind(const struct filter *filter)
+{
+    for (int kind = 0; kind < HISTORY_KINDS_N; kind++) {
+        if (has_wanted_kind(filter, (enum history_kind)kind)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* {rows, next?: {before}, missed?}: the newest rows; the next ones are older, and before the last ones so many events are not kept. */
 struct value *api_list_history(const struct api_call *call)
 {
@@ -309,6 +398,11 @@ struct value *api_list_history(const struct api_call *call)
     struct value *result = value_map(call->arena);
     uint64_t next;
 
+    if (!has_known_kind(&filter)) {
+        api_reject(call, ERROR_INVALID_ARGUMENT, "for example move or outage; vipctl history -o json shows each event's kind",
+                   "\"%.60s\" is not a kind of event", filter.kind);
+        return NULL;
+    }
     value_fill(call->arena, result, "rows %p",
                history_rows(call, &filter, value_as_uint(api_get_arg(call, "before"), UINT64_MAX), api_get_row_limit(call), &next));
     if (next > 0) {

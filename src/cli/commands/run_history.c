@@ -191,6 +191,7 @@ int run_history(struct cli *cli)
     if (r != 0) {
         return r;
     }
+    args_text(args, "kind", arguments_option(cli, "kind"));
     r = history_rows(cli, args, limit, &reply);
     if (r != 0) {
         return r;
@@ -205,6 +206,8 @@ int run_history(struct cli *cli)
     if (vipd_count(vipd_reply_result(reply)) == limit) {
         history_warn_of_default_limit(cli);
     }
-    tell_missed(reply);
+    if (cli->out == stdout) { /* The web server would repeat the note in its log. */
+        tell_missed(reply);
+    }
     return 0;
 }

@@ -91,6 +91,7 @@ static const struct option_spec plan_options[] = {
 
 static const struct option_spec history_options[] = {
     EVENT_FILTERS
+    { "kind", 0, "KIND", "show only events of this kind, such as move or outage" },
     { "limit", 'n', "N", "show only the newest N events (default: 1000); 0 shows all" },
     { 0 },
 };
