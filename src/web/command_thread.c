@@ -21,6 +21,7 @@
 #include "web/vips.h"
 
 #define JSON_ERROR_PREFIX "{\"error\": "
+#define JSON_LOCAL_MARK "\"local\": true"
 
 struct command_thread
 {
@@ -130,6 +131,7 @@ static struct command_result run_command_and_capture_output(struct cli *cli, con
     }
     result.is_error =
         result.output_len == 0 || strncmp(result.output, JSON_ERROR_PREFIX, strlen(JSON_ERROR_PREFIX)) == 0;
+    result.is_local = !result.is_error && (cli->local || strstr(result.output, JSON_LOCAL_MARK) != NULL);
     if (result.is_error) {
         /* The connection to the daemon may be broken, so the next command opens a new one. */
         vipd_client_close(cli->client);

@@ -20,6 +20,7 @@ struct command_result
     size_t output_len;
     int exit_code;
     bool is_error;        /* The output is empty, or is the JSON object {"error": ...}. */
+    bool is_local;        /* The daemon has waited for a leader in vain, and has answered by itself. */
     uint64_t started_us;  /* start time of the command, from command_get_monotonic_time_us() */
     uint64_t finished_us; /* end time of the command, from command_get_monotonic_time_us() */
 };

@@ -43,8 +43,9 @@ struct response_cache
     void *watcher_context;
     struct cache_entry *running; /* the entry whose command is running, or NULL */
     /* No command starts before this time. After each command the cache pauses for as long as the command
-     * took, so that web clients use at most half of the daemon's time. */
+     * took, so that web clients use at most half of the daemon's time. A wait for a leader does not count. */
     uint64_t paused_until_us;
+    bool has_run_watched_route_last;
     struct cache_entry entries[RESPONSE_CACHE_ENTRIES];
 };
 
@@ -295,7 +296,8 @@ void response_cache_collect_result(struct response_cache *cache)
     }
     cache->running = NULL;
     uint64_t duration_us = result.finished_us - result.started_us;
-    cache->paused_until_us = result.finished_us + duration_us;
+    cache->paused_until_us = result.finished_us + (result.is_local ? 0 : duration_us);
+    cache->has_run_watched_route_last = entry->is_watched;
     if (entry->is_watched) {
         cache->watcher(cache->watcher_context, &result);
     }
@@ -325,12 +327,20 @@ static void drop_expired_cache_entries(struct response_cache *cache, uint64_t no
     }
 }
 
-static struct cache_entry *find_longest_waiting_entry(struct response_cache *cache)
+/* Returns the entry that has waited longest. The watched route gets every other turn, so that a queue of slow
+ * commands does not silence the event streams. */
+static struct cache_entry *choose_next_entry(struct response_cache *cache)
 {
     struct cache_entry *longest = NULL;
 
     FOR_ALL(entry, cache->entries) {
-        if (entry->scheduled_us != 0 && (longest == NULL || entry->scheduled_us < longest->scheduled_us)) {
+        if (entry->scheduled_us == 0) {
+            continue;
+        }
+        if (entry->is_watched && !cache->has_run_watched_route_last) {
+            return entry;
+        }
+        if (longest == NULL || entry->scheduled_us < longest->scheduled_us) {
             longest = entry;
         }
     }
@@ -345,7 +355,7 @@ int response_cache_start_next_command(struct response_cache *cache)
         return -1;
     }
     drop_expired_cache_entries(cache, now_us);
-    struct cache_entry *next = find_longest_waiting_entry(cache);
+    struct cache_entry *next = choose_next_entry(cache);
     if (next == NULL) {
         return -1;
     }

@@ -64,7 +64,7 @@ void response_cache_watch_and_refresh_route(struct response_cache *cache, const 
  * caller must call MHD_run() before it sleeps, so that those connections are served. */
 void response_cache_collect_result(struct response_cache *cache);
 
-/* Starts the command that has waited longest, if the command thread is free. Returns the milliseconds after
+/* Starts the next scheduled command, if the command thread is free. Returns the milliseconds after
  * which it must be called again, or -1 if there is no such deadline. */
 int response_cache_start_next_command(struct response_cache *cache);
 

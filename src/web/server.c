@@ -158,7 +158,6 @@ static enum MHD_Result start_event_stream(struct http_server *server, struct MHD
         .header_name = "Retry-After",
         .header_value = "10",
     };
-    bool is_first_stream = streams_get_subscriber_count(server->streams) == 0;
     struct MHD_Response *response = streams_subscribe_connection(server->streams, connection);
 
     if (response == NULL) {
@@ -170,9 +169,7 @@ static enum MHD_Result start_event_stream(struct http_server *server, struct MHD
     add_response_header(response, "X-Accel-Buffering", "no");
     enum MHD_Result result = queue_and_release_response(connection, MHD_HTTP_OK, response);
     client->is_event_stream = result == MHD_YES;
-    if (is_first_stream) {
-        server->last_status_request_us = 0; /* Request the status at once for the first event stream. */
-    }
+    server->last_status_request_us = 0; /* The new stream gets a status at once. */
     return result;
 }
 

@@ -69,8 +69,7 @@ static ssize_t read_next_stream_bytes(void *context, uint64_t position, char *bu
     struct event_stream *stream = context;
     struct streams *streams = stream->streams;
 
-    if (stream->event == NULL && streams->latest_event != NULL &&
-        streams->latest_event_number != stream->event_number) {
+    if (stream->event == NULL && streams->latest_event_number != stream->event_number) {
         stream->event = streams->latest_event;
         stream->event->n_references++;
         stream->event_number = streams->latest_event_number;
@@ -114,12 +113,11 @@ struct MHD_Response *streams_subscribe_connection(struct streams *streams, struc
     if (stream == NULL) {
         return NULL;
     }
-    if (streams->count == 0) {
-        /* No events are produced while no stream is open, so the stored event is stale. */
-        release_event_reference(streams->latest_event);
-        streams->latest_event = NULL;
-    }
-    *stream = (struct event_stream){.streams = streams, .connection = connection, .next = streams->first};
+    /* The stream begins with the next event, because the stored one may be old. */
+    *stream = (struct event_stream){.streams = streams,
+                                    .connection = connection,
+                                    .event_number = streams->latest_event_number,
+                                    .next = streams->first};
     streams->first = stream;
     streams->count++;
     struct MHD_Response *response = MHD_create_response_from_callback(
